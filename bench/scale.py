@@ -184,7 +184,7 @@ def part_cold(count: int = 100) -> None:
         for name, command in commands.items():
             first, *others = random.sample(range(count), min(count, 9))
             evict(node)
-            command(first)  # this and the node's own chores read the pages that any node has in memory
+            command(first)  # this and the node's background jobs read the pages that any node has in memory
             time.sleep(3)
             before = read_bytes(node)
             for i in others:

@@ -70,8 +70,8 @@ struct proposal {
      * not know such chunks stop the shard at one: the proposer sees to it that there are none. */
     uint32_t staged_raw_bytes;
     /* status OK: the entry is durable and applied, result is what apply produced (valid during the call). Otherwise it
-     * was not logged (ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD, ERR_LIMIT) or its fate is unknown (ERR_UNAVAILABLE: retry
-     * with the same request id; leadership was lost). Must not call into the volume but for volume_leads,
+     * was not logged (ERR_FULL, ERR_NOT_LEADER, ERR_OVERLOAD, ERR_LIMIT) or its result is unknown (ERR_UNAVAILABLE:
+     * retry with the same request id; leadership was lost). Must not call into the volume but for volume_leads,
      * volume_state_prefix and volume_stats; new proposals go through the next turn. */
     void (*done)(struct proposal *p, enum err status, struct slice result);
 };

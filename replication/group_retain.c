@@ -1,5 +1,5 @@
-/* How much of the log is kept: by entries, bytes, age and the room in the store, and longer for followers that can
- * still catch up with it. */
+/* How much of the log is kept: by entries, bytes, age and the free space in the store, and longer for followers that
+ * can still catch up with it. */
 #include "proto/base/minmax.h"
 #include "replication/group_run.h"
 #include "replication/log/rows.h"
@@ -90,7 +90,7 @@ static uint64_t step_ms(const struct group *g)
     return g->limits.log_age_ms / GROUP_AGE_STEPS;
 }
 
-/* When the last entry of a mark is too old. */
+/* When the last entry that a timestamp covers is too old. */
 static uint64_t expiry_ms(const struct group *g, uint64_t stamped_ms)
 {
     return stamped_ms + step_ms(g) + g->limits.log_age_ms;
@@ -122,7 +122,7 @@ static bool is_too_old(const struct group *g, uint64_t stamped_ms, uint64_t wall
     return stamped_ms > expiry_ms(g, wall_ms) || wall_ms >= expiry_ms(g, stamped_ms);
 }
 
-/* Entries before the first mark go with it. A log without marks is as old as the start. */
+/* Entries before the first timestamp go with it. A log without timestamps is as old as the start. */
 enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 {
     struct log_time stamp = {.wall_ms = g->started_ms};

@@ -70,7 +70,7 @@ struct group_slot {
 /* What this node keeps about a replica beside its meta row. */
 struct group_stats {
     struct usage usage;
-    uint64_t stamped_ms; /* wall clock of the newest mark since the start (log/time_index.h) */
+    uint64_t stamped_ms; /* wall clock of the newest timestamp since the start (log/time_index.h) */
     bool due;            /* they have to be written, though nothing else is */
 };
 
@@ -154,11 +154,11 @@ struct group {
     uint64_t partial_ms;     /* when a copy last used it */
     struct list lags;        /* followers that catch up from the log (volume_catch_up.c) */
 
-    /* --- upkeep --- */
+    /* --- cleanup --- */
     uint64_t aged;       /* entries up to here are too old */
     uint64_t age_at_ms;  /* wall clock: when more are; 0 = not known yet */
-    uint64_t started_ms; /* wall clock: entries without a mark count from here */
-    uint64_t log_space;   /* what the log and its dead bodies may take of the store */
+    uint64_t started_ms; /* wall clock: entries without a timestamp count from here */
+    uint64_t log_space;  /* what the log and its dead bodies may take of the store */
     bool trim_due;
     bool trim_unpurged; /* dead bodies of trimmed entries may be left */
     bool purge_due;

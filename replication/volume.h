@@ -4,7 +4,8 @@
  *
  * A turn (ARCHITECTURE, section 6.3) takes what has arrived and makes one transaction of it: log rows and bodies, what
  * entries change when they are applied, trimming and purging. After the commit come raft, the state machines and the
- * answers. There is one commit a turn, for all shards and requests together. A turn without work commits nothing.
+ * answers. This is a group commit: one a turn, for all shards and requests together. A turn without work commits
+ * nothing.
  *
  * A group of one server writes and applies an entry in the same transaction. It may do so while it leads, is the only
  * server and has no configuration change under way (asserted). raft hears after the commit that the entries are there
@@ -16,7 +17,7 @@
  * durable). Messages leave after the commit. Only AppendEntries leave before it, unless a new term, vote or
  * configuration waits. After a transaction that fails all of it still waits, and raft is told nothing.
  *
- * Failure. ERR_FULL or ERR_NOMEM abort the transaction. The next one leaves upkeep out; then the batch is halved until
+ * Failure. ERR_FULL or ERR_NOMEM abort the transaction. The next one leaves cleanup out; then the batch is halved until
  * the proposal that does not fit is alone. It is answered ERR_FULL or ERR_OVERLOAD, and the others go on. The watermark
  * is reserve_bytes of free space in the map, the file and the file system. It is checked once a second, and every
  * reserve_bytes / 4 written. While there is less, proposals with `grows` are refused with ERR_FULL before they are

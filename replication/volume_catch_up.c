@@ -2,8 +2,9 @@
  * with every heartbeat while the follower is down. That would fill the link and push heartbeats out. So entries that
  * are committed already wait here, and the library's messages become heartbeats at the entry that was really sent. The
  * entries follow when the follower has confirmed that one and its node's window has room: one burst a group at a time,
- * groups in turn. Any AppendEntries made of the leader's log is safe, and the library takes whatever is acknowledged.
-
+ * groups round robin. Any AppendEntries made of the leader's log is safe, and the library takes whatever is
+ * acknowledged.
+ *
  *
  * A server that does not vote is new, and no commit waits for it. The entries that it lacked at first share the rate of
  * the copies. Later ones do not, so that it catches up however fast the group writes. */

@@ -6,7 +6,7 @@
 #include "replication/volume_run.h"
 
 #define CLEANUP_ROWS_BASE 512      /* rows trimmed or purged a turn, */
-#define CLEANUP_ROWS_PER_ENTRY 3   /* and for each entry of it: upkeep keeps pace with the load */
+#define CLEANUP_ROWS_PER_ENTRY 3   /* and for each entry of it: cleanup keeps pace with the load */
 #define CLEANUP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
 #define CLEANUP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
 #define PEERS_RETRY_MS 100         /* after a failed transaction of a group of several servers */
@@ -291,7 +291,7 @@ static bool peers_wait(const struct volume *v, const struct turn *turn)
     return false;
 }
 
-/* Nothing changed on disk. Upkeep is put off first; then the batch is halved until the proposal that does not fit
+/* Nothing changed on disk. Cleanup is put off first; then the batch is halved until the proposal that does not fit
  * stands alone. */
 static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
 {

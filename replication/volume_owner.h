@@ -1,5 +1,5 @@
-/* Whose a volume is: the cluster's id and the node's, in a row of the volume's own (0 'I'). Written once, before the
- * volume has replicas or by the first start that knows of the row; compared at every start (storage/node). */
+/* The owner of a volume: the cluster's id and the node's, in a row of the volume's own (0 'I'). Written once, before
+ * the volume has replicas or by the first start that knows of the row; compared at every start (storage/node). */
 #ifndef REPLICATION_VOLUME_OWNER_H
 #define REPLICATION_VOLUME_OWNER_H
 

@@ -2,7 +2,7 @@
  * this list:
  *
  *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
- *   volume_floor.c    the room that other nodes cannot fill
+ *   volume_floor.c    the free space that other nodes cannot fill
  *   volume_send.c     messages that raft wants sent: now, or after the commit
  *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
@@ -67,7 +67,7 @@ struct volume {
     struct kv_txn *reader;    /* open while groups are stepped before the transaction; NULL = none was needed */
     uint64_t grid_ms;         /* monotonic: when timers are looked at next */
     uint64_t impostor_log_ms; /* monotonic: no log line about messages in another's name before */
-    uint64_t pause_until_ms;  /* monotonic: no upkeep and no start before */
+    uint64_t pause_until_ms;  /* monotonic: no cleanup and no start before */
     uint64_t purge_at_ms;     /* wall clock: earliest walk over dead bodies of any group, UINT64_MAX = none */
     bool above_watermark;     /* written by the turn, read by volume_stats */
     uint64_t count_at_ms;     /* monotonic: next step of counting rows */
@@ -86,7 +86,7 @@ void volume_activate(struct volume *v, struct group *g);
 void volume_cleanup(struct volume *v, struct group *g);
 /* No copy is to go on from the rows of the group's unfinished one: they are deleted. */
 void volume_drop_partial(struct volume *v, struct group *g);
-/* t as the group's part of a transaction has to use it: its writes are counted, and noted for its copies. */
+/* t as the group's part of a transaction has to use it: its writes are counted, and tracked for its copies. */
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
 /* The read transaction of this turn, begun if there is none. */
 MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);

@@ -1,8 +1,8 @@
-/* The room in the store: what replicas take of it, the watermark, and what gives way before that is reached.
+/* Free space in the store: what replicas take of it, the watermark, and what is deleted before that is reached.
  *
- * Room is the free space above the reserve and a margin. All logs together, with the dead bodies that they keep, take
- * no more than the room that is left beside them. So they shrink as the store fills, and are gone before the reserve.
- */
+ * Usable space is the free space above the reserve and a margin. All logs together, with the dead bodies that they
+ * keep, take no more than the usable space that is left beside them. So they shrink as the store fills, and are gone
+ * before the reserve is touched. */
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"

@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 #include "replication/volume_run.h"
 
-#define CLEANUP_IDLE_MS 50   /* upkeep waits this long for a turn that commits anyway */
+#define CLEANUP_IDLE_MS 50   /* cleanup waits this long for a turn that commits anyway */
 #define CLEANUP_HURRIED_MS 5 /* when room is short */
 #define WAIT_MS_MAX 60000
 #define IMPOSTOR_LOG_MS 60000

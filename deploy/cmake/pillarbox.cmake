@@ -76,7 +76,7 @@ pkg_check_modules(ARGON2 REQUIRED IMPORTED_TARGET libargon2)
 pkg_check_modules(IDN2 REQUIRED IMPORTED_TARGET libidn2)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
-find_library(NNG_ARCHIVE libnng.a REQUIRED) # linked in, because proto/rpc mends it and gives it a TLS engine
+find_library(NNG_ARCHIVE libnng.a REQUIRED) # linked in, because proto/rpc patches it and gives it a TLS engine
 find_library(CRYPT_LIBRARY crypt REQUIRED)
 
 # Debian 12 has raft 0.22 only as a backport. It is linked in there, so that the program runs on a machine without backports.

@@ -1,4 +1,4 @@
-/* The keys abuse.*, as a frontend's guard. */
+/* Turns the keys abuse.* into a frontend's abuse controls. */
 #ifndef DEPLOY_PROGRAM_ABUSE_H
 #define DEPLOY_PROGRAM_ABUSE_H
 
@@ -7,7 +7,7 @@
 
 /* ERR_INVAL, ERR_LIMIT with the reason in why. */
 MUST_CHECK enum err abuse_check(const struct config *c, struct buf *why);
-/* *out stays as it is when nothing in the configuration needs a guard. */
+/* *out stays as it is when nothing in the configuration needs abuse controls. */
 MUST_CHECK enum err abuse_open(const struct config *c, struct backend *backend, struct abuse **out, struct buf *why);
 
 #endif /* DEPLOY_PROGRAM_ABUSE_H */

@@ -17,12 +17,13 @@ struct incoming {
     struct spool_place spool;
     struct dns *dns;                   /* NULL: mail is neither verified nor filtered */
     struct filters *filters;           /* NULL: there is none */
-    struct rspamd_learn *rspamd_learn; /* NULL: Rspamd is not taught */
+    struct rspamd_learn *rspamd_learn; /* NULL: Rspamd is not trained */
 };
 
 /* ERR_INVAL with the reason in why. */
 MUST_CHECK enum err incoming_check(const struct config *c, struct buf *why);
-/* Hands the parts to smtp. The caller has zeroed `in`, and closes it in any case, after the event loops have ended. */
+/* Hands the verifier and the filters to smtp. The caller has zeroed `in`, and closes it in any case, after the event
+ * loops have ended. */
 MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp,
                                   struct buf *why);
 /* Lets Rspamd learn from what the users of `imap` move. */

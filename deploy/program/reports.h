@@ -18,8 +18,8 @@ struct reports {
 MUST_CHECK enum err reports_author(const struct config *c, struct arena *arena, struct report_author *out,
                                    struct buf *why);
 MUST_CHECK enum err reports_check(const struct config *c, struct buf *why);
-/* Takes backend and signer from smtp, and gives it the tally. Starts nothing without reports.sender. The caller has
- * zeroed r, and closes it in any case: after the event loops have ended, and before signer and backend. */
+/* Takes backend and signer from smtp, and gives it the DMARC counter. Starts nothing without reports.sender. The caller
+ * has zeroed r, and closes it in any case: after the event loops have ended, and before signer and backend. */
 MUST_CHECK enum err reports_open(const struct config *c, struct reports *r, struct smtp_server_config *smtp,
                                  struct buf *why);
 void reports_close(struct reports *r);

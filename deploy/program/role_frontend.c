@@ -29,7 +29,7 @@
 #define KEY_BYTES_MAX 32
 #define FILES_RESERVED 512 /* listeners of all loops, storage, logs, operators' connections */
 
-/* A frontend's parts in the order of their start. They stop in reverse order. */
+/* A frontend's components in the order of their start. They stop in reverse order. */
 struct frontend {
     const struct config *config;
     struct certificates *certificates;

@@ -1,4 +1,4 @@
-/* A running server notes its configuration in its data directory, so that ctl knows its host name, ports and smarthost
+/* A running server saves its configuration in its data directory, so that ctl knows its host name, ports and smarthost
  * however these were given to it. The server never reads that file. */
 #ifndef DEPLOY_PROGRAM_SERVER_CONFIG_H
 #define DEPLOY_PROGRAM_SERVER_CONFIG_H

@@ -1,4 +1,5 @@
-/* What the cluster knows of clients, and how much they may do. No function here calls storage. Thread-safe. */
+/* Abuse control for incoming mail: the automatic allowlist, greylisting, DNSBLs and FCrDNS, and the limits of clients.
+ * All frontends share this state, but no function here calls storage. Thread-safe. */
 #ifndef FRONTEND_ABUSE_ABUSE_H
 #define FRONTEND_ABUSE_ABUSE_H
 
@@ -24,7 +25,7 @@ struct abuse_config {
     uint32_t tarpit_ms; /* 0: none */
 };
 
-/* The config is copied; its texts and the backend outlive the guard. */
+/* The config is copied; its texts and the backend outlive the result. */
 MUST_CHECK enum err abuse_new(const struct abuse_config *cfg, struct abuse **out, struct buf *why);
 /* Look-ups that wait for DNS end, now and later. NULL is fine, here and for the next two. */
 void abuse_stop(struct abuse *g);
@@ -32,14 +33,15 @@ void abuse_free(struct abuse *g);
 struct client_limits *abuse_limits(struct abuse *g);
 const struct abuse_config *abuse_config(const struct abuse *g);
 
-/* --- known good, and greylisting (allowlist.c) --- */
+/* --- the allowlist, and greylisting (allowlist.c) --- */
 
 bool abuse_is_allowlisted(struct abuse *g, const struct network_address *a);
 /* False after a start and while storage is away: a client that seems new may be known to other frontends. */
 bool abuse_records_are_current(const struct abuse *g);
-/* A message from this address was accepted and is no junk. If it was authenticated, the address becomes known good. */
+/* A message from this address was accepted and is no junk. If it was authenticated, the address is added to the
+ * allowlist. */
 void abuse_count_ham(struct abuse *g, const struct network_address *a, bool authenticated);
-/* A message was junk, or refused. An address that sends mostly such mail is not known good any more. */
+/* A message was junk, or refused. An address that sends mostly such mail is removed from the allowlist. */
 void abuse_count_junk(struct abuse *g, const struct network_address *a);
 
 struct abuse_greylist_attempt {
@@ -50,8 +52,8 @@ struct abuse_greylist_attempt {
     const char *why;         /* the client is greylisted, for the log */
 };
 
-/* Whether the message was first tried long enough ago, from the same pool or network. Then the address becomes known
- * good. */
+/* Whether the message was first tried long enough ago, from the same pool or network. Then the address is added to the
+ * allowlist. */
 bool abuse_greylist_passes(struct abuse *g, const struct abuse_greylist_attempt *attempt);
 
 /* --- what DNS says of an address (reputation.c) --- */
@@ -68,8 +70,8 @@ enum abuse_reputation {
 void abuse_reputation_prefetch(struct abuse *g, const struct network_address *a);
 /* Blocks the fiber. What DNS does not answer counts for the client. Only greylisting of suspects asks for a name. */
 enum abuse_reputation abuse_reputation(struct abuse *g, const struct network_address *a);
-/* For a known good client, which does not wait for the lists: they are asked in the background, and it loses its
- * standing if they would refuse it. */
+/* For an allowlisted client, which does not wait for the DNSBLs. They are queried in the background, and the client is
+ * removed from the allowlist if they would refuse it. */
 void abuse_recheck(struct abuse *g, const struct network_address *a);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/* The guard's parts among themselves. */
+/* Shared by the files of frontend/abuse only. */
 #ifndef FRONTEND_ABUSE_ABUSE_INTERNAL_H
 #define FRONTEND_ABUSE_ABUSE_INTERNAL_H
 
@@ -26,9 +26,9 @@ struct abuse {
 /* Counts an event on this frontend alone, and returns how many there were within the window. */
 uint32_t abuse_count_event(struct abuse *g, enum abuse_topic topic, struct slice name, uint32_t window_ms);
 uint32_t abuse_event_count(struct abuse *g, enum abuse_topic topic, struct slice name);
-/* The address is not known good any more. */
+/* Removes the address from the allowlist. */
 void abuse_allowlist_remove(struct abuse *g, const struct network_address *a, const char *why);
-/* A round of the rechecker; user: the guard. */
+/* A round of the rechecker; user: the struct abuse. */
 void abuse_recheck_round(void *user);
 
 #endif /* FRONTEND_ABUSE_ABUSE_INTERNAL_H */

@@ -1,4 +1,4 @@
-/* The guard's parts and threads, from start to end. */
+/* Starts and stops the tables and threads of abuse control. */
 #include "frontend/abuse/abuse_internal.h"
 #include "proto/base/mem.h"
 

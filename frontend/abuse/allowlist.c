@@ -1,4 +1,4 @@
-/* How an address becomes known good and loses that again, and greylisting (RFC 6647). */
+/* The automatic allowlist, which operators see as "known good", and greylisting (RFC 6647). */
 #include "frontend/abuse/abuse_internal.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -7,7 +7,7 @@
 #define RENEW_MS (UINT64_C(7) * 24 * 3600 * 1000) /* so a good sender costs one write a week */
 #define PROBATION_MS COUNT_HOUR_MS                /* after a withdrawal */
 #define JUNK_MIN 3                                /* in an hour, for a withdrawal */
-#define NETWORK_ALLOWLISTED_HOUR_MAX 256          /* new notes, so that one network cannot use up the room for them */
+#define NETWORK_ALLOWLISTED_HOUR_MAX 256          /* new records, so that one network cannot use up the room for them */
 #define NETWORK_ATTEMPTS_MINUTE_MAX 256
 #define ADDRESS_ATTEMPTS_MINUTE_MAX 16 /* so that it leaves room for its neighbours' */
 #define CLOCKS_APART_MS (10 * COUNT_MINUTE_MS)
@@ -55,7 +55,7 @@ static bool may_be_allowlisted(struct abuse *g, const struct network_address *a)
                                                          COUNT_HOUR_MS) <= NETWORK_ALLOWLISTED_HOUR_MAX;
 }
 
-/* When notes have no room, the address earns it with a later message. */
+/* If the table of records is full, a later message adds the address. */
 static void allowlist_add(struct abuse *g, const struct network_address *a, const char *why)
 {
     char ip[INET6_ADDRSTRLEN];

@@ -10,7 +10,7 @@
 
 struct slot {
     uint64_t key;
-    uint64_t stamp; /* twice the time, and one more when the note is withdrawn */
+    uint64_t stamp; /* twice the time, and one more when the record is withdrawn */
 };
 
 struct record_table {
@@ -44,7 +44,7 @@ void client_records_free(struct client_records *n)
     }
 }
 
-/* The key's slot, else the one with the oldest note. */
+/* The key's slot, else the one with the oldest record. */
 static struct slot *slot_for(struct record_table *table, uint64_t key)
 {
     struct slot *row = table->rows[hash_table_key(&key, sizeof(key)) % ROWS];

@@ -1,5 +1,5 @@
-/* This frontend's copy of the cluster's notes about clients (proto/rpc/abuse.h), and the notes that it has made and
- * storage does not have yet. client_records_sync.h keeps the two alike; nothing here waits.
+/* This frontend's copy of the cluster's client records (proto/rpc/abuse.h): allowlisted addresses and greylisted
+ * attempts. It also queues new records for storage. client_records_sync.h synchronises both; nothing here waits.
  *
  * Each kind has a fixed table of 16 MiB, twice what storage keeps, of which only the used pages take memory. Times are
  * the cluster's, since the epoch. Thread-safe. */
@@ -31,19 +31,19 @@ void client_records_free(struct client_records *n);
 /* False: there is none, or it has expired. */
 bool client_records_get(struct client_records *n, enum client_record_kind kind, uint64_t key, uint64_t now_ms,
                         struct client_record *out);
-/* Makes a note. If too many wait for storage it holds for this frontend alone. */
+/* Makes a record. If too many wait for storage it holds for this frontend alone. */
 void client_records_make(struct client_records *n, enum client_record_kind kind, struct client_record record);
-/* Whether a note that is made now will reach storage. */
+/* Whether a record that is made now will reach storage. */
 bool client_records_have_room(struct client_records *n, enum client_record_kind kind);
-/* Whether the copy was complete a few seconds ago. If not, a client that has no note may yet be known elsewhere. */
+/* Whether the copy was complete a few seconds ago. If not, a client that has no record may yet be known elsewhere. */
 bool client_records_current(const struct client_records *n, uint64_t now_ms);
 
 /* --- for client_records_sync.c --- */
 
-/* Storage has this note. */
+/* Storage has this record. */
 void client_records_learn(struct client_records *n, enum client_record_kind kind, struct client_record record);
 void client_records_set_current(struct client_records *n, uint64_t now_ms);
-/* Copies the oldest unsent notes, and returns how many there are in all. */
+/* Copies the oldest unsent records, and returns how many there are in all. */
 size_t client_records_unsent(struct client_records *n, enum client_record_kind kind, struct client_record *out,
                              size_t n_max);
 /* Forgets so many of them. */

@@ -17,7 +17,7 @@ struct client_records_sync {
     struct backend *backend;
     struct client_records *records;
     struct rounds rounds;
-    uint64_t read_ms[CLIENT_RECORD_KINDS][ABUSE_SHARDS_MAX + 1]; /* the time of the last note read, by shard */
+    uint64_t read_ms[CLIENT_RECORD_KINDS][ABUSE_SHARDS_MAX + 1]; /* the time of the last record read, by shard */
 };
 
 struct batch {
@@ -102,7 +102,7 @@ static enum err all_read(struct client_records_sync *s, uint32_t shards)
     return OK;
 }
 
-/* Storage cannot take notes yet. The newest ones wait for its upgrade, and leave room for more. */
+/* Storage cannot take records yet. The newest ones wait for its upgrade, and leave room for more. */
 static void unsent_trim(struct client_records_sync *s)
 {
     for (enum client_record_kind kind = 0; kind < CLIENT_RECORD_KINDS; kind++) {

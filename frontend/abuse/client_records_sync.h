@@ -1,6 +1,6 @@
-/* Keeps a frontend's notes and those of storage alike: once a second a thread writes a batch of new notes, and reads
- * what all frontends have written since. At the start it reads everything. While some node runs an older program the
- * notes are this frontend's own. */
+/* Synchronises a frontend's client records with storage: once a second a thread writes a batch of new records, and
+ * reads what all frontends have written since. At the start it reads everything. While some node runs an older program
+ * the records are this frontend's own. */
 #ifndef FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
 #define FRONTEND_ABUSE_CLIENT_RECORDS_SYNC_H
 
@@ -13,7 +13,7 @@ extern "C" {
 
 struct client_records_sync;
 
-/* The backend and the notes outlive it. */
+/* The backend and the records outlive it. */
 MUST_CHECK enum err client_records_sync_open(struct backend *b, struct client_records *records,
                                              struct client_records_sync **out);
 /* Writes what is unsent. NULL is fine. */

@@ -1,4 +1,5 @@
-/* DNS lists of addresses (RFC 5782) with weights: their configuration, and what answers mean. Pure. */
+/* DNSBLs and DNSWLs of addresses (RFC 5782, also called RBLs) with weights: parses their configuration and interprets
+ * their answers. Pure. */
 #ifndef FRONTEND_ABUSE_DNSBL_H
 #define FRONTEND_ABUSE_DNSBL_H
 

@@ -117,7 +117,7 @@ enum abuse_reputation abuse_reputation(struct abuse *g, const struct network_add
     return ABUSE_REPUTATION_CLEAN;
 }
 
-/* --- known good clients --- */
+/* --- allowlisted clients --- */
 
 void abuse_recheck(struct abuse *g, const struct network_address *a)
 {

@@ -1,5 +1,6 @@
-/* Whoever knows an SRS address can make us send mail to the sender behind it, so such mail has a rate. It holds over
- * all frontends, also where the limits of guard.h are off. Nothing here blocks. Thread-safe. */
+/* Anybody who knows an SRS address can make us send mail to the sender behind it, so such mail has a rate limit,
+ * against backscatter. It applies across all frontends, also where the limits of abuse.h are off. Nothing here blocks.
+ * Thread-safe. */
 #ifndef FRONTEND_ABUSE_SRS_RATE_H
 #define FRONTEND_ABUSE_SRS_RATE_H
 

@@ -35,7 +35,7 @@ enum err acme_announce_host(struct acme *a)
  */
 static enum err domain_adopt(struct acme *a, const Pb__DirectoryItem *domain)
 {
-    bool second_spelling = domain->twin[0] != '\0' && strcmp(domain->twin, domain->name) < 0;
+    bool second_spelling = domain->other_spelling[0] != '\0' && strcmp(domain->other_spelling, domain->name) < 0;
     if (acme_mirror_find(&a->domains, domain->name) != NULL || second_spelling) {
         return OK;
     }

@@ -1,5 +1,6 @@
-/* Which addresses users have logged in from: others who guess a user's password must not lock those out. A fixed table,
- * of which only the pages that are used take memory: a million pairs, the oldest go first. Thread-safe. */
+/* The addresses that users have logged in from, so that an attacker who guesses a user's password elsewhere does not
+ * lock these addresses out. A fixed table of a million pairs, of which only the used pages take memory; the oldest pair
+ * goes first. Thread-safe. */
 #ifndef FRONTEND_AUTH_AUTH_KNOWN_H
 #define FRONTEND_AUTH_AUTH_KNOWN_H
 

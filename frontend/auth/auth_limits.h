@@ -1,10 +1,10 @@
-/* How often a wrong password may be tried, before any hash is made. Two kinds of attempts:
+/* Rate limits on wrong passwords, checked before any hash is made. There are two kinds of attempts:
  *
  * - a user from an address where this user has logged in within a week: the pair has a limit of its own. Whatever
  *   others do at the same address (a webmail, an office), or elsewhere to the same user, does not lock this one out.
- *   This process knows that of itself; auth.c learns it from other frontends and from before a restart;
- * - everything else: limits by address, by network and by user, over all attempts of this kind. Who tries one password
- *   on many users meets the first two, who tries many on one user the third.
+ *   This process records its own logins; auth.c gets those of other frontends and of earlier runs;
+ * - everything else: limits by address, by network and by user, over all attempts of this kind. Password spraying meets
+ *   the first two, and brute force against one user the third.
  *
  * Addresses in trusted networks have no limit of their own, nor one of their network. Thread-safe. */
 #ifndef FRONTEND_AUTH_AUTH_LIMITS_H

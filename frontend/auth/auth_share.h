@@ -2,24 +2,25 @@
  * password (storage/method/read/login.c), and a frontend asks for it before it makes a hash. Frontends that are
  * restarted let their users in again at once, where Argon2id would take a core 25 ms for each.
  *
- * The same goes for the addresses that a user has logged in from (auth_limits.h), so that nobody who guesses at an
- * office locks its people out because a frontend was restarted: for a leader they are digests like others, with a key
- * each.
+ * The same goes for the addresses that a user has logged in from (auth_limits.h), so that password guessing from an
+ * office's address cannot lock the office out after a frontend's restart. A leader stores them as digests too, each
+ * under its own key.
  *
  * digest = HMAC-SHA-256(key, account, password), key from the file `auth.key_file`, which only frontends can read. It
  * is kept with the version of the credentials that the password was compared with, and good for no other. Limits of
- * wrong passwords are asked first (auth_limits.h), and a wrong digest counts as a wrong password. Who could learn what:
+ * wrong passwords are asked first (auth_limits.h), and a wrong digest counts as a wrong password. What an attacker
+ * could learn:
  *
  * - from a storage node's memory: digests without the key: nothing, not even whether two users have the same password.
  *   A node that is taken over could say yes to any digest; it has the mail and the credentials in any case;
  * - from its disk, a log or a backup: nothing, digests are never there;
  * - from the key file alone: nothing;
- * - from a frontend that is taken over: the passwords of who logs in there, as ever. With its key and certificate it
- * can ask a leader whether a digest is right. That is quicker than Argon2id, so a leader forgets a digest after 20
- * wrong ones, until the user logs in again (proto/base/verified.h): less than what can be tried against the Argon2id
- * hash, which a frontend gets as well. It can also tell a digest of its own choice, which opens the account on all
- * frontends until auth.cache_lifetime is over, the password is changed, or the key: after a break-in make a new key;
- * - from the key together with a leader's memory: guesses at the speed of HMAC against who logged in within
+ * - from a frontend that is taken over: the passwords of the users who log in there. With its key and certificate it
+ *   can ask a leader whether a digest is right. That is quicker than Argon2id, so a leader forgets a digest after 20
+ *   wrong ones, until the user logs in again (proto/base/verified.h): less than what can be tried against the Argon2id
+ *   hash, which a frontend gets as well. It can also publish a digest of its own choice, which opens the account on all
+ *   frontends until auth.cache_lifetime is over, the password is changed, or the key: after a break-in make a new key;
+ * - from the key together with a leader's memory: guesses at the speed of HMAC against the users who logged in within
  *   auth.cache_lifetime. That takes both machines: keep the key off storage nodes. */
 #ifndef FRONTEND_AUTH_AUTH_SHARE_H
 #define FRONTEND_AUTH_AUTH_SHARE_H

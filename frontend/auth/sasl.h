@@ -1,5 +1,5 @@
-/* The server's side of the SASL mechanisms PLAIN (RFC 4616) and LOGIN, which asks for the user and the password in
- * turn. Pure: the protocol carries challenges and responses, and checks the password (auth.h). */
+/* The server's side of the SASL mechanisms PLAIN (RFC 4616) and LOGIN, which asks for the user and then the password.
+ * Pure: the protocol carries challenges and responses, and checks the password (auth.h). */
 #ifndef FRONTEND_AUTH_SASL_H
 #define FRONTEND_AUTH_SASL_H
 

@@ -1,4 +1,4 @@
-/* For mail that is no account's, which any shard can queue. */
+/* Chooses a shard for mail that belongs to no account. Any shard can queue such mail. */
 #ifndef FRONTEND_BACKEND_ANY_SHARD_H
 #define FRONTEND_BACKEND_ANY_SHARD_H
 

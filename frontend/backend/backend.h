@@ -109,12 +109,12 @@ MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *
 /* Shorthand for a background job that asks again in its next round anyway: `once`, for two seconds at most. The reply
  * lies in the arena; out may be NULL. */
 MUST_CHECK enum err backend_query(struct backend *b, struct shard_id shard, enum method method,
-                                      const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
+                                  const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
 /* Waits as a call does: on its fiber, or else on its thread. */
 void backend_pause(uint64_t ms);
 
 /* Directory look-up with a small cache of bounded age (positive 5 s, negative 2 s). The result lies in the arena; the
- * detail in it is as the address has it, in capitals and small letters. */
+ * detail in it is as the address has it, in upper and lower case. */
 MUST_CHECK enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,
                                     const Pb__ReadResolveResult **out);
 

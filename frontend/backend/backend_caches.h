@@ -1,4 +1,4 @@
-/* What others need to know of a backend's caches. */
+/* The lifetimes of a backend's caches, and its cache of Sieve programs. */
 #ifndef FRONTEND_BACKEND_BACKEND_CACHES_H
 #define FRONTEND_BACKEND_BACKEND_CACHES_H
 

@@ -1,4 +1,4 @@
-/* The backend client's parts among themselves. */
+/* Shared by the files of the backend client only. */
 #ifndef FRONTEND_BACKEND_BACKEND_INTERNAL_H
 #define FRONTEND_BACKEND_BACKEND_INTERNAL_H
 

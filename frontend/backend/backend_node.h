@@ -33,7 +33,7 @@ MUST_CHECK enum err backend_node_send(struct backend *b, const struct backend_no
                                       struct attempt *out);
 MUST_CHECK enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backend_reply *out);
 
-/* Copies a part of a reply into another arena, so that it can outlive the rest. */
+/* Copies a field of a reply into another arena, so that it can outlive the rest. */
 MUST_CHECK enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out);
 
 #ifdef __cplusplus

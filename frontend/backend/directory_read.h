@@ -19,7 +19,7 @@ struct directory_read_index {
     pthread_mutex_t lock;
     uint64_t index; /* 0: none counts */
     uint64_t asked_ms;
-    bool renewing; /* a call has gone to the leader for the next mark */
+    bool renewing; /* a call has gone to the leader for a new read index */
 };
 
 /* As backend_call, for a method that replicas answer. The answer has every change that was acknowledged before

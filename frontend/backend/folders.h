@@ -16,7 +16,7 @@ struct folder {
 
 MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name,
                                        struct arena *arena, struct folder *out);
-/* The one of exactly this name, else the only one that differs in capitals and small letters. */
+/* The one of exactly this name, else the only one that differs only in case. */
 MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
                                          struct arena *arena, struct folder *out);
 /* The first one that is marked for the use. */

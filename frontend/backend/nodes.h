@@ -29,8 +29,8 @@ extern "C" {
 
 struct nodes;
 
-/* Called on the refresh thread or the transport's: they must only take note. Events of a slot come between on_source
- * true and false. */
+/* Called on the refresh thread or the transport's: they must only record the event. Events of a slot come between
+ * on_source true and false. */
 struct nodes_ops {
     void (*on_source)(void *user, unsigned slot, bool open);
     void (*on_hint)(void *user, unsigned slot, const struct rpc_hint *h);

@@ -1,6 +1,6 @@
-/* The map's parts among themselves: slots (nodes.c), routing (nodes_route.c), the refresh thread (nodes_refresh.c),
- * what a map says (nodes_map.c), the map as changes (nodes_changes.c), whose maps count (nodes_choice.c), and IP
- * addresses for names (nodes_ip.c). */
+/* Shared by the files of the cluster map: slots (nodes.c), routing (nodes_route.c), the refresh thread
+ * (nodes_refresh.c), what a map says (nodes_map.c), the map as changes (nodes_changes.c), whose maps count
+ * (nodes_choice.c), and IP addresses for names (nodes_ip.c). */
 #ifndef FRONTEND_BACKEND_NODES_INTERNAL_H
 #define FRONTEND_BACKEND_NODES_INTERNAL_H
 
@@ -136,7 +136,8 @@ bool node_is_inproc(const struct node *n);
 uint32_t node_state(const struct node *n);
 /* Calls may be sent there: it has a row in the node table, or the table is not known yet. */
 bool node_routable(const struct node *n);
-/* The row's node has answered there, and still does. On other threads than the refresh thread: while it is held. */
+/* The row's node has answered there, and still does. On other threads than the refresh thread: while they have a
+ * reference to it. */
 bool node_works(const struct node *n);
 bool node_trusted(const struct node *n);
 unsigned nodes_used(const struct nodes *m);

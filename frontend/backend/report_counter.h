@@ -1,6 +1,6 @@
-/* Counts events for reports in memory, and adds the sums to the directory now and then, on a thread of its own. An
- * event is a protobuf message without its number; equal messages share a sum. A process that crashes loses what it has
- * not stored. */
+/* Counts events for reports in memory, and adds the sums to the directory now and then, on a thread of its own. These
+ * are DMARC and TLS reports. An event is a protobuf message without its number; equal messages share a sum. A process
+ * that crashes loses what it has not stored. */
 #ifndef FRONTEND_BACKEND_REPORT_COUNTER_H
 #define FRONTEND_BACKEND_REPORT_COUNTER_H
 

@@ -1,13 +1,13 @@
-/* The sessions that are logged in on this frontend. Every two seconds the leaders of their accounts' shards are told of
- * them, so that an operator can list them, and answer which are to end: after a new password, when the user was
- * disabled or removed, or was kicked. Nothing else has to arrive for that, so nothing that is lost keeps a session
- * alive; while a shard has no leader its sessions go on, and can do nothing.
+/* The sessions that are logged in on this frontend. Every two seconds they are sent to the leaders of their accounts'
+ * shards, so that an operator can list them. The leaders answer with the sessions that must end: the password has
+ * changed, or the user was disabled, removed or kicked. Since the frontend polls, a lost message cannot keep a session
+ * alive. While a shard has no leader its sessions stay open, but their commands fail.
  *
- * As a rule a node gets only the changes. A shard is told whole when its leader is not known, runs an older program, or
- * has a doubt about one of the sessions.
+ * Usually a node gets only the changes. A shard gets its whole list when its leader is not known, runs an older
+ * program, or has a doubt about one of the sessions.
  *
- * Threads: loops add to `fresh`; everything else is the reporter's own. A session ends with its connection, which the
- * reporter finds out. */
+ * Threads: loops add to `fresh`; everything else belongs to the registry's thread, which also finds out when a
+ * connection has ended. */
 #include <stdio.h>
 #include <unistd.h>
 

@@ -1,5 +1,5 @@
 /* ReadSessions: all sessions of a shard, in pages. Its leader answers which of them are to end. A session that is to
- * end is drained: between commands its client hears why. A command that still runs at the next report is cut. */
+ * end is drained: between commands its client hears why. A command that still runs at the next update is cut. */
 #include "frontend/backend/sessions_internal.h"
 #include "frontend/net/conn.h"
 #include "proto/base/bytes.h"

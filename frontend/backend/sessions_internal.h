@@ -1,5 +1,5 @@
 /* Running sessions: who is logged in here (sessions.c), and how storage is told of them: by the changes of all shards
- * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_all.c). Reporter's thread. */
+ * that a node leads (sessions_changes.c), or by the whole list of a shard (sessions_all.c). The registry's thread. */
 #ifndef FRONTEND_BACKEND_SESSIONS_INTERNAL_H
 #define FRONTEND_BACKEND_SESSIONS_INTERNAL_H
 

@@ -141,7 +141,7 @@ static void piece_count(const struct upload *u, size_t record_bytes)
     metric_add(&metric_bytes, (int64_t)(u->piece_bytes + record_bytes));
 }
 
-/* --- staging at one home --- */
+/* --- staging at one commit shard --- */
 
 static struct backend_request commit_shard_request(const struct commit_shard *h, enum method m,
                                                    const ProtobufCMessage *message)
@@ -227,7 +227,7 @@ static void stage_abort(const struct upload *u, struct commit_shard *h)
     h->staged_index = 0;
 }
 
-/* --- all homes --- */
+/* --- all commit shards --- */
 
 /* Takes OK, which changes nothing. */
 static void commit_shard_fail(const struct upload *u, struct commit_shard *h, enum err e)
@@ -238,7 +238,7 @@ static void commit_shard_fail(const struct upload *u, struct commit_shard *h, en
     }
 }
 
-/* Fails all homes with e. Takes OK, too. Returns OK if a home is left. */
+/* Fails all commit shards with e. Takes OK, too. Returns OK if a commit shard is left. */
 static enum err commit_shards_fail(struct upload *u, enum err e)
 {
     enum err left = ERR_INVAL;

@@ -1,9 +1,9 @@
-/* One mail on its way to storage, for DELIVER, SEND or APPEND requests at one or more shards (its homes). A mail of up
- * to BODY_INLINE_MAX octets is attached to each request. A larger one is staged at each home chunk by chunk as it
- * arrives, so that a frontend holds at most one chunk of it, however many homes it has.
+/* One mail on its way to storage, for DELIVER, SEND or APPEND requests at one or more shards (its commit shards). A
+ * mail of up to BODY_INLINE_MAX octets is attached to each request. A larger one is staged at each commit shard chunk
+ * by chunk as it arrives, so that a frontend holds at most one chunk of it, however many commit shards it has.
  *
- * With FEATURE_PACKED the body and the record are compressed (proto/pack), once for all homes. A shard whose leader is
- * still below that level gets them plain. All sizes here are octets of the mail.
+ * With FEATURE_PACKED the body and the record are compressed (proto/pack), once for all commit shards. A shard whose
+ * leader is still below that level gets them plain. All sizes here are octets of the mail.
  *
  * Only on a fiber: all but upload_begin and upload_status call storage. */
 #ifndef FRONTEND_BACKEND_UPLOAD_H
@@ -29,12 +29,12 @@ struct upload_commit_shard {
 /* size_hint: 0 if the size is not known. ERR_NOMEM. */
 MUST_CHECK enum err upload_begin(struct backend *b, const struct upload_commit_shard *commit_shards,
                                  uint32_t n_commit_shards, uint64_t size_hint, struct upload **out);
-/* A home fails alone, and the others go on. These two return an error when none is left. */
+/* A commit shard fails alone, and the others go on. These two return an error when none is left. */
 MUST_CHECK enum err upload_write(struct upload *u, struct slice octets);
 /* record: the parser's, which must stay as it is until the last upload_commit. */
 MUST_CHECK enum err upload_finish(struct upload *u, struct slice record);
-/* Why a home has failed: as any call does, with ERR_LIMIT when the mail is larger than what size_hint reserved, or with
- * ERR_FULL when storage has too many uploads under way. */
+/* Why a commit shard has failed: as any call does, with ERR_LIMIT when the mail is larger than what size_hint reserved,
+ * or with ERR_FULL when storage has too many uploads under way. */
 MUST_CHECK enum err upload_status(const struct upload *u, uint32_t commit_shard);
 
 /* A request that takes a mail. upload_commit fills in the message's fields that are named here. */
@@ -53,7 +53,7 @@ struct upload_request {
         (method), &(op).base, &(op).body, &(op).record, &(op).threading, &(op).packed, NULL                            \
     }
 
-/* After upload_finish: sends the request with the mail to a home. Returns as backend_call does. */
+/* After upload_finish: sends the request with the mail to a commit shard. Returns as backend_call does. */
 MUST_CHECK enum err upload_commit(struct upload *u, uint32_t commit_shard, const struct upload_request *req,
                                   struct arena *arena, struct backend_reply *out);
 /* Also aborts what was staged and not committed. Takes NULL. */

@@ -47,7 +47,7 @@ static void watched_wake(struct watched *w)
     }
 }
 
-/* Notes where the account lives and what it has reached. False: nothing new. */
+/* Records where the account lives and what it has reached. False: nothing new. */
 static bool watched_advance(struct watched *w, struct shard_id shard, uint64_t modseq)
 {
     if (modseq <= w->modseq) {

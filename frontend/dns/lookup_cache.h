@@ -48,11 +48,11 @@ void lookup_cache_fini(struct lookup_cache *m);
 
 typedef enum err (*lookup_cache_make_fn)(const void *arg, struct lookup_cache_item *item);
 
-/* Finds the key's item, calls make if it is new, and returns what make returned. *held is the caller's to release, also
- * after a failure. */
+/* Finds the key's item, calls make if it is new, and returns what make returned. *io_item is the caller's to release,
+ * also after a failure. */
 MUST_CHECK enum err lookup_cache_get(struct lookup_cache *m, struct slice key, lookup_cache_make_fn make,
                                      const void *arg, struct lookup_cache_item **io_item);
-/* *held may be NULL. */
+/* *io_item may be NULL. */
 void lookup_cache_release(struct lookup_cache_item **io_item);
 #define SCOPED_LOOKUP_CACHE_ITEM(item) SCOPED(lookup_cache_release) struct lookup_cache_item *item = NULL
 

@@ -1,4 +1,4 @@
-/* Names that are made of an address, and the name that DNS has for one. */
+/* Reverse DNS: the name of an address in a DNSBL or in arpa, and its forward-confirmed name (FCrDNS). */
 #ifndef FRONTEND_DNS_REVERSE_H
 #define FRONTEND_DNS_REVERSE_H
 

@@ -1,4 +1,4 @@
-/* Other programs that judge a message before it is accepted: milters, then Rspamd. One struct filters serves all
+/* Other programs that check a message before it is accepted: milters, then Rspamd. One struct filters serves all
  * threads. */
 #ifndef FRONTEND_FILTER_FILTER_H
 #define FRONTEND_FILTER_FILTER_H

@@ -1,4 +1,5 @@
-/* What a kind of filter has to do. filter.c finds and connects to it, and decides what its failures mean. */
+/* The interface that each kind of filter implements. filter.c connects to the filter, and decides what its failures
+ * mean. */
 #ifndef FRONTEND_FILTER_FILTER_KIND_H
 #define FRONTEND_FILTER_FILTER_KIND_H
 

@@ -2,7 +2,7 @@
 
 #include "proto/base/mem.h"
 
-/* An account that has lessons. */
+/* An account that has learn jobs. */
 struct waiting {
     struct list node;
     struct account_ref account;

@@ -1,5 +1,5 @@
-/* Messages that wait to be taught to a spam filter. Accounts take turns, and each has its lessons in their order. Pure;
- * not thread-safe. */
+/* The queue of messages that wait for Rspamd to learn them. Accounts are served round robin, and each account's jobs in
+ * order. Pure; not thread-safe. */
 #ifndef FRONTEND_FILTER_LEARN_QUEUE_H
 #define FRONTEND_FILTER_LEARN_QUEUE_H
 
@@ -27,7 +27,7 @@ struct learn_queue {
 
 void learn_queue_init(struct learn_queue *l);
 void learn_queue_fini(struct learn_queue *l);
-/* Returns how many lessons were dropped for lack of room. An account loses its oldest ones, since the later ones may
+/* Returns how many learn jobs were dropped for lack of room. An account loses its oldest ones, since the later ones may
  * correct them. */
 uint32_t learn_queue_add(struct learn_queue *l, const struct account_ref *account, struct mailbox_id mailbox,
                          const struct uidset *uids, bool spam);

@@ -1,4 +1,4 @@
-/* Tells a milter of one message, from the client's connection to the end of the body, and follows its answers. All of
+/* Sends one message to a milter, from the client's connection to the end of the body, and follows its answers. All of
  * it happens at the end of the data, so a refusal of an early step is the reply to the message, too. */
 #include <stdio.h>
 
@@ -19,7 +19,7 @@ struct dialogue {
     const struct filter_mail *mail;
     struct filter_outcome *out;
     struct buf data; /* of the next packet */
-    bool over;       /* the milter has judged */
+    bool over;       /* the milter has given its verdict */
 };
 
 static void dialogue_fini(struct dialogue *d)
@@ -178,7 +178,7 @@ static enum err send_data(struct dialogue *d)
 /* --- the content --- */
 
 /* Lines of a value end in LF. A NUL or a longer value would make the milter hang up, and so let a sender choose that
- * its message is not judged. */
+ * its message is not checked. */
 static enum err put_value(struct dialogue *d, struct slice value)
 {
     if (!milter_link_wants_space(&d->link) && slice_istarts_with(value, " ")) {

@@ -169,7 +169,7 @@ enum err milter_link_request(struct milter_link *l, enum milter_step step, struc
     return milter_link_read(l, out);
 }
 
-/* The milter has judged, so it does not matter whether it still listens. */
+/* The milter has given its verdict, so it does not matter whether it still listens. */
 void milter_link_quit(struct milter_link *l)
 {
     if (link_write(l, slice_str("Q"), slice_str("")) == OK) {

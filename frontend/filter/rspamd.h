@@ -1,4 +1,4 @@
-/* The pure parts of asking Rspamd: what a request says of a message, and what an answer means for it. */
+/* Builds a request to Rspamd, and applies its answer to the message. No I/O. */
 #ifndef FRONTEND_FILTER_RSPAMD_H
 #define FRONTEND_FILTER_RSPAMD_H
 

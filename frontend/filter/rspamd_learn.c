@@ -57,9 +57,9 @@ struct rspamd_learn {
     uint64_t logged_ms;
 };
 
-/* --- one lesson --- */
+/* --- one learn job --- */
 
-/* The lesson's message, of which one piece is in memory. */
+/* The learn job's message, of which one piece is in memory. */
 struct reading {
     struct backend *backend;
     struct account_ref account;
@@ -139,7 +139,7 @@ static void pause_for(const struct rspamd_learn *t, uint64_t ms)
     }
 }
 
-/* Lessons wait for a controller that is away. */
+/* Learn jobs wait for a controller that is away. */
 static enum err controller_await(struct rspamd_learn *t, const struct reading *r)
 {
     while (!t->stopped) {
@@ -211,7 +211,7 @@ static void rspamd_learn_work(void *arg)
 static void on_wake(struct loop *l, struct loop_task *task)
 {
     struct rspamd_learn *t = LIST_ENTRY(task, struct rspamd_learn, wake_task);
-    if (fiber_spawn(l, rspamd_learn_work, t) != OK) { /* the next lesson tries again */
+    if (fiber_spawn(l, rspamd_learn_work, t) != OK) { /* the next learn job tries again */
         (void)pthread_mutex_lock(&t->lock);
         t->awake = false;
         (void)pthread_mutex_unlock(&t->lock);

@@ -1,5 +1,6 @@
-/* Teaches Rspamd's controller what users call spam and what they do not. It has a thread of its own, and sends one
- * message at a time. Lessons wait in memory only (learn_queue.h), so those that wait at the end are lost. */
+/* Trains Rspamd's Bayes classifier, through its controller, with the messages that users move into or out of Junk. It
+ * has a thread of its own, and sends one message at a time. Learn jobs wait in memory only (learn_queue.h), so those
+ * that wait at the end are lost. */
 #ifndef FRONTEND_FILTER_RSPAMD_LEARN_H
 #define FRONTEND_FILTER_RSPAMD_LEARN_H
 
@@ -14,10 +15,10 @@ extern "C" {
 struct rspamd_learn;
 
 struct rspamd_learn_config {
-    const char *url;           /* "": there is no teacher */
+    const char *url;           /* "": nothing is learnt */
     const char *password_file; /* "": no password is sent */
     uint64_t timeout_ms;       /* for one message */
-    struct backend *backend;   /* outlives the teacher */
+    struct backend *backend;   /* outlives the struct rspamd_learn */
     enum io_backend io;
 };
 
@@ -28,7 +29,7 @@ MUST_CHECK enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, str
                                       struct buf *why);
 /* Nobody may call rspamd_learn_add any more. NULL is fine. */
 void rspamd_learn_close(struct rspamd_learn *t);
-/* Notes the messages for later. Any thread; it does not wait. `teacher` is the struct teacher. */
+/* Queues the messages. Any thread; it does not wait. `rspamd_learn` is the struct rspamd_learn. */
 void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, struct mailbox_id mailbox,
                       const struct uidset *uids, bool spam);
 

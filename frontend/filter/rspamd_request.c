@@ -146,7 +146,8 @@ enum err rspamd_request_fields(const struct filter_call *call, struct buf *out)
     if (call->mail->verdicts != NULL) {
         TRY(add_verdicts(call->mail->verdicts, out));
     }
-    if (call->mail->account != NULL) { /* under this name Rspamd keeps what the user has taught it (rspamd_learn.c) */
+    if (call->mail->account != NULL) { /* under this name Rspamd keeps what it has learnt for the user
+                                        * (rspamd_learn.c) */
         TRY(add_text(out, "Deliver-To", slice_str(call->mail->account)));
     }
     return add_envelope(call->mail, out);

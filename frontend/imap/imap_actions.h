@@ -1,6 +1,6 @@
 /* Carries out what a script has decided for a message that is in a mailbox (RFC 6785, 3). Copies come first, then
- * redirects and letters, and last the message's own flags: a message that is not kept gets \Deleted only when all else
- * has been done. These writes fire no script. */
+ * redirects and generated messages, and last the message's own flags: a message that is not kept gets \Deleted only
+ * when all else has been done. These writes fire no script. */
 #ifndef FRONTEND_IMAP_IMAP_ACTIONS_H
 #define FRONTEND_IMAP_IMAP_ACTIONS_H
 

@@ -15,7 +15,7 @@
 /* Picked header fields are kept in memory up to this size. If there are more, the header block is read a second
  * time. */
 #define PICKED_BYTES_MAX ((size_t)256 * 1024)
-/* Bytes of a header block that are handled between two breaths: each line may be compared with a thousand names. */
+/* Bytes of a header block that are handled between two yields: each line may be compared with a thousand names. */
 #define PICK_STEP_BYTES ((size_t)4 * 1024)
 
 static void out_label(struct imap_fetch_run *run, const struct imap_fetch_arg *arg)
@@ -235,7 +235,7 @@ static enum err find_in_record(void *ctx, const struct msg_record *record)
     return imap_section_find(f->section, record, &f->range);
 }
 
-/* The stored record of a message with many parts may lack the section's: then the whole record is made. */
+/* The stored record of a message with many parts may lack the section's: then the full record is made. */
 static enum err find_section(struct imap_fetch_run *run, uint32_t uid, const struct msg_record *record, struct found *f)
 {
     if (f->section->n_part > 0 && msg_record_lacks(record, MSG_LACKS_PARTS)) {

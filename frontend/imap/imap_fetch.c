@@ -98,8 +98,8 @@ static enum err set_seen(struct imap_fetch_run *run, const Pb__ReadFetchResult *
     return imap_store_seen(run->s, &unseen, stored);
 }
 
-/* Without the whole record the message gets no response: clients would keep an incomplete one for good. The tagged
- * reply gives the reason. */
+/* Without the full record the message gets no response: clients would keep an incomplete one for good. The tagged reply
+ * gives the reason. */
 static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uint32_t columns)
 {
     enum err e = imap_full_record_prepare(run, row, columns);

@@ -1,9 +1,9 @@
-/* The whole record of a message whose stored one lacks something (proto/message/message.h): made from the message when
- * a client asks for it, and kept for a while in memory that all sessions of the process share, since clients ask for
- * part after part.
+/* The full record of a message whose stored one lacks something (proto/message/message.h): made from the message when a
+ * client asks for it, and kept for a while in memory that all sessions of the process share, since clients ask for part
+ * after part.
  *
- * The process makes a few records at a time, and fewer for one account; the memory of kept records has a limit, too.
- * A session that sends a long text copies it in pieces and finds the record again for each piece, so a slow client does
+ * The process makes a few records at a time, and fewer for one account; the memory of kept records has a limit, too. A
+ * session that sends a long text copies it in pieces and finds the record again for each piece, so a slow client does
  * not keep a record in memory. */
 #ifndef FRONTEND_IMAP_IMAP_FULL_RECORD_H
 #define FRONTEND_IMAP_IMAP_FULL_RECORD_H

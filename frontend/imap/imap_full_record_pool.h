@@ -1,5 +1,5 @@
-/* What imap_full_record.h shares between all sessions of the process: records that were made, and places for making
- * them. */
+/* The process-wide state behind imap_full_record.h: the cache of full records, and the limit on how many are made at
+ * once. */
 #ifndef FRONTEND_IMAP_IMAP_FULL_RECORD_POOL_H
 #define FRONTEND_IMAP_IMAP_FULL_RECORD_POOL_H
 

@@ -30,7 +30,7 @@ struct imap_list {
 /* "LIST" arguments after the name, up to the end. */
 bool imap_parse_list(struct imap_cursor *c, struct imap_list *l);
 
-/* Writes the responses for these mailboxes; sorts the array. Breathes (fiber.h). ERR_LIMIT: the patterns cost more than
+/* Writes the responses for these mailboxes; sorts the array. Yields (fiber.h). ERR_LIMIT: the patterns cost more than
  * any that are meant to find something. */
 MUST_CHECK enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n,
                                      struct arena *arena, struct imap_out *out);

@@ -1,4 +1,4 @@
-/* What LOGIN and AUTHENTICATE share. */
+/* Shared by LOGIN and AUTHENTICATE. */
 #ifndef FRONTEND_IMAP_IMAP_LOGIN_H
 #define FRONTEND_IMAP_IMAP_LOGIN_H
 

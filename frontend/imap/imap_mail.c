@@ -39,7 +39,7 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
 static enum err mail_read_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
     struct imap_mail *m = user;
-    TRY(script_slot_expect(0)); /* a run that has got no large turn ends here */
+    TRY(script_slot_expect(0)); /* a run that has got no large slot ends here */
     while (offset >= spool_bytes(&m->spooled.body) && m->read_bytes < m->bytes) {
         TRY(mail_read_more(m, READ_BYTES));
     }

@@ -1,5 +1,5 @@
 /* A stored message as a script sees it. It is read from storage only as far as somebody asks, and what has been read is
- * held, in a file if it is large. Calls fail as imap_call and spooled_write do, and with ERR_EXPUNGED. */
+ * spooled, in a file if it is large. Calls fail as imap_call and spooled_write do, and with ERR_EXPUNGED. */
 #ifndef FRONTEND_IMAP_IMAP_MAIL_H
 #define FRONTEND_IMAP_IMAP_MAIL_H
 
@@ -12,7 +12,7 @@ extern "C" {
 #endif
 
 struct imap_mail {
-    /* The caller sets these, and initialises `held`. */
+    /* The caller sets these, and initialises `spooled`. */
     struct imap_session *s;
     struct mailbox_id mailbox;
     uint32_t uid;
@@ -27,7 +27,7 @@ void imap_mail_fini(struct imap_mail *m);
 
 /* Reads the header. The view reads the body when it is asked for it. */
 MUST_CHECK enum err imap_mail_view(struct imap_mail *m, struct sieve_message *out);
-/* Afterwards `held` is the whole message. */
+/* Afterwards `spooled` is the whole message. */
 MUST_CHECK enum err imap_mail_read_all(struct imap_mail *m);
 /* Stores a new message of this one's body and date, and of other fields and flags. */
 MUST_CHECK enum err imap_mail_append(struct imap_mail *m, const char *mailbox, struct slice header,

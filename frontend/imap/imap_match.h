@@ -17,7 +17,7 @@ extern "C" {
  * IMAP_PATTERN_BYTES_MAX matches nothing.
  *
  * It takes steps from *io_left, about name + pattern of them, but many more for patterns that are made to be slow; with
- * none left it gives up and says false. It breathes (fiber.h). */
+ * none left it gives up and says false. It yields (fiber.h). */
 bool imap_match(struct slice pattern, struct slice name, uint64_t *io_left);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/* What SELECT and EXAMINE share (RFC 3501, 6.3.1). */
+/* Shared by SELECT and EXAMINE (RFC 3501, 6.3.1). */
 #ifndef FRONTEND_IMAP_IMAP_SELECT_H
 #define FRONTEND_IMAP_IMAP_SELECT_H
 

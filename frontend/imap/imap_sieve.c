@@ -104,7 +104,7 @@ static enum err mail_filter(const struct imap_sieve *run, struct imap_mail *mail
     if (result.failed != NULL) {
         outcome->problem = imap_sieve_problem(&result.problem, arena);
     }
-    if (result.failed != NULL && run->cause == NULL) { /* FILTER tells the client, so the owner needs no letter */
+    if (result.failed != NULL && run->cause == NULL) { /* FILTER tells the client, so the owner needs no notice */
         return OK;
     }
     return imap_actions_do(&(struct imap_actions){mail, &host, &job, &result, outcome});

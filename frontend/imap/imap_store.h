@@ -23,7 +23,7 @@ struct imap_stored {
 
 void imap_stored_fini(struct imap_stored *st);
 
-/* Sends req with the chunk's UIDs and adds the result to *st; the changes are noted in the view as our own. Then the
+/* Sends req with the chunk's UIDs and adds the result to *st; the changes are recorded in the view as our own. Then the
  * mailbox's script runs, if it has one: the next sync reports what that changes. */
 MUST_CHECK enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct uidset *chunk,
                                      struct imap_stored *st);

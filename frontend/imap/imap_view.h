@@ -92,7 +92,7 @@ MUST_CHECK enum err imap_view_drop_gone(struct imap_view *v);
 MUST_CHECK enum err imap_view_set_keywords(struct imap_view *v, char *const *names, size_t n, bool *out_changed);
 struct slice imap_view_keyword(const struct imap_view *v, uint32_t i);
 
-/* Notes a change that this session made and reported. uids: the messages whose flags it reported; NULL: none. When
+/* Records a change that this session made and reported. uids: the messages whose flags it reported; NULL: none. When
  * there are too many, the oldest is forgotten, and may be reported twice. */
 MUST_CHECK enum err imap_view_own_add(struct imap_view *v, uint64_t modseq, const struct uidset *uids);
 /* The same for a command that changed nothing, but reported the flags that the messages had at `modseq`. */

@@ -47,7 +47,7 @@ MUST_CHECK enum err client_limits_new(const struct client_limits_config *cfg, st
                                       struct client_limits **out);
 void client_limits_free(struct client_limits *l);
 
-/* A connection from this peer begins. False, and logged: it is over a limit. The standing is CLIENT_UNKNOWN or
+/* A connection from this peer begins. False, and logged: it is over a limit. The trust is CLIENT_UNKNOWN or
  * CLIENT_ALLOWLISTED; an exempt network overrides it. A peer without an address, such as a balancer's health check, is
  * exempt too. */
 MUST_CHECK bool client_enter(struct client_limits *l, struct client *c, const struct sockaddr_storage *peer,

@@ -9,7 +9,7 @@
 #define ROWS 32768
 #define ROW_SLOTS 8
 #define ROWS_AT_ONCE 256 /* that counters_take_due looks at while it holds the lock */
-#define SHARE_FROM 32    /* this part of the limit */
+#define SHARE_FROM 32    /* this fraction of the limit */
 #define REPEAT_MS 3000
 #define BELIEVED_MS 10000 /* what one frontend says of open connections, and what another one has heard */
 #define NO_END UINT64_MAX

@@ -1,5 +1,5 @@
-/* Makes counts hold for the whole cluster: twice a second a thread tells the counts that are due to their shards'
- * leaders, which answer with the sums of the other frontends. Without an answer the counts are this frontend's own. */
+/* Shares counts across the cluster: twice a second a thread sends the counts that are due to their shards' leaders,
+ * which answer with the sums of the other frontends. Without an answer the counts are this frontend's own. */
 #ifndef FRONTEND_LIMITS_COUNTERS_SHARE_H
 #define FRONTEND_LIMITS_COUNTERS_SHARE_H
 

@@ -186,7 +186,7 @@ static enum err waiting_write(struct downgrade *d, struct slice bytes)
     return spool_write(&d->body, bytes);
 }
 
-/* --- text that is mended --- */
+/* --- text that is repaired --- */
 
 static enum err line_end(struct downgrade *d)
 {
@@ -230,7 +230,7 @@ static enum err repaired_write(struct downgrade *d, struct slice bytes)
     return OK;
 }
 
-/* What is no body of a leaf is mended as if it were quoted-printable: nobody reads it. */
+/* What is no body of a leaf is repaired as if it were quoted-printable: nobody reads it. */
 static void repair_begin(struct downgrade *d, enum msg_encoding encoding)
 {
     d->treatment = TEXT_IS_REPAIRED;

@@ -1,9 +1,9 @@
 /* Gives a message the form that every server takes: 7-bit, in lines of at most 998 octets (RFC 6152, 3; RFC 5321,
  * 4.5.3.1.6). What a reader decodes stays the same, and a message that has this form keeps its octets.
  *
- * - A body without an encoding gets quoted-printable or base64. Its header comes first and has to say so, and so such
- *   a body waits in a spool until it has ended.
- * - A body with an encoding, a preamble and an epilogue are mended line by line as they stream.
+ * - A body without an encoding gets quoted-printable or base64. Its header comes first and has to say so, and so such a
+ *   body waits in a spool until it has ended.
+ * - A body with an encoding, a preamble and an epilogue are repaired line by line as they stream.
  * - Header fields are encoded and folded (proto/message/fold.h), also those of parts and attached messages.
  *
  * Resumable at every byte; it blocks only where `write` does, and lets other fibers run during a large part. What the

@@ -1,4 +1,4 @@
-/* With which addresses a user may send mail (deploy/docs/operating/submission.md). */
+/* Decides which addresses a user may send mail from (deploy/docs/operating/submission.md). */
 #ifndef FRONTEND_MAIL_IDENTITY_H
 #define FRONTEND_MAIL_IDENTITY_H
 

@@ -1,5 +1,5 @@
-/* DMARC for mail to our own users: how far a recipient's domain goes along, and the check of a message that a script
- * has redirected to one of them. Only on a fiber; calls block, and fail as backend_call does. */
+/* DMARC for mail to our own users: how strictly a recipient's domain enforces it, and the check of a message that a
+ * script has redirected to one of them. Only on a fiber; calls block, and fail as backend_call does. */
 #ifndef FRONTEND_MAIL_LOCAL_DMARC_H
 #define FRONTEND_MAIL_LOCAL_DMARC_H
 
@@ -35,7 +35,7 @@ struct local_dmarc_outcome {
     struct dmarc_reply reply; /* with a status: it is refused or deferred */
 };
 
-/* With QUEUE_FLAG_UNVERIFIED the message is judged by its signatures, and new results take the place of our old ones.
+/* With QUEUE_FLAG_UNVERIFIED the message is checked by its signatures, and new results take the place of our old ones.
  * With QUEUE_FLAG_STORED those are removed in any case. */
 MUST_CHECK enum err local_dmarc_check(struct backend *b, const struct local_dmarc_config *cfg,
                                       const struct local_dmarc_mail *mail, struct local_dmarc_outcome *out);

@@ -1,5 +1,5 @@
-/* A message that is held back until it is judged: its header in memory, where fields can be changed, and its body in a
- * spool. Lines of the header end in CRLF. */
+/* A message that waits in the frontend while it is checked. Its header is in memory, where fields can be changed, and
+ * its body is in a spool. Lines of the header end in CRLF. */
 #ifndef FRONTEND_MAIL_SPOOLED_MESSAGE_H
 #define FRONTEND_MAIL_SPOOLED_MESSAGE_H
 
@@ -51,7 +51,7 @@ MUST_CHECK enum err spooled_field_replace(struct spooled_message *h, struct slic
 MUST_CHECK enum err spooled_header_replace(struct spooled_message *h, struct slice fields);
 /* nth 0: all of that name. */
 void spooled_field_remove(struct spooled_message *h, struct slice name, uint32_t nth);
-/* Removes the Authentication-Results fields that claim this name. Breathes. */
+/* Removes the Authentication-Results fields that claim this name. Yields. */
 void spooled_results_drop(struct spooled_message *h, const char *authserv_id);
 /* The last change. A message that was cut gets an empty line behind its fields, so that no reader takes for a field
  * what nobody has looked at. */

@@ -1,4 +1,4 @@
-/* What all who send mail need. */
+/* The settings for sending mail, shared by all callers of submit.h. */
 #ifndef FRONTEND_MAIL_SUBMIT_CONFIG_H
 #define FRONTEND_MAIL_SUBMIT_CONFIG_H
 

@@ -12,7 +12,7 @@ extern "C" {
 
 struct submit_rcpt {
     char *address;
-    char *domain; /* in small letters, as DNS spells it */
+    char *domain; /* in lower case, as DNS spells it */
     char *orcpt;
     uint32_t notify;       /* QUEUE_NOTIFY_* */
     uint32_t ret;          /* QUEUE_FLAG_RET_*, where a script has asked for it */

@@ -38,7 +38,7 @@ struct managesieve_frame {
     uint64_t literal_bytes; /* announced by this command so far */
     uint64_t literal_left;
     enum managesieve_literal_state state;
-    uint64_t number; /* in the mark */
+    uint64_t number; /* in the literal's header */
 };
 
 /* The caller bounds the literals: it refuses those that it has no room for. */

@@ -1,5 +1,5 @@
-/* What we say: strings, and OK, NO and BYE with response codes (RFC 5804, 1.3). Each function returns OK, or the error
- * that ends the session. */
+/* Replies: strings, and OK, NO and BYE with response codes (RFC 5804, 1.3). Each function returns OK, or the error that
+ * ends the session. */
 #ifndef FRONTEND_MANAGESIEVE_MANAGESIEVE_REPLY_H
 #define FRONTEND_MANAGESIEVE_MANAGESIEVE_REPLY_H
 

@@ -82,7 +82,7 @@ MUST_CHECK enum err conn_read(struct conn *c, uint64_t timeout_ms);
 /* Queues bytes (copied). Blocks the fiber while more than the high-water mark is unsent (the client's socket gives the
  * back-pressure); ERR_CLOSED when the peer is gone or too slow (slow-client eviction, by write_stall_ms, or earlier
  * when fibers are short and nobody has been slower). Output leaves when the fiber blocks or returns, so that many small
- * writes are one send. Also breathes (fiber.h). */
+ * writes are one send. Also yields (fiber.h). */
 MUST_CHECK enum err conn_write(struct conn *c, const void *p, size_t n);
 MUST_CHECK enum err conn_write_slice(struct conn *c, struct slice s);
 MUST_CHECK enum err conn_write_str(struct conn *c, const char *z);

@@ -1,7 +1,7 @@
 /* The inside of a connection, for conn*.c and server*.c only.
  *
  * All decisions are made in one place, conn_turn (conn.c), on the loop's stack: completions, timers and fibers only
- * note what happened and defer a turn. */
+ * record what happened and defer a turn. */
 #ifndef FRONTEND_NET_CONN_INTERNAL_H
 #define FRONTEND_NET_CONN_INTERNAL_H
 
@@ -140,7 +140,7 @@ void conn_heard(struct conn *c);
 
 /* conn_in.c */
 void conn_in_received(struct conn *c, const uint8_t *p, int n);
-/* Moves raw input into the plain input as far as it fits; notes end of file and errors. */
+/* Moves raw input into the plain input as far as it fits; records end of file and errors. */
 void conn_in_refill(struct conn *c);
 /* Starts or stops receiving as the buffers demand. */
 void conn_in_pace(struct conn *c);

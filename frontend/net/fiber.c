@@ -47,7 +47,7 @@ void __tsan_switch_to_fiber(void *fiber, unsigned flags);
 #define REMAP_AFTER_MS 200   /* when the system maps no further stack */
 #define FIBERS_MAX_DEFAULT 4096
 
-#define ROUND_MS 5 /* a breathing fiber gives way when the round has lasted this long */
+#define ROUND_MS 5 /* a yielding fiber gives way when the round has lasted this long */
 #define SLICE_MS 2 /* but it may always run for this long */
 
 #ifndef MADV_GUARD_INSTALL

@@ -1,7 +1,7 @@
 /* Fibers: commands are straight-line code on small pooled stacks (mmap with a guard page). A fiber belongs to one loop
  * (thread) for life and runs only there. Only a running command has one; idle connections have none.
  *
- * Blocking points are few and named: conn_read, conn_write (back-pressure, breath), conn_pause, backend_call,
+ * Blocking points are few and named: conn_read, conn_write (back-pressure, yield), conn_pause, backend_call,
  * fiber_sleep, fiber_yield and fiber_park itself. Everything else runs to completion. Switches are annotated for ASan
  * and TSan. */
 #ifndef FRONTEND_NET_FIBER_H

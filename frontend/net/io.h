@@ -1,5 +1,6 @@
-/* Sockets by completions: what is asked for is done by the kernel and reported later, from io_dispatch, on the loop's
- * thread. Two implementations: io_ring.c (io_uring) and io_epoll.c. One struct io a loop, one thread, but io_wake.
+/* Sockets by completions: the kernel carries out each request, and its completion is delivered later, from io_dispatch,
+ * on the loop's thread. Two implementations: io_ring.c (io_uring) and io_epoll.c. One struct io a loop, one thread, but
+ * io_wake.
  *
  * A socket is a slot with a generation: a completion that comes after io_close finds another generation and is dropped,
  * it never reaches a socket that reuses the slot. Memory handed to io_send belongs to the operation until sent() is

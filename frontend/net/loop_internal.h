@@ -49,7 +49,7 @@ struct fiber_pool {
 void fiber_pool_init(struct loop *l, unsigned fibers_max);
 /* Unmaps every stack. Fibers that are still parked are abandoned: what their stacks own is lost. */
 void fiber_pool_fini(struct loop *l);
-/* Runs the fibers that were runnable at the call, and one of those that breathe. */
+/* Runs the fibers that were runnable at the call, and one of those that yield. */
 void fiber_pool_run(struct loop *l);
 bool fiber_pool_can_run(const struct loop *l);
 /* As fiber_spawn. operators: beyond the limit, and from the reserve. */

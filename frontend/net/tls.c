@@ -240,7 +240,7 @@ static const struct tls_identity *choose_default(const struct tls_context *ctx, 
     return file_or_issued(tls_cert_store_any(&ctx->files), tls_cert_store_any(&ctx->issued), now_s);
 }
 
-/* Returns the time by which certificates are judged. */
+/* Returns the time by which certificates are checked. */
 static int64_t check_begin(struct tls_context *ctx)
 {
     int rc = pthread_rwlock_rdlock(&ctx->lock);

@@ -31,7 +31,7 @@ MUST_CHECK enum err tls_cert_store_add(struct tls_cert_store *s, const struct tl
                                        struct tls_identity *id);
 void tls_cert_store_remove(struct tls_cert_store *s, const char *source);
 
-/* These return NULL when there is none. The shelf keeps its reference. */
+/* These return NULL when there is none. The store keeps its reference. */
 struct tls_identity *tls_cert_store_from(const struct tls_cert_store *s, const char *source);
 struct tls_identity *tls_cert_store_any(const struct tls_cert_store *s);
 

@@ -1,4 +1,4 @@
-/* What tls*.c share. BoringSSL's types stay inside them. */
+/* Shared by tls*.c. BoringSSL's types stay inside them. */
 #ifndef FRONTEND_NET_TLS_INTERNAL_H
 #define FRONTEND_NET_TLS_INTERNAL_H
 

@@ -179,7 +179,7 @@ enum err tls_session_new_client(struct tls_client *client, const struct tls_peer
     SSL_set_custom_verify(tls->ssl, SSL_VERIFY_PEER, on_server_certificate);
     if (peer->name != NULL && !tls_name_is_address(peer->name)) { /* RFC 6066, 3 */
         (void)SSL_set_tlsext_host_name(tls->ssl,
-                                       peer->name); /* without it the server's default certificate is judged */
+                                       peer->name); /* without it the server's default certificate is checked */
     }
     *out_tls = tls;
     return OK;

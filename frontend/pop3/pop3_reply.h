@@ -1,4 +1,4 @@
-/* What we say: the mapping from enum err to -ERR with response codes (RFC 2449, 8; RFC 3206), and the ways a reply is
+/* Replies: the mapping from enum err to -ERR with response codes (RFC 2449, 8; RFC 3206), and the ways a reply is
  * written. */
 #ifndef FRONTEND_POP3_POP3_REPLY_H
 #define FRONTEND_POP3_POP3_REPLY_H

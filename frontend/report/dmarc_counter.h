@@ -24,7 +24,7 @@ struct dmarc_event {
     enum dmarc_override override;
 };
 
-/* sender: the address that our reports come from; it outlives the tally. every_ms: how often sums are stored. */
+/* sender: the address that our reports come from; it outlives the counter. every_ms: how often sums are stored. */
 MUST_CHECK enum err dmarc_counter_open(struct backend *b, const char *sender, uint64_t every_ms,
                                        struct dmarc_counter **out);
 /* Stores what is left. NULL is fine. */

@@ -20,7 +20,7 @@ struct dmarc_row {
 
 /* Whether the message belongs in a report. sender: as for dmarc_counter_open. */
 bool dmarc_row_wanted(const struct dmarc_event *event, const char *sender);
-/* The number of messages is left 0. Signatures are left out where the count would be too large for a tally. */
+/* The number of messages is left 0. Signatures are left out where the count would be too large for a report_counter. */
 void dmarc_row_make(const struct dmarc_event *event, uint32_t day, struct dmarc_row *out);
 
 #ifdef __cplusplus

@@ -18,7 +18,7 @@
 
 METRIC_GAUGE(metric_leader, "pillarbox_report_leader", "1 on the frontend that sends reports");
 
-/* All of it belongs to the chore's thread. */
+/* All of it belongs to the reporter's thread. */
 struct reporter {
     struct reporter_config cfg;
     struct dns *dns;

@@ -76,10 +76,10 @@ struct sieve_facts {
     const char *authserv_id; /* Authentication-Results of this name can be neither added nor deleted */
     const char *remote_host;
     const char *remote_ip;
-    const char *unique; /* letters and digits that no other message has: for the letters' Message-IDs */
+    const char *unique; /* letters and digits that no other message has: for the Message-IDs of generated messages */
     int64_t now_s;
     int16_t zone_min; /* the local zone, east of UTC */
-    bool junk;        /* the message was judged to be spam */
+    bool junk;        /* the message was found to be spam */
     /* At IMAP's occasions. Flags have spaces between them. */
     const char *flags;
     const char *cause; /* APPEND, COPY or FLAG */
@@ -112,7 +112,7 @@ struct sieve_host {
     enum err (*mailbox)(void *user, enum sieve_mailbox_by by, struct slice text, struct sieve_mailbox *out);
     /* An entry of RFC 5464. An empty mailbox is the server. */
     enum err (*metadata)(void *user, struct slice mailbox, struct slice entry, struct slice *out_value);
-    /* OK: the owner's account remembers this mark, and its time is not over. */
+    /* OK: the owner's account has this duplicate record, and it has not expired. */
     enum err (*dup_record)(void *user, struct slice key);
     /* OK: the owner may send mail from this address. */
     enum err (*identity)(void *user, struct slice address);
@@ -135,7 +135,7 @@ extern const struct sieve_limits sieve_limits_default;
 /* Something for the account to remember. Keys are texts of any length, and different kinds have different keys. */
 struct sieve_dup_record {
     struct slice key;
-    uint32_t seconds; /* 0: there is no mark */
+    uint32_t seconds; /* 0: there is no duplicate record */
     bool renew;       /* if it is there already, its time begins again */
 };
 
@@ -147,7 +147,7 @@ struct sieve_copy {
     const char *flags;       /* valid and different ones, with spaces between them; NULL: the script has said nothing */
 };
 
-/* Where a redirect or a letter goes. */
+/* Where a redirect or a generated message goes. */
 struct sieve_address {
     const char *address; /* an addr-spec that is fit for RCPT */
     const char *notify;  /* of redirect-dsn, in capitals; "": not said */
@@ -169,7 +169,7 @@ struct sieve_generated {
     const char *author;       /* the address in From, whose domain signs */
     const char *const *to;
     uint32_t n_to;
-    struct sieve_dup_record once; /* it is sent only if the mark is not there, and leaves it */
+    struct sieve_dup_record once; /* it is sent only if the duplicate record is not there, and leaves it */
     struct sieve_copy *fcc;       /* NULL: none */
 };
 
@@ -184,7 +184,7 @@ struct sieve_action {
     struct slice header;
     struct sieve_copy copy;           /* STORE */
     struct sieve_address to;          /* REDIRECT */
-    struct sieve_generated generated; /* LETTER */
+    struct sieve_generated generated; /* GENERATED */
     struct slice reason;              /* REJECT */
     bool ereject;
 };
@@ -195,8 +195,8 @@ struct sieve_result {
     uint32_t n_actions;
     struct sieve_dup_record *dup_records; /* of duplicate tests, to be left if the actions are carried out */
     uint32_t n_dup_records;
-    /* Not NULL: this script, which may be an included one, has had the problem. The actions and marks of its script of
-     * the chain are left out, later scripts have not run, and the message is kept. */
+    /* Not NULL: this script, which may be an included one, has had the problem. The actions and duplicate records of
+     * its script of the chain are left out, later scripts have not run, and the message is kept. */
     const struct sieve_script *failed;
     struct sieve_problem problem;
 };

@@ -1,4 +1,4 @@
-/* The actions and marks of a run: their limits, which ones are the same, and which exclude each other. */
+/* The actions and duplicate records of a run: their limits, which ones are the same, and which exclude each other. */
 #include "frontend/sieve/sieve_flags.h"
 #include "frontend/sieve/sieve_machine.h"
 #include "proto/base/minmax.h"

@@ -37,7 +37,7 @@ enum sieve_type {
 
 /* A set of tags is an array that ends with a tag without a name. */
 struct sieve_tag {
-    const char *name; /* in small letters, without the colon */
+    const char *name; /* in lower case, without the colon */
     enum sieve_type type;
     enum sieve_extension extension; /* what `require` must have named */
     const char *group;              /* tags of one group exclude each other; words for a message, as "match type" */
@@ -165,7 +165,7 @@ bool sieve_is_constant(const struct sieve_argument *argument, uint32_t index);
 /* Whether the script has required the extension, or has found it with `ihave`. */
 bool sieve_has_extension(const struct sieve_call *call, enum sieve_extension extension);
 
-/* These note the script's problem and return ERR_INVAL, both in `check` and in a run. The text is cut to fit and made
+/* These record the script's problem and return ERR_INVAL, both in `check` and in a run. The text is cut to fit and made
  * one line of UTF-8, so it may quote the script: "no such zone: \"%.*s\"", SIEVE_SHOWN(zone). */
 MUST_CHECK __attribute__((format(printf, 2, 3))) enum err sieve_fail(const struct sieve_call *call, const char *format,
                                                                      ...);
@@ -245,12 +245,12 @@ MUST_CHECK enum err sieve_copy_check(struct sieve_call *call, const struct sieve
 MUST_CHECK enum err sieve_copy_read(struct sieve_call *call, const struct sieve_argument *mailbox,
                                     struct sieve_copy *out);
 
-/* Fills in `script`, `line` and `header`, and holds the limits: `letters` counts the kind NOTIFY. What the action
- * points at must lie in the run's arena. The implicit keep is not touched. */
+/* Fills in `script`, `line` and `header`, and enforces the limits: `notifications` counts the kind NOTIFY. What the
+ * action points at must lie in the run's arena. The implicit keep is not touched. */
 MUST_CHECK enum err sieve_action_add(struct sieve_call *call, const struct sieve_action *action);
 /* The actions so far, of all scripts of the run. Valid until the next one is added. */
 const struct sieve_action *sieve_actions(const struct sieve_call *call, uint32_t *out_n);
-/* Copies the key. Of marks with the same key the result has one, with the later call's time. */
+/* Copies the key. Of duplicate records with the same key the result has one, with the later call's time. */
 MUST_CHECK enum err sieve_dup_record_add(struct sieve_call *call, struct sieve_dup_record dup_record);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/* What the parts of the compiler share. */
+/* Shared by the files of the compiler. */
 #ifndef FRONTEND_SIEVE_SIEVE_COMPILER_H
 #define FRONTEND_SIEVE_SIEVE_COMPILER_H
 

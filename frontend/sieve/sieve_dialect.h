@@ -27,8 +27,8 @@ MUST_CHECK enum err sieve_dialect_run(const struct sieve_dialect *dialect, const
 void *sieve_dialect_user(const struct sieve_call *call);
 /* What the run would give if it ended now. */
 MUST_CHECK enum err sieve_dialect_result(struct sieve_call *call, struct sieve_result *out);
-/* Forgets actions, marks, edits of the header and all of sieve_state, and looks at the job's message anew, which the
- * caller may have changed. Variables and flags stay. The job's facts may be changed at any time. */
+/* Forgets actions, duplicate records, edits of the header and all of sieve_state, and looks at the job's message anew,
+ * which the caller may have changed. Variables and flags stay. The job's facts may be changed at any time. */
 void sieve_dialect_restart(struct sieve_call *call);
 
 #ifdef __cplusplus

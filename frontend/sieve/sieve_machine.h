@@ -1,4 +1,4 @@
-/* What the parts of the evaluator share. */
+/* Shared by the files of the evaluator. */
 #ifndef FRONTEND_SIEVE_SIEVE_MACHINE_H
 #define FRONTEND_SIEVE_SIEVE_MACHINE_H
 
@@ -62,7 +62,7 @@ struct sieve_machine {
     struct sieve_eval eval; /* the first member, for sieve_machine_of */
     const struct sieve_job *job;
     const struct sieve_dialect *dialect;
-    /* The job's host and message behind functions that note their errors. */
+    /* The job's host and message behind functions that record their errors. */
     struct sieve_host host;
     struct sieve_message message;
     enum err host_error;

@@ -1,4 +1,4 @@
-/* What the commands and tests that name mailboxes and metadata share. */
+/* Shared by the commands and tests that name mailboxes and metadata. */
 #ifndef FRONTEND_SIEVE_SIEVE_MAILBOX_H
 #define FRONTEND_SIEVE_SIEVE_MAILBOX_H
 

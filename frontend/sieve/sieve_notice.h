@@ -1,4 +1,5 @@
-/* Letters that no command writes, since the caller decides whether they are sent. They lie in the arena. ERR_NOMEM. */
+/* Generated messages that no command writes, since the caller decides whether they are sent. They lie in the arena.
+ * ERR_NOMEM. */
 #ifndef FRONTEND_SIEVE_SIEVE_NOTICE_H
 #define FRONTEND_SIEVE_SIEVE_NOTICE_H
 
@@ -12,8 +13,8 @@ extern "C" {
 MUST_CHECK enum err sieve_notice_refusal(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_action *reject, struct arena *arena,
                                          struct sieve_generated *out);
-/* Tells the owner that a script has failed on a message, which was kept. It goes to nobody: its fcc is a keep. Its mark
- * is the same for the same problem of the same program. */
+/* Tells the owner that a script has failed on a message, which was kept. It goes to nobody: its fcc is a keep. Its
+ * duplicate record is the same for the same problem of the same program. */
 MUST_CHECK enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                                          const struct sieve_script *script, const struct sieve_problem *problem,
                                          struct arena *arena, struct sieve_generated *out);

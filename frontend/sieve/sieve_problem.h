@@ -1,4 +1,4 @@
-/* Words for the author of a script, which may quote any bytes. */
+/* Error texts for the author of a script. They may quote any bytes. */
 #ifndef FRONTEND_SIEVE_SIEVE_PROBLEM_H
 #define FRONTEND_SIEVE_SIEVE_PROBLEM_H
 

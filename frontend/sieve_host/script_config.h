@@ -1,4 +1,4 @@
-/* What all who run scripts need. */
+/* The settings for running scripts, shared by all callers. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_CONFIG_H
 
@@ -21,7 +21,7 @@ struct script_config {
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */
     uint32_t generated_hour;
-    bool generated_from_user; /* letters have their author as reverse-path, in place of the null path */
+    bool generated_from_user; /* generated messages have their author as reverse-path, in place of the null path */
     bool detail_folders;      /* as in smtp_server_config, and so is the next */
     bool relay_accept;
 };

@@ -93,9 +93,9 @@ static bool only_stores_as(const struct sieve_result *result, struct slice heade
     return result->failed == NULL;
 }
 
-/* Another delivery may leave the marks that the run has missed before ours is committed. So the scripts run once more,
- * as if it had, and storage chooses. RFC 7352 allows to miss such a duplicate, which happens where the second run does
- * more than to store or to discard. */
+/* Another delivery may leave the duplicate records that the run has missed before ours is committed. So the scripts run
+ * once more, as if it had, and storage chooses. RFC 7352 allows to miss such a duplicate, which happens where the
+ * second run does more than to store or to discard. */
 static enum err plan_otherwise(struct deciding *d, struct script_version *own)
 {
     struct sieve_result second;
@@ -170,8 +170,8 @@ static enum err refusal_text(struct slice reason, struct arena *arena, const cha
     return OK;
 }
 
-/* The letter comes from the address that the message was for. If that has only forwarded it to the owner, the owner's
- * words must not leave in its name. */
+/* The generated message comes from the address that the message was for. If that has only forwarded it to the owner,
+ * the owner's words must not leave in its name. */
 static enum err write_refusal(struct deciding *d, const struct sieve_action *reject, struct sieve_generated *out)
 {
     struct sieve_facts facts = d->facts;
@@ -217,7 +217,8 @@ static enum err find_own_version(struct deciding *d, struct script_version **out
     return script_plan_version(&d->plan, d->message.header, out);
 }
 
-/* Nobody hears of it if a part finds the mailbox full. So the caller's request asks for the room of all copies. */
+/* Nobody hears of it if a pending delivery finds the mailbox full. So the caller's request asks for the room of all
+ * copies. */
 static enum err give_outcome(struct deciding *d, Pb__Outcome *o)
 {
     for (uint32_t i = 0; i < d->plan.n_versions; i++) {
@@ -307,7 +308,8 @@ static enum err run_and_carry_out(struct deciding *d)
     return carry_out(d);
 }
 
-/* Another try would fail in the same way, and the mail would bounce in the end. Parts that were committed expire. */
+/* Another try would fail in the same way, and the mail would bounce in the end. Pending deliveries that were committed
+ * expire. */
 static enum err keep_instead(struct deciding *d, enum err why)
 {
     struct sieve_action keep = {.kind = SIEVE_ACTION_STORE, .header = d->message.header, .copy.special_use = ""};

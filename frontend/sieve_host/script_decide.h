@@ -1,5 +1,5 @@
 /* Runs the scripts of one recipient of a message, and turns their actions into what a DELIVER or SEND takes for that
- * recipient (deploy/docs/adr/0015). What needs a body of its own is committed here as a dormant part, which has no
+ * recipient (deploy/docs/adr/0015). What needs a body of its own is committed here as a pending delivery, which has no
  * effect unless the caller's request names it. Only on a fiber. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_DECIDE_H
@@ -40,7 +40,8 @@ struct script_recipient {
     struct upload_commit_shard commit_shard; /* of the caller's request */
     bool alone;                              /* nobody else gets the message, so its header may be changed in place */
     bool refusable;                          /* the caller can tell the sender of a reject itself */
-    size_t room_bytes;                       /* for the outcome in the caller's request; a larger one becomes a part */
+    size_t room_bytes;                       /* for the outcome in the caller's request; a larger one becomes a pending
+                                              * delivery */
     size_t pending_max;                      /* that the request has left; a script that needs more has a problem */
 };
 
@@ -49,14 +50,14 @@ struct script_recipient {
 
 struct script_decision {
     bool ran;   /* false: there is no script, and the recipient gets a plain copy */
-    bool plain; /* the scripts ask for no more than that copy, so only the parts are needed */
+    bool plain; /* the scripts ask for no more than that copy, so only the pending deliveries are needed */
     ProtobufCBinaryData outcome;
     uint64_t pending_ids[SCRIPT_PENDING_MAX];
     size_t n_pending_ids;
     size_t room_bytes;           /* that it takes */
     bool stores;                 /* some mailbox gets a copy */
     const char *refusal;         /* not NULL: it is rejected, for this reason, which is one line of ASCII */
-    bool refusal_sent;           /* the last part tells the sender of it */
+    bool refusal_sent;           /* the last pending delivery tells the sender of it */
     struct send_ticket *tickets; /* for send_limits_end_outcomes, after the caller's request */
 };
 

@@ -24,8 +24,8 @@ struct script_delivery {
     struct upload_commit_shard commit_shard; /* whose entry commits it */
     Pb__QueueRef **settles;                  /* the queue's rows that this entry removes */
     size_t n_settles;
-    /* An account in another shard than the home gets the message later, and may refuse it then. That becomes a notice
-     * of this message, as `notify` (QUEUE_NOTIFY_*) asks. NULL: nobody is told. */
+    /* An account in another shard than the commit shard gets the message later, and may refuse it then. That becomes a
+     * notice of this message, as `notify` (QUEUE_NOTIFY_*) asks. NULL: nobody is told. */
     const Pb__QueueMessage *told;
     uint32_t notify;
     bool notice; /* these two as in Recipient */
@@ -38,9 +38,9 @@ struct script_delivery {
 MUST_CHECK enum err script_deliver(const struct script_config *cfg, const struct script_delivery *d,
                                    struct spooled_message *mail, struct arena *arena, const char **out_reason);
 
-/* For a message that is in a mailbox already: queues the redirects and letters of a result, within the account's
- * limits, and tells the owner of its problem. The caller does the STORE actions. mail may be NULL if there is no
- * redirect. *out_keep: a redirect was refused, so the message must stay. */
+/* For a message that is in a mailbox already: queues the redirects and generated messages of a result, within the
+ * account's limits, and tells the owner of its problem. The caller does the STORE actions. mail may be NULL if there is
+ * no redirect. *out_keep: a redirect was refused, so the message must stay. */
 MUST_CHECK enum err script_send(const struct script_config *cfg, struct account_ref *a, const struct sieve_job *job,
                                 const struct sieve_result *result, const struct spooled_message *mail, bool *out_keep);
 

@@ -7,8 +7,8 @@
 
 #define ARENA_BYTES 4096
 
-/* Marks are stored, so these never change. They need not be secret: to make a message collide with another one takes
- * its text, and who has that can send the same Message-ID. */
+/* Duplicate records are stored, so these never change. They need not be secret: to make a message collide with another
+ * one takes its text, and whoever has that can send the same Message-ID. */
 static const uint8_t hash_keys[2][16] = {{'m', 'a', 'r', 'k', 1}, {'m', 'a', 'r', 'k', 2}};
 
 struct u128 script_dup_records_key(struct slice text)

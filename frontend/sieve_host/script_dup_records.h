@@ -1,4 +1,5 @@
-/* What an account remembers for its scripts (proto/schema/outcome.proto). Deliveries write it. */
+/* Reads an account's duplicate records: what `vacation`, `duplicate` and `redirect` remember
+ * (proto/schema/outcome.proto). Deliveries write them. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_DUP_RECORDS_H
 
@@ -8,7 +9,7 @@
 extern "C" {
 #endif
 
-/* The 16 bytes under which a mark of any length is stored. */
+/* The 16 bytes under which a duplicate record of any length is stored. */
 struct u128 script_dup_records_key(struct slice text);
 /* 0: it is not there. Blocks the fiber, and fails as backend_call does. */
 MUST_CHECK enum err script_dup_records_read(struct backend *b, struct account_ref *a, struct slice text,

@@ -15,7 +15,7 @@ struct script_host {
     struct account_ref *account;
     struct arena *arena;    /* the run's */
     void *user;             /* the caller's: a trace gets this struct */
-    bool dup_records_known; /* every mark is said to be there */
+    bool dup_records_known; /* every duplicate record is said to be there */
     bool dup_record_missed; /* one was asked for that is not there */
     uint32_t calls;         /* to storage so far */
 };

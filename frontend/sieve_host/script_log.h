@@ -10,7 +10,7 @@ extern "C" {
 
 /* The actions of a run, and the plan's problem. */
 void script_log_run(const struct script_plan *p, const struct sieve_result *result);
-/* A letter is left out. why: as of script_queue_add, or ERR_THROTTLED. */
+/* A generated message is left out. why: as of script_queue_add, or ERR_THROTTLED. */
 void script_log_unsent(const struct script_plan *p, const char *to, enum err why);
 void script_log_waiting(void);
 

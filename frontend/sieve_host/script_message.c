@@ -4,7 +4,7 @@
 
 static enum err read_spool(void *user, uint64_t offset, struct buf *room, struct slice *out)
 {
-    TRY(script_slot_expect(0)); /* a run that has got no large turn ends here, and not after all its tests */
+    TRY(script_slot_expect(0)); /* a run that has got no large slot ends here, and not after all its tests */
     return spool_read(user, offset, room, out);
 }
 

@@ -137,7 +137,7 @@ enum err script_pending_commit_charged(const struct script_pending *pending_ids,
     return commit_with_version(pending_ids, &v->charged, &theirs, v);
 }
 
-/* --- letters --- */
+/* --- generated messages --- */
 
 static enum err generated_write(void *held, struct slice bytes)
 {
@@ -145,7 +145,7 @@ static enum err generated_write(void *held, struct slice bytes)
     return spooled_write(held, bytes, &body);
 }
 
-/* A letter that leaves is downgraded before it is signed, as a user's own mail is. */
+/* A generated message that leaves is downgraded before it is signed, as a user's own mail is. */
 static enum err generated_spool(const struct sieve_generated *generated, const struct submit_rcpts *to,
                                 struct spooled_message *io)
 {
@@ -178,8 +178,8 @@ static enum err generated_address(struct script_plan *p, const struct sieve_gene
     return e;
 }
 
-/* sieve.reply_sender=user. A letter with a sender can be bounced or refused, and so can the answer to that. So only one
- * letter a week that answers automatic mail gets a sender; *out_dup_record remembers it. */
+/* For sieve.reply_sender=user. A generated message with a sender can be bounced or refused, and so can the answer to
+ * that. So only one message a week that answers automatic mail gets a sender; *out_dup_record remembers it. */
 static enum err generated_give_sender(const struct script_plan *p, struct sieve_generated *io,
                                       struct sieve_dup_record *out_dup_record)
 {
@@ -200,7 +200,7 @@ static enum err generated_give_sender(const struct script_plan *p, struct sieve_
     return OK;
 }
 
-/* notify: as NOTIFY has it. mark: one more to leave, unless its time is 0. */
+/* notify: as NOTIFY has it. dup_record: one more to leave, unless its time is 0. */
 static enum err commit_generated(const struct script_pending *pending_ids, const struct sieve_generated *generated,
                                  const char *notify, struct sieve_dup_record dup_record)
 {

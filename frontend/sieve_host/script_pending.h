@@ -1,4 +1,5 @@
-/* Commits an outcome that has a body of its own. Calls block, and fail as backend_call does. */
+/* Commits an outcome that has a body of its own as a pending delivery (storage/apply/pending.h). Calls block, and fail
+ * as backend_call does. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_PENDING_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_PENDING_H
 
@@ -8,24 +9,25 @@
 extern "C" {
 #endif
 
-/* The parts of one run. */
+/* The pending deliveries of one run. */
 struct script_pending {
     struct script_plan *plan;
     uint64_t run;                 /* Outcome.message of them all */
-    const Pb__Outcome *condition; /* not NULL: its `unless` holds for the parts that have none */
-    struct script_decision *out;  /* NULL: there is no delivery to wait for, and parts take effect at once */
+    const Pb__Outcome *condition; /* not NULL: its `unless` holds for the pending deliveries that have none */
+    struct script_decision *out;  /* NULL: there is no delivery to wait for, and pending deliveries take effect at
+                                   * once */
 };
 
 /* The outcome lies in the arena. ERR_LIMIT: storage would not take it. */
 MUST_CHECK enum err script_pending_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out);
 MUST_CHECK enum err script_pending_commit_version(const struct script_pending *pending_ids, struct script_version *v);
 /* Storage counts mail for the account in whose queue it is. So redirects that count against another user's limits are
- * taken out of the version, and become a part for that user. */
+ * taken out of the version, and become a pending delivery for that user. */
 MUST_CHECK enum err script_pending_commit_charged(const struct script_pending *pending_ids, struct script_version *v);
-/* Leaves out a letter that nobody can get, or that would pass the hour's limit. */
+/* Leaves out a generated message that nobody can get, or that would pass the hour's limit. */
 MUST_CHECK enum err script_pending_commit_generated(const struct script_pending *pending_ids,
                                                     const struct sieve_generated *generated);
-/* The letters among the actions, and the notice of the plan's problem unless the owner has had it. */
+/* The generated messages among the actions, and the notice of the plan's problem unless the owner has had it. */
 MUST_CHECK enum err script_pending_commit_all_generated(const struct script_pending *pending_ids,
                                                         const struct sieve_result *result);
 

@@ -134,7 +134,7 @@ bool script_plan_has_copies(const struct script_plan *p)
     return p->skips_copies;
 }
 
-/* --- marks --- */
+/* --- duplicate records --- */
 
 static enum err key_of_dup_record(struct arena *arena, struct slice text, ProtobufCBinaryData *out)
 {

@@ -1,6 +1,6 @@
 /* Turns the actions of a run into outcomes. An outcome is about one body, so there is one for each header that the
- * actions have, and one for each letter. An action that cannot be done is a problem, and the message is kept in its
- * place. All of it lies in the host's arena. Calls block, and fail as backend_call does. */
+ * actions have, and one for each generated message. An action that cannot be done is a problem, and the message is kept
+ * in its place. All of it lies in the host's arena. Calls block, and fail as backend_call does. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_PLAN_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_PLAN_H
 
@@ -44,7 +44,7 @@ struct script_plan {
     struct send_ticket *tickets; /* of the mails that count against limits on sending */
 };
 
-/* The caller has set what stands before `versions`, and skips_copies. Letters and rejects are left to it. */
+/* The caller has set what stands before `versions`, and skips_copies. Generated messages and rejects are left to it. */
 MUST_CHECK enum err script_plan_make(struct script_plan *p, const struct sieve_result *result);
 /* The version with this header; a new one if there is none. ERR_LIMIT: there are too many. */
 MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out);
@@ -52,12 +52,12 @@ MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice head
  * which the caller has made with spooled_init. */
 MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v,
                                         struct spooled_message *room, struct spooled_message *out);
-/* Adds a copy to an outcome. action NULL: it is a copy of a letter, which a keep puts into INBOX. */
+/* Adds a copy to an outcome. action NULL: it is a copy of a generated message, which a keep puts into INBOX. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);
 MUST_CHECK enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_record *dup_records,
                                             uint32_t n, Pb__Outcome *io);
-/* Makes the outcome depend on the marks that it has so far. */
+/* Makes the outcome depend on the duplicate records that it has so far. */
 MUST_CHECK enum err script_plan_unless(struct script_plan *p, Pb__Outcome *io);
 /* Only the first problem is told. what: a name or an address that the script has given. */
 void script_plan_problem(struct script_plan *p, const struct sieve_action *action, const char *text, const char *what);

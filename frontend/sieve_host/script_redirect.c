@@ -10,7 +10,8 @@
 #define ID_BYTES_MAX 1000
 #define REDIRECTED_S (24 * 3600)
 
-/* The mark that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored one. */
+/* The duplicate record that a redirect of this message leaves. ERR_NOTFOUND: the message has no id, or is a stored
+ * one. */
 static enum err redirect_dup_record_of(struct script_plan *p, struct slice *out_key, bool *out_was_redirected)
 {
     struct slice rest = p->job->message->header;

@@ -9,7 +9,7 @@
 #define HEADER_WEIGHT 4     /* a run makes a table of the fields */
 #define WAIT_MS_MAX 30000
 #define SLEEP_MS_MAX 32
-#define COUNTERS 4096 /* accounts that meet in a counter share their turns */
+#define COUNTERS 4096 /* accounts that meet in a counter share their slots */
 
 /* Shared by the loops, so the counts are atomic. */
 struct places {
@@ -19,7 +19,7 @@ struct places {
 
 static struct pool {
     struct places slots, large;
-    uint32_t growing; /* turns that wait for a large one; half of them stay for the runs that need none */
+    uint32_t growing; /* slots that wait for a large one; half of them stay for the runs that need none */
 } pools[SCRIPT_POOLS] = {
     [SCRIPT_POOL_DELIVERY] = {.slots = {.all_max = 768, .account_max = 8}, .large = {.all_max = 6, .account_max = 1}},
     [SCRIPT_POOL_IMAP] = {.slots = {.all_max = 256, .account_max = 8}, .large = {.all_max = 4, .account_max = 1}},
@@ -118,7 +118,7 @@ static struct script_slot *own_slot(void)
     return NULL;
 }
 
-/* A large turn waits for no further one, so it always ends. */
+/* A large slot waits for no further one, so it always ends. */
 static enum err slot_grow(struct script_slot *t)
 {
     struct pool *pool = &pools[t->pool];
@@ -146,7 +146,7 @@ static bool run_has_outgrown(const struct script_slot *t)
     return t->pauses > SMALL_PAUSES_MAX || t->expected_bytes + t->run->used_bytes > SMALL_BYTES_MAX;
 }
 
-/* A pause cannot fail. So a run that gets no large turn gets no more memory, and its result is dropped. */
+/* A pause cannot fail. So a run that gets no large slot gets no more memory, and its result is dropped. */
 void script_slot_pause(void)
 {
     struct script_slot *t = own_slot();

@@ -249,7 +249,7 @@ enum err script_store_activate_soon(struct backend *b, struct account_ref *a, co
     op.account = a->id.v;
     if (name[0] != '\0') {
         op.name = (char *)(uintptr_t)name;
-        TRY(script_must_exist(b, a, name)); /* a wrong name must not mark a user without scripts */
+        TRY(script_must_exist(b, a, name)); /* a wrong name must not flag a user without scripts */
         TRY(script_store_flag(b, a));
     }
     return scripts_change(b, a, METHOD_SCRIPT_ACTIVATE, &op.base);

@@ -1,6 +1,6 @@
-/* The directory's mark of a user who has had a script. Deliveries look for scripts only if RESOLVE shows the mark, so
- * it is written before any script is. Frontends may go on using an answer from before the mark for
- * BACKEND_RESOLVED_MS, which the first activation waits out. */
+/* The has-scripts flag, which the directory keeps for each user who has had a script. Deliveries look for scripts only
+ * if RESOLVE shows the flag, so it is written before any script is. Frontends may go on using an answer from before the
+ * flag for BACKEND_RESOLVED_MS, which the first activation waits out. */
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/settings.h"
 #include "frontend/sieve_host/script_store_internal.h"
@@ -8,12 +8,12 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-/* The mark's time is taken before its write, which may take this long. */
+/* The flag's time is taken before its write, which may take this long. */
 #define FLAG_WRITE_MS 1000
 /* Each of two machines knows the cluster's time within a second. */
 #define CLOCKS_APART_MS 2000
 
-/* Goes past the cache of settings, which may have the mark of a removed user of this name. ERR_NOTFOUND. */
+/* Goes past the cache of settings, which may have the flag of a removed user of this name. ERR_NOTFOUND. */
 static enum err user_flag_read(struct backend *b, const struct account_ref *a, Pb__HasScripts *out)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
@@ -68,7 +68,7 @@ enum err script_store_flag(struct backend *b, const struct account_ref *a)
     return user_flag_write(b, a, flag);
 }
 
-/* The script is active already, so no error counts here: without the mark's time all of the wait is due, and without
+/* The script is active already, so no error counts here: without the flag's time all of the wait is due, and without
  * `known` a later activation looks at that time again. */
 void script_store_flag_await(struct backend *b, const struct account_ref *a)
 {

@@ -1,4 +1,4 @@
-/* What the files of the store of scripts share. */
+/* Shared by the files of the store of scripts. */
 #ifndef FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H
 #define FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H
 
@@ -24,7 +24,7 @@ void script_reading_fini(struct script_reading *r);
 MUST_CHECK enum err script_store_read(struct backend *b, struct account_ref *a, Pb__ReadScript req,
                                       struct script_reading *out);
 
-/* Waits until no frontend can have an answer from before the mark, which the user has. */
+/* Waits until no frontend can have an answer from before the flag, which the user has. */
 void script_store_flag_await(struct backend *b, const struct account_ref *a);
 
 #endif /* FRONTEND_SIEVE_HOST_SCRIPT_STORE_INTERNAL_H */

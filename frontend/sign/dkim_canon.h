@@ -42,7 +42,7 @@ void dkim_canon_fini(struct dkim_canon *c);
 /* ERR_LIMIT: DKIM_FIELDS_BYTES_MAX. After an error only fini may follow. */
 MUST_CHECK enum err dkim_canon_write(struct dkim_canon *c, struct slice bytes);
 
-/* What all signatures of a message share. */
+/* Shared by all signatures of a message. */
 struct dkim_digest {
     uint8_t body[SHA256_DIGEST_LENGTH];
     SHA256_CTX header; /* has had the signed fields; the signature's own field comes last */

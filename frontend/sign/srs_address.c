@@ -90,7 +90,7 @@ static enum err hash_text(ProtobufCBinaryData key, uint8_t version, struct slice
 /* --- forward --- */
 
 /* If another forwarder made the address: the first forwarder's domain, and its local part behind "SRS0". That domain
- * will be in a bounce's recipient, and a stranger wrote it. */
+ * will be in a bounce's recipient, and it is untrusted. */
 static bool find_first_hop(struct slice *io_local, struct slice *io_domain)
 {
     if (has_tag(*io_local, "SRS0")) {

@@ -61,7 +61,8 @@ struct smtp_server_config {
     uint32_t errors_hard;       /* 421 and the end */
     uint32_t error_delay_ms;
     uint32_t auth_failures_max; /* of a connection */
-    uint32_t greet_delay_ms;    /* MX, with a guard: how long unknown clients must be silent before the banner */
+    uint32_t greet_delay_ms;    /* MX, with abuse control: how long unknown clients must be silent before the banner
+                                 * (postscreen's pregreet test) */
     uint64_t command_ms;        /* waiting for a command */
     uint64_t data_read_ms;      /* waiting for more data */
     uint64_t data_deadline_ms;  /* a whole DATA */

@@ -1,4 +1,5 @@
-/* What a session does against abuse. All of it may block. A status of 250 lets the client go on. */
+/* A session's abuse checks: limits, DNSBLs, greylisting and the tarpit. All of them may block. A status of 250 lets the
+ * client go on. */
 #ifndef FRONTEND_SMTP_SMTP_ABUSE_H
 #define FRONTEND_SMTP_SMTP_ABUSE_H
 
@@ -33,7 +34,7 @@ MUST_CHECK enum err smtp_abuse_login(struct smtp_session *s);
 struct smtp_status smtp_abuse_command(const struct smtp_session *s);
 /* The envelope has its sender. */
 struct smtp_status smtp_abuse_mail(struct smtp_session *s);
-/* Before a recipient is looked up, so that a client which DNS lists refuse does not learn who exists. */
+/* Before a recipient is looked up, so that a client which DNSBLs refuse does not learn who exists. */
 struct smtp_status smtp_abuse_dnsbl(struct smtp_session *s, const char *address);
 /* Before a recipient that exists is added. */
 struct smtp_status smtp_abuse_rcpt(struct smtp_session *s, const char *address);

@@ -198,7 +198,7 @@ static enum err body_finish(struct smtp_body *b)
 {
     TRY(upload_waiting(b));
     TRY(msg_parser_finish(b->parser, &b->record));
-    b->lost = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each home has its own reason */
+    b->lost = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each commit shard has its own reason */
     return OK;
 }
 

@@ -1,9 +1,9 @@
-/* The content of one message on its way in: parsed and uploaded chunk by chunk, to every home of the transaction at
- * once, so that no message is ever whole in memory. If recipients have scripts, it waits in a spool until these have
- * run. Blocks in the backend (fiber).
+/* The content of one message on its way in: parsed and uploaded chunk by chunk, to every commit shard of the
+ * transaction at once, so that no message is ever whole in memory. If recipients have scripts, it waits in a spool
+ * until these have run. Blocks in the backend (fiber).
  *
- * Its memory is charged as its bytes come, to one budget of the process. Strangers (the MX role) can take half of it,
- * so that users' and trusted servers' mail finds the rest. */
+ * Its memory is charged as its bytes come, to one budget of the process. Unauthenticated clients (the MX role) can take
+ * half of it, so that users' and trusted servers' mail finds the rest. */
 #ifndef FRONTEND_SMTP_SMTP_BODY_H
 #define FRONTEND_SMTP_SMTP_BODY_H
 
@@ -18,7 +18,7 @@ extern "C" {
 struct smtp_body {
     struct smtp_session *session;
     struct msg_parser *parser; /* from the first byte on */
-    struct upload *upload;     /* its homes are the envelope's */
+    struct upload *upload;     /* its commit shards are the envelope's */
     bool waits;                /* in `waiting`, for the scripts or for a copy with Bcc */
     struct spooled_message waiting;
     bool lost;             /* all of them have failed */
@@ -30,18 +30,18 @@ struct smtp_body {
 
 /* ERR_OVERLOAD: the budget is spent. ERR_NOMEM. */
 MUST_CHECK enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s);
-/* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget, ERR_FULL and ERR_IO of the spool; a home's failure is told at
- * the end, and the others go on. */
+/* ERR_NOMEM of the parser, ERR_OVERLOAD of the budget, ERR_FULL and ERR_IO of the spool; a commit shard's failure is
+ * told at the end, and the others go on. */
 MUST_CHECK enum err smtp_body_write(struct smtp_body *b, struct slice bytes);
 /* The envelope knows the message's Bcc fields now. Fails as smtp_body_write does. */
 MUST_CHECK enum err smtp_body_end_header(struct smtp_body *b);
 /* Charges the memory in which content waits before it is written. ERR_OVERLOAD. */
 MUST_CHECK enum err smtp_body_charge_memory(struct smtp_body *b, uint64_t bytes);
-/* All homes have failed: the rest of the message need not be parsed. */
+/* All commit shards have failed: the rest of the message need not be parsed. */
 bool smtp_body_lost(const struct smtp_body *b);
 /* More than half of what the role may take is in use: a message that stands still must make room. */
 bool smtp_body_memory_low(const struct smtp_body *b);
-/* Commits at every home, by DELIVER or SEND, and settles the envelope's targets. */
+/* Commits at every commit shard, by DELIVER or SEND, and settles the envelope's targets. */
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing);
 /* Always, and earlier when the message is refused: gives back what it holds; aborts uploads that were not delivered. */
 void smtp_body_fini(struct smtp_body *b);

@@ -124,7 +124,8 @@ void smtp_content_begin(struct smtp_content *c)
     struct smtp_session *s = c->session;
     c->head.user = s;
     c->holds = smtp_inspect_wanted(s);
-    /* A trusted server's Authentication-Results are its own to make, and the hold looks after those of held mail. */
+    /* A trusted server's Authentication-Results are its own to make, and smtp_inspect.h handles those of spooled
+     * mail. */
     if (s->role == SMTP_ROLE_SUBMISSION || (!c->holds && smtp_session_from_outside(s))) {
         c->head.hostname = slice_str(smtp_session_authserv_id(s));
     }
@@ -235,7 +236,7 @@ static enum err check_header(struct smtp_content *c)
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
-/* Text without a header may be of any length. A header that is too long to be held cannot be judged. */
+/* Text without a header may be of any length. A header that is too long to be kept in memory cannot be checked. */
 static enum err hold_bytes(struct smtp_content *c, struct slice bytes)
 {
     TRY(smtp_inspect_write(&c->inspect, bytes));

@@ -1,6 +1,6 @@
-/* The content of a message, whether DATA or BDAT brings it: our fields are added, the header is filtered and judged,
- * and the result goes to the signer and to storage, after a wait if it must be judged first. A binary message is
- * judged as it came, and converted after that. Nothing here fails: what goes wrong becomes the verdict, and from then
+/* The content of a message, whether DATA or BDAT brings it: our fields are added, the header is filtered and checked,
+ * and the result goes to the signer and to storage, after a wait if it must be checked first. A binary message is
+ * checked as it came, and converted after that. Nothing here fails: what goes wrong becomes the verdict, and from then
  * on bytes are only counted. Blocks in the backend. */
 #ifndef FRONTEND_SMTP_SMTP_CONTENT_H
 #define FRONTEND_SMTP_SMTP_CONTENT_H

@@ -31,7 +31,7 @@ static void put_bare_lf(struct smtp_dot *d, struct writer *w)
     }
 }
 
-/* The CR held back turned out to stand alone. */
+/* The CR that was pending turned out to stand alone. */
 static void put_bare_cr(struct smtp_dot *d, struct writer *w)
 {
     d->bare = true;

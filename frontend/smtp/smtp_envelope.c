@@ -50,8 +50,8 @@ enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, 
     return OK;
 }
 
-/* The same mailbox twice is one target, within a home. LMTP recipients at different homes are committed separately,
- * so each keeps its own target. */
+/* The same mailbox twice is one target, within a commit shard. LMTP recipients at different commit shards are committed
+ * separately, so each keeps its own target. */
 static bool find_target(const struct smtp_envelope *e, uint32_t commit_shard, struct account_id account,
                         const char *mailbox, uint32_t *out)
 {
@@ -121,7 +121,7 @@ uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commi
     return n;
 }
 
-/* The rows of a home's entry: recipients of its own shard, and handoffs. */
+/* The rows of a commit shard's entry: recipients of its own shard, and handoffs. */
 static uint32_t count_rows(const struct smtp_envelope *e, uint32_t commit_shard)
 {
     uint32_t shard = e->commit_shards[commit_shard].shard.v;
@@ -248,8 +248,8 @@ bool smtp_envelope_needs_queue(const struct smtp_envelope *e, const struct smtp_
     return success || (dsn && e->submitted) || e->options.release_ms != 0 || e->sent_copy;
 }
 
-/* Whether the home's request has a row for each target, and for each missed member, who is told of. An alias that needs
- * more for those alone could never get mail, so the first recipient is taken without. */
+/* Whether the commit shard's request has a row for each target, and for each missing alias member that needs a DSN. An
+ * alias with too many missing members could never get mail, so the first recipient is accepted without those rows. */
 static bool rows_fit(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     uint32_t missed = e->n_rcpts == 0 ? 0 : r->n_missed;

@@ -1,13 +1,13 @@
 /* One mail transaction: reverse-path, recipients and where their copies are committed (ARCHITECTURE, section 6, step
  * 6). Lives in the session's transaction arena; not thread-safe.
  *
- * A RCPT expands (aliases) to one or more targets. Every target has a home: the shard whose log entry makes it durable.
- * SMTP has one reply, so one home, the first target's shard, and targets elsewhere are handoff rows of that entry. LMTP
- * replies per RCPT, so each RCPT is at home in its own first target's shard, and only an alias that reaches further has
- * handoffs.
+ * A RCPT expands (aliases) to one or more targets. Every target has a commit shard: the shard whose log entry makes it
+ * durable. SMTP has one reply, so it has one commit shard, the first target's shard, and targets elsewhere are handoff
+ * rows of that entry. LMTP replies per RCPT, so each RCPT commits in its own first target's shard, and only an alias
+ * that reaches further has handoffs.
  *
- * Addresses elsewhere are remotes. Each belongs to a mail, which is queued by the entry of its home. A submission that
- * needs the queue is at home in the shard of its user. */
+ * Addresses elsewhere are remotes. Each belongs to a mail, which is queued by the entry of its commit shard. A
+ * submission that needs the queue commits in the shard of its user. */
 #ifndef FRONTEND_SMTP_SMTP_ENVELOPE_H
 #define FRONTEND_SMTP_SMTP_ENVELOPE_H
 
@@ -29,8 +29,9 @@ extern "C" {
 #define SMTP_COMMIT_SHARDS_MAX 128
 /* Recipient rows travel in one log entry beside an inline body and the record (<= 256 KiB in all). */
 #define SMTP_TARGET_BYTES_MAX (64 * 1024)
-/* Of one home: its targets in one shard, and its recipient rows (one for each target in the home's shard, one for each
- * other shard). One DELIVER takes as many whatever the size of its record (storage/apply/op/deliver.c). */
+/* Of one commit shard: its targets in one shard, and its recipient rows (one for each target in the commit shard's
+ * shard, one for each other shard). One DELIVER takes as many whatever the size of its record
+ * (storage/apply/op/deliver.c). */
 #define SMTP_COMMIT_SHARD_TARGETS_MAX 180
 #define SMTP_MAILS_MAX 100
 
@@ -47,12 +48,12 @@ struct smtp_target {
     struct smtp_dsn dsn;
     struct account_id account;
     struct shard_id shard;
-    uint32_t commit_shard; /* index into homes */
+    uint32_t commit_shard; /* index into commit_shards */
     char *mailbox;         /* folder of +detail; "" = INBOX */
     char *address;         /* RCPT's */
     char *name;            /* of the account */
     char *alias;           /* that names the account, "" without */
-    bool first;            /* of its shard at its home: targets elsewhere share one handoff row a shard */
+    bool first;            /* of its shard at its commit shard: targets elsewhere share one handoff row a shard */
     bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
     bool has_senders;      /* the account has lists of senders */
     bool has_sieve;        /* it may have scripts */
@@ -164,12 +165,12 @@ void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
 /* Whether loops leave nothing to do for a RCPT or, with NULL, for any. */
 bool smtp_envelope_loops(const struct smtp_envelope *e, const struct smtp_rcpt *r);
 
-/* Recipients and handoffs of one home, in the order of the targets, into an initialised request (memory of the arena).
- * There is room for the copy in Sent, and for failures. */
+/* Recipients and handoffs of one commit shard, in the order of the targets, into an initialised request (memory of the
+ * arena). There is room for the copy in Sent, and for failures. */
 MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t commit_shard, struct arena *arena,
                                        Pb__OpDeliver *out);
 
-/* Spreads a DELIVER's outcome over the home's targets. result may be NULL: all have `status`. */
+/* Spreads a DELIVER's outcome over the commit shard's targets. result may be NULL: all have `status`. */
 void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum err status,
                           const Pb__OpDeliverResult *result);
 

@@ -1,4 +1,4 @@
-/* What the files of the envelope share. */
+/* Shared by the files of the envelope. */
 #ifndef FRONTEND_SMTP_SMTP_ENVELOPE_INTERNAL_H
 #define FRONTEND_SMTP_SMTP_ENVELOPE_INTERNAL_H
 
@@ -15,7 +15,7 @@ MUST_CHECK enum err smtp_envelope_grow(struct smtp_envelope *e, void **io_array,
 MUST_CHECK enum err smtp_envelope_charge(struct smtp_envelope *e, size_t bytes);
 /* A RCPT leads to a target that an earlier one has reached: its wish for a notice of success still counts. */
 MUST_CHECK enum err smtp_envelope_merge_dsn(struct smtp_envelope *e, struct smtp_dsn *dsn, const struct smtp_rcpt *r);
-/* A home's targets in a shard. */
+/* A commit shard's targets in a shard. */
 uint32_t smtp_envelope_count_shard(const struct smtp_envelope *e, uint32_t commit_shard, struct shard_id shard);
 /* The first mail of a submission. */
 MUST_CHECK enum err smtp_envelope_add_user_mail(struct smtp_envelope *e);

@@ -1,4 +1,4 @@
-/* Which of a user's folders gets a message: that of "user+folder@", or the one for sent mail or for junk. */
+/* Chooses the folder that gets a message: that of "user+folder@", or the one for sent mail or for junk. */
 #ifndef FRONTEND_SMTP_SMTP_FOLDER_H
 #define FRONTEND_SMTP_SMTP_FOLDER_H
 
@@ -9,9 +9,9 @@
 extern "C" {
 #endif
 
-/* The folder of exactly this name, else the only one that differs in capitals and small letters; "" (INBOX) when there
- * is none, or there are several. While storage cannot say, the name as it is: then the delivery looks for it. In the
- * arena; NULL without memory. Blocks. */
+/* The folder of exactly this name, else the only one that differs only in case; "" (INBOX) when there is none, or there
+ * are several. While storage cannot say, the name as it is: then the delivery looks for it. In the arena; NULL without
+ * memory. Blocks. */
 char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena);
 
 /* The folder that is marked \Sent, else "Sent". In the arena. Blocks. */

@@ -39,7 +39,7 @@ struct smtp_head_people smtp_head_people_of(const struct smtp_head *h)
     return (struct smtp_head_people){buf_slice(&h->from), buf_slice(&h->senders), buf_slice(&h->resent_from)};
 }
 
-/* Writes what was held, without its Sender: fields if there is a better one. */
+/* Writes the pending fields, without its Sender: fields if there is a better one. */
 static enum err spooled_write(struct smtp_head *h, struct buf *out)
 {
     struct slice rest = buf_slice(&h->pending);

@@ -16,7 +16,7 @@
 extern "C" {
 #endif
 
-/* As much of a field is held back until its name, or the owner of an Authentication-Results field, is known. A name is
+/* This much of a field is buffered until its name, or the owner of an Authentication-Results field, is known. A name is
  * never longer; an Authentication-Results field that begins with longer comments is dropped. */
 #define SMTP_HEAD_FIELD_BYTES_MAX 16384
 /* From: and Sender: fields that are looked at, and the rest of a header behind a Sender: field that may have to go. */
@@ -29,7 +29,7 @@ extern "C" {
 
 enum smtp_head_state {
     SMTP_HEAD_LINE_START,
-    SMTP_HEAD_NAME, /* the line so far is held in `field` */
+    SMTP_HEAD_NAME, /* the line so far is in `field` */
     SMTP_HEAD_LINE, /* the rest of a line */
     SMTP_HEAD_BODY  /* the header is over: the filter has nothing more to do */
 };
@@ -37,7 +37,7 @@ enum smtp_head_state {
 /* The field that the line belongs to. */
 enum smtp_head_kind {
     SMTP_HEAD_PLAIN,
-    SMTP_HEAD_AUTHRES, /* held in `field` until it is known whose it is */
+    SMTP_HEAD_AUTHRES, /* buffered in `field` until it is known whose it is */
     SMTP_HEAD_DROPPED,
     SMTP_HEAD_BCC, /* dropped too, but copied */
     SMTP_HEAD_FROM,

@@ -1,5 +1,5 @@
-/* A message that must be judged before it is stored: its results stand at its top, and filters need all of it. It waits
- * in the frontend, and is verified as it comes. */
+/* Spools a message that must be inspected before it is stored, and verifies it as it arrives. It has to wait because
+ * Authentication-Results goes at its top, and filters need all of it. */
 #ifndef FRONTEND_SMTP_SMTP_INSPECT_H
 #define FRONTEND_SMTP_SMTP_INSPECT_H
 
@@ -28,7 +28,7 @@ bool smtp_inspect_wanted(const struct smtp_session *s);
 bool smtp_inspect_may_verify_submission(const struct smtp_session *s);
 void smtp_inspect_init(struct smtp_inspect *h, struct smtp_session *s);
 void smtp_inspect_fini(struct smtp_inspect *h);
-/* Waits for nothing, but breathes. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
+/* Waits for nothing, but yields. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
 MUST_CHECK enum err smtp_inspect_write(struct smtp_inspect *h, struct slice bytes);
 /* What the message takes of memory now. */
 size_t smtp_inspect_memory(const struct smtp_inspect *h);

@@ -1,4 +1,4 @@
-/* Where mail for an address goes. Blocks in the directory, whose answers are cached. */
+/* Resolves a recipient's address. Blocks in the directory, whose answers are cached. */
 #ifndef FRONTEND_SMTP_SMTP_LOOKUP_H
 #define FRONTEND_SMTP_SMTP_LOOKUP_H
 

@@ -1,7 +1,7 @@
 /* Reverse-path and forward-path of MAIL and RCPT (RFC 5321, 4.1.2; RFC 6531, 3.3) and the parameters behind them. Pure.
  * Quoted local parts, source routes (parsed and ignored, RFC 5321 appendix C), IPv4 and IPv6 literals, UTF-8 as RFC
- * 6532; and what programs send that nothing else can be meant by: dots anywhere in a local part, no brackets, spaces
- * around the address, a dot behind the domain. */
+ * 6532; and unambiguous mistakes of real programs: dots anywhere in a local part, no brackets, spaces around the
+ * address, a dot behind the domain. */
 #ifndef FRONTEND_SMTP_SMTP_PATH_H
 #define FRONTEND_SMTP_SMTP_PATH_H
 

@@ -1,5 +1,4 @@
-/* What DMARC means for a message: the milder of what its author's domain asks for and what a recipient's domain does.
- */
+/* The DMARC disposition of a message: the milder of the author domain's policy and the recipient domain's setting. */
 #ifndef FRONTEND_SMTP_SMTP_POLICY_H
 #define FRONTEND_SMTP_SMTP_POLICY_H
 

@@ -1,5 +1,4 @@
-/* What we say: the mapping from enum err to SMTP replies (RFC 5321, 4.2; RFC 3463), and the one way a reply is written.
- */
+/* Replies: the mapping from enum err to SMTP replies (RFC 5321, 4.2; RFC 3463), and the one way a reply is written. */
 #ifndef FRONTEND_SMTP_SMTP_REPLY_H
 #define FRONTEND_SMTP_SMTP_REPLY_H
 

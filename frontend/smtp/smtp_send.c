@@ -10,7 +10,7 @@ static bool mail_leaves_from(const struct smtp_mail *m, uint32_t commit_shard)
     return m->commit_shard == commit_shard && !m->loops;
 }
 
-/* The first of a home's targets whose delivery the sender is told of; NULL: there is none. */
+/* The first of a commit shard's targets whose delivery the sender is told of; NULL: there is none. */
 static const struct smtp_target *find_confirmed(const struct smtp_envelope *e, uint32_t commit_shard)
 {
     for (uint32_t i = 0; i < e->n_targets; i++) {

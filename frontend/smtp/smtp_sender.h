@@ -1,5 +1,5 @@
-/* Who may send as whom: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it,
- * and its grants. Where the author is somebody elsewhere the message says who sent it (RFC 6409, 8.1). */
+/* Sender checks: a login sends with its identities only (RFC 6409, 6.1): its account, the aliases that reach it, and
+ * its grants. Where the author is somebody elsewhere the message says who sent it (RFC 6409, 8.1). */
 #ifndef FRONTEND_SMTP_SMTP_SENDER_H
 #define FRONTEND_SMTP_SMTP_SENDER_H
 

@@ -1,4 +1,4 @@
-/* Users' own lists of senders. Blocks in the directory, whose answers are cached. */
+/* Users' own allowlists and blocklists of senders. Blocks in the directory, whose answers are cached. */
 #ifndef FRONTEND_SMTP_SMTP_SENDER_LISTS_H
 #define FRONTEND_SMTP_SMTP_SENDER_LISTS_H
 

@@ -34,7 +34,7 @@ enum err smtp_sent_add(struct smtp_session *s, struct arena *arena, Pb__OpSend *
     return OK;
 }
 
-/* The fields go to the end of the header, or behind its first line if the end is not held. */
+/* The fields go to the end of the header, or behind its first line if the end is not in memory. */
 static enum err header_with_bcc(const struct spooled_message *mail, struct slice bcc, struct buf *out)
 {
     struct slice header = buf_slice(&mail->header);

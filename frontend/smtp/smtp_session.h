@@ -33,7 +33,7 @@ enum smtp_args { SMTP_ARGS_NONE, SMTP_ARGS_OPTIONAL, SMTP_ARGS_REQUIRED };
 
 #define SMTP_HELO_BYTES_MAX 255
 
-/* Whose turn it is in AUTH. */
+/* What AUTH waits for. */
 enum smtp_sasl { SMTP_SASL_PLAIN, SMTP_SASL_LOGIN_USER, SMTP_SASL_LOGIN_PASSWORD };
 
 /* What XCLIENT has said besides the address. It holds until the session ends. */

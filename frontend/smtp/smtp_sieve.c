@@ -8,7 +8,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/outcome.h"
 
-#define PENDING_ID_BYTES 10 /* of a part's number in a request */
+#define PENDING_ID_BYTES 10 /* of a pending delivery's number in a request */
 
 _Static_assert(SMTP_TARGET_BYTES_MAX / SCRIPT_LOAD_BYTES <= OUTCOME_REQUEST_LOAD_MAX, "the room bounds the load");
 
@@ -142,7 +142,7 @@ const char *smtp_sieve_refusal(const struct smtp_envelope *e, const struct smtp_
     return refusal_of_rcpt(e, &e->rcpts[0]);
 }
 
-/* A sender who hears of a refusal in the reply gets no letter about it. */
+/* A sender who hears of a refusal in the reply gets no notice about it. */
 static void withdraw_generated(struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     for (uint32_t i = 0; i < r->n; i++) {

@@ -11,8 +11,8 @@ extern "C" {
 
 /* Whether some recipient may have scripts, so that the message must wait until they have run. */
 bool smtp_sieve_wanted(const struct smtp_session *s);
-/* Leaves each target's decision in the envelope, and settles a home whose scripts cannot be run now. content: as it is
- * to be stored; its header may be changed. False: nothing is left to commit. Blocks. */
+/* Leaves each target's decision in the envelope, and settles a commit shard whose scripts cannot be run now. content:
+ * as it is to be stored; its header may be changed. False: nothing is left to commit. Blocks. */
 bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, const struct submit_content *outgoing);
 /* After the commit: settles the limits that count what the scripts send. Blocks. */
 void smtp_sieve_end(const struct smtp_session *s);

@@ -1,4 +1,4 @@
-/* Slows a client down: its next command waits. The session holds no fiber meanwhile, so thousands of such clients cost
+/* The tarpit: delays a client's next command. The session holds no fiber meanwhile, so thousands of such clients cost
  * only their memory. */
 #ifndef FRONTEND_SMTP_SMTP_TARPIT_H
 #define FRONTEND_SMTP_SMTP_TARPIT_H

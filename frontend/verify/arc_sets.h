@@ -1,4 +1,4 @@
-/* Sorts the ARC fields of a header into their sets, and judges the form of the chain (RFC 8617, 5.2, steps 1 to 3).
+/* Sorts the ARC fields of a header into their sets, and checks the form of the chain (RFC 8617, 5.2, steps 1 to 3).
  * Pure. */
 #ifndef FRONTEND_VERIFY_ARC_SETS_H
 #define FRONTEND_VERIFY_ARC_SETS_H

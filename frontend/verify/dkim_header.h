@@ -1,5 +1,5 @@
 /* Hashes the canonical forms of header fields (RFC 6376, 3.4.1 and 3.4.2), and finds those that a signature names
- * (5.4.2). Breathes in long headers. */
+ * (5.4.2). Yields in long headers. */
 #ifndef FRONTEND_VERIFY_DKIM_HEADER_H
 #define FRONTEND_VERIFY_DKIM_HEADER_H
 

@@ -1,7 +1,7 @@
 /* The domain of a message's author (RFC 9989, 5.3.1). DMARC protects the address that the reader sees, so a header has
  * an author only if mail programs, which parse From in many ways, cannot find another domain in it than our ENVELOPE
  * does. A name that stands properly beside the address may say anything. A sloppy name may have other domains, which
- * the caller must judge too. Pure. */
+ * the caller must check too. Pure. */
 #ifndef FRONTEND_VERIFY_DMARC_AUTHOR_H
 #define FRONTEND_VERIFY_DMARC_AUTHOR_H
 

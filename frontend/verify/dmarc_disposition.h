@@ -1,4 +1,4 @@
-/* What the results of a message ask of its receiver. Pure. */
+/* The disposition that a message's DMARC and ARC results ask of its receiver. Pure. */
 #ifndef FRONTEND_VERIFY_DMARC_DISPOSITION_H
 #define FRONTEND_VERIFY_DMARC_DISPOSITION_H
 

@@ -1,4 +1,4 @@
-/* How the checks of this folder reach DNS, so that tests can answer from a table. */
+/* The resolver interface through which the checks of this folder reach DNS, so that tests can answer from a table. */
 #ifndef FRONTEND_VERIFY_RESOLVER_H
 #define FRONTEND_VERIFY_RESOLVER_H
 

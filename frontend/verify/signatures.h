@@ -12,7 +12,7 @@ extern "C" {
 struct signatures;
 
 /* header: the fields, each with its CRLF; it stays as it is until signatures_finish. Asks for the keys, and does not
- * wait for them. Breathes. All memory is the arena's. ERR_NOMEM. */
+ * wait for them. Yields. All memory is the arena's. ERR_NOMEM. */
 MUST_CHECK enum err signatures_begin(struct resolver *dns, struct slice header, struct arena *arena,
                                      struct signatures **out);
 /* What follows the empty line, in pieces of any size. Never blocks. */

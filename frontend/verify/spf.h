@@ -1,4 +1,4 @@
-/* May this host send mail for that domain? RFC 7208. */
+/* Evaluates SPF (RFC 7208): whether a host may send mail for a domain. */
 #ifndef FRONTEND_VERIFY_SPF_H
 #define FRONTEND_VERIFY_SPF_H
 

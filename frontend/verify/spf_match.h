@@ -1,5 +1,5 @@
-/* The part of an SPF check that lasts over all of its records: the client, the limits, and the mechanisms that look for
- * the client in DNS (RFC 7208, 5.3 to 5.7). */
+/* The state of an SPF check that lasts over all of its records: the client, the limits, and the mechanisms that look
+ * for the client in DNS (RFC 7208, 5.3 to 5.7). */
 #ifndef FRONTEND_VERIFY_SPF_MATCH_H
 #define FRONTEND_VERIFY_SPF_MATCH_H
 
@@ -27,7 +27,7 @@ struct spf_client {
 
 /* In all of these, ERR_PROTOCOL is SPF's permerror, and any error that is not named is its temperror. */
 
-/* Notes the reason, and returns ERR_PROTOCOL. */
+/* Records the reason, and returns ERR_PROTOCOL. */
 MUST_CHECK enum err spf_permerror(struct spf_client *c, const char *why);
 /* A name that DNS cannot have has no records. */
 MUST_CHECK enum err spf_lookup(const struct spf_client *c, const char *name, enum dns_type type, struct arena *arena,

@@ -12,7 +12,7 @@ extern "C" {
 
 #define YIELD_BYTES 16384
 
-/* After a step of so many bytes, with `left` still to go: breathes once in YIELD_BYTES, so never in a usual header. */
+/* After a step of so many bytes, with `left` still to go: yields once in YIELD_BYTES, so never in a usual header. */
 static inline void yield_in_text(size_t left, size_t step)
 {
     if (left / YIELD_BYTES != (left + step) / YIELD_BYTES) {

@@ -30,7 +30,7 @@ extern "C" {
     X(WAL_AFTER, "wal.after", false)        /* the turn is flushed in the write-ahead log, its pages not committed */  \
     X(PUBLISH_BEFORE, "publish.before", false) /* durable turns that LMDB is about to commit, for readers */           \
     X(COMMIT_AFTER, "commit.after", false)                                                                             \
-    X(CHECKPOINT_BEFORE, "checkpoint.before", false) /* a state is held, not flushed */                                \
+    X(CHECKPOINT_BEFORE, "checkpoint.before", false) /* a state is pinned, not flushed */                              \
     X(CHECKPOINT_AFTER, "checkpoint.after", false)   /* it is flushed, and the older one is still kept */              \
     X(REPLY_BEFORE, "reply.before", false)           /* the answer to a proposal's caller */                           \
     X(REPLY_AFTER, "reply.after", false)                                                                               \

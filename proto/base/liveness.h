@@ -1,5 +1,5 @@
-/* Signs of life of the threads without which a server is useless: event loops and the store's writer. Each counts its
- * turns, also when it has nothing to do, and a watchdog looks at the counts. */
+/* Liveness of the threads that a server cannot do without: event loops and the store's writer. Each beats once a turn,
+ * also when it has nothing to do, and a watchdog checks the beats. */
 #ifndef PROTO_BASE_LIVENESS_H
 #define PROTO_BASE_LIVENESS_H
 
@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-/* The longest that a thread with a pulse may sleep between two beats. */
+/* The longest that a watched thread may sleep between two beats. */
 #define LIVENESS_MS_MAX 1000
 
 struct liveness {

@@ -33,8 +33,8 @@ enum plant {
     PLANT_QUEUE_BODY_GONE,    /* a message and its body go while some of its parcels still wait */
     PLANT_RESTORE_SERVES,     /* a shard serves as soon as its own rows are restored */
     PLANT_RESTORE_UNSETTLED,  /* a restore leaves accounts that were moving as each shard has them */
-    PLANT_DUP_RECORDS_UNSEEN, /* an outcome is chosen without a look at the marks */
-    PLANT_PENDING_UNASKED,    /* a part is woken though its recipient was refused */
+    PLANT_DUP_RECORDS_UNSEEN, /* an outcome is chosen without a look at the duplicate records */
+    PLANT_PENDING_UNASKED,    /* a pending delivery is activated though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,     /* a copy that another shard has refused goes without a notice */
     PLANT_OWNER_UNTOLD,       /* a failure that the sender cannot hear of is told to nobody */
     PLANT_JOIN_SILENCE,       /* a node that does not answer counts as one without a cluster */
@@ -46,7 +46,7 @@ enum plant {
     PLANT_JOIN_ALIVE,         /* a node is replaced though its address does not lead to the one that replaces it */
     PLANT_JOIN_SCALED_AWAY,   /* a pod that is scaled away joins anew */
     PLANT_TABLES_UNCHECKED,   /* changes of the tables are taken without a look at the digest */
-    PLANT_HEALTH_OF_DEAD,     /* the last report of a node that is not reached still counts */
+    PLANT_HEALTH_OF_DEAD,     /* the last health record of a node that is not reached still counts */
 };
 
 #ifdef PB_PLANT

@@ -177,7 +177,7 @@ static const char *stored_problem(struct slice name)
 }
 
 /* IDNA maps before it encodes, also to what no name may have: a full-width slash becomes "/". So its result counts.
- * Without memory the name is judged as it is written: a good one must not be refused for that. */
+ * Without memory the name is checked as it is written: a good one must not be refused for that. */
 static const char *remote_problem(struct slice name)
 {
     SCOPED_ARENA(scratch, SCRATCH_BYTES);

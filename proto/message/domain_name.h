@@ -1,4 +1,4 @@
-/* What a domain name is, in the degrees of strictness that the program needs. No other code judges one; apply has its
+/* What a domain name is, in the degrees of strictness that the program needs. No other code checks one; apply has its
  * own rule for what the directory may hold (storage/directory/dir_name.c), because old log entries must keep their
  * outcome. Pure; any thread. */
 #ifndef PROTO_MESSAGE_DOMAIN_NAME_H
@@ -39,7 +39,7 @@ enum domain_syntax {
 const char *domain_name_problem(struct slice name, enum domain_syntax syntax);
 bool domain_name_valid(struct slice name, enum domain_syntax syntax);
 
-/* The name in small letters and with A-labels (idn.h), if that form has the syntax. ERR_INVAL, ERR_NOMEM. */
+/* The name in lower case and with A-labels (idn.h), if that form has the syntax. ERR_INVAL, ERR_NOMEM. */
 MUST_CHECK enum err domain_name_parse(struct arena *a, struct slice name, enum domain_syntax syntax,
                                       struct slice *out_ascii);
 

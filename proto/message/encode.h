@@ -1,5 +1,5 @@
-/* Gives a body a Content-Transfer-Encoding (RFC 2045, 6.7 and 6.8), or mends the lines of one that has it. No line that
- * is written begins with "-", so none can be taken for a delimiter.
+/* Gives a body a Content-Transfer-Encoding (RFC 2045, 6.7 and 6.8), or repairs the lines of one that has it. No line
+ * that is written begins with "-", so none can be taken for a delimiter.
  *
  * Pure, and resumable at every byte. The functions append to out, and fail as it does. */
 #ifndef PROTO_MESSAGE_ENCODE_H

@@ -2,7 +2,7 @@
 
 #include <idn2.h>
 
-/* Other names are kept from the library. It would also judge their hyphens, and "r3---sn.example" exists. */
+/* Other names are kept from the library. It would also check their hyphens, and "r3---sn.example" exists. */
 bool idn_is_international(struct slice domain)
 {
     bool begins = true;

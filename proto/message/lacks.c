@@ -1,6 +1,6 @@
-/* Finds out what a record lacks. Records of version 7c296f2 do not say it all: they were cut at limits without a sign,
- * and have RFC 2231 values in pieces. The sizes of their texts show where that may have happened. The limits of that
- * version: */
+/* Finds out what a record lacks. Records of the first release do not say it all: they were cut at limits without a
+ * sign, and have RFC 2231 values in pieces. The sizes of their texts show where that may have happened. The limits of
+ * that version: */
 #include "proto/message/envelope.h"
 #include "proto/message/message.h"
 #include "proto/message/record.h"

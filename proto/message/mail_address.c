@@ -156,7 +156,7 @@ static enum err local_write(struct slice local, enum mail_quoting quoting, struc
     return buf_append_u8(out, '"');
 }
 
-/* --- judging --- */
+/* --- checking --- */
 
 static const char *plain_problem(struct mail_address a)
 {

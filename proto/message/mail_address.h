@@ -1,4 +1,4 @@
-/* One mail address, local-part "@" domain (RFC 5321, 4.1.2; RFC 6531, 3.3): how it is split, judged, quoted, spelled
+/* One mail address, local-part "@" domain (RFC 5321, 4.1.2; RFC 6531, 3.3): how it is split, checked, quoted, spelled
  * for DNS and compared. No other code looks for the "@". Lists of addresses in header fields are read by address.h and
  * author.h. Pure; any thread. */
 #ifndef PROTO_MESSAGE_MAIL_ADDRESS_H
@@ -36,7 +36,7 @@ bool mail_address_is_whole_domain(const char *text);
 /* Whether it begins as our SRS addresses do, with or without a quote. */
 bool mail_address_is_srs(struct slice text);
 
-/* --- judging --- */
+/* --- checking --- */
 
 enum mail_address_syntax {
     /* Safe in any header field and for any server: an ASCII dot-atom of up to 64 octets, at DOMAIN_REMOTE with a dot.
@@ -75,8 +75,8 @@ MUST_CHECK enum err mail_address_write(struct slice local, struct slice domain, 
                                        struct buf *out);
 /* Writes a local part without its quotes and backslashes. */
 MUST_CHECK enum err mail_local_unquote(struct slice local, struct buf *out);
-/* The address with its domain in small letters and A-labels, NUL-terminated. The local part stays as it is. ERR_INVAL:
- * it has no domain, or DNS has no spelling for that. ERR_NOMEM. */
+/* The address with its domain in lower case and A-labels, NUL-terminated. The local part stays as it is. ERR_INVAL: it
+ * has no domain, or DNS has no spelling for that. ERR_NOMEM. */
 MUST_CHECK enum err mail_address_to_ascii(struct arena *a, struct slice text, char **out);
 
 /* Whether both name the same mailbox: the domains may be spelled in any way, and the local parts may differ in the case

@@ -1,4 +1,4 @@
-/* One frame of a blob: one part, or the two of a split frame, and then the crc32c of the octets. */
+/* One frame of a blob: one block, or the two of a split frame, and then the crc32c of the octets. */
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"

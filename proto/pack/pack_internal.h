@@ -29,7 +29,7 @@ struct pack_encoder {
     LZ4_stream_t lz4;
     struct buf unpacked;                     /* scratch for the comparison of a record */
     uint8_t window[2 * PACK_RECORD_RAW_MAX]; /* the dictionary, then the sections of a record */
-    uint8_t octets[PACK_FRAME_RAW_MAX];      /* the parts of a split frame; the frame decoded again */
+    uint8_t octets[PACK_FRAME_RAW_MAX];      /* the blocks of a split frame; the frame decoded again */
     uint8_t zstd_frame[ZSTD_COMPRESSBOUND(PACK_FRAME_RAW_MAX)]; /* as zstd wrote it */
     uint8_t stored[PACK_FRAME_STORED_MAX];                      /* the frame or record that is being made */
 };
@@ -48,7 +48,7 @@ static inline bool pack_pays(size_t raw_bytes, size_t stored_bytes)
 
 /* Writes at most raw.n bytes to out. */
 struct pack_block pack_block_encode(struct pack_encoder *e, struct slice raw, uint8_t *out);
-/* False unless the part gives exactly raw_bytes. It has at most PACK_FRAME_RAW_MAX bytes. */
+/* False unless the block gives exactly raw_bytes. It has at most PACK_FRAME_RAW_MAX bytes. */
 bool pack_block_decode(struct pack_decoder *d, struct pack_block block, uint8_t *out, size_t raw_bytes);
 
 #endif /* PROTO_PACK_PACK_INTERNAL_H */

@@ -1,4 +1,5 @@
-/* What frontends, storage and ctl agree on about clients, beside their messages (proto/schema/abuse.proto). */
+/* Constants and keys of abuse control, shared by frontends, storage and ctl. The messages are in
+ * proto/schema/abuse.proto. */
 #ifndef PROTO_RPC_ABUSE_H
 #define PROTO_RPC_ABUSE_H
 
@@ -9,7 +10,7 @@
 
 #define ABUSE_SHARDS_MAX 4        /* keys are spread over the first account shards; each frontend asks all of them */
 #define ABUSE_COUNTS_MAX 4096     /* of one ReadGuardCount */
-#define ABUSE_BATCH_MAX 256       /* notes of one OpGuardRemember */
+#define ABUSE_BATCH_MAX 256       /* records of one OpGuardRemember */
 #define CLIENT_RECORDS_MAX 131072 /* of one kind in one shard */
 
 /* What a key is about. Keys are stored, so these numbers never change. */
@@ -51,7 +52,7 @@ static inline struct shard_id abuse_shard_of(uint64_t key, uint32_t shards)
 }
 
 enum client_record_kind {
-    CLIENT_RECORD_ALLOWLIST, /* an address is known good, or has lost that */
+    CLIENT_RECORD_ALLOWLIST, /* an address is allowlisted, or was removed from the allowlist */
     CLIENT_RECORD_GREYLIST,  /* a greylisted message was tried for the first time */
     CLIENT_RECORD_KINDS
 };

@@ -1,4 +1,4 @@
-/* What the log and ctl call the planner's reasons and obstacles (proto/schema/placement.proto). */
+/* The names that the log and ctl give to the planner's reasons and obstacles (proto/schema/placement.proto). */
 #ifndef PROTO_RPC_BALANCE_WORDS_H
 #define PROTO_RPC_BALANCE_WORDS_H
 

@@ -1,6 +1,6 @@
 /* RPC client: many calls in flight over one link, each completed by a callback. A link is a server of this process
  * (inproc.h) or a connection through libnng that is made again whenever it ends (redial.h). A request is sent once per
- * call of rpc_client_send; retrying with the same id is the caller's.
+ * call of rpc_client_send; the caller may retry with the same id, which is idempotent.
  *
  * Threads: rpc_client_send from any thread, with no lock held that `done` or, over inproc, the server's handler takes.
  * `done` runs on one of the link's threads, on the thread that closes, or, over inproc, on the thread that replies: it
@@ -58,8 +58,8 @@ struct rpc_call {
     void (*done)(struct rpc_call *c); /* exactly once after rpc_client_send returned OK */
     void *user;
     /* set before done */
-    enum err status; /* transport: OK, ERR_TIMEOUT, ERR_CLOSED (link cut: fate unknown), ERR_CORRUPT, ERR_UNAVAILABLE (a
-                        dialer could not connect); then reply.head.status is the method's */
+    enum err status; /* transport: OK, ERR_TIMEOUT, ERR_CLOSED (link cut: the result is unknown), ERR_CORRUPT,
+                      * ERR_UNAVAILABLE (a dialer could not connect); then reply.head.status is the method's */
     struct rpc_reply reply;
 };
 

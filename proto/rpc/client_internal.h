@@ -1,5 +1,5 @@
-/* The client's parts: calls (client.c), the thread for their deadlines (client_timer.c), calls within the process
- * (client_inproc.c); tcp and ipc go through redial.h or dialer.h. */
+/* Shared by the client's files: calls (client.c), the thread for their deadlines (client_timer.c), calls within the
+ * process (client_inproc.c); tcp and ipc go through redial.h or dialer.h. */
 #ifndef PROTO_RPC_CLIENT_INTERNAL_H
 #define PROTO_RPC_CLIENT_INTERNAL_H
 

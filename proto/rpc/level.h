@@ -37,7 +37,7 @@
 #define LEVEL_REPORTS 7          /* counts for DMARC reports, and the sending of reports */
 #define LEVEL_ABUSE 7            /* what the cluster knows of clients */
 #define LEVEL_METADATA 8         /* annotations of mailboxes and accounts */
-#define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and deliveries in parts */
+#define LEVEL_SIEVE 8            /* scripts, the outcomes of their runs, and pending deliveries */
 #define LEVEL_QUOTA 9            /* a delivery, or a copy to Trash, may cross the quota; users are warned */
 #define LEVEL_REPLICA_READS 9    /* any replica of the directory answers RESOLVE and SETTINGS */
 #define LEVEL_SESSION_CHANGES 9  /* nodes know SESSION_CHANGES */

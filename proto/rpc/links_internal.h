@@ -1,5 +1,5 @@
-/* The links' parts: the table of nodes and what we dial (links.c), what we accept (links_in.c), and dialing by IP
- * address (links_ip.c). */
+/* Shared by the files of links: the table of nodes and what we dial (links.c), what we accept (links_in.c), and dialing
+ * by IP address (links_ip.c). */
 #ifndef PROTO_RPC_LINKS_INTERNAL_H
 #define PROTO_RPC_LINKS_INTERNAL_H
 
@@ -92,7 +92,7 @@ MUST_CHECK enum err links_dial(struct links_node *n, const char *address);
 /* --- links_ip.c --- */
 /* With the mutex held: the node is there, at this address. */
 void links_ip_set(struct links_node *n, const struct rpc_ip *ip);
-/* With the mutex held: its lanes have been turned to n->address. */
+/* With the mutex held: its lanes have been switched to n->address. */
 void links_ip_restart(struct links_node *n);
 /* The I/O thread, several times a second. False: there is no node to look after. */
 bool links_ip_tick(struct rpc_links *l);

@@ -1,13 +1,13 @@
-/* Dials a node at its IP address while its name does not lead to it (address.h). The name and the address take turns
- * until a connection lasts, since behind NAT or a proxy only the name leads to the node. Whoever else answers at either
- * refuses the hello. */
+/* Dials a node at its IP address while its name does not lead to it (address.h). The name and the address are tried
+ * alternately until a connection lasts, since behind NAT or a proxy only the name leads to the node. Whoever else
+ * answers at either refuses the hello. */
 #include <string.h>
 
 #include "proto/base/clock.h"
 #include "proto/rpc/links_internal.h"
 
 #define LASTING_MS 400    /* a peer that refuses the hello is up for a moment */
-#define NAME_MS 6000      /* the name's turn: longer than a connect may take */
+#define NAME_MS 6000      /* how long the name is tried: longer than a connect may take */
 #define NAME_SHORT_MS 500 /* the same, once the node is known to be there */
 #define IP_MS 1500
 
@@ -38,7 +38,7 @@ static void lane_tick(struct links_out *o, const char *ip_url, uint64_t now_ms)
         o->failing_since_ms = now_ms;
         o->ip_is_fresh = false;
     }
-    if (state == LANE_ASLEEP) { /* it wakes with a short turn of the name */
+    if (state == LANE_ASLEEP) { /* on waking it tries the name briefly */
         o->failing_since_ms = now_ms;
         o->ip_is_fresh = true;
         if (o->dialed_ip.text[0] != '\0' && rpc_dial_switch(o->dial, o->node->address) == OK) {
@@ -48,7 +48,7 @@ static void lane_tick(struct links_out *o, const char *ip_url, uint64_t now_ms)
     if (state != LANE_DOWN || now_ms - o->failing_since_ms < switch_after_ms(o)) {
         return;
     }
-    /* Without memory for the turn, the next tick tries again. */
+    /* Without memory for the switch, the next tick tries again. */
     if (o->dialed_ip.text[0] == '\0' && rpc_dial_switch(o->dial, ip_url) == OK) {
         o->dialed_ip = o->node->ip;
         o->ip_is_fresh = false;

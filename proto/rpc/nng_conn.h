@@ -24,7 +24,7 @@ struct rpc_nng_conn_config {
     const char *url; /* tcp:// or ipc://; not kept */
     bool hints;
     const struct rpc_tls *tls;  /* for tcp; NULL: plain */
-    void (*on_end)(void *user); /* called as on_frame is; it must only take note. May be NULL */
+    void (*on_end)(void *user); /* called as on_frame is; it must only record the event. May be NULL */
     /* On one of nng's threads, which serve all connections, or within send or close; one call at a time. The message
      * is the callee's. A hint's tag is 0. */
     void (*on_frame)(void *user, uint64_t tag, nng_msg *m);

@@ -39,8 +39,8 @@ struct dial {
 
 /* --- which socket is whose --- */
 
-/* nng makes a dial's socket on one of its own threads, and does not say for which dialer. So dials take turns until
- * they have their sockets. No turn waits for the network. */
+/* nng makes a dial's socket on one of its own threads, and does not say for which dialer. So one dial at a time goes
+ * on, until it has its socket. That never waits for the network. */
 static pthread_mutex_t dial_lock_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t dial_lock_ended = PTHREAD_COND_INITIALIZER;
 static const struct dial *current_dial;

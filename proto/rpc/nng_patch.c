@@ -1,4 +1,4 @@
-/* Mends what nng 1.x does when a connection is cut while a message is under way (deploy/docs/adr/0009). The linker
+/* Patches what nng 1.x does when a connection is cut while a message is under way (deploy/docs/adr/0009). The linker
  * routes four of nng's own calls through this file (--wrap in proto/CMakeLists.txt).
  *
  * A transport moves a message in steps. If the pipe is closed between two of them, nni_aio_begin refuses the next step,

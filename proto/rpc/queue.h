@@ -1,4 +1,4 @@
-/* What frontends and storage agree on about the queue, beside its messages (proto/schema/queue.proto). */
+/* Constants of the queue, shared by frontends and storage beside its messages (proto/schema/queue.proto). */
 #ifndef PROTO_RPC_QUEUE_H
 #define PROTO_RPC_QUEUE_H
 
@@ -31,7 +31,7 @@ extern "C" {
 #define QUEUE_FLAG_OWNER_TOLD (1u << 9)   /* a redirect's DSN goes to the script's owner, and no script runs on it */
 #define QUEUE_FLAG_EXPENDABLE (1u << 10)  /* spam or a notice: only a NOTIFY that asks for it tells of its failure */
 #define QUEUE_FLAG_STORED (1u << 13)      /* with LOCAL: it comes from a mailbox, and its owner may have written it */
-#define QUEUE_FLAG_UNVERIFIED (1u << 14)  /* with LOCAL: its From is not proven, and DMARC judges it at its delivery */
+#define QUEUE_FLAG_UNVERIFIED (1u << 14)  /* with LOCAL: its From is not proven, and DMARC checks it at its delivery */
 #define QUEUE_FLAG_KEEP (1u << 15)        /* it stays in the queue when it is refused, since nobody would be told */
 #define QUEUE_FLAG_REQUIRETLS (1u << 16)
 #define QUEUE_FLAG_DSN_LEAVES (1u << 17) /* the sender is proven and not ours: DSNs are sent to its server */

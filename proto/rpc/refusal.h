@@ -1,4 +1,4 @@
-/* Log lines about peers that we refuse. Each struct logs at most one a second, so that strangers cannot fill the disk.
+/* Log lines about peers that we refuse. Each struct logs at most one a second, so that attackers cannot fill the disk.
  * Not thread-safe. */
 #ifndef PROTO_RPC_REFUSAL_H
 #define PROTO_RPC_REFUSAL_H

@@ -1,4 +1,4 @@
-/* What frontends and storage agree on about reports and their counts, beside the messages (proto/schema/report.proto,
+/* Constants of DMARC and TLS reports, shared by frontends and storage beside the messages (proto/schema/report.proto,
  * tls_report.proto). Apply goes by these numbers, so changing one takes a new level. */
 #ifndef PROTO_RPC_REPORT_H
 #define PROTO_RPC_REPORT_H

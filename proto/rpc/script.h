@@ -1,4 +1,4 @@
-/* What frontends, storage and ctl agree on about Sieve scripts, beside their messages (proto/schema/script.proto).
+/* Bounds of Sieve scripts, shared by frontends, storage and ctl beside their messages (proto/schema/script.proto).
  * Apply refuses by these bounds, so changing one takes a new level. */
 #ifndef PROTO_RPC_SCRIPT_H
 #define PROTO_RPC_SCRIPT_H

@@ -54,7 +54,7 @@ struct peer {
     bool greeted;
     bool closed;
     bool paused;
-    bool corked; /* it has frames that wait for rpc_server_uncork, and is in stream_server.held */
+    bool corked; /* it has frames that wait for rpc_server_uncork, and is in stream_server.corked */
     struct peer *next_corked;
     uint32_t handled; /* requests with the handler, and others that keep it alive */
     uint32_t unsent;  /* replies not yet written */

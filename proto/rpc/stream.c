@@ -16,7 +16,7 @@
 #define COPY_BYTES_MAX (8 * 1024) /* frames up to this are gathered by copying: many of them are one write */
 #define FRAME_COST 64             /* of a frame that waits, besides its bytes */
 #define CORKED_MAX 64             /* frames that wait for a flush */
-#define READS_A_RUN 8             /* after so many reads other streams get their turn */
+#define READS_A_RUN 8             /* after so many reads other streams are served */
 
 struct out_frame {
     struct out_frame *next;

@@ -324,7 +324,8 @@ static enum err row_take(struct tables_fetch *f, const Pb__TableRow *r)
     return row_insert(&f->draft, at, r->kind, r->id, slice_make(r->value.data, r->value.len));
 }
 
-/* The draft is not what the answer's digest says. If the tables changed during the pass, their changes may mend it. */
+/* The draft is not what the answer's digest says. If the tables changed during the pass, their changes may repair
+ * it. */
 static enum err pass_again(struct tables_fetch *f, const Pb__MapChanges *answer)
 {
     if (f->first_version == answer->tables_version && f->since == 0) {

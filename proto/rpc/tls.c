@@ -155,7 +155,7 @@ static int verdict_as_node(const SSL_CTX *ctx, const struct rpc_cas *cas)
     return verdict != X509_V_OK ? verdict : rpc_cas_verify(cas, own, &ca);
 }
 
-/* Only a node has the CAs by which others judge it. */
+/* Only a node has the CAs by which others check it. */
 static enum err successor_check(const SSL_CTX *old, const SSL_CTX *fresh, const struct rpc_cas *cas,
                                 const struct rpc_tls_config *cfg, struct buf *why)
 {

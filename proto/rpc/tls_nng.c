@@ -147,7 +147,7 @@ static int conn_recv(nng_tls_engine_conn *c, uint8_t *p, size_t *io_n)
     return tls_result(t, r);
 }
 
-/* Writes one record: what is held, then as much of p as fits. After NNG_EAGAIN nng offers the same bytes again. */
+/* Writes one record: what is buffered, then as much of p as fits. After NNG_EAGAIN nng offers the same bytes again. */
 static int record_send(struct rpc_tls_nng *t, const uint8_t *p, size_t *io_n)
 {
     size_t n = size_min(*io_n, RECORD_BYTES - t->spooled_bytes);
@@ -165,8 +165,8 @@ static int record_send(struct rpc_tls_nng *t, const uint8_t *p, size_t *io_n)
     return result;
 }
 
-/* nng hands over a message's length by itself. It is held for the first record of the message, or each call would cost
- * two packets, and wake the node twice. */
+/* nng hands over a message's length by itself. It is buffered for the first record of the message, or each call would
+ * cost two packets, and wake the node twice. */
 static int conn_send(nng_tls_engine_conn *c, const uint8_t *p, size_t *io_n)
 {
     struct rpc_tls_nng *t = c->tls;

@@ -2,13 +2,13 @@
  * catch-up past the log, and backups, which pull by volume_pull instead of messages and are otherwise served alike.
  *
  * The receiver pulls: COPY_PULL says up to which batch it has everything durable, and how many more it takes. The
- * source answers with rows of bodies, pieces and state in key order (short reads between its turns), and then with the
- * bodies of the entries that it has applied since. It notes which other keys are written behind its cursor
+ * source answers with rows of bodies, pieces and state in key order (short reads between the volume's turns), and then
+ * with the bodies of the entries that it has applied since. It tracks which other keys are written behind its cursor
  * (kv_tracker), and sends those again. The batch that takes all that remains is the last, and has the index at which
- * all of it is the state. What is lost is pulled again. When the source dies, or has to note too many keys, the copy
+ * all of it is the state. What is lost is pulled again. When the source dies, or has to track too many keys, the copy
  * ends. The next one, from whichever server, goes on from the receiver's rows (copy_ranges.h).
  *
- * A node sends few copies at a time, a batch of each in turn, and of all together no more than copy_bytes_per_s
+ * A node sends few copies at a time, round robin by batch, and of all together no more than copy_bytes_per_s
  * (copy_rate.h). A receiver whose copy has to wait, and that pulls again, gets COPY_ROWS without rows that repeats its
  * sequence.
  *

@@ -1,4 +1,5 @@
-/* Inside the source of a copy (copy.h), shared by copy_out.c, whose turn it is, and copy_rows.c, what is sent. */
+/* Inside the source of a copy (copy.h). Shared by copy_out.c, which schedules the copies, and copy_rows.c, which makes
+ * their batches. */
 #ifndef REPLICATION_COPY_COPY_OUT_RUN_H
 #define REPLICATION_COPY_COPY_OUT_RUN_H
 

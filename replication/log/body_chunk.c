@@ -1,4 +1,4 @@
-/* The chunk rows of a body, and the mark that it is dead. */
+/* The chunk rows of a body, and the tombstone of a dead one. */
 #include "proto/base/assert.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"

@@ -11,7 +11,7 @@
  *   n 'M'                                     meta row
  *   n 'M' 'b'                                 what the replica takes in the store (usage.h)
  *   n 'M' 'k'                                 a backup has copied the replica
- *   n 'M' 't' index(8)                        when the entries from here on were appended (marks.h)
+ *   n 'M' 't' index(8)                        when the entries from here on were appended (time_index.h)
  *   n 'P' index(8) offset(8)                  piece of a staged body
  *   n 'Q' index(8) ordinal(2)                 dead body
  *   n 'S' ...                                 the state machine's

@@ -35,7 +35,7 @@ MUST_CHECK enum err load_row_write(struct kv_txn *t, const uint8_t prefix[5], co
 MUST_CHECK enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const struct repl_fsm *fsm,
                                const struct repl_entry *entry);
 
-/* Deletes the bodies, pieces and marks of death of the indexes from `first` to `last`. */
+/* Deletes the bodies, pieces and tombstones of the indexes from `first` to `last`. */
 MUST_CHECK enum err load_drop_bodies(struct kv_txn *t, const uint8_t prefix[5], uint64_t first, uint64_t last);
 /* The index of the body in which so many chunks from the first one end; UINT64_MAX: there are fewer. Replicas delete
  * dead bodies when they like, so the answer must not decide about their state. */

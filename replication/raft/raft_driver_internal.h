@@ -1,4 +1,4 @@
-/* What the files of this folder share. Nobody else includes it: it shows the library. */
+/* Shared by the files of this folder. Nobody else includes it: it shows the library. */
 #ifndef REPLICATION_RAFT_RAFT_DRIVER_INTERNAL_H
 #define REPLICATION_RAFT_RAFT_DRIVER_INTERNAL_H
 

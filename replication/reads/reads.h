@@ -14,8 +14,8 @@
  *    change only when the one before is committed, and publishes a new one before it sends it. That node would have
  *    answered with the higher term. The leader is an answer too, if it is a voter: that it still leads in the same
  *    term is looked at after the read began.
- *  - Answers count for the round that they name only, and rounds have numbers in the asker's life: late, repeated or
- *    reordered frames, also of an earlier life, say nothing about another round.
+ *  - Answers count for the round that they name only, and rounds have numbers in the requester's life: late, repeated
+ *    or reordered frames, also of an earlier life, say nothing about another round.
  *
  * When the majority is there, term and configuration are looked at once more; if another one is in force by now the
  * read starts over. A leader with a lease (lease.h) is sure without asking.

@@ -3,9 +3,9 @@
  *
  * Bytes, little-endian: kind(1) version(1) = 1, rows(2), life(8), round(8), for each row: shard(4) term(8)
  *
- *   PING  the asker's term of the shard
- *   PONG  life, round and shards of the ping, in its order; the term that the answerer has published. 0: it has no such
- *         replica, or it does not run yet */
+ *   PING  the requester's term of the shard
+ *   PONG  life, round and shards of the ping, in its order; the term that the responder has published. 0: it has no
+ *         such replica, or it does not run yet */
 #ifndef REPLICATION_READS_READS_FRAME_H
 #define REPLICATION_READS_READS_FRAME_H
 

@@ -4,7 +4,7 @@
 
 #define EXPIRED_MAX (2 * ABUSE_BATCH_MAX) /* dropped by one entry */
 
-/* The notes of one kind while an entry changes them. */
+/* The records of one kind while an entry changes them. */
 struct work {
     const struct store *store;
     enum client_record_kind kind;
@@ -94,7 +94,7 @@ static bool record_expired(const struct work *w, const struct stored_client_reco
     return record->at_ms + client_record_lifetime_ms(w->kind) <= w->now_ms;
 }
 
-/* There is at least one note. */
+/* There is at least one record. */
 static enum err oldest_get(const struct work *w, struct stored_client_record *out)
 {
     struct key prefix;

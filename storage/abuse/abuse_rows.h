@@ -1,5 +1,6 @@
-/* A shard's notes about clients: by key, and in the order of their times, which is the order in which frontends read
- * them and in which they expire. Each kind has its own room, so first attempts never displace good clients. */
+/* A shard's client records, which are the allowlist and the greylist: by key, and in the order of their times, which is
+ * the order in which frontends read them and in which they expire. Each kind has its own limit, so greylisted attempts
+ * never displace allowlisted clients. */
 #ifndef STORAGE_ABUSE_ABUSE_ROWS_H
 #define STORAGE_ABUSE_ABUSE_ROWS_H
 
@@ -14,12 +15,13 @@ extern "C" {
 enum abuse_table {
     ABUSE_TABLE_HEAD = 'h',  /* one row: struct abuse_head */
     ABUSE_TABLE_KEYS = 'k',  /* key(8): le64 time */
-    ABUSE_TABLE_TIMES = 't', /* time(8) key(8): one byte, whether the note is withdrawn */
+    ABUSE_TABLE_TIMES = 't', /* time(8) key(8): one byte, whether the record is withdrawn */
 };
 
 struct abuse_head {
     uint64_t records;
-    uint64_t last_ms; /* of the newest note. Each entry's notes get a later time, also when leaders' clocks differ */
+    uint64_t last_ms; /* of the newest record. Each entry's records get a later time, also when leaders' clocks
+                       * differ */
 };
 
 struct stored_client_record {
@@ -36,8 +38,8 @@ MUST_CHECK enum err abuse_rows_decode(struct slice rest, struct slice value, str
 /* It may have expired. ERR_NOTFOUND. */
 MUST_CHECK enum err abuse_rows_get(const struct store *s, enum client_record_kind kind, uint64_t key,
                                    struct stored_client_record *out);
-/* Drops some expired notes, and adds these; their at_ms is ignored. When CLIENT_RECORDS_MAX are there, a first attempt
- * displaces the oldest one, and a new good client is left out. */
+/* Drops some expired records, and adds these; their at_ms is ignored. When CLIENT_RECORDS_MAX are there, a first
+ * attempt displaces the oldest one, and a new allowlisted client is left out. */
 MUST_CHECK enum err abuse_rows_add(const struct store *s, enum client_record_kind kind,
                                    const struct stored_client_record *records, size_t n, uint64_t now_ms);
 

@@ -1,4 +1,4 @@
-/* What the operations that make, rename or remove accounts, or change their credentials, share. */
+/* Shared by the operations that make, rename or remove accounts, or change their credentials. */
 #ifndef STORAGE_APPLY_ACCOUNT_OP_H
 #define STORAGE_APPLY_ACCOUNT_OP_H
 

@@ -1,10 +1,9 @@
-/* Requests take effect once (ARCHITECTURE, section 6): what an entry answered is recorded under its request id, in the
- * account that the request is about, and a retry gets the same answer. Refusals, and requests that found nothing to
- * do, are recorded as well: a late duplicate must not act on what others did since (deploy/docs/adr/0005).
+/* Requests are idempotent (ARCHITECTURE, section 6): what an entry answered is recorded under its request id, in the
+ * account that the request is about, and a retry gets the same answer. Refusals, and requests that found nothing to do,
+ * are recorded as well: a late duplicate must not act on what others did since (deploy/docs/adr/0005).
  *
- * Records lie in buckets of five minutes of entry time. Finding one takes a few point reads, and dropping old ones is
- * a range delete from the front, without an index by time. The account's row bounds the buckets that can hold records.
- */
+ * Records lie in buckets of five minutes of entry time. Finding one takes a few point reads, and dropping old ones is a
+ * range delete from the front, without an index by time. The account's row bounds the buckets that can hold records. */
 #ifndef STORAGE_APPLY_DEDUPE_H
 #define STORAGE_APPLY_DEDUPE_H
 

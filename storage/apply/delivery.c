@@ -81,7 +81,7 @@ static bool writes_too_much(const struct op_context *ox, const Pb__OpDeliver *re
     return (req->n_recipients + req->n_handoffs) * req->record.len > DELIVER_RECORD_BYTES_MAX;
 }
 
-/* What a request with outcomes or parts has to keep besides. */
+/* What a request with outcomes or pending deliveries has to keep besides. */
 static enum err check_scripted(const struct op_context *ox, const Pb__OpDeliver *req)
 {
     if (ox->head.shard.v == 0) {
@@ -102,7 +102,7 @@ static enum err check_scripted(const struct op_context *ox, const Pb__OpDeliver 
     return OK;
 }
 
-/* Only the first entry of a message wakes parts. They are rows of its shard. */
+/* Only the first entry of a message activates pending deliveries. They are rows of its shard. */
 static bool activates_pending(const struct delivery *d)
 {
     return d->outcomes != NULL && !d->req->handoff && !d->req->pending;

@@ -25,7 +25,7 @@ struct delivery {
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
-    size_t activated;             /* parts, from delivery_activate_pending on */
+    size_t activated;             /* pending deliveries, from delivery_activate_pending on */
 };
 
 /* Programs of lower levels do not know the fields, so entries of those levels ignore them. */
@@ -40,7 +40,7 @@ static inline bool delivery_is_pending(const struct op_context *ox, const Pb__Op
 }
 
 /* d is zeroed. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation), ERR_UNAVAILABLE (an account is moving), ERR_EXPIRED (a
- * part is missing). */
+ * pending delivery is missing). */
 MUST_CHECK enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struct delivery *d);
 /* Stores the copies of the recipients that are not away. */
 MUST_CHECK enum err delivery_store(struct op_context *ox, struct delivery *d);
@@ -50,7 +50,8 @@ void delivery_let_wait(const struct op_context *ox, struct delivery *d);
 MUST_CHECK enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_t spare);
 /* The listed handoff to a shard, or a new one. */
 MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *d, uint32_t shard, Pb__Handoff **out);
-/* Wakes the parts of all recipients that were not refused. release_ms: they are delivered then; 0: at once. */
+/* Activates the pending deliveries of all recipients that were not refused. release_ms: they are delivered then; 0: at
+ * once. */
 MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
 /* Frees a staged body that was taken, but only to be discarded. Its sender will not give the reservation back. */
 MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);

@@ -1,4 +1,4 @@
-/* What the operations that add accounts to the directory, or remove them, share. */
+/* Shared by the operations that add accounts to the directory, or remove them. */
 #ifndef STORAGE_APPLY_DIR_OP_H
 #define STORAGE_APPLY_DIR_OP_H
 

@@ -1,4 +1,4 @@
-/* What the operations that make folders share. */
+/* Shared by the operations that make folders. */
 #ifndef STORAGE_APPLY_FOLDER_OP_H
 #define STORAGE_APPLY_FOLDER_OP_H
 

@@ -1,4 +1,4 @@
-/* What the operations that add and split shards share. */
+/* Shared by the operations that add and split shards. */
 #ifndef STORAGE_APPLY_GROWTH_OP_H
 #define STORAGE_APPLY_GROWTH_OP_H
 

@@ -1,7 +1,7 @@
-/* Handoffs (ARCHITECTURE, section 6.6): what a delivery owes to another shard. One long value a target shard: a fixed
- * head, then the packed OpDeliver or OpSend to send there, whose body the leader reads from (index, ordinal) and sends
- * along or stages there. A handoff holds a reference to the body. One to the shard itself waits for room in full
- * mailboxes. */
+/* Handoffs (ARCHITECTURE, section 6.6): the copies that a delivery still has to pass to another shard. One long value a
+ * target shard: a fixed head, then the packed OpDeliver or OpSend to send there, whose body the leader reads from
+ * (index, ordinal) and sends along or stages there. A handoff holds a reference to the body. One to the shard itself
+ * waits for room in full mailboxes. */
 #ifndef STORAGE_APPLY_HANDOFF_H
 #define STORAGE_APPLY_HANDOFF_H
 
@@ -18,10 +18,10 @@ extern "C" {
 #define HANDOFF_SEND 1u      /* the operation is an OpSend */
 #define HANDOFF_POSTPONED 2u /* entry_ms is the message's release: it is not delivered before */
 #define HANDOFF_BLOB 4u      /* the body is one, as PACKED_BODY of the operation says too */
-#define HANDOFF_ACTIVATED 8u /* it was a part (pending.h) */
+#define HANDOFF_ACTIVATED 8u /* it was a pending delivery (pending.h) */
 
-/* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may wake several
- * parts for a shard, so their slots have a number from 1 on above these bits. */
+/* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may activate several
+ * pending deliveries for a shard, so their slots have a number from 1 on above these bits. */
 #define HANDOFF_SHARD_BITS 16
 #define HANDOFF_SHARD_MAX ((1u << HANDOFF_SHARD_BITS) - 1)
 
@@ -35,12 +35,12 @@ struct handoff_head {
 };
 
 void handoff_key(struct key *k, const struct store *s, uint64_t index, uint32_t slot);
-/* The key of a part's row, which has the value of a handoff. */
+/* The key of a pending delivery's row, which has the value of a handoff. */
 void handoff_pending_key(struct key *k, const struct store *s, uint64_t index, struct shard_id to);
 /* Takes the body's reference. */
 MUST_CHECK enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                                 struct op_mail *mail);
-/* The same as a row of a part. */
+/* The same as a row of a pending delivery. */
 MUST_CHECK enum err handoff_put_pending(struct op_context *ox, const Pb__OpDeliver *req, const Pb__Handoff *h,
                                         struct op_mail *mail);
 /* The same for an OpSend, whose body, record and wait are set here. release_ms 0: at once. */

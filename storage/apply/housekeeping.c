@@ -17,7 +17,7 @@
 #define LOOK_MAX 256
 /* Accounts that one call looks at when it has found an idle one, and wants more for the same entry. */
 #define LOOK_IDLE_MAX 4096
-/* Marks stay so long after their end, so that one entry drops many of them. */
+/* Duplicate records stay so long after their end, so that one entry drops many of them. */
 #define DUP_RECORDS_LINGER_MS (3600 * UINT64_C(1000))
 
 struct due {
@@ -227,8 +227,8 @@ static enum err check_table(struct due *d, enum shard_table table,
     return OK;
 }
 
-/* Whether the account has old dedupe records or marks. Entries drop those of their account, but an idle account has no
- * entries. */
+/* Whether the account has old dedupe records or duplicate records. Entries drop those of their account, but an idle
+ * account has no entries. */
 static enum err account_due(const struct due *d, struct account_id a, const struct account_row *row, bool *out)
 {
     uint64_t first_ms = UINT64_MAX;

@@ -23,7 +23,7 @@ struct handoff_due {
     uint32_t recipients;
     enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
     bool postponed;     /* it must not be delivered before entry_ms */
-    bool activated;     /* it was a part */
+    bool activated;     /* it was a pending delivery */
 };
 
 /* Whether a handoff of the shard `from` has found full mailboxes, and waits for room in them. */

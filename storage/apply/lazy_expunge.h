@@ -1,6 +1,6 @@
-/* Keeping what is expunged (deploy/docs/adr/0007): messages that leave a mailbox for good become kept rows
- * (storage/mailbox/kept.h) when the leader says so in the entry, OpUndelete makes them messages again, and OpKeptDrop
- * deletes the old ones. Only in commit, but for lazy_expunge_name. */
+/* Lazy expunge (deploy/docs/adr/0007): messages that leave a mailbox for good become kept rows (storage/mailbox/kept.h)
+ * when the leader says so in the entry, OpUndelete makes them messages again, and OpKeptDrop deletes the old ones. Only
+ * in commit, but for lazy_expunge_name. */
 #ifndef STORAGE_APPLY_LAZY_EXPUNGE_H
 #define STORAGE_APPLY_LAZY_EXPUNGE_H
 

@@ -1,4 +1,4 @@
-/* Make the requests of a mover. Those that copy note in the mover how far the copy is. */
+/* Make the requests of a mover. Those that copy record in the mover how far the copy is. */
 #ifndef STORAGE_APPLY_MOVER_MAKE_H
 #define STORAGE_APPLY_MOVER_MAKE_H
 

@@ -6,12 +6,12 @@
 #include "storage/apply/sending.h"
 #include "storage/mailbox/dup_records.h"
 
-/* An outcome with marks drops so many more expired ones than it leaves. */
+/* An outcome with duplicate records drops so many more expired ones than it leaves. */
 #define DUP_RECORDS_EXPIRED_EXTRA 2
 
 /* --- the choice --- */
 
-/* Whether all marks of `unless` are there, and other messages have left them. */
+/* Whether all duplicate records of `unless` are there, and other messages have left them. */
 static enum err outcome_is_duplicate(struct op_context *ox, struct account_id a, const Pb__Outcome *o, bool *out)
 {
     bool marked = o->n_unless > 0 && !planted(PLANT_DUP_RECORDS_UNSEEN);
@@ -44,7 +44,7 @@ static enum err outcome_choose(struct op_context *ox, struct account_id a, const
     return OK;
 }
 
-/* --- marks --- */
+/* --- duplicate records --- */
 
 static uint64_t dup_record_end_ms(const struct op_context *ox, uint32_t seconds)
 {

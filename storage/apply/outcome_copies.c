@@ -29,8 +29,8 @@ struct copies_plan {
 
 /* --- room --- */
 
-/* The outcome and the parts of one run are one delivery, but several entries. The one that fills the mailbox leaves a
- * mark, by which the others pass. */
+/* The outcome and the pending deliveries of one run are one delivery, but several entries. The one that fills the
+ * mailbox leaves a duplicate record, by which the others pass. */
 static bool crossing_key(const struct copies_plan *p, uint8_t out[OUTCOME_KEY_BYTES])
 {
     memcpy(out, "crossing", 8);

@@ -5,15 +5,15 @@
 #include "proto/rpc/outcome.h"
 #include "storage/apply/handoff.h"
 
-/* One step of OpPurge begins no further part after so many rows. */
+/* One step of OpPurge begins no further pending delivery after so many rows. */
 #define PENDING_ROWS_EXPIRED_MAX 200
 
 _Static_assert(OUTCOME_REQUEST_PENDING_MAX <= UINT32_MAX >> HANDOFF_SHARD_BITS,
                "each activated delivery has its own slots");
 
-/* A sleeping handoff. */
+/* A row of a pending delivery: a handoff that is not active yet. */
 struct pending_row {
-    uint64_t index; /* of the dormant entry */
+    uint64_t index; /* of the pending entry */
     struct shard_id to;
     struct handoff_head head;
 };
@@ -49,7 +49,7 @@ static enum err pending_row_first(const struct store *s, const struct key *prefi
     return OK;
 }
 
-/* --- before they are woken --- */
+/* --- before they are activated --- */
 
 struct pending_totals {
     struct op_context *ox;
@@ -163,7 +163,7 @@ enum err pending_activate_all(struct pending_activation *w, Pb__Recipient *const
     return OK;
 }
 
-/* --- parts that nobody wakes --- */
+/* --- pending deliveries that nobody activates --- */
 
 /* The first row of the table, if its time is over. ERR_NOTFOUND. */
 static enum err pending_row_expired(const struct store *s, uint64_t now_ms, struct pending_row *out)
@@ -187,7 +187,7 @@ enum err pending_expiry_due(const struct store *s, uint64_t now_ms, bool *out)
 
 enum err pending_expire(struct op_context *ox)
 {
-    uint64_t begun = 0; /* the part whose rows are being dropped */
+    uint64_t begun = 0; /* the pending delivery whose rows are being dropped */
     for (size_t dropped = 0;; dropped++) {
         struct pending_row row;
         struct key k;

@@ -30,8 +30,8 @@ MUST_CHECK enum err purge_mailbox(struct op_context *ox, struct op_account *a, u
 MUST_CHECK enum err purge_account(struct op_context *ox, struct op_account *a);
 /* Purges a copy of an account that was given up: deletes rows without looking into them, and frees bodies. */
 MUST_CHECK enum err purge_cancelled(struct op_context *ox, struct op_account *a);
-/* Purges what belongs to the shard: reservations, copies and parts that nobody finishes, and dedupe records of account
- * 0. */
+/* Purges what belongs to the shard: reservations, copies and pending deliveries that nobody finishes, and dedupe
+ * records of account 0. */
 MUST_CHECK enum err purge_shard(struct op_context *ox);
 
 #ifdef __cplusplus

@@ -13,7 +13,7 @@ static bool is_copy(const Pb__QueueParcel *parcel)
     return parcel->domain[0] == '\0';
 }
 
-/* Whether the sender is the account that queues it: a submission, a script's letter, or a redirect with :notify. */
+/* Whether the sender is the account that queues it: a submission, a generated message, or a redirect with :notify. */
 static bool is_own_mail(const Pb__QueueMessage *m)
 {
     if ((m->flags & QUEUE_FLAG_OWNER_TOLD) != 0) {

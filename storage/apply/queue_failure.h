@@ -1,5 +1,5 @@
-/* Who hears that a recipient has failed (deploy/docs/NOTICES.md): the sender, else the account that the mail was for.
- * If neither can be told, the mail is held. From LEVEL_NOTICES on. For commit: only the store can fail. */
+/* Decides who is notified of a failed recipient (deploy/docs/NOTICES.md): the sender, else the account that the mail
+ * was for. If neither can be told, the mail is held. From LEVEL_NOTICES on. For commit: only the store can fail. */
 #ifndef STORAGE_APPLY_QUEUE_FAILURE_H
 #define STORAGE_APPLY_QUEUE_FAILURE_H
 

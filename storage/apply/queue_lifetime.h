@@ -1,5 +1,5 @@
-/* What becomes of a parcel's recipients: they wait, are held, or leave the queue, and their sender is told as he has
- * asked (RFC 3461, 5.2). For commit: only the store can fail. */
+/* What becomes of a parcel's recipients: they wait, are held, or leave the queue, and their sender is told as NOTIFY
+ * asks (RFC 3461, 5.2). For commit: only the store can fail. */
 #ifndef STORAGE_APPLY_QUEUE_LIFETIME_H
 #define STORAGE_APPLY_QUEUE_LIFETIME_H
 

@@ -42,8 +42,8 @@ struct restoring_handoff {
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err restoring_account_get(const struct store *s, struct shard_id shard, struct account_id a,
                                           struct restoring_account *out);
-/* Ends the account's move. In its home a whole account becomes live. Any other shard has it purged, and passes its
- * mail on. Nothing happens if the shard does not know the account. */
+/* Ends the account's move. In the shard where it is to live, a whole account becomes live. Any other shard has it
+ * purged, and passes its mail on. Nothing happens if the shard does not know the account. */
 MUST_CHECK enum err restoring_account_settle(const struct store *s, struct shard_id shard,
                                              const struct restoring_location *location, uint64_t now_ms);
 

@@ -19,7 +19,7 @@ struct send_location {
 
 struct sending {
     const Pb__OpSend *req;
-    Pb__OpDeliver local; /* the request's part for mailboxes */
+    Pb__OpDeliver local; /* the request's delivery to mailboxes */
     struct delivery delivery;
     struct send_location *locations; /* for each mail */
     uint64_t release_ms;             /* local recipients get the message then; 0: at once */

@@ -387,7 +387,7 @@ enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_
     req.n_mails = n_mails;
     for (size_t i = 0; i < n_mails; i++) {
         locations[i] = (struct send_location){.account = a, .owner = a->id.v};
-        if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) != 0) { /* a hold stops the account's own letters */
+        if ((mails[i]->message->flags & QUEUE_FLAG_FORWARDED) != 0) { /* a hold stops the account's own messages */
             TRY(sending_forwarder(ox, a, &locations[i].account));
         }
     }

@@ -1,5 +1,5 @@
-/* Short notices of our own are stored in a full mailbox too, since its user hears of nothing else. Strangers can cause
- * them, so an account takes only SHORT_NOTICES_MAX of them in 30 days. A mark counts them. */
+/* Short notices of our own are stored in a full mailbox too, since its user hears of nothing else. Anybody can cause
+ * them, so an account takes only SHORT_NOTICES_MAX of them in 30 days. A duplicate record counts them. */
 #ifndef STORAGE_APPLY_SHORT_NOTICE_H
 #define STORAGE_APPLY_SHORT_NOTICE_H
 

@@ -53,7 +53,8 @@ enum err warning_queue(struct queue_work *q, struct account_id account, Pb__Queu
 
 /* --- the quota --- */
 
-/* A mark that never ends counts the percentage, plus one. It is set by a warning, and follows the use down. */
+/* A duplicate record that never expires counts the percentage, plus one. It is set by a warning, and follows the use
+ * down. */
 static const uint8_t warned_key[OUTCOME_KEY_BYTES] = "quota warning";
 
 enum err warning_percent_get(const struct store *s, struct account_id account, uint32_t *out)
@@ -92,7 +93,7 @@ static enum err warn_of_quota(struct op_context *ox, const struct op_account *a,
     return queue_work_end(&q);
 }
 
-/* Most entries end at the first test, without a look at the mark. */
+/* Most entries end at the first test, without a look at the duplicate record. */
 static enum err warning_update(struct op_context *ox, const struct op_account *a)
 {
     const struct entry_warnings *at = &ox->head.warnings;

@@ -1,6 +1,6 @@
 /* Warnings to a user: that the mailbox is nearly full or full, or that outgoing mail is held. A warning is a notice in
  * the account's queue, of a message without content (QUEUE_FLAG_WARNING). The entry that has the cause queues it. A
- * relay writes the letter, and the entry that stores the letter removes the notice. So each arrives once. */
+ * relay writes the text, and the entry that stores that message removes the notice. So each arrives once. */
 #ifndef STORAGE_APPLY_WARNING_H
 #define STORAGE_APPLY_WARNING_H
 

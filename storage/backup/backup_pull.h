@@ -8,7 +8,7 @@
 #include "storage/backup/backup_numbers.h"
 #include "storage/backup/backup_take.h"
 
-/* What the threads share. */
+/* Shared by the threads. */
 struct backup_run {
     const struct backup_take_config *cfg;
     uint64_t recent_ms;          /* an account that left a shard before this time is in its new shard's files */

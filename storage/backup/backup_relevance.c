@@ -25,7 +25,7 @@ static enum backup_relevance shared_if(bool concerns)
 }
 
 /* The record of a handoff's request lies in account 0, which comes along. Its reservation may be anybody's. Outcomes
- * wake parts and queue mail. */
+ * activate pending deliveries and queue mail. */
 static enum backup_relevance deliver_relevance(const struct entry_head *head, const Pb__OpDeliver *op, uint64_t account)
 {
     bool named = head->account.v == account;

@@ -23,7 +23,8 @@ struct settling {
     struct backup_shard *directory;
     struct backup_restored *totals;
     pthread_mutex_t lock; /* for what answers are added to */
-    struct buf accounts;  /* struct restoring_account; in the end only each account's home, in order */
+    struct buf accounts;  /* struct restoring_account; in the end only the shard where each account is to live, in
+                           * order */
     struct buf *asked;    /* by shard: what the next step takes there */
     struct buf *answered; /* by shard: handoffs, by the shard that the step after that concerns */
     /* The round that runs. */
@@ -215,7 +216,8 @@ static enum err accounts_decide(struct settling *x)
 
 /* --- the directory --- */
 
-/* Appends an OpDirAccountMove, unpacked, if the name leads to another shard than the account's home. */
+/* Appends an OpDirAccountMove, unpacked, if the name leads to another shard than the one where the account is to
+ * live. */
 static enum err name_check(struct settling *x, struct slice key, struct slice value, struct arena *arena,
                            struct buf *moves)
 {

@@ -16,7 +16,7 @@ struct paging {
     size_t page_entries;
     uint64_t offset; /* of the page */
     uint64_t base_index;
-    struct buf dead;  /* rows that mark bodies as dead */
+    struct buf dead;  /* the tombstones of bodies */
     struct buf bytes; /* of one row or entry */
 };
 
@@ -79,8 +79,9 @@ static enum err page_add(struct paging *p, struct slice row)
     return buf_append_slice(&p->page, row);
 }
 
-/* A replica deletes a dead body when it likes, and its mark with it. Chunks that came after that would stay for ever,
- * so the marks come last. The bodies of entries that the source had not applied yet come with those entries. */
+/* A replica deletes a dead body when it likes, and its tombstone with it. Chunks that came after that would stay for
+ * ever, so the tombstones come last. The bodies of entries that the source had not applied yet come with those
+ * entries. */
 static enum err rows_upload(void *ctx, struct slice rows)
 {
     struct paging *p = ctx;

@@ -1,4 +1,4 @@
-/* Notes about clients: both orders have the same notes, and the head has their number. */
+/* Client records: both orders have the same records, and the head has their number. */
 #include "storage/abuse/abuse_rows.h"
 #include "storage/check/check_internal.h"
 

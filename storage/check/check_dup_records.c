@@ -1,4 +1,4 @@
-/* The marks of an account, their index and their total agree. */
+/* The duplicate records of an account, their index and their total agree. */
 #include "storage/check/check_internal.h"
 #include "storage/mailbox/dup_records.h"
 

@@ -111,7 +111,7 @@ MUST_CHECK enum err check_kept_shard(struct check_run *r);
 MUST_CHECK enum err check_queue_shard(struct check_run *r);
 /* Handoffs, reservations, copies, moves, purge queue, directory. Before the accounts. */
 MUST_CHECK enum err check_shard_rows(struct check_run *r);
-/* Notes about clients. */
+/* Client records. */
 MUST_CHECK enum err check_abuse(struct check_run *r);
 /* Traces, and the directory's counters of sent mail. */
 MUST_CHECK enum err check_traces(struct check_run *r);

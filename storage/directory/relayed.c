@@ -28,7 +28,7 @@ static enum err recipients_get(const struct store *s, const char *name, struct a
     return OK;
 }
 
-/* ERR_NOTFOUND. A part has an arena of its own, since one alias may lead to hundreds of look-ups. */
+/* ERR_NOTFOUND. A bucket has an arena of its own, since one alias may lead to hundreds of look-ups. */
 static enum err bucket_find(const struct store *s, struct slice domain, struct slice name)
 {
     const Pb__Recipients *bucket;

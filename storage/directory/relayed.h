@@ -1,6 +1,6 @@
 /* Relayed domains: domains of ours whose addresses go on to another server unless they are users or aliases here. The
- * domain's setting RECIPIENTS says so. A list of the names that go on is spread by a hash over the setting's parts, so
- * that it may have a few hundred thousand names and a look-up reads a few of them. */
+ * domain's setting RECIPIENTS says so. A list of the names that go on is spread by a hash over the setting's buckets,
+ * so that it may have a few hundred thousand names and a look-up reads a few of them. */
 #ifndef STORAGE_DIRECTORY_RELAYED_H
 #define STORAGE_DIRECTORY_RELAYED_H
 
@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-/* The part of the list that has this folded local part. Stored lists depend on it. */
+/* The bucket of the list that has this folded local part. Stored lists depend on it. */
 uint32_t dir_relayed_bucket(struct slice name);
 /* False if the next server could read another destination out of the folded local part: "a%b", "b!a", "a@b". */
 bool dir_relayed_safe(struct slice name);

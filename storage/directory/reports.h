@@ -1,8 +1,8 @@
 /* Reports to other domains that are not sent yet, the oldest day first, and the rows of those for DMARC.
  *
- * Strangers decide what is counted, so room is rationed by bytes. A report has a bound. Of a day's room the first half
- * goes to whoever comes. The second half is divided evenly among groups of domains, by a hash of their last two labels:
- * somebody who invents any number of subdomains uses up the share of one group only. */
+ * Senders decide what is counted, so space is rationed by bytes. A report has a bound. The first half of a day's space
+ * is first come, first served. The second half is divided evenly among groups of domains, by a hash of their last two
+ * labels: somebody who invents any number of subdomains uses up the share of one group only. */
 #ifndef STORAGE_DIRECTORY_REPORTS_H
 #define STORAGE_DIRECTORY_REPORTS_H
 

@@ -19,7 +19,7 @@ enum dir_setting_form {
     DIR_SETTING_DOMAIN = 2,  /* one of ours */
     DIR_SETTING_USER = 4,
     DIR_SETTING_WORD = 8,    /* anything that is spelled like a domain */
-    DIR_SETTING_BUCKET = 16, /* "7@domain": a part of what is too large for one setting of the domain */
+    DIR_SETTING_BUCKET = 16, /* "7@domain": a bucket of what is too large for one setting of the domain */
 };
 
 struct dir_setting_kind {
@@ -47,7 +47,7 @@ struct dir_setting_name {
 /* ERR_INVAL: there is no such kind, or it has no such names. */
 MUST_CHECK enum err dir_setting_name_parse(struct arena *a, Pb__SettingKind kind, const char *name,
                                            struct dir_setting_name *out);
-/* The name of a domain's part, in the arena; NULL without memory. */
+/* The name of a domain's bucket, in the arena; NULL without memory. */
 char *dir_setting_bucket_name(struct arena *a, struct slice domain, uint32_t bucket);
 /* ERR_NOTFOUND: the name is of a domain or user that does not exist in this spelling. */
 MUST_CHECK enum err dir_setting_check_owner(const struct store *s, const struct dir_setting_name *n);

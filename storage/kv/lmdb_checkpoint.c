@@ -25,11 +25,11 @@
 #define BYTES_MAX_LEAST ((uint64_t)1 << 20)
 /* When the log reaches this many times its bound while a checkpoint is being made, the writer waits for the disk. */
 #define BYTES_MAX_FACTOR 4
-/* The volume's file is written in parts of this size, or in PARTS_MAX larger ones: a flush of the log waits for
- * whatever is in the disk's queue before it. In parts, LMTP and APPEND are 8 to 14 % faster than in one piece. */
+/* The volume's file is written in pieces of this size, or in PARTS_MAX larger ones: a flush of the log waits for
+ * whatever is in the disk's queue before it. In pieces, LMTP and APPEND are 8 to 14 % faster than in one piece. */
 #define PART_BYTES ((off_t)1 << 20)
 #define PARTS_MAX 65536
-/* A replay commits after this part of the log's bound. */
+/* A replay commits after this fraction of the log's bound. */
 #define REPLAY_PARTS 4
 
 static enum err complain(struct buf *why, enum err e, const char *path, const char *what)

@@ -1,5 +1,5 @@
 /* Shared by the files of the store on LMDB: keys and cursors (kv_lmdb.c), transactions (lmdb_txn.c), opening and
- * closing (lmdb_open.c), room (lmdb_space.c), durability (lmdb_checkpoint.c).
+ * closing (lmdb_open.c), free space (lmdb_space.c), durability (lmdb_checkpoint.c).
  *
  * A commit is durable when its record is in the write-ahead log (wal.h). For the readers LMDB commits the same
  * transaction without a flush, alone or together with later ones. From time to time the state after a commit becomes a

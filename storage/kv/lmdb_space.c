@@ -1,5 +1,5 @@
 /* Sizes the volume's map, and takes blocks for its file before LMDB writes pages there. Hidden commits (lmdb_txn.c)
- * were answered, so their pages must find room. The file system's free space does not tell, because it leaves out the
+ * were answered, so their pages must find space. The file system's free space does not tell, because it leaves out the
  * user's quota. Blocks behind the end of a file change neither its length nor its content. */
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +24,7 @@
 #define CHANGE_BYTES ((uint64_t)2 * 4096)
 /* The free space that hidden commits need on file systems without fallocate. */
 #define BLIND_BYTES ((uint64_t)256 << 20)
-/* This part of the log's bound is always taken ahead: deletes and flags can use it when the disk is full. */
+/* This fraction of the log's bound is always taken ahead: deletes and flags can use it when the disk is full. */
 #define AHEAD_SHARE 4
 
 /* --- the map --- */

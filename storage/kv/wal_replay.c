@@ -80,7 +80,7 @@ static enum err record_read(struct replay *r, int file, uint64_t at, struct wal_
 
 /* --- one file --- */
 
-/* Applies the held payload: no record took it back. */
+/* Applies the pending payload: no record took it back. */
 static enum err pending_apply(struct replay *r)
 {
     if (!r->holds) {

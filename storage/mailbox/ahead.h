@@ -1,7 +1,7 @@
-/* Moves a state far ahead whose latest changes are lost, because its other replicas are gone or it comes from a backup.
- * Clients may have seen UIDs and MODSEQs that it does not know. Numbers given from now on are higher than any of those,
- * so that no UID, and no UIDL, ever names another message, and UIDVALIDITY can stay. The expunge history is forgotten:
- * clients that ask for changes since an earlier MODSEQ get the whole set of UIDs. */
+/* Advances the UIDs and MODSEQs of a state whose latest changes are lost, because its other replicas are gone or it
+ * comes from a backup. Clients may have seen UIDs and MODSEQs that it does not know. Numbers given from now on are
+ * higher than any of those, so that no UID, and no UIDL, ever names another message, and UIDVALIDITY can stay. The
+ * expunge history is forgotten: clients that ask for changes since an earlier MODSEQ get the whole set of UIDs. */
 #ifndef STORAGE_MAILBOX_AHEAD_H
 #define STORAGE_MAILBOX_AHEAD_H
 

@@ -2,7 +2,7 @@
  * \NoSelect can have them. Those of the root, node 0, are the server's. One more row has the account's totals; an
  * account without entries has none.
  *
- * Names are given in any case and stored in small letters. They must be valid (proto/rpc/metadata.h). */
+ * Names are given in any case and stored in lower case. They must be valid (proto/rpc/metadata.h). */
 #ifndef STORAGE_MAILBOX_ANNOTATION_H
 #define STORAGE_MAILBOX_ANNOTATION_H
 

@@ -2,7 +2,7 @@
 
 #include "proto/base/scope.h"
 
-/* Counters that are passed over when a mark has to make room. Scripts use one. */
+/* Counters that are passed over when a duplicate record has to make room. Scripts use one. */
 #define COUNTERS_SPARED_MAX 8
 
 /* A row of the index. */
@@ -62,7 +62,7 @@ enum err dup_record_get(const struct store *s, struct account_id a, const uint8_
     return OK;
 }
 
-/* The mark that ends first, after at most `spared` counters. ERR_NOTFOUND: there is none. */
+/* The duplicate record that ends first, after at most `spared` counters. ERR_NOTFOUND: there is none. */
 static enum err dup_record_first(const struct store *s, struct account_id a, size_t spared, struct dup_record_end *out)
 {
     struct key prefix;

@@ -224,7 +224,7 @@ static bool row_readable(struct slice key, struct slice value)
     if (key.p[0] == ACCOUNT_MAILBOXES) {
         return value.n == MAILBOX_ROW_SHORT_BYTES || value.n == sizeof(struct mailbox_row);
     }
-    if (key.p[0] == ACCOUNT_DUP_RECORDS) { /* the total, or a mark */
+    if (key.p[0] == ACCOUNT_DUP_RECORDS) { /* the total, or a duplicate record */
         return (key.n == 1 && value.n == 4) ||
                (key.n == 1 + OUTCOME_KEY_BYTES && value.n == sizeof(struct dup_record_row));
     }

@@ -11,14 +11,14 @@
 
 struct session_list {
     struct hmap_node node; /* by the shard alone */
-    struct list age;       /* by the time of the report */
+    struct list age;       /* by the time of the update */
     struct shard_id shard;
     uint64_t frontend;
     uint64_t term;
     uint64_t told_ms;
     uint64_t update;  /* the number of the last one with changes; 0: the list came in pages */
     uint64_t next;    /* the number of the next session that begins */
-    uint64_t applied; /* of the last report's check */
+    uint64_t applied; /* of the last update's check */
     size_t bytes;     /* as counted in the table's */
     struct session_rows rows;
     char name[];

@@ -23,7 +23,7 @@ struct session_table;
 MUST_CHECK enum err session_table_new(struct session_table **out);
 void session_table_free(struct session_table *t);
 
-/* What a report is about. Lists of another term are not shown: the frontend tells the new leader. */
+/* What an update is about. Lists of another term are not shown: the frontend tells the new leader. */
 struct session_update {
     struct shard_id shard;
     uint64_t term;
@@ -45,7 +45,7 @@ struct session_check {
     void *ctx;
 };
 
-/* Applies the changes of the frontend's report with this number. False: the list has to be told in pages, since it is
+/* Applies the changes of the frontend's update with this number. False: the list has to be sent in pages, since it is
  * not known, or one of its sessions may have to end. */
 bool session_table_change(struct session_table *t, const struct session_update *r, uint64_t number,
                           const Pb__SessionChanges *changes, const struct session_check *check);

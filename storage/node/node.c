@@ -446,8 +446,8 @@ static void readiness_end(struct node *n)
 
 /* --- start and stop --- */
 
-/* Started from the first to the last, stopped from the last to the first. Where a part must end earlier or later than
- * that, its end has a row of its own. */
+/* Started from the first to the last, stopped from the last to the first. Where a component must end earlier or later
+ * than that, its end has a row of its own. */
 static const struct component {
     enum err (*start)(struct node *n);
     void (*stop)(struct node *n); /* also when it was not started */

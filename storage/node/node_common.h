@@ -1,4 +1,4 @@
-/* What all parts of a node use and nobody changes: it is filled while the node starts, before its threads run. */
+/* What all components of a node use and nobody changes: it is filled while the node starts, before its threads run. */
 #ifndef STORAGE_NODE_NODE_COMMON_H
 #define STORAGE_NODE_NODE_COMMON_H
 

@@ -58,7 +58,7 @@ MUST_CHECK enum err node_dir_recovered(const char *path, const struct node_ident
 MUST_CHECK enum err node_dir_adopt(const char *path, const struct node_identity *id, struct buf *why);
 /* Adds `made yes`, also to io_id. */
 MUST_CHECK enum err node_dir_made(const char *path, struct node_identity *io_id, struct buf *why);
-/* Notes the cluster's level, also in io_id. */
+/* Saves the cluster's level, also in io_id. */
 MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_identity *io_id, struct buf *why);
 /* The bytes of `node.tables` (gossip/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
@@ -73,8 +73,8 @@ bool node_dir_is_leaving(const char *path);
 MUST_CHECK enum err node_dir_set_aside(const char *path, uint64_t wall_ms, char out_folder[NODE_DIR_ASIDE_BYTES_MAX],
                                        struct buf *why);
 bool node_dir_aside_is_unfinished(const char *path);
-/* Notes this start in `node.started`: its time, or more than that of the last start if the clock was set back since.
- * What cannot be noted is only missing after the next such change. */
+/* Saves this start in `node.started`: its time, or more than that of the last start if the clock was set back since.
+ * What cannot be saved is only missing after the next such change. */
 uint64_t node_dir_start(const char *path, uint64_t wall_ms);
 /* Free bytes of the directory's file system for unprivileged users. */
 uint64_t node_dir_free_bytes(const char *path);

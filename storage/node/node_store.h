@@ -1,4 +1,4 @@
-/* The store of a node: opened, seen to be this node's, and whole. */
+/* Opens the store of a node, and checks that it belongs to this node and is complete. */
 #ifndef STORAGE_NODE_NODE_STORE_H
 #define STORAGE_NODE_NODE_STORE_H
 

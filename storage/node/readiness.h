@@ -1,8 +1,7 @@
 /* Whether the next node may stop (deploy/docs/CLUSTER.md, Readiness). A thread asks the leaders of this node's shards
- * about their groups, with a method that older programs have too, and judges the answers by ready_rules.h. The node
+ * about their groups, with a method that older programs have too, and checks the answers by ready_rules.h. The node
  * becomes ready when all has been well for a moment, and stays so until a fault has lasted longer than an election or a
- * busy spell.
- */
+ * busy spell. */
 #ifndef STORAGE_NODE_READINESS_H
 #define STORAGE_NODE_READINESS_H
 

@@ -21,7 +21,7 @@ enum ready_fault {
     READY_FAULTS
 };
 
-/* Follows one replica through the leader's reports. A busy one is always some entries behind, and a few entries may be
+/* Follows one replica through the leader's answers. A busy one is always some entries behind, and a few entries may be
  * a copy of hours. So it has caught up if it has all that the leader had a few seconds ago. */
 struct ready_progress {
     uint64_t goal;    /* the end of the leader's log, */

@@ -181,7 +181,7 @@ void host_check(struct scheduler *sched, struct scheduler_shard *sh, enum err e)
 /* When the wall clock will show this time, or sooner: it may step. */
 uint64_t host_mono_ms(const struct scheduler *sched, uint64_t wall_ms);
 
-/* --- takers.c --- */
+/* --- relay_table.c --- */
 
 static inline void run_queue_init(struct run_queue *queue)
 {

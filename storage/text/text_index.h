@@ -1,5 +1,5 @@
-/* The full-text index of a node, as the node keeps it up (README.md). It lies in a store of its own, apart from the
- * volume, and holds immutable segments, each over a range of one account's emails. SEARCH reads whatever no sound
+/* The full-text index of a node, as the node keeps it up to date (README.md). It lies in a store of its own, apart from
+ * the volume, and holds immutable segments, each over a range of one account's emails. SEARCH reads whatever no sound
  * segment covers, so any part of the index may be missing, old or damaged at any time without changing an answer.
  *
  * Work has two phases. text_index_step and text_index_check read a snapshot of the shard and make a change in memory;

@@ -1,5 +1,5 @@
 /* How casemapped text is cut, the same way in mail and in what is searched for. The text is valid UTF-8, apart from
- * bytes 0xff, which part one text from the next.
+ * bytes 0xff, which separate one text from the next.
  *
  * A token is a word (letters and digits of any script) or a string of ideographs (U+3000 to U+9FFF: Han and kana, which
  * are written without spaces). Each character's kind depends on nothing but itself, so each token of a needle lies

@@ -1,4 +1,4 @@
-/* The two parts of a mail's text, which the index keeps apart. */
+/* The two zones of a mail's text, which the index keeps apart. */
 #ifndef STORAGE_TEXT_TEXT_ZONE_H
 #define STORAGE_TEXT_TEXT_ZONE_H
 

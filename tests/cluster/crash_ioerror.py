@@ -3,7 +3,7 @@
 
 What cannot be made durable is not answered: the process must stop by itself at the first failure, and the next start finds
 all that was acknowledged. Two of three rounds fail one system call of the store (strace); the others break the disk itself
-(nbdkit) until it is mended.
+(nbdkit) until it is repaired.
 """
 
 import itertools
@@ -67,7 +67,7 @@ def call_round(rig, files, call, passages_max):
 
 
 def disk_round(rig, disk):
-    """Every write to the disk fails from some moment on; then it is mended and checked."""
+    """Every write to the disk fails from some moment on; then it is repaired and checked."""
     def fault(_load):
         time.sleep(rig.rng.uniform(0.4, 1.5))
         open(disk.failing, "w").close()

@@ -1,7 +1,7 @@
 """What clients sent and were told, and the comparison of that with what a server holds.
 
 A client writes a Journal: one line of JSON before each command and one after its answer, so that it is always known what
-was acknowledged and what was merely under way when the server died. The Ledger reads the journals of all rounds and judges
+was acknowledged and what was merely under way when the server died. The Ledger reads the journals of all rounds and checks
 a look at the server ({(user, mailbox): Seen}). Nothing here talks to a server: crash_selftest.py feeds it forgeries.
 
     ["sent", MARKER, [USER...]]             a delivery or an APPEND to INBOX begins
@@ -186,7 +186,7 @@ class Ledger:
     def _ended(self, _name, why):
         self.ended[why] = self.ended.get(why, 0) + 1
 
-    # --- judging ---
+    # --- checking ---
 
     def begin(self, look):
         """The mailboxes that new accounts have, all empty."""

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""kill -9 of storage leaders and frontends while letters leave for a recording sink: queue_kill9.py [LETTERS].
+"""kill -9 of storage leaders and frontends while messages leave for a recording sink: queue_kill9.py [MESSAGES].
 
-No letter may be lost. Kills of storage leaders alone may double none. A letter may come twice only if its first copy ended as the
+No message may be lost. Kills of storage leaders alone may double none. A message may come twice only if its first copy ended as the
 frontend that sent it was killed, and one kill may double only as many as proto/rpc/queue_lease.h lets a relay leave unreported."""
 
 import contextlib
@@ -39,7 +39,7 @@ class Kills(QueueRig):
         return wait_until("a frontend that sends", lambda: [f for f in frontends if is_connected(f["pid"], self.sink.port)], 0.01)
 
     def round(self, *, leader: bool = False, frontend: bool = False) -> float:
-        """Kills in the middle of the flow, and returns when it did. The dead return once the others have taken the rest of the letters."""
+        """Kills in the middle of the flow, and returns when it did. The dead return once the others have taken the rest of the messages."""
         status = self.cluster.status()
         nodes = [max(status["nodes"], key=lambda node: node["leads"])] if leader else []
         arrived = max(len(self.sink.messages), len(self.acknowledged))

@@ -36,7 +36,7 @@ def wait_until(what: str, done: Callable[[], T], pause_s: float) -> T:
 
 
 class QueueRig:
-    """Each letter has a recipient of its own and is submitted once, so a second copy at the sink is the cluster's doing."""
+    """Each message has a recipient of its own and is submitted once, so a second copy at the sink is the cluster's doing."""
 
     def __init__(self, settings: dict[str, str]) -> None:
         release = os.environ.get("PB_RELEASE_BIN", "")
@@ -58,7 +58,7 @@ class QueueRig:
     # --- users ---
 
     def submit(self, user: str, count: int, ports: Sequence[int]) -> None:
-        """Until `count` letters are acknowledged. After a lost connection the next port is tried; a refusal fails the test."""
+        """Until `count` messages are acknowledged. After a lost connection the next port is tried; a refusal fails the test."""
         deadline = time.monotonic() + WAIT_S
         for port in itertools.cycle(ports):
             with contextlib.suppress(ConnectionError, smtplib.SMTPServerDisconnected):
@@ -82,7 +82,7 @@ class QueueRig:
 
     @contextlib.contextmanager
     def submitting(self, count: int, users: Sequence[str] = USERS) -> Iterator[None]:
-        """One session for each of `users`, half of them at each frontend. All letters are acknowledged when the block has ended."""
+        """One session for each of `users`, half of them at each frontend. All messages are acknowledged when the block has ended."""
         ports = [f["submission"] for f in self.cluster.status()["frontends"]]
         with concurrent.futures.ThreadPoolExecutor(len(users)) as pool:
             sessions = [pool.submit(self.submit, user, len(range(i, count, len(users))), ports[::-1] if i % 2 else ports) for i, user in enumerate(users)]
@@ -114,7 +114,7 @@ class QueueRig:
         return json.loads(self.cluster.ctl("queue", "list", "--json"))
 
     def drain(self) -> dict[str, list[Message]]:
-        """Waits until the queue is empty, and checks that nothing is lost or changed. Returns the copies of the letters that came twice."""
+        """Waits until the queue is empty, and checks that nothing is lost or changed. Returns the copies of the messages that came twice."""
         wait_until("an empty queue", lambda: not self.queued(), 0.5)
         copies = defaultdict(list)
         for message in sorted(self.sink.messages, key=lambda m: m.ended):

@@ -76,7 +76,7 @@ class Jail(machine.PageCase):
         self.at_once((protocol, source, f"guess{n}.{protocol}@example.test") for n in range(count))
 
     def wait_ban(self, address):
-        """fail2ban reads the journal in order, so it has judged all earlier lines by then."""
+        """fail2ban reads the journal in order, so it has read all earlier lines by then."""
         eventually(lambda: address in banned(), f"the ban of {address}")
 
     def test_guessers_are_banned_in_each_protocol_until_the_ban_is_lifted(self):

@@ -74,7 +74,7 @@ class Forwards(SendingCase):
         eventually(lambda: "message waits for room" in self.server.logs(), "the copy in the log")
 
     def commits_after(self, seconds: int, user: str) -> int:
-        """Of the store, once the node has looked at its handoffs for so long: a scheduled letter is one of them."""
+        """Of the store, once the node has looked at its handoffs for so long: a scheduled message is one of them."""
         self.submission(user).sendmail(user, [user], make_message(user), [f"HOLDFOR={seconds}"])
         self.stored(user, 1)
         return int(re.findall(r"\npillarbox_store_commits (\d+)", self.server.get("/metrics")[1])[0])

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Milters judge mail on port 25: a scripted one for each answer of the protocol, then Debian's ClamAV, Rspamd and Amavis."""
+"""Milters check mail on port 25: a scripted one for each answer of the protocol, then Debian's ClamAV, Rspamd and Amavis."""
 
 import base64
 import getpass

@@ -121,7 +121,7 @@ class RelayCase(case.ServerCase):
 
 @dataclasses.dataclass
 class Row:
-    """One letter to one server, and how its attempt ends."""
+    """One message to one server, and how its attempt ends."""
     outcome: str
     rules: Sequence[Rule] = ()
     remote: dict[str, Any] = dataclasses.field(default_factory=dict)
@@ -546,7 +546,7 @@ class SlowDown(RelayCase):
 
 
 class Stalls(RelayCase):
-    """Alice's mail stalls for minutes, and Bob's letter must not wait for it."""
+    """Alice's mail stalls for minutes, and Bob's message must not wait for it."""
     users = ("alice", "bob", "carol", "dave")
 
     def assert_the_message_leaves(self, good: Remote, to: str = "friend@remote.test") -> None:
@@ -561,7 +561,7 @@ class Stalls(RelayCase):
         relay = self.relay(good, connections_max="12")
         self.send([f"friend@step{i}.test" for i in range(12)])
         eventually(lambda: sum(tarpit.stalled for tarpit in tarpits) >= 4, "stalled connections")
-        self.send_each(many(20))  # these wait for her share, in front of the letter
+        self.send_each(many(20))  # these wait for her share, in front of the message
         self.assert_the_message_leaves(good)
         self.assertEqual(sum(len(tarpit.connections) for tarpit in tarpits), 4)
         self.assertEqual(relay.events("relay.deferred"), [])

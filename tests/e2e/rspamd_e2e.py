@@ -1,4 +1,4 @@
-"""Mail from other servers is judged by Debian's Rspamd, and users teach it."""
+"""Mail from other servers is scanned by Debian's Rspamd, and users train it."""
 
 import email
 import itertools
@@ -110,7 +110,7 @@ class Actions(Case):
             self.assertEqual(self.find(message)[0], None)
 
     def test_greylisting_is_left_to_the_frontend(self):
-        eventually(lambda: self.send(make_message(score=5), client="127.0.0.4").startswith("451 4.7."), "the guard to have read its notes")
+        eventually(lambda: self.send(make_message(score=5), client="127.0.0.4").startswith("451 4.7."), "the frontend to have read its client records")
         self.assertEqual(events(self.server, "smtp.judged")[-1]["fate"], "greylisted")
         self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
 
@@ -187,7 +187,7 @@ class Actions(Case):
         """After `act`, the server's counts rise by these, and by no others."""
         before = self.learn_jobs()
         act()
-        eventually(lambda: sum(self.learn_jobs().values()) >= sum(before.values()) + sum(expected.values()), "the lessons")
+        eventually(lambda: sum(self.learn_jobs().values()) >= sum(before.values()) + sum(expected.values()), "the learn jobs")
         self.assertEqual({name: n - before[name] for name, n in self.learn_jobs().items() if n != before[name]}, expected)
 
     def test_moving_mail_into_and_out_of_junk_trains_it(self):
@@ -199,7 +199,7 @@ class Actions(Case):
         size = re.search(r"SIZE (\d+)", str(c.must("UID FETCH 3 RFC822.SIZE")))[1]
         before = rspamd.learned()
         self.learns(lambda: [c.must(x) for x in ("UID COPY 1 Archive", "UID COPY 1 Junk", "UID MOVE 2:3 Junk")], spam=3)
-        self.assertIn(f"lesson of {user}, {size} bytes", rspamd.process.log())
+        self.assertIn(f"learnt for {user}, {size} bytes", rspamd.process.log())
         self.learns(lambda: self.ok(self.imap(user).append("Junk", None, None, make_message())), spam=1)
         self.assertEqual(rspamd.learned()["BAYES_SPAM"], before["BAYES_SPAM"] + 4)
         self.learns(lambda: c.must("UID COPY 1 Junk"), skipped=1)
@@ -228,7 +228,7 @@ class Away(Case):
         rspamd.start()
         eventually(lambda: self.send(make_message()).startswith("250 "), "the breaker to close")
         self.assertEqual(len(events(self.server, "filter.up")), 1)
-        eventually(lambda: metrics(self.server, "pillarbox_rspamd_lessons_total")['{result="spam"}'] == 1, "the lesson")
+        eventually(lambda: metrics(self.server, "pillarbox_rspamd_lessons_total")['{result="spam"}'] == 1, "the learn job")
 
 
 class Lenient(Case):
@@ -246,7 +246,7 @@ class Lenient(Case):
         rspamd.kill()  # by its name this test is the suite's last
         header = self.arrives(make_message(REJECT, FORGED), "INBOX")
         self.assertEqual([name for name in header if name.lower().startswith("x-spam")], [])
-        self.ok(self.imap("bob").append("Junk", None, None, make_message()))  # the server has to end while this lesson waits
+        self.ok(self.imap("bob").append("Junk", None, None, make_message()))  # the server has to end while this learn job waits
 
 
 if __name__ == "__main__":

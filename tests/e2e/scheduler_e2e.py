@@ -26,7 +26,7 @@ class SchedulerCase(QueueCase):
         eventually(lambda: self.gauges().get(name) == wanted, f"{name} = {wanted}")
 
     def backup_with_waiting_message(self) -> str:
-        """The letter is held one by one, so that the saved queue is not stopped."""
+        """The message is held one by one, so that the saved queue is not stopped."""
         self.server.ctl("queue", "stop")
         self.send(FRIEND)
         self.server.ctl("queue", "hold", "--all")

@@ -164,7 +164,7 @@ class Bounces(LocalCase):
         cls.remote.rules.append(Rule("RCPT", "550 5.1.1 no such user"))
 
     def bounce(self, name: str, script: str) -> tuple[str, str]:
-        """The user, and the id of the user's letter that is refused."""
+        """The user, and the id of the user's message that is refused."""
         user = self.user(name, script)
         return user, send(self.submission(user), f"{name}@far.test")
 

@@ -32,7 +32,7 @@ const char *domain_of(slice text, arena *memory)
     return lexical_domain(text, memory, &domain) == OK ? domain : "";
 }
 
-/* The domain is the author's, has been judged beside it, or is none that could be protected. */
+/* The domain is the author's, has been checked beside it, or is none that could be protected. */
 bool is_accounted_for(const char *domain, const dmarc_result &r)
 {
     bool listed = strcmp(domain, r.domain) == 0 || strchr(domain, '.') == nullptr;

@@ -351,7 +351,7 @@ counts() { k get statefulset,deployment -o 'jsonpath={range .items[*]}{.metadata
 upgrade() {
   local before
   before=$(counts)
-  # The autoscaler could mend a lowered number before anybody looks, so all changes are recorded.
+  # The autoscaler could correct a lowered number before anybody looks, so all changes are recorded.
   # shellcheck disable=SC2086
   $kubectl -n "$namespace" get deployment --watch -o 'jsonpath={.metadata.name}={.spec.replicas}{"\n"}' >"$work/counts" &
   watcher=$!

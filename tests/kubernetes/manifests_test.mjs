@@ -74,7 +74,7 @@ const ruled = { // correct for Kubernetes, wrong for us
   'a pod that is killed while it drains': (s) => { of(s, 'Deployment').spec.template.spec.terminationGracePeriodSeconds = 30; },
   'frontends that send without a resolver': (s) => { container(s, 'Deployment').env.shift(); },
   'relays without a way out': (s) => { of(s, 'NetworkPolicy', 2).spec.egress[1].ports.shift(); },
-  'no place for mail that is judged': (s) => { container(s, 'Deployment').volumeMounts.pop(); },
+  'no place for mail that is checked': (s) => { container(s, 'Deployment').volumeMounts.pop(); },
   'keys for everybody': (s) => { of(s, 'StatefulSet').spec.template.spec.volumes[1].projected.defaultMode = 0o444; },
   'a committed key': (s) => { s.entries.push({ file: 'x', doc: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'x' } } }); },
 };

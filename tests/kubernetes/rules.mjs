@@ -131,7 +131,7 @@ function balancers(set) {
   return lines;
 }
 
-// The root file system is read-only, and mail from other servers waits in files while it is judged.
+// The root file system is read-only, and mail from other servers waits in files while it is checked.
 function spool(set) {
   const lines = [];
   const { folder, gib } = set.program.spool;

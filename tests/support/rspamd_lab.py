@@ -52,7 +52,7 @@ classifier "bayes" {{
   min_tokens = 11;
   statfile {{ symbol = "BAYES_HAM"; spam = false; path = "{folder}/ham"; }}
   statfile {{ symbol = "BAYES_SPAM"; spam = true; path = "{folder}/spam"; }}
-  learn_condition = 'return function(task) return require("rspamd_logger").infox(task, "lesson of %s, %s bytes",
+  learn_condition = 'return function(task) return require("rspamd_logger").infox(task, "learnt for %s, %s bytes",
                                                                 task:get_principal_recipient(), task:get_size()) or true end';
 }}
 spf {{ }}

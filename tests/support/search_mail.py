@@ -21,7 +21,7 @@ ROWS = [("body", "Die Größenordnung stimmt", "iso-8859-1", "BODY", "RÖßENORD
         ("file", "报价单据.pdf", "utf-8", "TEXT", "报价单")]
 
 
-@functools.cache  # making a letter takes longer than storing it
+@functools.cache  # making a message takes longer than storing it
 def make_message(n: int, series: str = "first") -> bytes:
     """Only this one has the word of its series and number: first17x."""
     where, text, charset = ROWS[n % ROUND][:3] if n % ROUND < len(ROWS) else ("", "", "utf-8")
@@ -55,7 +55,7 @@ def search(client: Imap, key: str, text: str) -> list[int]:
 
 
 def verify(client: Imap, count: int, series: str = "first") -> None:
-    """The selected mailbox has the letters from 1 to count, in this order."""
+    """The selected mailbox has the messages from 1 to count, in this order."""
     numbers = range(1, count + 1)
     wanted = {(key, text): [n for n in numbers if n % ROUND == i] for i, (_, _, _, key, text) in enumerate(ROWS)}
     wanted.update({("BODY", f"{series}{n}x"): [n] for n in (1, count // 2, count)})

@@ -39,9 +39,9 @@ EDGES = {
                                       "storage/node/indexer/indexer.h", "storage/text/"],
     "storage/node/indexer/": NODE + ["storage/node/indexer/", "storage/kv/kv_cache.h", "storage/text/"],
     "storage/node/jobs/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/",
-                                    "storage/node/balance/", "storage/node/writer/placement_source.h",
-                                    "storage/node/writer/store_metrics.h",
-                                    "storage/scheduler/", "storage/queue/hold.h"],
+                                  "storage/node/balance/", "storage/node/writer/placement_source.h",
+                                  "storage/node/writer/store_metrics.h",
+                                  "storage/scheduler/", "storage/queue/hold.h"],
     "frontend/net/": ["proto/", "frontend/net/"],
     "frontend/backend/": ["proto/", "frontend/net/", "frontend/backend/"],
     "frontend/limits/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/"],
@@ -208,7 +208,7 @@ def queue_rows(tree):
 
 
 def addresses(tree):
-    """Addresses are split, judged and quoted by proto/message/mail_address.h."""
+    """Addresses are split, checked and quoted by proto/message/mail_address.h."""
     for path in tree.program_code():
         if not may(path, AT_OWNERS):
             text = tree.text(path)

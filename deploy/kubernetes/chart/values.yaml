@@ -120,7 +120,7 @@ proxy:
   networks: []
   annotations: {}
 
-# Rspamd judges mail from other servers.
+# Rspamd scans mail from other servers.
 rspamd:
   enabled: false
   # An Rspamd of your own, such as http://rspamd.filters:11333. Empty: the chart runs one.

@@ -25,7 +25,7 @@ static enum err saved_text_read(const struct mail_side *from, const Pb__ScriptIn
     return OK;
 }
 
-/* A script that does not compile any more comes back without a program, so that its owner can mend it. */
+/* A script that does not compile any more comes back without a program, so that its owner can repair it. */
 static enum err script_restore(const struct mail_side *from, struct verb_sieve *to, const Pb__ScriptInfo *script)
 {
     struct sieve_problem problem;
@@ -40,11 +40,11 @@ static enum err script_restore(const struct mail_side *from, struct verb_sieve *
     return script_store_put(to->backend, &to->account, script->name, buf_slice(&text), buf_slice(&program));
 }
 
-static void script_fate_print(const char *name, const char *fate)
+static void script_result_print(const char *name, const char *result)
 {
     fputs("Sieve script ", stdout);
     ctl_text(name);
-    printf("\t%s\n", fate);
+    printf("\t%s\n", result);
 }
 
 /* Only a user who has lost all scripts gets one activated: nobody else expects its forwards and replies. */
@@ -56,15 +56,15 @@ static enum err scripts_restore(const struct mail_side *from, const Pb__ReadScri
     for (size_t i = 0; i < saved->n_scripts; i++) {
         const Pb__ScriptInfo *script = saved->scripts[i];
         if (verb_scripts_named(&now, script->name) != NULL) {
-            script_fate_print(script->name, "already there");
+            script_result_print(script->name, "already there");
             continue;
         }
         TRY(script_restore(from, to, script));
         if (script->active && now.n == 0 && verb_name_same(to->verb, from->user, to->owner)) {
             TRY(verb_scripts_activate(to, &now, script->name, script_store_activate_soon));
-            script_fate_print(script->name, "restored and active");
+            script_result_print(script->name, "restored and active");
         } else {
-            script_fate_print(script->name, "restored");
+            script_result_print(script->name, "restored");
         }
     }
     return OK;

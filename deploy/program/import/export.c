@@ -190,7 +190,8 @@ enum err export_alias(enum import_format format, const struct import_entry *e, s
     if (!can_hold(format, e)) {
         return ERR_UNSUPPORTED;
     }
-    /* Only spaces part them in a table: a spreadsheet that expects another separator would start a cell behind it. */
+    /* Only spaces separate them in a table: a spreadsheet that expects another separator would start a cell behind
+     * it. */
     const char *between = is_table(format) ? " " : ", ";
     TRY(buf_append_str(&list, e->targets[0]));
     for (size_t i = 1; i < e->n_targets; i++) {

@@ -4,7 +4,8 @@
 #define FRACTION_DIGITS_MAX 6
 #define GROUPS_MAX 8
 
-/* Runs of digits, and the mark before each but the first: '.', ',', or ' ' for any that only parts thousands. */
+/* Runs of digits, and the separator before each but the first: '.', ',', or ' ' for any that only separates
+ * thousands. */
 struct digits {
     struct slice groups[GROUPS_MAX];
     uint8_t marks[GROUPS_MAX];
@@ -33,7 +34,7 @@ static size_t digits_count(struct slice text)
     return n;
 }
 
-/* Takes a mark off the text if a digit follows it. 0: there is none. */
+/* Takes a separator off the text if a digit follows it. 0: there is none. */
 static uint8_t mark_take(struct slice *io_text)
 {
     static const char *const marks[] = {".", ",", " ", "'", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x99"};
@@ -65,7 +66,7 @@ static bool is_ambiguous(const struct digits *d)
     return d->n == 2 && d->marks[1] != ' ' && d->groups[1].n == 3 && d->groups[0].n <= 3 && d->groups[0].p[0] != '0';
 }
 
-/* Takes the fraction off: a last '.' or ',' that is not the mark of the thousands. */
+/* Takes the fraction off: a last '.' or ',' that is not the thousands separator. */
 static struct slice fraction_take(struct digits *d)
 {
     uint8_t last = d->marks[d->n - 1];

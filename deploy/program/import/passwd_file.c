@@ -1,4 +1,4 @@
-/* Dovecot's passwd-file: user:password:uid:gid:gecos:home:shell:extra fields, which spaces part. And shadow(5):
+/* Dovecot's passwd-file: user:password:uid:gid:gecos:home:shell:extra fields, separated by spaces. And shadow(5):
  * user:password:changed:minimum:maximum:warning:inactivity:expiry:reserved, with numbers of days. */
 #include "deploy/program/import/reader.h"
 #include "proto/base/calendar.h"

@@ -1,4 +1,4 @@
-/* What the readers of the formats share. A reader cuts a line into the texts of a row; import_row_add gives them their
+/* Shared by the readers of the formats. A reader cuts a line into the texts of a row; import_row_add gives them their
  * meaning. ERR_INVAL always means that a message was added (import_bad). */
 #ifndef DEPLOY_PROGRAM_IMPORT_READER_H
 #define DEPLOY_PROGRAM_IMPORT_READER_H
@@ -41,7 +41,7 @@ struct import_row {
     struct slice cells[FIELD_N];
     uint64_t quota_unit;
     bool exact;        /* spaces around a clear password belong to it */
-    bool json;         /* addresses may have any characters, and only spaces part those of a list */
+    bool json;         /* addresses may have any characters, and only spaces separate those of a list */
     bool has_uid;      /* it is a line as those of /etc/passwd */
     bool shadow;       /* it is a line of a shadow file, so its password is a hash */
     bool targets_once; /* another line with targets for the address is a mistake */
@@ -89,7 +89,7 @@ MUST_CHECK enum err import_name(struct import_set *s, const struct import_row *r
 /* The same as it is written, since it may be another server's. */
 MUST_CHECK enum err import_target(struct import_set *s, const struct import_row *r, struct slice text,
                                   const char **out);
-/* Whether the address has none of the characters that part or quote in some format. */
+/* Whether the address has none of the characters that separate or quote in some format. */
 bool import_address_is_plain(struct slice address);
 /* These set their fields of the entry. */
 MUST_CHECK enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out);

@@ -143,7 +143,7 @@ static enum err drain_step(struct prestop *p, struct buf *why)
 
 /* --- waiting --- */
 
-/* The copy of one large shard may take longer than the patience. */
+/* The copy of one large shard may take longer than the timeout. */
 static bool copies_progress(struct prestop *p)
 {
     const Pb__ReadMapResult *map;
@@ -155,7 +155,7 @@ static bool copies_progress(struct prestop *p)
     return p->copy_bytes > before;
 }
 
-/* One step, and a pause. ERR_TIMEOUT: the patience is over. */
+/* One step, and a pause. ERR_TIMEOUT: the timeout is over. */
 static enum err drain_round(struct prestop *p, struct buf *why)
 {
     enum err e = drain_step(p, why);

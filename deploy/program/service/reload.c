@@ -80,7 +80,7 @@ static enum err certificates_apply(const struct reload *r, struct config *fresh,
     return OK;
 }
 
-/* A renewed certificate must not wait until the file is mended, or is there again. */
+/* A renewed certificate must not wait until the file is repaired, or is there again. */
 static void certificates_renew(const struct reload *r, struct findings *f)
 {
     const struct service *s = r->service;

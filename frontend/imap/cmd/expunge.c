@@ -31,7 +31,7 @@ static enum err expunge_set(struct imap_session *s, struct imap_command *cmd, co
 
 static enum err expunge_run(struct imap_session *s, struct imap_command *cmd)
 {
-    /* Others may have delivered and marked messages that this view has not: they are part of the mailbox too. */
+    /* Others may have delivered and marked messages that this view has not seen: they are part of the mailbox too. */
     TRY(imap_sync(s, true));
     if (s->ended) {
         return OK;

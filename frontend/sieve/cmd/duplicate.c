@@ -7,7 +7,7 @@
 #define DAY_SECONDS (24 * 3600)
 #define DUPLICATE_SECONDS (7 * DAY_SECONDS)
 #define DUPLICATE_SECONDS_MAX (30 * DAY_SECONDS)
-/* Each one is a question to the host and a mark in the account. */
+/* Each one is a question to the host and a duplicate record in the account. */
 #define DUPLICATE_IDS_MAX 32
 
 static const struct sieve_tag duplicate_tags[] = {
@@ -19,7 +19,7 @@ static const struct sieve_tag duplicate_tags[] = {
     {.name = NULL},
 };
 
-/* The same test must give the same answer throughout a run, also if the mark comes or goes meanwhile. */
+/* The same test must give the same answer throughout a run, also if the duplicate record comes or goes meanwhile. */
 struct duplicate_answers {
     uint32_t n;
     struct slice keys[DUPLICATE_IDS_MAX];
@@ -129,7 +129,8 @@ static enum err duplicate_test(struct sieve_call *call, bool *out_result)
     if (call->eval->facts->occasion == SIEVE_AT_IMAP_EVENT) {
         return sieve_fail(call, "the test \"duplicate\" cannot be used at an IMAP event"); /* RFC 7352, 3.4 */
     }
-    /* A stored message would find the mark of its own delivery, and be discarded as a duplicate of itself. */
+    /* A stored message would find the duplicate record of its own delivery, and be discarded as a duplicate of
+     * itself. */
     if (call->eval->facts->occasion == SIEVE_AT_IMAP_FILTER) {
         return OK;
     }

@@ -121,7 +121,7 @@ static bool is_notified_already(const struct sieve_call *call, const char *addre
 }
 
 /* An address gets one notification of a message (RFC 5436, 2.7), so the others are removed from the list. `to` is the
- * letter's array. */
+ * generated message's array. */
 static enum err take_notified(struct sieve_call *call, struct mailto_addresses *list, const char **to,
                               struct sieve_generated *generated)
 {
@@ -163,7 +163,7 @@ static enum err put_notify_subject(struct buf *out, const struct sieve_call *cal
     return OK;
 }
 
-/* The owner is named by the letter's author, which tells no more than From does (RFC 5436, 2.7.1). */
+/* The owner is named by the generated message's author, which tells no more than From does (RFC 5436, 2.7.1). */
 static enum err put_notify_submitted(struct buf *out, const char *author, struct arena *arena)
 {
     struct slice address;

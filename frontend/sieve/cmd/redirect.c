@@ -100,7 +100,7 @@ static bool names_the_owner(const struct sieve_call *call, struct slice value)
     return value.n > 0 && (slice_ieq_str(value, facts->owner) || slice_ieq_str(value, facts->to));
 }
 
-/* Why the message seems to go round in circles, or NULL. It is judged by its header as it came. */
+/* Why the message seems to go round in circles, or NULL. Only the header as it came counts. */
 static const char *sign_of_a_loop(const struct sieve_call *call)
 {
     struct slice rest = call->eval->message->header;

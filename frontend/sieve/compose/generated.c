@@ -16,7 +16,7 @@
 #define MESSAGE_ID_BYTES_MAX 900
 #define REFERENCES_MAX 20
 
-/* --- the message that a letter is about --- */
+/* --- the original message --- */
 
 struct slice generated_field_find(struct slice header, const char *name)
 {

@@ -1,6 +1,6 @@
 /* Writes the messages that scripts send. Texts may be any bytes, from a script or from a stranger: none can begin a
- * field. A letter is 7-bit unless an address has UTF-8 before its "@". Functions append to a buffer, and fail as it
- * does. */
+ * field. A generated message is 7-bit unless an address has UTF-8 before its "@". Functions append to a buffer, and
+ * fail as it does. */
 #ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_H
 #define FRONTEND_SIEVE_COMPOSE_GENERATED_H
 
@@ -14,7 +14,7 @@ extern "C" {
 #define GENERATED_BYTES_MAX (4 * SIEVE_SCRIPT_BYTES_MAX)
 #define GENERATED_LINE_CHARACTERS_MAX 256 /* of a subject or a name */
 
-/* --- the message that a letter is about --- */
+/* --- the original message --- */
 
 /* The raw value of the first field with this name; empty if there is none. */
 struct slice generated_field_find(struct slice header, const char *name);
@@ -29,7 +29,7 @@ MUST_CHECK enum err generated_put_summary(struct buf *out, struct slice header);
 
 struct generated_head {
     const struct sieve_facts *facts;
-    const char *kind; /* a word, which with `number` sets the Message-ID apart from those of the run's other letters */
+    const char *kind; /* a word, which with `number` sets the Message-ID apart from those of the run's other messages */
     uint32_t number;
     struct sieve_given_address from;
     struct slice subject;
@@ -51,10 +51,10 @@ MUST_CHECK enum err generated_put_thread(struct buf *out, struct slice header);
 /* The fields of a text in UTF-8 with this subtype, the empty line, and the text. */
 MUST_CHECK enum err generated_put_body(struct buf *out, const char *subtype, struct slice text);
 
-/* Copies what is written into the arena, as the letter's text. ERR_NOMEM. */
+/* Copies what is written into the arena, as the generated message's text. ERR_NOMEM. */
 MUST_CHECK enum err generated_keep(const struct buf *written, struct arena *arena,
                                    struct sieve_generated *io_generated);
-/* Gives the letter one recipient, whose address lies in the arena already. ERR_NOMEM. */
+/* Gives the generated message one recipient, whose address lies in the arena already. ERR_NOMEM. */
 MUST_CHECK enum err generated_send_to(const char *address, struct arena *arena, struct sieve_generated *io_generated);
 
 /* The address with its domain as DNS spells it, where it has such a spelling. It is the argument, or lies in the arena.

@@ -1,4 +1,4 @@
-/* What the commands that send a letter have in common. Errors are those of a command (sieve_command.h). */
+/* What the commands that send a generated message have in common. Errors are those of a command (sieve_command.h). */
 #ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_CALL_H
 #define FRONTEND_SIEVE_COMPOSE_GENERATED_CALL_H
 
@@ -21,8 +21,8 @@ MUST_CHECK enum err generated_call_check(struct sieve_call *call);
 struct slice generated_call_text(const struct sieve_call *call, const char *tag);
 /* Whether the owner may send from the address. It may ask the host. */
 MUST_CHECK enum err generated_call_may_use(struct sieve_call *call, struct slice address, bool *out_may);
-/* Whom the letter is from: :from, or without it `usual`. An address that the owner may not use gives way to the
- * owner's, since the letter gets signed. The texts lie in the run's arena. */
+/* The author of the generated message: :from, or without it `usual`. An address that the owner may not use gives way to
+ * the owner's, since the message gets signed. The texts lie in the run's arena. */
 MUST_CHECK enum err generated_call_author(struct sieve_call *call, struct slice usual, struct sieve_given_address *out);
 /* Whether a program has written the message, by Auto-Submitted (RFC 3834, 5). */
 bool generated_is_auto_submitted(struct slice header);

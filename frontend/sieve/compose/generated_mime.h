@@ -1,4 +1,4 @@
-/* The body of a letter that a script gives as a MIME entity (RFC 5230, 4.4). */
+/* The body of a generated message that a script gives as a MIME entity (RFC 5230, 4.4). */
 #ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
 #define FRONTEND_SIEVE_COMPOSE_GENERATED_MIME_H
 
@@ -9,8 +9,8 @@ extern "C" {
 #endif
 
 /* Appends the entity's Content- fields, the empty line and its body. Its other fields are left out. A single part that
- * is not 7-bit gets encoded; a multipart stays as it is, and may make the letter 8-bit. ERR_INVAL: *out_why is a static
- * text for the script's author. Other errors are those of the buffer. */
+ * is not 7-bit gets encoded; a multipart stays as it is, and may make the generated message 8-bit. ERR_INVAL: *out_why
+ * is a static text for the script's author. Other errors are those of the buffer. */
 MUST_CHECK enum err generated_put_entity(struct buf *out, struct slice entity, const char **out_why);
 
 #ifdef __cplusplus

@@ -1,4 +1,4 @@
-/* The letter that tells the owner of a script that it has failed. */
+/* The notice that tells the owner of a script that it has failed. */
 #include <inttypes.h>
 
 #include "frontend/sieve/compose/generated.h"
@@ -35,7 +35,7 @@ static enum err put_problem_text(struct buf *out, const struct sieve_message *me
                       advice_for(script));
 }
 
-/* The letter is not sent, so it can do without To if the owner's name is no address. */
+/* The notice is not sent, so it can do without To if the owner's name is no address. */
 static enum err put_problem_header(struct buf *out, const struct sieve_facts *facts, const char *author,
                                    struct arena *arena)
 {
@@ -62,8 +62,8 @@ static const char *problem_domain(const struct sieve_facts *facts)
     return mail_address_domain(facts->owner);
 }
 
-/* The mark goes by the problem's place and not by its text, which may quote the message: a stranger could otherwise
- * cause a notice with each mail. */
+/* The duplicate record goes by the problem's place and not by its text, which may quote the message: a stranger could
+ * otherwise cause a notice with each mail. */
 enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                               const struct sieve_script *script, const struct sieve_problem *problem,
                               struct arena *arena, struct sieve_generated *out)

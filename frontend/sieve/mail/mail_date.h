@@ -1,4 +1,4 @@
-/* What the tests date and currentdate share (RFC 5260). The last two of their arguments are a date part and keys. */
+/* Shared by the tests date and currentdate (RFC 5260). The last two of their arguments are a date part and keys. */
 #ifndef FRONTEND_SIEVE_MAIL_MAIL_DATE_H
 #define FRONTEND_SIEVE_MAIL_MAIL_DATE_H
 

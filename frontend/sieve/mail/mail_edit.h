@@ -1,4 +1,4 @@
-/* What addheader and deleteheader share (RFC 5293). */
+/* Shared by addheader and deleteheader (RFC 5293). */
 #ifndef FRONTEND_SIEVE_MAIL_MAIL_EDIT_H
 #define FRONTEND_SIEVE_MAIL_MAIL_EDIT_H
 

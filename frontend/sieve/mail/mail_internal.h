@@ -1,4 +1,4 @@
-/* What the files of the view share. */
+/* Shared by the files of the view. */
 #ifndef FRONTEND_SIEVE_MAIL_MAIL_INTERNAL_H
 #define FRONTEND_SIEVE_MAIL_MAIL_INTERNAL_H
 

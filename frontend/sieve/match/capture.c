@@ -1,4 +1,4 @@
-/* Finds match variables in the way of Pike: each way through a key carries the positions that it has saved. The ways
+/* Finds match variables in the way of Pike: each path through a key carries the positions that it has saved. The paths
  * are kept in the order of preference, and of two that meet the preferred one goes on. */
 #include "frontend/sieve/match/nfa.h"
 
@@ -168,7 +168,7 @@ static enum err capture_with_key(const struct nfa *nfa, const struct nfa_key *ke
     buf_init(&f.next_ways, WAYS_BYTES_MAX);
     TRY(sieve_budget_spend(budget, STEPS_OF_POSITION + (uint64_t)key->size * NFA_STEPS_OF_VISIT));
     f.reached_at = mem_calloc(key->size, sizeof(*f.reached_at));
-    /* A visit takes one errand, and leaves two at most. */
+    /* A visit takes one frame off the stack, and leaves two at most. */
     f.stack = mem_calloc(key->size + 1, sizeof(*f.stack));
     if (f.reached_at == NULL || f.stack == NULL) {
         return ERR_NOMEM;

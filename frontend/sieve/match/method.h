@@ -1,4 +1,4 @@
-/* What the matcher asks of the ways to compare. Only this folder includes it. */
+/* The interface between the matcher and each match type. Only this folder includes it. */
 #ifndef FRONTEND_SIEVE_MATCH_METHOD_H
 #define FRONTEND_SIEVE_MATCH_METHOD_H
 

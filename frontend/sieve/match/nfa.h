@@ -1,4 +1,4 @@
-/* The keys of :matches and :regex become instructions of a nondeterministic automaton (Thompson, 1968). All ways
+/* The keys of :matches and :regex become instructions of a nondeterministic automaton (Thompson, 1968). All paths
  * through them are followed at once, so a character costs at most one visit of each instruction. A character is a code
  * point under i;unicode-casemap, and an octet under the other comparators. */
 #ifndef FRONTEND_SIEVE_MATCH_NFA_H

@@ -1,6 +1,6 @@
-/* A walk that remembers its steps. What the text has left of a walk is a state, and a character leads from one state
- * to another; once that is known, it costs one look into a table. The memory is bounded: when it is full, all is
- * forgotten. Short texts are walked without it. */
+/* A lazy DFA: it caches the steps of an NFA walk. The set of active NFA instructions is a state, and a character leads
+ * from one state to another; once that is known, it costs one table look-up. The memory is bounded: when it is full,
+ * the cache is emptied. Short texts are walked without it. */
 #ifndef FRONTEND_SIEVE_MATCH_SCAN_H
 #define FRONTEND_SIEVE_MATCH_SCAN_H
 

@@ -1,4 +1,4 @@
-/* Follows all ways through all keys, one character at a time. It tells only whether a key matches. */
+/* Simulates the NFA of all keys at once, one character at a time. It tells only whether a key matches. */
 #ifndef FRONTEND_SIEVE_MATCH_WALK_H
 #define FRONTEND_SIEVE_MATCH_WALK_H
 

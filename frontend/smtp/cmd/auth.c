@@ -143,7 +143,7 @@ static enum err auth_run(struct smtp_session *s, struct slice args)
     if (!auth_offered(s)) {
         return smtp_reply(s, 538, "5.7.11", "encryption required: STARTTLS first");
     }
-    /* LOGIN is no standard, but Outlook's only word: user and password in turn. */
+    /* LOGIN is no standard, but Outlook knows no other mechanism: first the user, then the password. */
     bool is_plain = slice_ieq_str(mechanism, "PLAIN");
     if (!is_plain && !slice_ieq_str(mechanism, "LOGIN")) {
         return smtp_reply(s, 504, "5.5.4", "unknown mechanism");

@@ -1,7 +1,7 @@
 /* OpDeliver: delivers one message to recipients of this shard (apply/delivery.h), and leaves a handoff row for each
  * other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of the
  * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
- * ERR_EXPIRED (a part). A dormant one only leaves a part (apply/pending.h). */
+ * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/pending.h). */
 #include "storage/apply/delivery.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/sending.h"
@@ -106,7 +106,7 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
 static uint8_t deliver_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
-    if (field >= 11) { /* outcomes, dormant */
+    if (field >= 11) { /* outcomes, pending */
         return LEVEL_SIEVE;
     }
     if (field >= 9) { /* packed, threading */

@@ -1,4 +1,5 @@
-/* OpGuardRemember: notes about clients. ERR_LIMIT: too many. ERR_INVAL: no such kind, or lists of different lengths. */
+/* OpGuardRemember: adds client records (storage/abuse). ERR_LIMIT: too many. ERR_INVAL: no such kind, or lists of
+ * different lengths. */
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/abuse/abuse_rows.h"
 #include "storage/apply/op.h"

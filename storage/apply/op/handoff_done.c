@@ -1,6 +1,6 @@
-/* OpHandoffDone: another shard has delivered a handoff, or has refused recipients for good. Tells of those, and removes
- * the row and its reference to the body. A row that is gone is fine. `shard` is the handoff's slot (apply/handoff.h).
- * ERR_INVAL: the statuses are not those of this handoff. */
+/* OpHandoffDone: another shard has delivered a handoff, or has refused recipients for good. Queues notices for those,
+ * and removes the row and its reference to the body. A row that is gone is fine. `shard` is the handoff's slot
+ * (apply/handoff.h). ERR_INVAL: the statuses are not those of this handoff. */
 #include "proto/base/bytes.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"

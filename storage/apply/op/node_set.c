@@ -6,7 +6,7 @@
 #include "storage/directory/nodes.h"
 
 #define FOUNDER 1
-#define FIELD_ZONE 7 /* and the marks */
+#define FIELD_ZONE 7 /* and the flags */
 #define FIELD_LOCATION 10
 
 static char none[] = "";

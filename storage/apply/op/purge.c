@@ -1,6 +1,6 @@
 /* OpPurge, proposed by the leader: one bounded step of housekeeping. account 0: for the shard itself. mailbox 0: for
- * the whole account (everything of a removed one, old dedupe records and marks of a live one). idle: the old dedupe
- * records and marks of many accounts. Nothing happens when nothing is due. */
+ * the whole account (everything of a removed one, old dedupe records and duplicate records of a live one). idle: the
+ * old dedupe records and duplicate records of many accounts. Nothing happens when nothing is due. */
 #include "storage/apply/purge_steps.h"
 
 #include "proto/base/minmax.h"

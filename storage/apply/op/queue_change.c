@@ -106,8 +106,8 @@ static enum err queue_change_prepare(struct op_context *ox, const void *request,
     return queue_text(ox, reason, QUEUE_REPLY_BYTES_MAX, &p->reason);
 }
 
-/* Moves the recipient to a parcel of his own, which p is afterwards. A leased parcel cannot be split: its relay reports
- * under the old number. */
+/* Moves the recipient to a parcel of its own, which p is afterwards. A leased parcel cannot be split: its relay commits
+ * the result under the old number. */
 static enum err single_out(struct queue_parcel *p, struct slice address)
 {
     Pb__QueueRcpt *rcpts[QUEUE_PARCEL_RCPTS_MAX];

@@ -1,6 +1,6 @@
-/* OpQueueReport: what became of leased parcels, from their relay; and from the leader, which parcels have aged and
+/* OpQueueReport: the results of leased parcels, from their relay; and from the leader, which parcels have aged and
  * which leases have lapsed. Each result has a receipt of its own, so that none keeps the others from being taken. A
- * delivery counts however late it is reported; all else only while its lease is open. ERR_LIMIT. */
+ * delivery counts however late its result comes; all else only while its lease is open. ERR_LIMIT. */
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"

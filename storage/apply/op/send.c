@@ -1,11 +1,11 @@
 /* OpSend: accepts a message that has more to it than a delivery (apply/delivery.h). In one entry it stores the local
- * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers, or
- * the parcel that has brought it to one of our users.
+ * copies, queues the mails, leaves handoffs for other shards, and removes the notices that the message answers, or the
+ * parcel that has brought it to one of our users.
  *
  * If anybody takes the message, the answer is OK, and what local recipients refuse becomes a notice. If nobody does,
  * the answer is their refusal. Also ERR_THROTTLED (too much is queued), ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
  * (reservation, sender), ERR_UNAVAILABLE (an account is moving), ERR_QUOTA (too much is scheduled), ERR_STALE and
- * ERR_MOVED (notices), ERR_EXPIRED (a part). */
+ * ERR_MOVED (notices), ERR_EXPIRED (a pending delivery). */
 #include "proto/base/minmax.h"
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
@@ -147,7 +147,7 @@ static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
     return OK;
 }
 
-/* The letter of a warning arrives although the mailbox is full. */
+/* The message of a warning arrives although the mailbox is full. */
 static enum err exempt_warning(struct op_context *ox, struct sending *s)
 {
     const Pb__OpSend *req = s->req;

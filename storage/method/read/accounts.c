@@ -1,4 +1,4 @@
-/* ReadAccounts: many accounts of a shard, for an operator's reports. ERR_LIMIT: too many. */
+/* ReadAccounts: many accounts of a shard, for an operator's listings. ERR_LIMIT: too many. */
 #include "storage/method/account_answer.h"
 
 #define ACCOUNTS_MAX 1000

@@ -73,8 +73,8 @@ static enum err add_other_spelling(struct lister *l, struct slice domain, Pb__Di
     TRY(dir_domain_find(l->store, l->rc->arena, domain, &ours));
     for (size_t i = 0; i < ours.n; i++) {
         if (!slice_eq(ours.list[i], domain)) {
-            item->twin = arena_slice_str(l->rc->arena, ours.list[i]);
-            if (item->twin == NULL) {
+            item->other_spelling = arena_slice_str(l->rc->arena, ours.list[i]);
+            if (item->other_spelling == NULL) {
                 return ERR_NOMEM;
             }
             return OK;

@@ -1,5 +1,5 @@
-/* ReadGuardRecall: a page of the notes that are newer than a given time, or one key's note. Notes of the same time are
- * on the same page. Expired ones may be among them. */
+/* ReadGuardRecall: a page of the records that are newer than a given time, or one key's record. Records of the same
+ * time are on the same page. Expired ones may be among them. */
 #include "proto/base/scope.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/abuse/abuse_rows.h"

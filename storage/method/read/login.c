@@ -3,8 +3,8 @@
  * or backup has them.
  *
  * A login is a digest (HMAC-SHA-256) under a key that frontends share and storage nodes do not have;
- * frontend/auth/auth_share.h says what an attacker could learn from it. An answer says only whether a digest equals
- * the reported one. A digest is valid only for the version of the credentials with which it was reported. */
+ * frontend/auth/auth_share.h says what an attacker could learn from it. An answer says only whether a digest equals the
+ * published one. A digest is valid only for the version of the credentials with which it was published. */
 #include "proto/base/verified.h"
 #include "storage/method/read.h"
 

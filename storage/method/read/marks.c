@@ -1,5 +1,5 @@
-/* ReadMarks: what an account's scripts remember under some keys. ERR_NOTFOUND (account), ERR_INVAL (a key of another
- * size), ERR_LIMIT (too many keys). */
+/* ReadMarks: the duplicate records of an account that have these keys. ERR_NOTFOUND (account), ERR_INVAL (a key of
+ * another size), ERR_LIMIT (too many keys). */
 #include "storage/mailbox/dup_records.h"
 #include "storage/method/read.h"
 

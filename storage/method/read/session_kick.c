@@ -1,4 +1,4 @@
-/* ReadSessionKick: the account's sessions that began before a time end with their frontends' next report. ERR_NOTFOUND,
+/* ReadSessionKick: the account's sessions that began before a time end with their frontends' next update. ERR_NOTFOUND,
  * ERR_LIMIT. */
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"

@@ -1,4 +1,4 @@
-/* ReadSessions: a frontend reports its sessions, and the answer says which of them are to end: those of removed or
+/* ReadSessions: a frontend sends its sessions, and the answer says which of them are to end: those of removed or
  * disabled accounts, those from before a change of password, and kicked ones. The rest is kept for ReadSessionList. */
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"

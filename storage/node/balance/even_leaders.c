@@ -28,7 +28,7 @@ void even_leaders_fill(struct model *m)
         if (s->n_electable == 0) {
             continue;
         }
-        if (s->grown && s->n_electable == m->n_takers && !m->in->stopped) {
+        if (s->grown && s->n_electable == m->n_eligible && !m->in->stopped) {
             model_lead(s, s->electable[s->id % s->n_electable]);
         } else if (s->leader == NULL && model_change(m, s)) {
             model_lead(s, leader_choose(s));
@@ -124,8 +124,8 @@ static struct model_node *heaviest_find(const struct search *x)
 {
     struct model_node *heaviest = NULL;
     uint32_t least = UINT32_MAX;
-    for (size_t i = 0; i < x->m->n_takers; i++) {
-        struct model_node *n = x->m->takers[i];
+    for (size_t i = 0; i < x->m->n_eligible; i++) {
+        struct model_node *n = x->m->eligible[i];
         if (visit_of(x, n)->done) {
             continue;
         }
@@ -174,8 +174,8 @@ enum err even_leaders(struct model *m)
     if (x.visits == NULL || x.queue == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < m->n_takers; i++) {
-        x.mean += (double)m->takers[i]->weight / (double)m->n_takers;
+    for (size_t i = 0; i < m->n_eligible; i++) {
+        x.mean += (double)m->eligible[i]->weight / (double)m->n_eligible;
     }
     while (m->n_changed < MODEL_ROWS_MAX && (source = heaviest_find(&x)) != NULL) {
         surplus_pass_on(&x, source);

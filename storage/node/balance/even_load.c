@@ -161,13 +161,13 @@ enum err even_load(struct model *m)
     if (x.hops == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < m->n_takers; i++) {
-        mean.recent += m->takers[i]->recent / (double)m->n_takers;
-        mean.average += m->takers[i]->average / (double)m->n_takers;
+    for (size_t i = 0; i < m->n_eligible; i++) {
+        mean.recent += m->eligible[i]->recent / (double)m->n_eligible;
+        mean.average += m->eligible[i]->average / (double)m->n_eligible;
     }
     /* Another node begins each time, so that hopeless ones do not use up the searches for good. */
-    for (size_t i = 0; i < m->n_takers; i++) {
-        x.source = m->takers[(i + m->in->now_ms) % m->n_takers];
+    for (size_t i = 0; i < m->n_eligible; i++) {
+        x.source = m->eligible[(i + m->in->now_ms) % m->n_eligible];
         bool due = overload_watch(m, x.source, &mean);
         while (due && searches++ < SEARCHES_MAX) {
             if (!exchange(&x)) {

@@ -233,10 +233,10 @@ static enum err search_init(struct search *x, struct model *m)
     if (x->order == NULL || x->given_up == NULL) {
         return ERR_NOMEM;
     }
-    for (; x->n < m->n_takers; x->n++) {
-        x->order[x->n] = m->takers[x->n];
-        shares += m->takers[x->n]->share;
-        replicas += m->takers[x->n]->count;
+    for (; x->n < m->n_eligible; x->n++) {
+        x->order[x->n] = m->eligible[x->n];
+        shares += m->eligible[x->n]->share;
+        replicas += m->eligible[x->n]->count;
     }
     x->replicas_a_share = replicas / shares;
     return OK;
@@ -255,7 +255,7 @@ enum err even_replicas(struct model *m, bool *io_active)
 {
     const size_t repairs = m->n_moves;
     struct search x;
-    if (m->n_takers < 2) {
+    if (m->n_eligible < 2) {
         return OK;
     }
     TRY(search_init(&x, m));

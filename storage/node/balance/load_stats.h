@@ -1,4 +1,4 @@
-/* What a node tells the leader of the directory (ReadLoadReport), and when. */
+/* The load statistics that a node sends to the leader of the directory (ReadLoadReport), and when it sends them. */
 #ifndef STORAGE_NODE_BALANCE_LOAD_STATS_H
 #define STORAGE_NODE_BALANCE_LOAD_STATS_H
 
@@ -10,7 +10,7 @@
 extern "C" {
 #endif
 
-/* Requests are counted for this long. A report that says little new follows the last one after the same time. */
+/* Requests are counted for this long. Statistics that have hardly changed are sent again after the same time. */
 #define LOAD_STATS_WINDOW_MS 20000
 
 /* Of a shard that this node leads; `requests` as in ShardLoad. In the arena; NULL without memory. */

@@ -1,4 +1,5 @@
-/* What the nodes have reported to this leader of the directory. It is kept in memory: the next leader is told anew. */
+/* The nodes' load statistics at this leader of the directory. They are kept in memory only: the next leader gets them
+ * anew. */
 #ifndef STORAGE_NODE_BALANCE_LOADS_H
 #define STORAGE_NODE_BALANCE_LOADS_H
 

@@ -6,9 +6,12 @@
 
 #define BULK_BYTES (1024.0 * (1 << 20)) /* of small shards on their way to one node */
 #define COPY_GROWTH 1.25                /* a copy may take more than its source, and mail arrives meanwhile */
-#define ROOM_SLACK 0.005                /* of the capacity: by so much a report may be out of date (report.c) */
+#define ROOM_SLACK                                                                                                     \
+    0.005 /* of the capacity: by so much load statistics may be out of date                                            \
+           * (load_stats.c) */
 
-/* A node's tolerance is a part of the mean fill, within bounds. The lower bound keeps a nearly empty cluster still. */
+/* A node's tolerance is a fraction of the mean fill, within bounds. The lower bound keeps a nearly empty cluster
+ * still. */
 #define TOLERANCE_OF_MEAN 0.05
 #define TOLERANCE_MAX 0.03
 #define TOLERANCE_MIN 0.015
@@ -67,7 +70,7 @@ size_t model_overlap(const struct model_shard *s, const struct model_replica *le
     return sum;
 }
 
-/* The second bound holds when copies have ended since the node's last report. */
+/* The second bound holds when copies have ended since the node's last statistics. */
 bool model_has_room(const struct model_node *n, const struct model_shard *s)
 {
     const double room = model_min(n->room, n->capacity - (double)n->load->reserve_bytes - n->bytes);
@@ -188,7 +191,7 @@ static void row_follow_places(struct model_shard *s, Pb__MoveReason reason)
     }
 }
 
-/* Leaders follow a pin without waiting for a turn. What can wait does not disturb a group that is changing. */
+/* Leaders follow a pin without waiting for other moves. What can wait does not disturb a group that is changing. */
 static bool may_begin(const struct model *m, const struct model_shard *s, const struct model_node *copy_to,
                       Pb__MoveReason reason)
 {
@@ -382,7 +385,7 @@ static void node_build(struct model *m, struct model_node *n, const struct place
         n->room = (double)(n->load->free_bytes + n->load->log_bytes) - (double)n->load->reserve_bytes;
     }
     if (n->takes) {
-        m->takers[m->n_takers++] = n;
+        m->eligible[m->n_eligible++] = n;
     }
     if (n->takes && !n->ready) {
         m->complete = false;
@@ -450,8 +453,8 @@ static double mean_fill(const struct model *m)
     for (uint32_t i = 0; i < m->in->n_shards; i++) {
         bytes += m->shards[i].bytes * m->shards[i].target;
     }
-    for (size_t i = 0; i < m->n_takers; i++) {
-        capacity += m->takers[i]->capacity;
+    for (size_t i = 0; i < m->n_eligible; i++) {
+        capacity += m->eligible[i]->capacity;
     }
     return bytes / capacity;
 }
@@ -476,8 +479,8 @@ enum err model_build(struct model *m, const struct model_input *in, struct loads
     m->nodes = arena_calloc(a, m->n_nodes + 1, sizeof(*m->nodes));
     m->shards = arena_calloc(a, (size_t)in->n_shards + extra, sizeof(*m->shards));
     m->moves = arena_alloc(a, MODEL_MOVES_MAX * sizeof(*m->moves));
-    m->takers = arena_calloc(a, m->n_nodes + 1, sizeof(*m->takers));
-    if (m->nodes == NULL || m->takers == NULL || m->shards == NULL || m->moves == NULL) {
+    m->eligible = arena_calloc(a, m->n_nodes + 1, sizeof(*m->eligible));
+    if (m->nodes == NULL || m->eligible == NULL || m->shards == NULL || m->moves == NULL) {
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < m->n_nodes; i++) {

@@ -91,8 +91,8 @@ struct model {
     struct model_node *nodes; /* as in the table */
     struct model_shard *shards;
     struct node_table_standbys standbys;
-    size_t n_takers;
-    struct model_node **takers; /* the nodes that take replicas */
+    size_t n_eligible;
+    struct model_node **eligible; /* the nodes that take replicas */
     double mean_fill;
     bool complete; /* all nodes that take replicas are ready, and all shards were reported */
     bool copying;  /* some move is under way among nodes that are ready */
@@ -141,16 +141,16 @@ bool model_has_room(const struct model_node *n, const struct model_shard *s);
 bool model_may_start(const struct model *m, const struct model_shard *s, const struct model_node *to);
 /* By how much a node's fill may differ from the mean. */
 double model_tolerance(const struct model *m, const struct model_node *n);
-/* What it costs that the node, with `more` bytes, is further from the mean than this part of its tolerance. */
+/* What it costs that the node, with `more` bytes, is further from the mean than this fraction of its tolerance. */
 double model_cost(const struct model *m, const struct model_node *n, double more, double part);
 /* Between 0 and 1, always the same: it decides among equals, so that shards do not all share the same nodes. */
 double model_draw(const struct model_shard *s, const struct model_node *n);
 
-/* Gives a place to a node, and notes nothing. NULL frees it. */
+/* Gives a place to a node, and records nothing. NULL frees it. */
 void model_put(struct model_replica *r, struct model_node *to);
 /* The same as a move. There are fewer than MODEL_MOVES_MAX so far. */
 void model_move(struct model *m, struct model_replica *r, struct model_node *to, Pb__MoveReason reason);
-/* Notes that the shard's row changes. False: it must not, since the round has changed enough rows. */
+/* Records that the shard's row changes. False: it must not, since the round has changed enough rows. */
 bool model_change(struct model *m, struct model_shard *s);
 void model_obstacle(struct model *m, Pb__Obstacle what, uint64_t node, uint32_t shard);
 

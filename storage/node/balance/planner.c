@@ -9,7 +9,7 @@
 #include "storage/node/balance/standbys.h"
 
 #define ARENA_BYTES ((size_t)64 << 20)
-#define LOAD_STATS_WAIT_MS 5000 /* that a new planner, or one with a new member, waits for reports */
+#define LOAD_STATS_WAIT_MS 5000 /* that a new planner, or one with a new member, waits for load statistics */
 #define JOINS_MS 2000           /* without a new member before replicas are evened out: nodes often come in numbers */
 
 struct planner {
@@ -53,7 +53,7 @@ const struct shard_load *planner_shard(const struct planner *p, struct shard_id 
 
 /* --- a round --- */
 
-/* Nodes that are down, and the shards that they have led, may never report. */
+/* Nodes that are down, and the shards that they have led, may never send statistics. */
 static bool expects_stats(const struct planner *p, const struct model *m)
 {
     bool all_up = true;
@@ -68,7 +68,7 @@ static bool expects_stats(const struct planner *p, const struct model *m)
 /* Whether some shard could lie on other nodes. */
 static bool has_choice(const struct model *m)
 {
-    return m->n_takers > m->in->table.replicas;
+    return m->n_eligible > m->in->table.replicas;
 }
 
 static enum err replicas_plan(struct planner *p, struct model *m)

@@ -1,5 +1,5 @@
-/* Decides where shards lie and who leads them (README.md). Pure: reports, tables and the time go in, and rows come out.
- * One thread at a time. */
+/* Decides where shards lie and who leads them (README.md). Pure: load statistics, tables and the time go in, and rows
+ * come out. One thread at a time. */
 #ifndef STORAGE_NODE_BALANCE_PLANNER_H
 #define STORAGE_NODE_BALANCE_PLANNER_H
 

@@ -244,7 +244,7 @@ static bool is_known(const struct model_shard *s)
     return s->row.n > 0 && s->target > 0 && s->load->leader.v != 0;
 }
 
-/* Shards that lack a replica get their turns before those that are only badly spread. */
+/* Shards that lack a replica are served before those that are only badly spread. */
 void repair_shards(struct model *m)
 {
     size_t least_overlap[DIR_REPLICAS_MAX + 1];

@@ -1,5 +1,5 @@
-/* The other nodes of the cluster: who they are, how they do, and the ways to them. Each part has its header, which says
- * on which threads it may be called. */
+/* The other nodes of the cluster: who they are, their health, and the connections to them. Each component has its
+ * header, which says on which threads it may be called. */
 #ifndef STORAGE_NODE_CLUSTER_CLUSTER_H
 #define STORAGE_NODE_CLUSTER_CLUSTER_H
 
@@ -31,7 +31,7 @@ struct cluster {
 MUST_CHECK enum err cluster_open(struct cluster *c, const struct node_config *cfg);
 /* Fails the calls that are on their way. */
 void cluster_close(struct cluster *c);
-/* The cluster's thread asks the neighbours once a second, and judges what they say. */
+/* The cluster's thread asks the neighbours once a second, and checks what they say. */
 MUST_CHECK enum err cluster_start(struct cluster *c);
 /* Also when it was not started. */
 void cluster_stop(struct cluster *c);

@@ -17,7 +17,7 @@ struct conditions {
     const struct node_common *node;
     struct maps *maps;
     struct peers *peers;
-    /* The cluster's thread: the members at this tick and at the last one, which take turns. */
+    /* The cluster's thread: the members at this tick and at the last one, in two arrays that are swapped. */
     struct condition *now;
     struct condition *was;
     size_t n_was;

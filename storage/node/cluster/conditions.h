@@ -1,5 +1,5 @@
-/* How the members of the cluster do, as this node sees them: who answers, whose disk is full, whose clock is off. Each
- * node asks its neighbours once a second, and hears from them of the others (../gossip/README.md).
+/* The health of the cluster's members, as this node sees them: who answers, whose disk is full, whose clock is off.
+ * Each node asks its neighbours once a second, and hears from them of the others (../gossip/README.md).
  *
  * The cluster's time is the middle one of the members' clocks, when more than half of those that answer, and at least
  * two, agree on it within CONDITION_CLOCK_MS. Two clocks that differ do not say which one is off, so neither counts as

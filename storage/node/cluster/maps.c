@@ -36,14 +36,14 @@ struct maps {
     struct node_table *table;
     struct peers *peers;
     struct node_rpc *rpc;
-    uint64_t generation; /* of the table that the exchange has; the cluster's thread */
+    uint64_t generation; /* of the table that the gossip state has; the cluster's thread */
     bool removed;        /* atomic */
     uint64_t expected;   /* atomic: maps_expect_tables */
     struct queue answered;
     pthread_mutex_t wake_lock; /* `woken` */
     pthread_cond_t wake;
     bool woken;
-    pthread_mutex_t lock; /* the exchange; taken after the table's */
+    pthread_mutex_t lock; /* the gossip state; taken after the table's */
     struct gossip *gossip;
 };
 

@@ -1,5 +1,5 @@
-/* Runs the exchange of maps and tables (../gossip/README.md): its lock, its calls to other nodes, and its answers to
- * theirs. leaders.h and conditions.h give what it knows. */
+/* Runs the gossip protocol for maps and tables (../gossip/README.md): its lock, its calls to other nodes, and its
+ * answers to theirs. leaders.h and conditions.h give what it knows. */
 #ifndef STORAGE_NODE_CLUSTER_MAPS_H
 #define STORAGE_NODE_CLUSTER_MAPS_H
 

@@ -1,6 +1,6 @@
-/* How the members do. A node judges its neighbours by what it sees itself. Any other member is up if the reports lead
- * to it: it answers a neighbour that answers, or a node that answers such a one, and so on. A dead node's last report
- * does no harm, since nothing leads to it. The differences of clocks add up along the same way. */
+/* The failure detector. A node checks its neighbours directly. Any other member is up if a chain of health records
+ * leads to it: it answers a neighbour that answers, or a node that answers such a one, and so on. A dead node's last
+ * record does no harm, since no chain leads to it. Clock offsets add up along the same chain. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "proto/base/plant.h"
 #include "storage/node/gossip/gossip_internal.h"
 
-#define NEW_MEMBER_MS 10000 /* for the reports on a new member to come */
+#define NEW_MEMBER_MS 10000 /* for the health records on a new member to come */
 #define CLOCK_BACK_MS (CONDITION_CLOCK_MS / 2)
 #define WELL_MS 10000 /* so long a node must be well before it leads again */
 /* A node waits before it hands over its own shards, so that the others have heard why and do not hand them back. */
@@ -67,7 +67,7 @@ static void members_reach(struct gossip *x, uint64_t now_ms)
     }
 }
 
-/* A new neighbour is judged like other members until it has answered, or has had the time. */
+/* A new neighbour is checked like other members until it has answered, or has had the time. */
 static bool is_down(const struct member *m, uint64_t now_ms)
 {
     const struct watch *w = &m->watch;

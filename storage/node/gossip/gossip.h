@@ -1,6 +1,6 @@
-/* How a node learns from a few neighbours what all nodes know: who leads which shard, how the members do, and the
- * cluster's tables (README.md). Pure: times, answers and what the node sees itself go in; requests and answers come
- * out. The caller does the locking, also of `have`, the node's tables. */
+/* The gossip protocol. A node learns from a few neighbours what all nodes know: who leads which shard, the members'
+ * health, and the cluster's tables (README.md). Pure: times, answers and what the node sees itself go in; requests and
+ * answers come out. The caller does the locking, also of `have`, the node's tables. */
 #ifndef STORAGE_NODE_GOSSIP_GOSSIP_H
 #define STORAGE_NODE_GOSSIP_GOSSIP_H
 
@@ -22,7 +22,7 @@ struct gossip;
 struct gossip_config {
     struct node_id self;
     uint64_t run;      /* random, not 0: tells this process from earlier ones */
-    uint64_t sequence; /* of the first report. Should be above those of earlier processes, but need not be */
+    uint64_t sequence; /* of the first health record. Should be above those of earlier processes, but need not be */
     uint8_t level;     /* that the program knows */
     uint32_t shards_max;
     size_t page_bytes; /* of changes, and of tables, in one answer; 0: what fits a frame */
@@ -59,7 +59,7 @@ struct gossip_view {
     void *ctx;
 };
 
-/* Once a second: judges the members anew, chooses the neighbours, and makes a request to each of them due. */
+/* Once a second: checks the members anew, chooses the neighbours, and makes a request to each of them due. */
 void gossip_tick(struct gossip *x, const struct gossip_view *view, uint64_t now_ms);
 
 /* --- asking --- */

@@ -53,7 +53,7 @@ struct watch {
     int64_t ahead_ms; /* of this node's clock */
     bool misses_us;
     uint8_t level;
-    bool older; /* its program makes no reports */
+    bool older; /* its program makes no health records */
     bool full;  /* as such a program says */
 };
 
@@ -75,7 +75,7 @@ struct member {
     struct watch watch;
     struct pending_request pending_request;
 
-    /* As it was last judged: */
+    /* As it was last checked: */
     struct condition now;
     struct change state_change;
     int64_t told_clock_ms;
@@ -147,8 +147,8 @@ bool neighbour_answers(const struct member *m, uint64_t now_ms);
 /* --- failure_detector.c --- */
 void members_evaluate(struct gossip *x, bool full, uint64_t now_ms);
 
-/* --- reports.c --- */
-/* Writes this node's next report, if the last one is out of date. */
+/* --- health.c --- */
+/* Writes this node's next health record, if the last one is out of date. */
 void health_update(struct gossip *x, bool full, uint64_t now_ms);
 MUST_CHECK enum err health_take(struct gossip *x, const Pb__NodeHealth *from);
 MUST_CHECK enum err health_fill(const struct member *m, struct arena *arena, Pb__NodeHealth **out);

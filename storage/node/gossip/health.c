@@ -1,5 +1,5 @@
-/* What each node says of itself and of its neighbours. Only the node writes its report, and only when something in it
- * has changed; the others pass it on. */
+/* Health records: what each node says of itself and of its neighbours. Only the node writes its health record, and only
+ * when something in it has changed; the others pass it on. */
 #include <string.h>
 
 #include "proto/base/mem.h"
@@ -24,7 +24,7 @@ static const struct heard *heard_find(const struct health *r, struct node_id nod
     return NULL;
 }
 
-/* Returns whether it differs from the last report. */
+/* Returns whether it differs from the last health record. */
 static bool heard_make(const struct health *last, const struct member *m, struct heard *out)
 {
     const struct watch *w = &m->watch;

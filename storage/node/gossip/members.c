@@ -1,4 +1,4 @@
-/* The exchange's life, and its list of nodes. */
+/* Makes and frees the gossip state, and keeps its list of nodes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -146,8 +146,8 @@ bool gossip_asks_all(const struct gossip *x)
     return x->asks_all;
 }
 
-/* A node that has gone back to an older program makes no reports, and its last one stays. So while there may be such
- * programs, only a node's own answer counts. */
+/* A node that has gone back to an older program makes no health records, and its last one stays. So while there may be
+ * such programs, only a node's own answer counts. */
 uint8_t gossip_level(const struct gossip *x, struct node_id node, uint64_t now_ms)
 {
     const struct member *m = member_find(x, node);

@@ -1,7 +1,7 @@
-/* Whom a node asks. The members lie on three rings, each in the order of another hash of their ids, and a node's
- * neighbours are the nodes on either side of it. So it is asked by as many as it asks, a node that comes or goes
- * changes the neighbours of six others only, and news reach a thousand nodes in about six steps. While a neighbour does
- * not answer, the node behind it is asked as well. */
+/* Chooses the neighbours that a node asks. The members lie on three rings, each in the order of another hash of their
+ * ids, and a node's neighbours are the nodes on either side of it. So it is asked by as many as it asks, a node that
+ * comes or goes changes the neighbours of six others only, and a change reaches a thousand nodes in about six steps.
+ * While a neighbour does not answer, the node behind it is asked as well. */
 #include <string.h>
 
 #include "proto/base/bytes.h"

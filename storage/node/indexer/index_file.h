@@ -31,7 +31,7 @@ MUST_CHECK enum err index_file_open(struct index_file *f, const bool *stop, stru
 uint64_t index_file_bytes(const struct index_file *f);
 /* Waits for those who have borrowed it, and deletes it. Logs the reason if there was a file. */
 void index_file_delete(struct index_file *f, const char *reason);
-/* Notes swept_ms for later starts. */
+/* Saves swept_ms for later starts. */
 MUST_CHECK enum err index_file_save(struct index_file *f);
 
 /* Any thread. NULL: there is no index now, and nothing is to be returned. */

@@ -11,7 +11,7 @@
 extern "C" {
 #endif
 
-/* What the steps of one snapshot share. */
+/* Shared by the steps of one snapshot. */
 struct index_round {
     const struct index_host *host;
     struct job_queue *job_queue;

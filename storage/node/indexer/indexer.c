@@ -341,7 +341,7 @@ static void indexer_wake(struct indexer *x, bool retry)
     pthread_mutex_unlock(&x->lock);
 }
 
-/* It has no pulse: the node is of use without it, so the watchdog need not know it. */
+/* The watchdog does not watch it (liveness.h), since the node works without it. */
 static void *indexer_run(void *arg)
 {
     struct indexer *x = arg;

@@ -1,5 +1,5 @@
-/* Keeps the node's full-text index up, on a thread of its own (README.md). Nothing that happens to the index stops the
- * node or changes an answer: searches read what it does not cover. */
+/* Keeps the node's full-text index up to date, on a thread of its own (README.md). Nothing that happens to the index
+ * stops the node or changes an answer: searches read what it does not cover. */
 #ifndef STORAGE_NODE_INDEXER_INDEXER_H
 #define STORAGE_NODE_INDEXER_INDEXER_H
 
@@ -32,7 +32,7 @@ uint64_t indexer_turn(struct indexer *x);
 
 /* A log entry about the account is being applied. */
 void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account);
-/* Lends the index to a read, until indexer_use_end. That takes note of what a search of the account has found. */
+/* Lends the index to a read, until indexer_use_end. That records what a search of the account has found. */
 void indexer_use_begin(struct indexer *x, struct text_use *out);
 void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id account, const struct text_use *use);
 /* An operator wants the account checked and indexed now; with account 0, all of them. ERR_NOMEM. */

@@ -1,5 +1,5 @@
-/* What the indexer has to do, and in which order: at most one job for each account and for each shard. Any thread may
- * add jobs; one thread takes them, one at a time. Time is passed in. */
+/* The indexer's job queue: at most one job for each account and for each shard. Any thread may add jobs; one thread
+ * takes them, one at a time. Time is passed in. */
 #ifndef STORAGE_NODE_INDEXER_JOB_QUEUE_H
 #define STORAGE_NODE_INDEXER_JOB_QUEUE_H
 
@@ -18,11 +18,11 @@ extern "C" {
 /* A change is told before it is committed. If its account is taken sooner than this, it is looked at once more. */
 #define JOB_QUEUE_COMMIT_MS 5000
 
-/* The most urgent first. Jobs of one rank take turns. */
+/* The most urgent first. Jobs of one rank are served round robin. */
 enum job_rank {
     JOB_SEARCHED, /* a search had to read much of the account */
     JOB_ASKED,    /* by an operator */
-    JOB_BACKLOG,  /* this rank and the next one take turns, and give way to clients */
+    JOB_BACKLOG,  /* this rank and the next one alternate, and give way to clients */
     JOB_CHANGED,  /* due after JOB_QUEUE_SETTLE_MS */
     JOB_RANKS,
 };
@@ -51,7 +51,7 @@ struct job_queue {
     struct list ranks[JOB_RANKS];
     size_t asked;         /* jobs that wait */
     bool taken_asked;     /* the job that is being worked on */
-    bool backlog_is_next; /* otherwise it is the turn of a changed account; the taker's own */
+    bool backlog_is_next; /* otherwise a changed account is next; only the indexer's thread uses it */
 };
 
 void job_queue_init(struct job_queue *a);

@@ -1,5 +1,5 @@
-/* How the indexer gives way to clients. While the node is busy, work that nobody waits for comes in short steps with
- * long rests between them; otherwise it goes on without a rest. Pure: time and load are passed in. */
+/* Throttles the indexer in favour of clients. While the node is busy, work that nobody waits for comes in short steps
+ * with long rests between them; otherwise it goes on without a rest. Pure: time and load are passed in. */
 #ifndef STORAGE_NODE_INDEXER_THROTTLE_H
 #define STORAGE_NODE_INDEXER_THROTTLE_H
 

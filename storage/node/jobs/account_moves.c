@@ -48,13 +48,13 @@ struct sent {
     struct buf result;
 };
 
-/* The account that has its turn. */
+/* One run of the account that is being moved now. */
 struct move_run {
     struct account_moves *moves;
     struct shard_id shard;
     struct mover mover;
     struct move_row row; /* as last seen */
-    uint64_t fenced_ms;  /* wall time of the entry that fenced it; 0: this turn has seen none */
+    uint64_t fenced_ms;  /* wall time of the entry that fenced it; 0: this run has seen none */
     bool told;
     struct propose_wait wait;
     size_t n;
@@ -201,9 +201,9 @@ static void log_end(const struct move_run *t)
     }
 }
 
-/* Whether the account's turn ends here, between two batches. A fenced account is moved to the end, since its clients
- * wait. Nor does a turn end inside of a body that is sent in chunks: the next turn would send it from its beginning,
- * and one that takes longer than a turn would never arrive. */
+/* Whether the account's run ends here, between two batches. A fenced account is moved to the end, since its clients
+ * wait. Nor does a run end inside of a body that is sent in chunks: the next run would send it from its beginning, and
+ * one that takes longer than a run would never arrive. */
 static bool move_run_over(const struct move_run *t, uint64_t until_ms)
 {
     bool may_end = t->row.state == MOVE_COPYING && t->mover.staged_index == 0;
@@ -347,7 +347,7 @@ static bool anything_moves(struct account_moves *m)
     return any;
 }
 
-/* Gives each account a turn: either those that are only being copied, or the others. The further threads last for the
+/* Gives each account a run: either those that are only being copied, or the others. The further threads last for the
  * pass. */
 static void moves_pass(struct account_moves *m, bool only_copying)
 {

@@ -1,7 +1,7 @@
 /* Drives the moves of accounts out of the shards that this node leads (deploy/docs/adr/0010), four accounts at a time.
- * While accounts are only copied, each gets a few seconds in turn; one that is fenced is moved to the end. All that is
- * known of a move is in the state, so a new leader goes on where the old one was. One thread, and three more while
- * accounts move; out: proposals of the node's own. */
+ * While accounts are only copied, each gets a few seconds at a time, round robin; one that is fenced is moved to the
+ * end. All that is known of a move is in the state, so a new leader goes on where the old one was. One thread, and
+ * three more while accounts move; they make proposals. */
 #ifndef STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
 #define STORAGE_NODE_JOBS_ACCOUNT_MOVES_H
 

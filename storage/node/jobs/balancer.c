@@ -110,7 +110,7 @@ static void input_make(struct balancer *b, uint64_t now_ms)
     }
 }
 
-/* Large clusters report all the time, and their rounds take longer. */
+/* Large clusters send statistics all the time, and their rounds take longer. */
 static bool round_is_due(const struct balancer *b, uint64_t now_ms)
 {
     const uint64_t elapsed_ms = now_ms - b->round_ms;
@@ -164,7 +164,7 @@ static uint64_t balancer_tick(struct balancer *b)
         return TICK_MS;
     }
     const Pb__ReadLoadReport *own = load_sender_tick(b->sender);
-    planner_follow_lead(b); /* the report is for the term that is found now, or for one that has ended */
+    planner_follow_lead(b); /* the statistics are for the term that is found now, or for one that has ended */
     if (b->planner == NULL) {
         return TICK_MS;
     }

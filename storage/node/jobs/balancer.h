@@ -1,4 +1,4 @@
-/* The thread that sends this node's reports of load and, while the node leads the directory, hosts the planner
+/* The thread that sends this node's load statistics and, while the node leads the directory, hosts the planner
  * (storage/node/balance) and proposes its rows. It does nothing below LEVEL_PLANS. */
 #ifndef STORAGE_NODE_JOBS_BALANCER_H
 #define STORAGE_NODE_JOBS_BALANCER_H

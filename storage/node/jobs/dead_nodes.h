@@ -14,7 +14,7 @@ struct dead_nodes;
 /* replace_after_ms 0: never. */
 MUST_CHECK enum err dead_nodes_new(uint64_t replace_after_ms, struct dead_nodes **out);
 void dead_nodes_free(struct dead_nodes *d);
-/* Once a second, on the chores thread. */
+/* Once a second, on the maintenance thread. */
 void dead_nodes_tick(struct dead_nodes *d, const struct worker *by);
 
 #ifdef __cplusplus

@@ -1,5 +1,6 @@
-/* The directory's part in adding shards (deploy/docs/adr/0016): its leader names their first voters, and the node that
- * comes to lead such a group says so. The replicas are made by writer/shards.c. On the thread of growth.h. */
+/* Bootstraps the Raft groups of added shards (deploy/docs/adr/0016): the directory's leader names their first voters,
+ * and the node that comes to lead such a group says so. The replicas are made by writer/shards.c. On the thread of
+ * growth.h. */
 #ifndef STORAGE_NODE_JOBS_FOUNDING_H
 #define STORAGE_NODE_JOBS_FOUNDING_H
 

@@ -1,5 +1,5 @@
-/* The thread that sees to added shards and splits: founding.h, splits.h and large_shards.h. It waits for other nodes,
- * which the chores thread must not. */
+/* The thread that drives added shards and splits: founding.h, splits.h and large_shards.h. It waits for other nodes,
+ * which the maintenance thread must not. */
 #ifndef STORAGE_NODE_JOBS_GROWTH_H
 #define STORAGE_NODE_JOBS_GROWTH_H
 

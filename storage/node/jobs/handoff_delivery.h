@@ -1,5 +1,5 @@
-/* The delivery of one handoff to its target shard: the operation, and the body where the operation finds it. The chores
- * thread only; blocks. */
+/* The delivery of one handoff to its target shard: the operation, and the body where the operation finds it. The
+ * maintenance thread only; blocks. */
 #ifndef STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
 #define STORAGE_NODE_JOBS_HANDOFF_DELIVERY_H
 

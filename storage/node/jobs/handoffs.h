@@ -1,5 +1,5 @@
 /* Delivers the handoffs of a shard to other shards (ARCHITECTURE, section 6.6), and copies for full mailboxes to its
- * own. Finds them in read snapshots, proposes the deliveries, then the removal of the handoffs. The chores thread
+ * own. Finds them in read snapshots, proposes the deliveries, then the removal of the handoffs. The maintenance thread
  * only; blocks. */
 #ifndef STORAGE_NODE_JOBS_HANDOFFS_H
 #define STORAGE_NODE_JOBS_HANDOFFS_H
@@ -23,7 +23,7 @@ struct handoffs_walk {
 /* Delivers every handoff that can be delivered now, a batch with two commits at a time. Ends early, between batches,
  * when *stop (atomic) is set. */
 MUST_CHECK enum err handoffs_deliver(const struct worker *by, struct handoffs_walk *walk, const bool *stop);
-/* Whether a handoff has to wait. If so, the walk notes when to come back. */
+/* Whether a handoff has to wait. If so, the walk records when to come back. */
 bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due, uint64_t now_ms);
 /* Whether a copy that waits for room in a full mailbox is to be tried. Each try is a log entry with its body, so the
  * pauses grow: they are an eighth of the copy's age at most. made_ms, last_ms: when the copy was made and last looked

@@ -1,6 +1,5 @@
-/* The housekeeping thread. Once a second it deletes what has lain long enough in the shards that the node leads, and
- * makes the summaries that older mailboxes lack. It proposes one bounded entry at a time, and no request waits for it.
- */
+/* The housekeeping thread. Once a second it deletes what has expired in the shards that the node leads, and makes the
+ * summaries that older mailboxes lack. It proposes one bounded entry at a time, and no request waits for it. */
 #ifndef STORAGE_NODE_JOBS_HOUSEKEEPER_H
 #define STORAGE_NODE_JOBS_HOUSEKEEPER_H
 

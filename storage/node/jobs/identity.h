@@ -1,5 +1,5 @@
-/* Facts that the node notes in node.id (node_dir.h) as soon as they are true. Called before the chores thread runs,
- * then on it. */
+/* Facts that the node saves in node.id (node_dir.h) as soon as they are true. Called before the maintenance thread
+ * runs, then on it. */
 #ifndef STORAGE_NODE_JOBS_IDENTITY_H
 #define STORAGE_NODE_JOBS_IDENTITY_H
 
@@ -10,13 +10,13 @@
 extern "C" {
 #endif
 
-/* Notes `made` once the first replicas are on disk: a store without them is a lost one from then on. False: they are
+/* Saves `made` once the first replicas are on disk: a store without them is a lost one from then on. False: they are
  * not there yet. What cannot be written is logged, and the next call tries again. */
 bool identity_save_made(const struct node_common *n, struct node_identity *io_id);
 /* The same while no other node reaches this one, so that the replicas are noted before they can vote. Blocks, a few ms
  * as a rule and 2 s at most. The volume's thread runs. */
 void identity_save_first(const struct node_common *n, struct node_identity *io_id);
-/* Notes the cluster's level, so that an older program refuses the data directory. */
+/* Saves the cluster's level, so that an older program refuses the data directory. */
 void identity_save_level(const struct node_common *n, uint8_t level, struct node_identity *io_id);
 
 #ifdef __cplusplus

@@ -9,8 +9,8 @@
 extern "C" {
 #endif
 
-/* Once a second, on the chores thread. Only a new cluster is at the first level: it gets first_replicas with its first
- * rise. */
+/* Once a second, on the maintenance thread. Only a new cluster is at the first level: it gets first_replicas with its
+ * first rise. */
 void level_tick(const struct worker *by, uint32_t first_replicas);
 
 #ifdef __cplusplus

@@ -36,7 +36,7 @@ struct load_sender {
     struct draft drafts[2];
     struct draft *sent; /* one of them */
     uint64_t sent_ms;
-    uint64_t sent_term; /* of the directory; 0: the last report may not have arrived */
+    uint64_t sent_term; /* of the directory; 0: the last statistics may not have arrived */
     uint64_t window_ms; /* when the window began */
     struct window windows[SHARDS_MAX + 1];
 };

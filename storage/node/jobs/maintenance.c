@@ -27,7 +27,7 @@ struct maintenance {
     bool *dirty;         /* by shard: handoffs may be there */
     bool any_dirty;
     bool stop;
-    /* The chores thread only: */
+    /* The maintenance thread only: */
     struct handoffs_walk *walks; /* by shard */
     struct node_identity identity;
     struct own_row row;

@@ -1,10 +1,10 @@
-/* The chores thread does what a node has to do by itself. Between ticks it delivers handoffs. Once a second it also
- * looks after the node's own state and its view of the other nodes. One thread; out: proposals of the node's own.
+/* The maintenance thread delivers handoffs. Once a second it also maintains the node's own state and its view of the
+ * other nodes. It writes by making proposals.
  *
  * Handoffs (ARCHITECTURE, section 6.6): a message for recipients in several shards is committed once, in the first
  * shard, with one handoff row for each other shard. They are delivered with request ids derived from (shard, index,
- * target), so that a retry, also after a crash, delivers nothing twice; then each row is removed by an entry. All work
- * is found in the state, so a restart resumes it. */
+ * target), so that a retry is idempotent, also after a crash; then each row is removed by an entry. All work is found
+ * in the state, so a restart resumes it. */
 #ifndef STORAGE_NODE_JOBS_MAINTENANCE_H
 #define STORAGE_NODE_JOBS_MAINTENANCE_H
 

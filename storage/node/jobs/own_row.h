@@ -1,5 +1,5 @@
 /* This node's row of the node table: the directory's leader sees to it that its own row has the addresses of its
- * configuration, and every node that its row has its zone and host. The chores thread. */
+ * configuration, and every node that its row has its zone and host. The maintenance thread. */
 #ifndef STORAGE_NODE_JOBS_OWN_ROW_H
 #define STORAGE_NODE_JOBS_OWN_ROW_H
 

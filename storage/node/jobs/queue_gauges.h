@@ -1,4 +1,4 @@
-/* Shows the scheduler's census as metrics, and logs when shards' queues are stopped. */
+/* Shows the scheduler's queue statistics as metrics, and logs when shards' queues are stopped. */
 #ifndef STORAGE_NODE_JOBS_QUEUE_GAUGES_H
 #define STORAGE_NODE_JOBS_QUEUE_GAUGES_H
 

@@ -1,6 +1,6 @@
 /* Proposes the steps that give summaries to mailboxes from before LEVEL_SUMMARIES (storage/apply/summarizing.h), in the
  * shards that this node leads. A shard is looked through when the node begins to lead it, and again now and then, since
- * an account may move in before it has its summaries. Chores thread. */
+ * an account may move in before it has its summaries. Maintenance thread. */
 #ifndef STORAGE_NODE_JOBS_SUMMARIES_H
 #define STORAGE_NODE_JOBS_SUMMARIES_H
 

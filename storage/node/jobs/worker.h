@@ -1,4 +1,4 @@
-/* What a thread of the node's own works with: its view of the node, and the way to propose writes. */
+/* What a background job of the node works with: its view of the node, and a way to propose writes. */
 #ifndef STORAGE_NODE_JOBS_WORKER_H
 #define STORAGE_NODE_JOBS_WORKER_H
 
@@ -15,10 +15,10 @@ struct worker {
     struct proposer *proposer;
 };
 
-/* The term in which this node does a shard's chores: it leads the shard, and no restore is under way. 0: it does not.
- */
+/* The term in which this node runs a shard's background jobs: it leads the shard, and no restore is under way. 0: it
+ * does not. */
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
-/* Key prefix of the state of a shard whose chores this node does. ERR_UNAVAILABLE: it does not. */
+/* Key prefix of the state of a shard whose background jobs this node runs. ERR_UNAVAILABLE: it does not. */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
 
 #ifdef __cplusplus

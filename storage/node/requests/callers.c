@@ -65,9 +65,9 @@ static bool is_of_acme(Pb__SettingKind kind)
            kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES || kind == PB__SETTING_KIND__SETTING_ACME_LEASE;
 }
 
-/* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, the
- * mark of a user with Sieve scripts, their own keys public.*, and what ACME keeps. Of that they remove only host names,
- * which have no owner to go with. */
+/* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, a
+ * user's has-scripts flag, their own keys public.*, and what ACME keeps. Of that they remove only host names, which
+ * have no owner to go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
     if (op->setting == NULL) {

@@ -175,7 +175,8 @@ static void reply(struct node_write *w, enum err status, struct slice result)
 static void reply_after_handoffs(struct node_write *w, enum err status, struct slice result)
 {
     bool owes = has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || has_field(result, RESULT_FIELD_HANDED_OFF);
-    if (status == OK && owes && !has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a part sleep */
+    if (status == OK && owes &&
+        !has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a pending delivery are not active yet */
         w->proposer->on.reply_after_handoffs(w->proposer->on.ctx, w->request, result);
         mem_free(w);
     } else {

@@ -205,7 +205,7 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
     kv_abort(t);
 }
 
-/* Searches and other requests in turns, so that neither waits for ever. */
+/* Searches and other requests alternate, so that neither waits for ever. */
 static struct rpc_request *queue_next(struct readers *p)
 {
     struct rpc_request *r = NULL;

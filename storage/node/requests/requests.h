@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-/* Takes over calls that a thread of chores/ answers. It must not block. */
+/* Takes over calls that a thread of jobs/ answers. It must not block. */
 struct maintenance_calls {
     void *ctx;
     void (*take)(void *ctx, struct rpc_request *r);

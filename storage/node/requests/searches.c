@@ -6,7 +6,7 @@
 /* An account with a search that waits or runs. */
 struct searcher {
     struct hmap_node node;
-    struct list in_ready; /* in searches.turns, unless one runs */
+    struct list in_ready; /* in searches.ready_accounts, unless one runs */
     struct account_id account;
     struct queue_node *head; /* waiting requests, oldest first */
     struct queue_node *tail;

@@ -1,5 +1,5 @@
 /* SEARCH requests that wait for a reader. A search reads for up to half a second, so an account has one at a time, and
- * accounts take turns. Not thread-safe: the reader pool's lock. */
+ * accounts are served round robin. Not thread-safe: the reader pool's lock. */
 #ifndef STORAGE_NODE_REQUESTS_SEARCHES_H
 #define STORAGE_NODE_REQUESTS_SEARCHES_H
 

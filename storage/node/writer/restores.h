@@ -4,7 +4,7 @@
 
 #include "storage/node/node_common.h"
 
-/* Takes note of the cluster's setting. The logs are kept short meanwhile, as their entries only repeat the state. */
+/* Applies the cluster's setting. The logs are kept short meanwhile, as their entries only repeat the state. */
 void restores_set(const struct node_common *n, bool restoring);
 /* A step towards the index at which the restore wants the log of a shard that is led here. True: the log is not there
  * yet, and nobody else may change the group. */

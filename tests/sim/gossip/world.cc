@@ -168,7 +168,7 @@ void World::join()
     start(nodes.back());
 }
 
-/* Checks the tables, writes them to the file, and gives the exchange their nodes. */
+/* Checks the tables, writes them to the file, and gives gossip their nodes. */
 void World::tables_keep(Node &n)
 {
     const struct tables &t = n.have;

@@ -1,5 +1,5 @@
-/* Many nodes that exchange maps and tables (storage/node/gossip), in one thread and from one seed. The exchange, the
- * tables, their file and the messages' bytes are the product's. The directory and the shards' elections are a model. */
+/* Many nodes that exchange maps and tables (storage/node/gossip), in one thread and from one seed. Gossip, the tables,
+ * their file and the messages' bytes are the product's. The directory and the shards' elections are a model. */
 #ifndef TESTS_SIM_GOSSIP_WORLD_H
 #define TESTS_SIM_GOSSIP_WORLD_H
 
@@ -40,7 +40,7 @@ struct Node {
     struct gossip *x = nullptr;
     uint64_t run = 0;
     struct tables have = {};
-    uint64_t members_stamp = 0; /* of the rows that the exchange has */
+    uint64_t members_stamp = 0; /* of the rows that gossip has */
 };
 
 struct Shard {

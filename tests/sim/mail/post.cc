@@ -345,7 +345,7 @@ void Post::check_end()
         ledger.count(*a);
         for (const auto &[marker, f] : a->expectations) {
             happened["mail acknowledged"] += f.acked;
-            happened["mail of unknown fate"] += !f.acked && !f.impossible;
+            happened["mail of unknown result"] += !f.acked && !f.impossible;
         }
     }
 }

@@ -85,7 +85,7 @@ struct Call {
     uint64_t deadline = 0;
     uint64_t attempts = 0;
     uint64_t silent_at = 0; /* no answer to the last attempt by then: another one */
-    unsigned open = 0;      /* attempts whose fate is unknown */
+    unsigned open = 0;      /* attempts whose result is unknown */
     bool finished = false;
     Answer answer;
     std::function<void(const Answer &, Span)> done;

@@ -7,7 +7,7 @@ namespace scripted
 
 using Trace = std::multiset<std::string>;
 
-/* What one message may leave in an account, apart from its parts. */
+/* What one message may leave in an account, apart from its pending deliveries. */
 const Trace FILED = {"INBOX", "Lists/all", "redirect"};
 const Trace OVER = {"Over"};
 const Trace DUPLICATE = {"Duplicates"};
@@ -88,14 +88,14 @@ void Scripted::evaluate_recipient(const Message &m, uint64_t account, Trace trac
     }
 }
 
-/* Every recipient has an end of the message and of its parts, or nobody has anything of it. */
+/* Every recipient has an end of the message and of its pending deliveries, or nobody has anything of it. */
 void Scripted::evaluate_message(const Message &m, std::map<uint64_t, Traces> *found)
 {
     SCOPED_TRACE("message " + std::to_string(m.number));
     bool seen = (*found)[m.accounts[0]].count(m.number) + given_up_.count(m.entry.to[0].address) > 0;
     bool taken = m.delivery == Message::UNKNOWN ? seen : m.delivery == Message::TAKEN;
     happened["messages taken"] += taken;
-    happened["messages of unknown fate"] += m.delivery == Message::UNKNOWN;
+    happened["messages of unknown result"] += m.delivery == Message::UNKNOWN;
     for (const auto &[account, traces] : *found) {
         Trace trace = traces.count(m.number) > 0 ? traces.at(m.number) : Trace{};
         if (taken && std::count(m.accounts.begin(), m.accounts.end(), account) > 0) {
@@ -109,7 +109,7 @@ void Scripted::evaluate_message(const Message &m, std::map<uint64_t, Traces> *fo
     }
 }
 
-/* The marks and the count have chosen as if the messages had come one after the other. */
+/* The duplicate records and the count have chosen as if the messages had come one after the other. */
 void Scripted::evaluate_account(uint64_t account, const Traces &traces)
 {
     SCOPED_TRACE("account " + std::to_string(account));
@@ -117,7 +117,7 @@ void Scripted::evaluate_account(uint64_t account, const Traces &traces)
     std::map<unsigned, size_t> replies; /* by sender */
     uint32_t redirects = 0;
     for (const auto &[number, trace] : traces) {
-        if (!own_outcome(trace).empty()) { /* what is given up leaves no mark */
+        if (!own_outcome(trace).empty()) { /* what is given up leaves no duplicate record */
             firsts[messages_.at(number).topic] += own_outcome(trace) != DUPLICATE;
         }
         replies[messages_.at(number).sender] += trace.count("reply");

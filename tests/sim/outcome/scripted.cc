@@ -143,7 +143,8 @@ void Scripted::request(Message *m, const Delivery &d, std::function<void(const p
     start(c);
 }
 
-/* The first part has the edited copies of all real recipients. Then each recipient has a part of his own. */
+/* The first pending delivery has the edited copies of all real recipients. Then each recipient has a pending delivery
+ * of his own. */
 void Scripted::send_part(Message *m, size_t part)
 {
     if (part > m->entry.to.size()) {

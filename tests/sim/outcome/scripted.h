@@ -1,9 +1,10 @@
-/* Deliveries with outcomes and parts, on the cluster of tests/sim/mail. Every recipient has the same script:
+/* Deliveries with outcomes and pending deliveries, on the cluster of tests/sim/mail. Every recipient has the same
+ * script:
  *
- *   - A message whose topic the account has seen goes to Duplicates.
- *   - Another one goes to INBOX and Lists/all and is redirected. Beyond a number of redirects it goes to Over instead.
- *   - One part brings an edited copy for Edited. Another brings a vacation reply, once for each sender.
- *   - Now and then it discards the message, and does nothing else.
+ * - A message whose topic the account has seen goes to Duplicates.
+ * - Another one goes to INBOX and Lists/all and is redirected. Beyond a number of redirects it goes to Over instead.
+ * - One pending delivery brings an edited copy for Edited. Another brings a vacation reply, once for each sender.
+ * - Now and then it discards the message, and does nothing else.
  *
  * No relay runs, so all mails stay in the queue. At the end the accounts must hold exactly what that script gives for
  * some order of the messages that were taken. Only what has found its mailbox full may be missing, and then its owner
@@ -23,8 +24,8 @@ struct Options : post::PostOptions {
     unsigned topics = 20;
     unsigned senders = 5;
     uint32_t redirects_max = 8; /* of an account */
-    int abandon_percent = 5;    /* the frontend dies between the parts and the delivery */
-    int stranger_percent = 20;  /* the message has a recipient too who does not exist, and he has a part */
+    int abandon_percent = 5;    /* the frontend dies between the pending deliveries and the delivery */
+    int stranger_percent = 20;  /* the message has a recipient too who does not exist, with a pending delivery */
     int discard_percent = 10;   /* of the recipients beside the first */
     int quota_per_min = 0;      /* a mailbox becomes full, or gets room */
 };
@@ -78,7 +79,7 @@ class Scripted : public post::Post
 
 constexpr uint64_t STRANGER = 9999;
 
-/* body: "own" for the message itself, else the name of a part. */
+/* body: "own" for the message itself, else the name of a pending delivery. */
 inline std::string address_of(const char *body, uint64_t message, uint64_t account)
 {
     return std::string(body) + "." + std::to_string(message) + ".u" + std::to_string(account) + "@sim.test";

@@ -1,4 +1,4 @@
-/* The mail workload: clients, the node's chores, and the checks, on one simulated node. */
+/* The mail workload: clients, the node's background jobs, and the checks, on one simulated node. */
 #ifndef TESTS_SIM_STORAGE_WORLD_H
 #define TESTS_SIM_STORAGE_WORLD_H
 

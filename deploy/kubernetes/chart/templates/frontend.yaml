@@ -88,7 +88,7 @@ spec:
             - name: spool
               mountPath: /var/tmp
       volumes:
-        # Large mail waits here while it is judged: smtp.spool_dir, up to smtp.spool_size (4 GiB).
+        # Large mail waits here while it is checked: smtp.spool_dir, up to smtp.spool_size (4 GiB).
         - name: spool
           emptyDir:
             sizeLimit: 5Gi

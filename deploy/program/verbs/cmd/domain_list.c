@@ -23,7 +23,8 @@ static enum err domain_print(struct verb *v, const Pb__DirectoryItem *item, void
     if (people == NULL && verb_domain_new(v, item->name, &dns) == OK && strcasecmp(dns, item->name) != 0) {
         people = dns;
     }
-    const char *note = item->twin[0] != '\0' ? "this spelling is a domain of its own, with other users" : NULL;
+    const char *note =
+        item->other_spelling[0] != '\0' ? "this spelling is a domain of its own, with other users" : NULL;
     CTL_ROW(v, {CTL_TEXT("domain", item->name)},
             {CTL_TEXT("other_spelling", people), .optional = true, .only = CTL_LINES | CTL_TABLE},
             {CTL_TEXT("alias_of", alias_of), .optional = true, .only = wide},

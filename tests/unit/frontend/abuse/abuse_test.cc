@@ -1,4 +1,4 @@
-/* The guard's tables and rules, without storage. tests/e2e/abuse_e2e.py has the whole. */
+/* The tables and rules of abuse control, without storage. tests/e2e/abuse_e2e.py has the whole. */
 #include <gtest/gtest.h>
 
 #include <string>
@@ -9,7 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
-/* The clock of notes can be put forward. */
+/* The clock of records can be put forward. */
 static int64_t later_ms;
 extern "C" uint64_t backend_wall_ms(const backend *)
 {

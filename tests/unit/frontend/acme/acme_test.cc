@@ -1,4 +1,4 @@
-/* The pure parts. Signatures and certificate requests are judged by Pebble, in tests/e2e/acme_e2e.py. */
+/* The pure parts. Signatures and certificate requests are checked by Pebble, in tests/e2e/acme_e2e.py. */
 #include <gtest/gtest.h>
 
 #include "frontend/acme/acme_parse.h"

@@ -9,7 +9,7 @@
 namespace
 {
 
-/* A mail for some accounts, each at a home of its own. */
+/* A mail for some accounts, each at a commit shard of its own. */
 struct Mail {
     std::string octets;
     std::string record;
@@ -19,7 +19,7 @@ struct Mail {
     std::function<void()> halfway;
 
     std::vector<enum err> outcomes;
-    uint64_t staged_index = 0; /* at the last home */
+    uint64_t staged_index = 0; /* at the last commit shard */
     uint32_t packed = 0;
 
     enum err commit(struct upload *u, uint32_t commit_shard)

@@ -1,4 +1,4 @@
-/* What a connection costs. The rate is printed, not judged: run it with --gtest_also_run_disabled_tests. */
+/* What a connection costs. The rate is printed, not checked: run it with --gtest_also_run_disabled_tests. */
 #include <malloc.h>
 #include <signal.h>
 #include <sys/wait.h>

@@ -469,7 +469,7 @@ TEST_F(Notices, a_problem_is_told_once_whatever_the_message_puts_into_its_text)
     EXPECT_NE(key, text(notice.once.key));
 }
 
-/* --- all letters --- */
+/* --- all generated messages --- */
 
 const char kQuotingScript[] =
     "if header :matches \"subject\" \"*\" { set \"s\" \"${1}\"; set :encodeurl \"u\" \"${1}\"; }"

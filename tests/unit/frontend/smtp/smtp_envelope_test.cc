@@ -49,7 +49,7 @@ class SmtpEnvelope : public testing::Test
         smtp_rcpt_options none = {0, slice_str("")};
         return smtp_envelope_add(&e, address.c_str(), &none, &r);
     }
-    /* "account[/mailbox] ... > shard: account ..." of a home's DELIVER */
+    /* "account[/mailbox] ... > shard: account ..." of a commit shard's DELIVER */
     std::string plan(uint32_t commit_shard)
     {
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;

@@ -1,4 +1,4 @@
-/* What was stored once must be read for ever. If a test here fails, mend the code and not the test. */
+/* What was stored once must be read for ever. If a test here fails, repair the code and not the test. */
 #include <openssl/sha.h>
 
 #include <set>

@@ -1,4 +1,4 @@
-/* The two shards of the queue's rig at LEVEL_SIEVE, for deliveries with outcomes and parts. */
+/* The two shards of the queue's rig at LEVEL_SIEVE, for deliveries with outcomes and pending deliveries. */
 #ifndef TESTS_UNIT_STORAGE_APPLY_OUTCOME_RIG_H
 #define TESTS_UNIT_STORAGE_APPLY_OUTCOME_RIG_H
 

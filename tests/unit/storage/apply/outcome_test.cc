@@ -344,7 +344,7 @@ TEST_F(Marks, ExpiredOnesAreDroppedByLaterOutcomesAndByTheLeader)
     EXPECT_EQ(0u, rows_in(ACCOUNT_DUP_RECORDS, kAlice) + rows_in(ACCOUNT_DUP_RECORD_TIMES, kAlice));
 }
 
-/* Sets the total of Alice's marks, as if she had so many. */
+/* Sets the total of Alice's duplicate records, as if she had so many. */
 void pretend_total(Shard *shard, uint32_t total)
 {
     struct store s = {};

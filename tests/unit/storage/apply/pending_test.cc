@@ -10,7 +10,7 @@ class DeliveryParts : public OutcomeRig
   protected:
     Mail edited = simple_mail(2, "Edited.\r\n");
 
-    /* Commits a part, and returns its number. */
+    /* Commits a pending delivery, and returns its number. */
     uint64_t part(const std::vector<To> &to)
     {
         Result r = request({to, METHOD_DELIVER, true}, edited);
@@ -18,7 +18,7 @@ class DeliveryParts : public OutcomeRig
         return UNPACK(Pb__OpDeliverResult, pb__op_deliver_result, r)->pending_id;
     }
 
-    /* A part with a copy for a user of the first shard. */
+    /* A pending delivery with a copy for a user of the first shard. */
     uint64_t part(uint64_t account = kAlice, const std::string &mailbox = "Archive")
     {
         return part({{account, outcome({{{mailbox, true}}}), {}, 1}});
@@ -165,7 +165,7 @@ TEST_F(DeliveryParts, ABadPartIsRefused)
     EXPECT_EQ(ERR_INVAL, deliver({{{kAlice}}, METHOD_DELIVER, true}));
     EXPECT_EQ(ERR_INVAL, deliver({{{kAlice, "\xff", {}, 1}}, METHOD_DELIVER, true}));
     EXPECT_EQ(ERR_INVAL, deliver({{{kAlice, {}, {}, 0x10001}}, METHOD_DELIVER, true}));
-    EXPECT_EQ(ERR_INVAL, deliver({{{kAlice, {}, {}, 1}}})); /* only a part may name its own shard */
+    EXPECT_EQ(ERR_INVAL, deliver({{{kAlice, {}, {}, 1}}})); /* only a pending delivery may name its own shard */
     EXPECT_EQ(before, content());
 }
 

@@ -487,9 +487,9 @@ TEST_F(Directory, a_domain_that_is_there_twice_keeps_the_users_of_both)
     Result r = s.read(METHOD_DIRECTORY_LIST, &q.base);
     auto l = UNPACK(Pb__ReadDirectoryListResult, pb__read_directory_list_result, r);
     ASSERT_EQ(3u, l->n_items);
-    EXPECT_STREQ("", l->items[0]->twin);
-    EXPECT_STREQ("xn--kln-sna.example", l->items[1]->twin);
-    EXPECT_STREQ("k\xc3\xb6ln.example", l->items[2]->twin);
+    EXPECT_STREQ("", l->items[0]->other_spelling);
+    EXPECT_STREQ("xn--kln-sna.example", l->items[1]->other_spelling);
+    EXPECT_STREQ("k\xc3\xb6ln.example", l->items[2]->other_spelling);
 }
 
 TEST_F(Directory, sharp_s_is_another_domain)

@@ -91,7 +91,7 @@ class QueueRig : public testing::Test, public Rig
         return r.status;
     }
 
-    /* Alice's letter to these addresses, in one parcel. */
+    /* Alice's message to these addresses, in one parcel. */
     static TestMail make_message(const std::vector<std::string> &addresses = {"a@x"})
     {
         TestMail l = {kAlice};

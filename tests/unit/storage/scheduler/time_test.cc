@@ -8,7 +8,7 @@ namespace
 
 using ExpiryScan = Host;
 
-/* The relay has taken a letter of Alice. */
+/* The relay has taken a message of Alice. */
 class LeaseWatch : public Host
 {
   protected:

@@ -198,7 +198,7 @@ TEST_F(TextIndex, a_search_that_continues_looks_only_into_the_segments_ahead)
     EXPECT_TRUE(use.unsound);
 }
 
-/* --- upkeep --- */
+/* --- cleanup --- */
 
 TEST_F(TextIndex, small_accounts_and_small_batches_wait)
 {
