@@ -2,7 +2,7 @@
  *
  * Every replica must apply an entry alike, so a node may only propose what all nodes know. The cluster has a level
  * (directory shard, OpClusterSet); it begins at LEVEL_FIRST and is raised by the directory's leader once every node
- * says that its program knows the next one (deploy/docs/CLUSTER.md, Versions). Until then requests that need it are
+ * says that its program knows the next one (deploy/docs/operating/upgrading.md). Until then requests that need it are
  * refused with ERR_UNSUPPORTED. Entries carry the level that they were proposed at, so that an operation whose meaning
  * changes is still applied everywhere as it was meant: apply looks at the entry's level, never at the program's.
  *
