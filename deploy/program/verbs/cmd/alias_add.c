@@ -1,7 +1,5 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/alias_targets.h"
-#include "deploy/program/ctl/ctl_text.h"
+#include "deploy/program/verbs/verb.h"
 
 static enum err alias_add_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
                                struct verb_targets *made)
@@ -12,25 +10,23 @@ static enum err alias_add_edit(struct verb *v, const struct verb_targets *old, c
     return OK;
 }
 
-static void print_replaced(const char *address, const struct verb_targets *old)
+static enum err alias_add_run(struct verb *v)
 {
-    printf("%s: these targets were replaced:", address);
-    for (size_t i = 0; i < old->n; i++) {
-        putchar(' ');
-        ctl_text(old->list[i]);
+    const char *address;
+    struct verb_targets old;
+    TRY(verb_alias_targets_change(v, alias_add_edit, &address, &old));
+    const char *replaced = verb_targets_text(v, &old);
+    if (old.n > 0 && replaced != NULL) {
+        verb_say(v, "%s: these targets were replaced: %s", address, verb_safe(&v->arena, replaced));
     }
-    putchar('\n');
-}
-
-static int alias_add_run(struct verb *v, int argc, char **argv)
-{
-    static const struct verb_alias_change_kind command = {"alias add", alias_add_edit, print_replaced};
-    return verb_alias_targets_run(v, &command, argc, argv);
+    return OK;
 }
 
 VERB(alias_add) = {
     .name = "alias add",
-    .old_args = "ADDRESS TARGET... [--forward]",
     .help = "pass mail for an address on to others (replaces its targets); --forward: also if it is a user's",
-    .old_run = alias_add_run,
+    .params = verb_alias_targets_params,
+    .fields = verb_alias_targets_fields,
+    .missing = VERB_NO_DOMAIN,
+    .run = alias_add_run,
 };

@@ -1,4 +1,5 @@
 #include "deploy/program/verbs/directory/alias_targets.h"
+#include "deploy/program/verbs/verb.h"
 
 static enum err add_target_edit(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
                                 struct verb_targets *made)
@@ -12,15 +13,18 @@ static enum err add_target_edit(struct verb *v, const struct verb_targets *old, 
     return OK;
 }
 
-static int alias_add_target_run(struct verb *v, int argc, char **argv)
+static enum err alias_add_target_run(struct verb *v)
 {
-    static const struct verb_alias_change_kind command = {"alias add-target", add_target_edit, NULL};
-    return verb_alias_targets_run(v, &command, argc, argv);
+    const char *address;
+    struct verb_targets old;
+    return verb_alias_targets_change(v, add_target_edit, &address, &old);
 }
 
 VERB(alias_add_target) = {
     .name = "alias add-target",
-    .old_args = "ADDRESS TARGET... [--forward]",
     .help = "give an alias more targets, and make it if there is none; --forward: also if the address is a user's",
-    .old_run = alias_add_target_run,
+    .params = verb_alias_targets_params,
+    .fields = verb_alias_targets_fields,
+    .missing = VERB_NO_DOMAIN,
+    .run = alias_add_target_run,
 };

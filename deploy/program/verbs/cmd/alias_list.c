@@ -1,32 +1,38 @@
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
 
-static void alias_list_print(struct verb *v, const Pb__DirectoryItem *item)
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"alias", CELL_TEXT, "the address or @DOMAIN, as it is stored"},
+    {"targets", CELL_TEXTS, "where its mail goes"},
+    {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
+     .only = FORM_LINES},
+    {NULL},
+};
+
+static void alias_row(struct verb *v, const Pb__DirectoryItem *item)
 {
     const char *people = verb_name_for_people(v, item->name);
-    CTL_ROW(v, {CTL_TEXT("alias", item->name), .only = CTL_LINES | CTL_JSON},
-            {CTL_TEXT("alias", item->name), .shown = people, .only = CTL_TABLE},
-            {CTL_TEXTS("targets", item->targets, item->n_targets)},
-            {CTL_TEXT("spelling", people), .optional = true, .only = CTL_LINES});
+    VERB_ROW(v, {"alias", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
+             {"targets", .texts = item->targets, .n = item->n_targets}, {"spelling", .text = people});
 }
 
-static int alias_list_run(struct verb *v, int argc, char **argv)
+static enum err alias_list_run(struct verb *v)
 {
-    const char *domain = "";
-    if (argc == 1) {
-        domain = argv[0];
-    }
-    if (argc > 1 || (argc == 1 && !old_domain_check("alias list", domain))) {
-        return CTL_USAGE;
-    }
-    return old_list(v, "alias list", PB__READ_DIRECTORY_LIST__WHAT__ALIASES, domain, alias_list_print);
+    return verb_list_rows(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, verb_text(v, "domain"), alias_row);
 }
 
 VERB(alias_list) = {
     .name = "alias list",
-    .old_args = "[DOMAIN] [--json]",
     .help = "list aliases",
-    .old_run = alias_list_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = alias_list_run,
 };

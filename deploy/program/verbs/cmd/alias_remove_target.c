@@ -1,67 +1,60 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/alias.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/verb.h"
 
-struct removal {
-    struct verb_targets given;
-    const char *missing; /* the one that the alias does not have */
-    size_t left;
+static const struct verb_param params[] = {
+    {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or the user who forwards"},
+    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "one of its targets"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"left", CELL_NUMBER, "how many targets it still has; with 0 it was removed"},
+    {NULL},
 };
 
 static enum err remove_target_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
                                    void *user)
 {
-    struct removal *r = user;
+    const struct verb_texts texts = verb_texts(v, "target");
+    const struct verb_targets given = {texts.list, texts.n};
+    size_t *out_left = user;
     if (old->n == 0) {
         return ERR_NOTFOUND;
     }
-    for (size_t i = 0; i < r->given.n; i++) {
-        if (verb_targets_find(v, old, r->given.list[i]) == old->n) {
-            r->missing = r->given.list[i];
-            return ERR_NOTFOUND;
+    for (size_t i = 0; i < given.n; i++) {
+        if (verb_targets_find(v, old, given.list[i]) == old->n) {
+            return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
+                                given.list[i]);
         }
     }
     for (size_t i = 0; i < old->n; i++) {
-        if (verb_targets_find(v, &r->given, old->list[i]) == r->given.n) {
+        if (verb_targets_find(v, &given, old->list[i]) == given.n) {
             TRY(verb_targets_add(v, made, old->list[i]));
         }
     }
-    r->left = made->n;
+    *out_left = made->n;
     return OK;
 }
 
-static enum err remove_targets(struct verb *v, const char *address, struct removal *r)
+static enum err alias_remove_target_run(struct verb *v)
 {
     char *name;
-    TRY(verb_name(v, address, &name));
-    return verb_alias_change(v, name, remove_target_edit, r);
-}
-
-static int alias_remove_target_run(struct verb *v, int argc, char **argv)
-{
-    if (argc < 2) {
-        return CTL_USAGE;
+    size_t left = 0;
+    TRY(verb_name(v, verb_text(v, "address"), &name));
+    TRY(verb_alias_change(v, name, remove_target_edit, &left));
+    VERB_FIELDS(v, {"left", .number = left});
+    if (left == 0) {
+        verb_say(v, "%s: no target is left, so the alias was removed", verb_text(v, "address"));
     }
-    struct removal r = {.given = {argv + 1, (size_t)argc - 1}};
-    enum err e = remove_targets(v, argv[0], &r);
-    if (r.missing != NULL) {
-        fprintf(stderr, "pillarbox ctl: alias remove-target %s: %s is none of its targets\n", argv[0], r.missing);
-        return 1;
-    }
-    if (e != OK) {
-        return old_missing("alias remove-target", argv[0], e, VERB_NO_ALIAS);
-    }
-    if (r.left == 0) {
-        printf("%s: no target is left, so the alias was removed\n", argv[0]);
-    }
-    return 0;
+    return OK;
 }
 
 VERB(alias_remove_target) = {
     .name = "alias remove-target",
-    .old_args = "ADDRESS TARGET...",
     .help = "take targets from an alias or a forward; with the last one it is removed",
-    .old_run = alias_remove_target_run,
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_ALIAS,
+    .run = alias_remove_target_run,
 };

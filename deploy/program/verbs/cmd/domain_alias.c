@@ -1,23 +1,27 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/alias.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "domain alias"
 #define CHAIN_MAX 10
+
+/* A domain that no mail can reach may cease to be an alias domain, but may not become one. */
+static enum err alias_domain_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number)
+{
+    const struct verb_param as = {p->name, verb_given(v, "off") ? PARAM_DOMAIN : PARAM_NEW_DOMAIN};
+    return verb_type_check(v, &as, text, out_number);
+}
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the alias domain", .check = alias_domain_check},
+    {"other_domain", PARAM_DOMAIN, PARAM_ARG, "where its mail goes", .excludes = "off"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "it is an alias domain no more"},
+    {NULL},
+};
 
 struct aliasing {
     const char *domain; /* both as they are stored */
     const char *target; /* NULL: the domain is to be an alias no more */
 };
-
-static enum err refuse(const struct aliasing *a, const char *why)
-{
-    fprintf(stderr, "pillarbox ctl: " WHAT " %s: %s\n", a->domain, why);
-    return ERR_PERM;
-}
 
 static enum err chain_check(struct verb *v, const struct aliasing *a)
 {
@@ -34,20 +38,22 @@ static enum err chain_check(struct verb *v, const struct aliasing *a)
         }
         TRY(e);
     }
-    return refuse(a, "it would lead back to itself, or through too many alias domains");
+    return verb_fail_on(v, ERR_PERM, "domain", a->domain,
+                        "it would lead back to itself, or through too many alias domains");
 }
 
 static enum err alias_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
     const struct aliasing *a = user;
     if (a->target == NULL && verb_targets_domain(old) == NULL) {
-        return refuse(a, "it is no alias domain");
+        return verb_fail_on(v, ERR_PERM, "domain", a->domain, "it is no alias domain");
     }
     if (a->target == NULL) {
         return OK;
     }
     if (old->n > 0 && verb_targets_domain(old) == NULL) {
-        return refuse(a, "it has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");
+        return verb_fail_on(v, ERR_PERM, "domain", a->domain,
+                            "it has a catch-all; remove that first (`pillarbox ctl alias remove @DOMAIN`)");
     }
     TRY(chain_check(v, a));
     const char *target = arena_printf(&v->arena, "@%s", a->target);
@@ -67,35 +73,26 @@ static enum err alias_set(struct verb *v, struct aliasing *a)
     return verb_alias_change(v, address, alias_edit, a);
 }
 
-static int domain_alias_run(struct verb *v, int argc, char **argv)
+static enum err hosted_find(struct verb *v, const char *param, const char **out)
 {
-    const char *found[2] = {NULL, NULL};
-    int domains = ctl_flag(&argc, argv, "--off") ? 1 : 2;
-    if (argc != domains) {
-        return CTL_USAGE;
+    const char *domain = verb_text(v, param);
+    return verb_missing(v, verb_domain_find(v, domain, out), domain,
+                        "the domain is not ours yet (see `pillarbox ctl domain add`)");
+}
+
+static enum err domain_alias_run(struct verb *v)
+{
+    struct aliasing a = {.target = NULL};
+    TRY(hosted_find(v, "domain", &a.domain));
+    if (verb_given(v, "other_domain")) {
+        TRY(hosted_find(v, "other_domain", &a.target));
     }
-    if (domains == 2 && !old_new_domain_check(WHAT, argv[0])) {
-        return 1;
-    }
-    for (int i = 0; i < domains; i++) {
-        if (!old_domain_check(WHAT, argv[i])) {
-            return 1;
-        }
-        enum err e = verb_domain_find(v, argv[i], &found[i]);
-        if (e != OK) {
-            return old_missing(WHAT, argv[i], e, "the domain is not ours yet (see `pillarbox ctl domain add`)");
-        }
-    }
-    enum err e = alias_set(v, &(struct aliasing){found[0], found[1]});
-    if (e != OK && e != ERR_PERM) {
-        return old_level_fail(WHAT, argv[0], e);
-    }
-    return e != OK;
+    return alias_set(v, &a);
 }
 
 VERB(domain_alias) = {
-    .name = WHAT,
-    .old_args = "DOMAIN (OTHER-DOMAIN | --off)",
+    .name = "domain alias",
     .help = "let a domain's addresses that nobody has stand for the same names in another domain",
-    .old_run = domain_alias_run,
+    .params = params,
+    .run = domain_alias_run,
 };

@@ -1,15 +1,28 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "storage/directory/directory.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "domain default-quota"
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes"},
+    {"existing", PARAM_FLAG, PARAM_OPTION, "users with no quota, or with the old default, get it too",
+     .needs = "bytes"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"bytes", CELL_BYTES, "the quota of new users", .zero = "no limit"},
+    {"messages", CELL_NUMBER, "and that of messages", .zero = "no limit"},
+    {"users_changed", CELL_NUMBER, "how many existing users got it", .optional = true},
+    {NULL},
+};
 
 struct defaults {
     char domain[DIR_DOMAIN_BYTES_MAX + 1]; /* as it is stored; a walk over the users resets the arena */
@@ -84,44 +97,28 @@ static enum err default_write(struct verb *v, struct defaults *d)
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_QUOTA, d->domain, default_edit, d);
 }
 
-static void default_print(struct verb *v, const struct defaults *d)
+static enum err domain_default_quota_run(struct verb *v)
 {
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_BYTES("bytes", d->now.bytes), .shown = d->now.bytes == 0 ? "no limit" : NULL},
-               {CTL_NUMBER("messages", d->now.messages), .shown = d->now.messages == 0 ? "no limit" : NULL},
-               {CTL_NUMBER("users_changed", d->users), .none = !d->existing, .optional = true});
-    ctl_out_end(v);
-}
-
-static int domain_default_quota_run(struct verb *v, int argc, char **argv)
-{
-    struct defaults d = {.existing = ctl_flag(&argc, argv, "--existing")};
-    if (argc < 1 + d.existing || argc > 3 || (argc > 2 && slice_u64(slice_str(argv[2]), &d.now.messages) != OK)) {
-        return CTL_USAGE;
-    }
-    if (argc > 1 && !old_bytes(WHAT, argv[1], &d.now.bytes)) {
-        return 1;
-    }
-    enum err e = default_read(v, argv[0], &d);
-    if (e != OK) {
-        return old_missing(WHAT, argv[0], e, VERB_NO_SUCH_DOMAIN);
-    }
-    if (argc == 1) {
-        d.now = d.old;
+    struct defaults d = {.now = {verb_number(v, "bytes"), verb_number(v, "messages")},
+                         .existing = verb_given(v, "existing")};
+    TRY(default_read(v, verb_text(v, "domain"), &d));
+    if (verb_given(v, "bytes")) {
+        TRY(default_write(v, &d));
     } else {
-        e = default_write(v, &d);
+        d.now = d.old;
     }
-    if (e != OK) {
-        return old_setting_fail(WHAT, argv[0], e);
-    }
-    default_print(v, &d);
-    return 0;
+    VERB_FIELDS(v, {"bytes", .number = d.now.bytes}, {"messages", .number = d.now.messages},
+                {"users_changed", .number = d.users, .none = !d.existing});
+    return OK;
 }
 
 VERB(domain_default_quota) = {
-    .name = WHAT,
-    .old_args = "DOMAIN [BYTES [MESSAGES]] [--existing] [--json]",
+    .name = "domain default-quota",
     .help = "show or set the quota of a domain's new users; 0: none; --existing: also of users with none or the old "
             "default",
-    .old_run = domain_default_quota_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_default_quota_run,
 };

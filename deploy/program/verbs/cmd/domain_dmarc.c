@@ -1,11 +1,22 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "domain dmarc"
 #define POLICIES 3
+
+/* The choices stand in the order of Pb__Incoming__Policy. */
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"policy", PARAM_CHOICE, PARAM_POSITION, "sets it", .choices = "mark|quarantine|reject"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"domain", CELL_TEXT, "its name, as it is stored"},
+    {"dmarc", CELL_TEXT, "mark, quarantine or reject"},
+    {NULL},
+};
 
 static const char *const names[POLICIES] = {
     [PB__INCOMING__POLICY__MARK] = "mark",
@@ -21,17 +32,6 @@ static const char *name_of(const Pb__Setting *setting)
     return names[setting->incoming->dmarc];
 }
 
-static bool policy_parse(const char *word, Pb__Incoming *out)
-{
-    for (unsigned i = 0; i < POLICIES; i++) {
-        if (strcmp(word, names[i]) == 0) {
-            out->dmarc = (Pb__Incoming__Policy)i;
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     const char *old = name_of(op->setting);
@@ -40,48 +40,27 @@ static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-static enum err policy_set(struct verb *v, const char *domain, Pb__Incoming *value)
+static enum err domain_dmarc_run(struct verb *v)
 {
-    TRY(verb_require(v, FEATURE_INCOMING));
-    return verb_setting_change(v, PB__SETTING_KIND__SETTING_INCOMING, domain, policy_edit, value);
-}
-
-static enum err policy_show(struct verb *v, const char *domain)
-{
-    Pb__Setting *setting = NULL;
+    Pb__Incoming value = PB__INCOMING__INIT;
+    Pb__Setting *setting;
+    const char *domain;
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
+    if (verb_given(v, "policy")) {
+        value.dmarc = (Pb__Incoming__Policy)verb_number(v, "policy");
+        TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_INCOMING, domain, policy_edit, &value));
+    }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_INCOMING, domain, &setting));
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_TEXT("domain", domain)}, {CTL_TEXT("dmarc", name_of(setting))});
-    ctl_out_end(v);
+    VERB_FIELDS(v, {"domain", .text = domain}, {"dmarc", .text = name_of(setting)});
     return OK;
 }
 
-static int domain_dmarc_run(struct verb *v, int argc, char **argv)
-{
-    Pb__Incoming value = PB__INCOMING__INIT;
-    const char *domain = NULL;
-    if (argc < 1 || argc > 2 || (argc == 2 && !policy_parse(argv[1], &value))) {
-        return CTL_USAGE;
-    }
-    enum err e = verb_domain_find(v, argv[0], &domain);
-    if (e != OK) {
-        return old_missing(WHAT, argv[0], e, VERB_NO_SUCH_DOMAIN);
-    }
-    if (argc == 2) {
-        e = policy_set(v, domain, &value);
-    }
-    if (e == OK) {
-        e = policy_show(v, domain);
-    }
-    if (e != OK) {
-        return old_setting_fail(WHAT, argv[0], e);
-    }
-    return 0;
-}
-
 VERB(domain_dmarc) = {
-    .name = WHAT,
-    .old_args = "DOMAIN [mark|quarantine|reject] [--json]",
+    .name = "domain dmarc",
     .help = "show or set the most that is done with mail for a domain that fails DMARC",
-    .old_run = domain_dmarc_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_dmarc_run,
 };

@@ -3,17 +3,28 @@
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/relayed.h"
+#include "deploy/program/verbs/verb.h"
+
+#define WIDE (FORM_TABLE | FORM_JSON) /* scripts count on the columns of lines */
+
+static const struct verb_cell rows[] = {
+    {"domain", CELL_TEXT, "its name, as it is stored"},
+    {"other_spelling", CELL_TEXT, "of an internationalised name", .optional = true, .only = FORMS_TEXT},
+    {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
+    {"relayed", CELL_TEXT, "all or listed", .optional = true, .only = WIDE},
+    {"catch_all", CELL_TEXTS, "who gets mail for unknown addresses", .optional = true, .only = WIDE},
+    {"note", CELL_TEXT, "a remark on a name that is stored in both spellings", .optional = true, .only = FORMS_TEXT},
+    {NULL},
+};
 
 /* As it is stored, then its other spelling, if it has one. */
-static enum err domain_print(struct verb *v, const Pb__DirectoryItem *item, void *user)
+static enum err domain_row(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    const unsigned wide = CTL_TABLE | CTL_JSON; /* scripts count on the columns of lines */
     struct verb_targets rest = {.n = 0};
     enum verb_relayed relayed = VERB_RELAYED_NO;
     (void)user;
-    if ((ctl_out_form(v) & wide) != 0) {
+    if (verb_form(v) != FORM_LINES) {
         TRY(verb_alias_get_domain(v, item->name, &rest));
         TRY(verb_relayed_get(v, item->name, &relayed));
     }
@@ -25,35 +36,22 @@ static enum err domain_print(struct verb *v, const Pb__DirectoryItem *item, void
     }
     const char *note =
         item->other_spelling[0] != '\0' ? "this spelling is a domain of its own, with other users" : NULL;
-    CTL_ROW(v, {CTL_TEXT("domain", item->name)},
-            {CTL_TEXT("other_spelling", people), .optional = true, .only = CTL_LINES | CTL_TABLE},
-            {CTL_TEXT("alias_of", alias_of), .optional = true, .only = wide},
-            {CTL_TEXT("relayed", verb_relayed_name(relayed)), .none = relayed == VERB_RELAYED_NO, .optional = true,
-             .only = wide},
-            {CTL_TEXTS("catch_all", rest.list, rest.n), .none = rest.n == 0 || alias_of != NULL, .optional = true,
-             .only = wide},
-            {CTL_TEXT("note", note), .optional = true, .only = CTL_LINES | CTL_TABLE});
+    VERB_ROW(v, {"domain", .text = item->name}, {"other_spelling", .text = people}, {"alias_of", .text = alias_of},
+             {"relayed", .text = verb_relayed_name(relayed), .none = relayed == VERB_RELAYED_NO},
+             {"catch_all", .texts = rest.list, .n = rest.n, .none = rest.n == 0 || alias_of != NULL},
+             {"note", .text = note});
     return OK;
 }
 
-static int domain_list_run(struct verb *v, int argc, char **argv)
+static enum err domain_list_run(struct verb *v)
 {
-    (void)argv;
-    if (argc > 0) {
-        return CTL_USAGE;
-    }
-    ctl_out_list(v, NULL);
-    enum err e = verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_print, NULL);
-    if (e != OK) {
-        return old_fail("domain list", "", e);
-    }
-    ctl_out_end(v);
-    return 0;
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__DOMAINS, "", domain_row, NULL);
 }
 
 VERB(domain_list) = {
     .name = "domain list",
-    .old_args = "[--json]",
     .help = "list domains",
-    .old_run = domain_list_run,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = domain_list_run,
 };

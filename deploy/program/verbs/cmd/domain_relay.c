@@ -3,33 +3,54 @@
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/items.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "frontend/route/route_mx.h"
 #include "frontend/route/route_rule.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "domain relay"
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"all", PARAM_FLAG, PARAM_OPTION, "relay all addresses", .excludes = "off|only|add|remove"},
+    {"off", PARAM_FLAG, PARAM_OPTION, "relay none", .excludes = "only|add|remove"},
+    {"only", PARAM_FLAG, PARAM_OPTION, "relay these alone", .needs = "address|file", .excludes = "add|remove"},
+    {"add", PARAM_FLAG, PARAM_OPTION, "put these on the list", .needs = "address|file", .excludes = "remove"},
+    {"remove", PARAM_FLAG, PARAM_OPTION, "take these off the list", .needs = "address|file"},
+    {"address", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "for the list", .needs = "only|add|remove"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "more of them, one a line", .needs = "only|add|remove"},
+    {"list", PARAM_FLAG, PARAM_OPTION, "give the list as rows, in place of the fields"},
+    {NULL},
+};
 
-/* What an option does. */
+static const struct verb_cell fields[] = {
+    {"relayed", CELL_TEXT, "no, all or listed"},
+    {"addresses", CELL_NUMBER, "how many the list has", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"address", CELL_TEXT, "one that is relayed"},
+    {NULL},
+};
+
+/* What a flag does. */
 struct action {
-    const char *option;
+    const char *param;
     enum verb_relayed how;
     verb_relayed_edit edit; /* of the list */
 };
 
 static const struct action actions[] = {
-    {"--all", VERB_RELAYED_ALL, verb_relayed_replace},     {"--off", VERB_RELAYED_NO, verb_relayed_replace},
-    {"--only", VERB_RELAYED_LISTED, verb_relayed_replace}, {"--add", VERB_RELAYED_LISTED, verb_set_add},
-    {"--remove", VERB_RELAYED_LISTED, verb_set_remove},
+    {"all", VERB_RELAYED_ALL, verb_relayed_replace},     {"off", VERB_RELAYED_NO, verb_relayed_replace},
+    {"only", VERB_RELAYED_LISTED, verb_relayed_replace}, {"add", VERB_RELAYED_LISTED, verb_set_add},
+    {"remove", VERB_RELAYED_LISTED, verb_set_remove},
 };
 
 struct relaying {
-    const struct action *action; /* NULL: the command only shows */
+    const struct action *action; /* NULL: the verb only shows */
     const char *domain;          /* as it is stored */
     const char *dns_domain;
     enum verb_relayed old;
@@ -37,16 +58,10 @@ struct relaying {
     bool routed;
 };
 
-static enum err refuse(const struct relaying *r, const char *why)
-{
-    fprintf(stderr, "pillarbox ctl: " WHAT " %s: %s\n", r->domain, why);
-    return ERR_PERM;
-}
-
 /* --- the names that were given --- */
 
 /* Cuts the domain off the addresses. One file may serve several domains, so those of others are left out. */
-static enum err names_choose(struct relaying *r, struct verb_set addresses)
+static enum err names_choose(struct verb *v, struct relaying *r, struct verb_set addresses)
 {
     size_t n = 0;
     for (size_t i = 0; i < addresses.n; i++) {
@@ -55,31 +70,29 @@ static enum err names_choose(struct relaying *r, struct verb_set addresses)
             continue;
         }
         if (parts.local.n == 0) {
-            return refuse(r, "the list names the whole domain, which is --all");
+            return verb_fail_on(v, ERR_PERM, "address", r->domain, "the list names the whole domain, which is --all");
         }
         addresses.list[i][parts.local.n] = '\0';
         addresses.list[n++] = addresses.list[i];
     }
     if (n == 0) {
-        return refuse(r, "no address of this domain was given");
+        return verb_fail_on(v, ERR_PERM, "address", r->domain, "no address of this domain was given");
     }
     if (n < addresses.n) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": addresses of other domains are left out: %zu\n", addresses.n - n);
+        verb_warn(v, "addresses of other domains are left out: %zu", addresses.n - n);
     }
     r->names = verb_set_of(addresses.list, n);
     return OK;
 }
 
-static enum err names_read(struct relaying *r, const struct old_items *items, struct import_set *set)
+static enum err names_read(struct verb *v, struct relaying *r, struct import_set *set)
 {
     struct verb_set addresses;
     if (r->action->edit != verb_relayed_replace && r->old != VERB_RELAYED_LISTED) {
-        return refuse(r, "the domain has no list: begin one with --only");
+        return verb_fail_on(v, ERR_PERM, r->action->param, r->domain, "the domain has no list: begin one with --only");
     }
-    if (!old_items_read(items, set, &addresses)) {
-        return ERR_PERM;
-    }
-    return names_choose(r, addresses);
+    TRY(verb_items_read(v, "address", import_item_relayed, set, &addresses));
+    return names_choose(v, r, addresses);
 }
 
 /* --- the change --- */
@@ -95,19 +108,19 @@ static enum err route_visit(struct verb *v, const Pb__Setting *setting, void *us
     return OK;
 }
 
-static enum err advice_print(struct verb *v, struct relaying *r)
+static enum err routing_advise(struct verb *v, struct relaying *r)
 {
     struct verb_targets rest;
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, route_visit, r));
     TRY(verb_alias_get_domain(v, r->domain, &rest));
     if (!r->routed) {
-        fprintf(stderr,
-                "No route names %s, so its mail leaves like all other: by the smarthost, or to the MX hosts that "
-                "are better than this one. See `pillarbox ctl route add`.\n",
-                r->domain);
+        verb_advise(v,
+                    "No route names %s, so its mail leaves like all other: by the smarthost, or to the MX hosts that "
+                    "are better than this one. See `pillarbox ctl route add`.",
+                    r->domain);
     }
     if (r->action->how == VERB_RELAYED_ALL && rest.n > 0) {
-        fprintf(stderr, "The alias @%s gets no mail while all addresses are relayed.\n", r->domain);
+        verb_advise(v, "The alias @%s gets no mail while all addresses are relayed.", r->domain);
     }
     return OK;
 }
@@ -120,7 +133,7 @@ static enum err domain_write(struct verb *v, const struct relaying *r)
         return ERR_NOMEM;
     }
     if (r->names.n > 0) {
-        after = arena_printf(&v->arena, "%s %s=%s", after, r->action->option + strlen("--"), names);
+        after = arena_printf(&v->arena, "%s %s=%s", after, r->action->param, names);
     }
     verb_audit(v, r->domain, arena_printf(&v->arena, "relayed=%s", verb_relayed_name(r->old)), after);
     return verb_relayed_set(v, r->domain, r->action->how);
@@ -139,103 +152,80 @@ static enum err relaying_change(struct verb *v, struct relaying *r)
         TRY(domain_write(v, r));
     }
     if (how != VERB_RELAYED_NO && how != r->old) {
-        return advice_print(v, r);
+        return routing_advise(v, r);
     }
     return OK;
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
-static enum err relaying_print(struct verb *v, const struct relaying *r, bool with_list)
+static enum err relaying_show(struct verb *v, const struct relaying *r)
 {
     struct verb_set names = {.n = 0};
     enum verb_relayed how = r->action != NULL ? r->action->how : r->old;
     if (how == VERB_RELAYED_LISTED) {
         TRY(verb_relayed_list(v, r->domain, &names));
     }
-    if (!with_list) {
-        ctl_out_object(v);
-        CTL_FIELDS(v, {CTL_TEXT("relayed", verb_relayed_name(how))},
-                   {CTL_NUMBER("addresses", names.n), .none = how != VERB_RELAYED_LISTED, .optional = true});
-        ctl_out_end(v);
+    if (!verb_given(v, "list")) {
+        VERB_FIELDS(v, {"relayed", .text = verb_relayed_name(how)},
+                    {"addresses", .number = names.n, .none = how != VERB_RELAYED_LISTED});
         return OK;
     }
-    ctl_out_list(v, NULL);
+    verb_list(v, NULL);
     for (size_t i = 0; i < names.n; i++) {
         char address[512];
         snprintf(address, sizeof(address), "%s@%s", names.list[i], r->domain);
-        CTL_ROW(v, {CTL_TEXT("address", address)});
+        VERB_ROW(v, {"address", .text = address});
     }
-    ctl_out_end(v);
     return OK;
 }
 
-static enum err relaying_do(struct verb *v, struct relaying *r, const struct old_items *items, bool with_list)
+/* NULL: none is asked for. */
+static const struct action *action_find(const struct verb *v)
 {
-    SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
-    TRY(verb_domain_find(v, r->domain, &r->domain));
-    TRY(verb_domain_new(v, r->domain, &r->dns_domain));
-    TRY(verb_relayed_get(v, r->domain, &r->old));
-    bool removes = r->action != NULL && r->action->edit == verb_set_remove;
-    import_set_init(&set, &(struct import_options){.domain = r->domain, .stored = removes});
-    if (r->action != NULL && r->action->how == VERB_RELAYED_LISTED) {
-        TRY(names_read(r, items, &set));
-    }
-    if (r->action != NULL) {
-        TRY(relaying_change(v, r));
-    }
-    return relaying_print(v, r, with_list);
-}
-
-/* False: there are several. */
-static bool action_take(int *argc, char **argv, const struct action **out)
-{
-    size_t n = 0;
     for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++) {
-        if (ctl_flag(argc, argv, actions[i].option)) {
-            *out = &actions[i];
-            n++;
+        if (verb_given(v, actions[i].param)) {
+            return &actions[i];
         }
     }
-    return n <= 1;
+    return NULL;
 }
 
-static int relaying_fail(const char *domain, enum err e)
+static enum err relaying_set(struct verb *v, struct relaying *r)
 {
-    if (e == ERR_NOTFOUND) {
-        return old_missing(WHAT, domain, e, VERB_NO_SUCH_DOMAIN);
+    SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
+    import_set_init(&set, &(struct import_options){.domain = r->domain, .stored = r->action->edit == verb_set_remove});
+    if (r->action->how == VERB_RELAYED_LISTED) {
+        TRY(names_read(v, r, &set));
     }
+    enum err e = relaying_change(v, r);
     if (e == ERR_LIMIT) {
-        return old_fail_why(WHAT, slice_str("a domain's list may have about 4 MB of names"), e);
+        return verb_fail(v, e, "address", "a domain's list may have about 4 MB of names");
     }
-    if (e == ERR_PERM) { /* the reason was printed */
-        return 1;
-    }
-    return old_setting_fail(WHAT, domain, e);
+    return e;
 }
 
-static int domain_relay_run(struct verb *v, int argc, char **argv)
+static enum err domain_relay_run(struct verb *v)
 {
-    struct relaying r = {.action = NULL};
-    bool with_list = ctl_flag(&argc, argv, "--list");
-    const char *path = ctl_option(&argc, argv, "--file");
-    if (!action_take(&argc, argv, &r.action) || argc == 0 ||
-        (argc > 1 || path != NULL) != (r.action != NULL && r.action->how == VERB_RELAYED_LISTED)) {
-        return CTL_USAGE;
+    struct relaying r = {.action = action_find(v)};
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &r.domain));
+    TRY(verb_domain_new(v, r.domain, &r.dns_domain));
+    TRY(verb_relayed_get(v, r.domain, &r.old));
+    if (r.action != NULL) {
+        TRY(relaying_set(v, &r));
     }
-    r.domain = argv[0];
-    const struct old_items items = {WHAT, import_item_relayed, argv + 1, (size_t)argc - 1, path};
-    enum err e = relaying_do(v, &r, &items, with_list);
-    if (e != OK) {
-        return relaying_fail(argv[0], e);
-    }
-    return 0;
+    return relaying_show(v, &r);
 }
 
 VERB(domain_relay) = {
-    .name = WHAT,
-    .old_args = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
+    .name = "domain relay",
     .help = "show or set which addresses go on to another server if they are not users or aliases: all, or those of a "
             "list",
-    .old_run = domain_relay_run,
+    .params = params,
+    .usage = "DOMAIN [--all | --off | (--only | --add | --remove) [ADDRESS...] [--file FILE]] [--list] [--json]",
+    .rows = rows,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_relay_run,
 };

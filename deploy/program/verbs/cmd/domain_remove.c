@@ -2,10 +2,15 @@
 
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "storage/directory/directory.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {NULL},
+};
 
 /* ERR_PERM: it is an alias domain that leads to "@domain". */
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void *domain)
@@ -14,16 +19,16 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void 
     if (verb_targets_domain(&targets) == NULL || verb_targets_find(v, &targets, domain) != 0) {
         return OK;
     }
-    fprintf(stderr, "pillarbox ctl: domain remove: the alias domain %s leads to it (see `domain alias --off`)\n",
-            item->name + 1);
-    return ERR_PERM;
+    return verb_fail(v, ERR_PERM, "domain", "the alias domain %s leads to it (see `domain alias --off`)",
+                     item->name + 1);
 }
 
-static enum err domain_remove(struct verb *v, const char *domain)
+static enum err domain_remove_run(struct verb *v)
 {
+    const char *domain;
     Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
     char whole[DIR_ADDRESS_BYTES_MAX]; /* the walk resets the arena */
-    TRY(verb_domain_find(v, domain, &domain));
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
     snprintf(whole, sizeof(whole), "@%s", domain);
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_check, whole));
     op.name = whole + 1;
@@ -32,28 +37,11 @@ static enum err domain_remove(struct verb *v, const char *domain)
     return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
 }
 
-static int domain_remove_run(struct verb *v, int argc, char **argv)
-{
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    enum err e = domain_remove(v, argv[0]);
-    if (e == ERR_NONEMPTY) {
-        fprintf(stderr, "pillarbox ctl: domain remove %s: it still has users or aliases\n", argv[0]);
-        return 1;
-    }
-    if (e == ERR_PERM) {
-        return 1;
-    }
-    if (e != OK) {
-        return old_missing("domain remove", argv[0], e, VERB_NO_SUCH_DOMAIN);
-    }
-    return 0;
-}
-
 VERB(domain_remove) = {
     .name = "domain remove",
-    .old_args = "DOMAIN",
     .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases)",
-    .old_run = domain_remove_run,
+    .params = params,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},
+    .run = domain_remove_run,
 };

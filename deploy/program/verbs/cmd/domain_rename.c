@@ -5,22 +5,35 @@
 #include <string.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/verbs/parallel.h"
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "domain rename"
 #define USERS PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS
 #define ALIASES PB__READ_DIRECTORY_LIST__WHAT__ALIASES
 
 #define BATCH_MAX 200
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the old domain"},
+    {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG, "the new one; it may be ours already"},
+    {"no_alias", PARAM_FLAG, PARAM_OPTION, "remove the old domain"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"from", CELL_TEXT, "the old domain, as it is stored"},
+    {"to", CELL_TEXT, "the new one"},
+    {"users", CELL_NUMBER, "how many were moved"},
+    {"aliases", CELL_NUMBER, "how many were moved"},
+    {NULL},
+};
 
 struct member {
     char name[DIR_ADDRESS_BYTES_MAX + 1];
@@ -80,10 +93,10 @@ static bool twin_is_free(struct verb *v, const struct twin *t, const char *old_n
     return t->user == NULL && (t->alias.n == 0 || verb_rename_leads_to(v, &t->alias, old_name));
 }
 
-static void conflict_say(struct renaming *r, const char *name)
+static void conflict_say(struct verb *v, struct renaming *r, const char *name)
 {
     r->conflicts++;
-    fprintf(stderr, "pillarbox ctl: " WHAT ": %s is taken\n", name);
+    verb_warn(v, "%s is taken", name);
 }
 
 static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -91,7 +104,7 @@ static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *
     struct twin t;
     TRY(twin_find(v, user, item->name, &t));
     if (!twin_is_free(v, &t, item->name)) {
-        conflict_say(user, t.name);
+        conflict_say(v, user, t.name);
     }
     return OK;
 }
@@ -125,7 +138,7 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void 
     TRY(twin_find(v, user, item->name, &t));
     TRY(is_copy(v, user, item, &t, &copy));
     if (forwarder == NULL && !copy && !has_moved(v, item, t.name) && !twin_is_free(v, &t, item->name)) {
-        conflict_say(user, t.name);
+        conflict_say(v, user, t.name);
     }
     return OK;
 }
@@ -136,7 +149,7 @@ static enum err batch_run(struct verb *v, struct renaming *r)
 {
     size_t n = r->batch.n;
     r->batch.n = 0;
-    TRY(verb_parallel(v, WHAT, VERB_CALLERS, n, r->batch.step, r));
+    TRY(verb_parallel(v, v->name, VERB_CALLERS, n, r->batch.step, r));
     verb_progress_add(&r->batch.progress, n);
     return OK;
 }
@@ -276,7 +289,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
         TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));
     }
     if (r->conflicts > 0) {
-        return ERR_EXISTS;
+        return verb_fail(v, ERR_EXISTS, "new_domain", "nothing was changed; rename or remove those addresses first");
     }
     verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),
                arena_printf(&v->arena, "name=%s", r->new_domain));
@@ -294,7 +307,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     return domain_set(v, r->old_domain, true);
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
 /* A store of an older version may have both spellings of an internationalised domain, each with users of its own. An
  * address does not say which of them it means. */
@@ -309,7 +322,8 @@ static enum err spelled_once(struct verb *v, const char *stored)
         }
         TRY(verb_domain_find(v, found, &found));
         if (strcmp(found, stored) != 0) {
-            return ERR_EXISTS;
+            return verb_fail(v, ERR_EXISTS, "domain", "%s is stored in two spellings; merge them first",
+                             verb_text(v, "domain"));
         }
     }
     return OK;
@@ -335,54 +349,34 @@ static enum err domains_find(struct verb *v, const char *from, const char *to, s
     return verb_rename_init(v, from, to, &r->names);
 }
 
-static int domain_rename_fail(const struct renaming *r, enum err e)
+static enum err domain_rename_run(struct verb *v)
 {
-    if (r->conflicts > 0) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": nothing was changed; rename or remove those addresses first\n");
-        return 1;
-    }
-    old_level_fail(WHAT, r->old_domain, e);
-    if (r->begun) {
-        fprintf(stderr, "pillarbox ctl: no mail is lost meanwhile; the same command finishes the rename\n");
-    }
-    return 1;
-}
-
-static int domain_rename_run(struct verb *v, int argc, char **argv)
-{
-    struct renaming r = {.names.keep_old = !ctl_flag(&argc, argv, "--no-alias")};
-    if (argc != 2) {
-        return CTL_USAGE;
-    }
-    if (!old_domain_check(WHAT, argv[0]) || !old_new_domain_check(WHAT, argv[1])) {
-        return 1;
-    }
-    enum err e = domains_find(v, argv[0], argv[1], &r);
-    if (e == ERR_EXISTS) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": %s is stored in two spellings; merge them first\n", argv[0]);
-        return 1;
-    }
-    if (e != OK) {
-        return old_missing(WHAT, argv[0], e, VERB_NO_SUCH_DOMAIN);
-    }
+    const char *from = verb_text(v, "domain");
+    const char *to = verb_text(v, "new_domain");
+    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
+    TRY(domains_find(v, from, to, &r));
     if (strcmp(r.old_domain, r.new_domain) == 0) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": %s and %s are the same domain\n", argv[0], argv[1]);
-        return 1;
+        return verb_fail(v, ERR_INVAL, "new_domain", "%s and %s are the same domain", from, to);
     }
-    e = domain_rename(v, &r);
-    if (e != OK) {
-        return domain_rename_fail(&r, e);
+    enum err e = domain_rename(v, &r);
+    if (e != OK && r.begun) {
+        return verb_rename_interrupted(v, e, r.old_domain);
     }
-    printf("users moved: %" PRIu64 "\naliases moved: %" PRIu64 "\n", r.users, r.aliases);
-    printf("Users log in with their new addresses. %s %s.\nPublish what `pillarbox ctl domain dns %s` prints.\n",
-           r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
-    return 0;
+    TRY(verb_report(v, e, r.old_domain));
+    VERB_FIELDS(v, {"from", .text = r.old_domain}, {"to", .text = r.new_domain}, {"users", .number = r.users},
+                {"aliases", .number = r.aliases});
+    verb_say(v, "users moved: %" PRIu64 "\naliases moved: %" PRIu64, r.users, r.aliases);
+    verb_say(v, "Users log in with their new addresses. %s %s.\nPublish what `pillarbox ctl domain dns %s` prints.",
+             r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
+    return OK;
 }
 
 VERB(domain_rename) = {
-    .name = WHAT,
-    .old_args = "DOMAIN NEW-DOMAIN [--no-alias]",
+    .name = "domain rename",
     .help = "move all users, aliases and settings to another domain; the old addresses stay as aliases, unless "
             "--no-alias",
-    .old_run = domain_rename_run,
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = domain_rename_run,
 };

@@ -1,29 +1,29 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/identity.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/verb.h"
 
-static bool grant_add(Pb__Identities *identities, char *address, size_t at)
+static enum err grant_add(struct verb *v, Pb__Identities *identities, char *address, size_t at)
 {
     const char *problem = domain_name_problem(mail_address_split_str(address).domain, DOMAIN_REMOTE);
     if (problem != NULL) {
-        fprintf(stderr, "pillarbox ctl: identity add: '%s': %s\n", address, problem);
-        return false;
+        return verb_fail(v, ERR_INVAL, "address", "'%s': %s", address, problem);
     }
     if (at == identities->n_grants) {
         identities->grants[identities->n_grants++] = address;
     }
-    return true;
+    return OK;
 }
 
-static int identity_add_run(struct verb *v, int argc, char **argv)
+static enum err identity_add_run(struct verb *v)
 {
-    return verb_identity_change(v, "identity add", argc, argv, grant_add);
+    return verb_identity_change(v, grant_add);
 }
 
 VERB(identity_add) = {
     .name = "identity add",
-    .old_args = "USER ADDRESS|@DOMAIN...",
     .help = "let a user send as another address, or as all of a domain",
-    .old_run = identity_add_run,
+    .params = verb_identity_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = identity_add_run,
 };

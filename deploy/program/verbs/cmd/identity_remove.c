@@ -1,28 +1,27 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/identity.h"
+#include "deploy/program/verbs/verb.h"
 
-static bool grant_remove(Pb__Identities *identities, char *address, size_t at)
+static enum err grant_remove(struct verb *v, Pb__Identities *identities, char *address, size_t at)
 {
     if (at == identities->n_grants) {
-        fprintf(stderr,
-                "pillarbox ctl: identity remove %s: the user has no such grant (see `pillarbox ctl identity list`)\n",
-                address);
-        return false;
+        return verb_fail_on(v, ERR_NOTFOUND, "address", address,
+                            "the user has no such grant (see `pillarbox ctl identity list`)");
     }
     identities->n_grants--;
     memmove(&identities->grants[at], &identities->grants[at + 1], (identities->n_grants - at) * sizeof(char *));
-    return true;
+    return OK;
 }
 
-static int identity_remove_run(struct verb *v, int argc, char **argv)
+static enum err identity_remove_run(struct verb *v)
 {
-    return verb_identity_change(v, "identity remove", argc, argv, grant_remove);
+    return verb_identity_change(v, grant_remove);
 }
 
 VERB(identity_remove) = {
     .name = "identity remove",
-    .old_args = "USER ADDRESS|@DOMAIN...",
     .help = "take back what `identity add` has granted",
-    .old_run = identity_remove_run,
+    .params = verb_identity_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = identity_remove_run,
 };

@@ -5,20 +5,54 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/local_time.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/fetch_columns.h"
 #include "storage/mailbox/pb.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "mail expunge"
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define UIDS_BYTES_MAX (16 * OP_UIDS_MAX)
+
+/* A slip in the year, or a script's empty sum, must not empty an account. */
+static enum err past_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
+{
+    TRY(verb_type_check(v, p, text, out_ms));
+    if (text[strspn(text, "0 ")] == '\0' || *out_ms > clock_wall_ms(clock_system())) {
+        return verb_refuse(v, p->name, "'%s' is no time in the past; 0d means all mail up to now", text);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"before", PARAM_TIME, PARAM_OPTION | PARAM_REQUIRED, "older messages go", .label = "DATE|AGE",
+     .check = past_check},
+    {"mailbox", PARAM_WORD, PARAM_OPTION, "only in this one", .label = "NAME"},
+    {"saved", PARAM_FLAG, PARAM_OPTION, "go by when a message was put into its mailbox"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count them"},
+    {NULL},
+};
+
+static const struct verb_cell mailbox_cells[] = {
+    {"mailbox", CELL_TEXT, "its name"},
+    {"messages", CELL_NUMBER, "how many were removed"},
+    {"bytes", CELL_BYTES, "their size", .title = "size"},
+    {"left", CELL_NUMBER, "how many it still has"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"mailboxes", CELL_LIST, "those that had such messages", mailbox_cells},
+    {"before", CELL_TIME, "the time, as it was understood"},
+    {"total_messages", CELL_NUMBER, "of all mailboxes"},
+    {"total_bytes", CELL_BYTES, "their size", .title = "total size"},
+    {"dry_run", CELL_BOOL, "nothing was removed"},
+    {NULL},
+};
 
 struct count {
     uint64_t messages;
@@ -129,7 +163,7 @@ static enum err pages_sweep(struct verb *v, struct sweep *s)
     return step_run(v, s);
 }
 
-/* What is gone is printed also when a later step fails. */
+/* What is gone is shown also when a later step fails. */
 static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
 {
     struct expunge *x = user;
@@ -139,16 +173,15 @@ static enum err mailbox_sweep(struct verb *v, const Pb__MailboxInfo *mailbox, vo
     }
     enum err e = pages_sweep(v, &s);
     if (s.gone.messages > 0) {
-        CTL_ROW(v, {CTL_TEXT("mailbox", mailbox->name)}, {CTL_NUMBER("messages", s.gone.messages)},
-                {CTL_BYTES("bytes", s.gone.bytes), .title = "size"},
-                {CTL_NUMBER("left", mailbox->messages - s.gone.messages)});
+        VERB_ROW(v, {"mailbox", .text = mailbox->name}, {"messages", .number = s.gone.messages},
+                 {"bytes", .number = s.gone.bytes}, {"left", .number = mailbox->messages - s.gone.messages});
     }
     x->total.messages += s.gone.messages;
     x->total.bytes += s.gone.bytes;
     return e;
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
 static enum err user_find(struct verb *v, const char *address, struct expunge *x)
 {
@@ -164,7 +197,7 @@ static enum err user_find(struct verb *v, const char *address, struct expunge *x
 static bool keeps_nothing(struct verb *v)
 {
     SCOPED(config_fini) struct config config = {0};
-    return !v->caller->config_is_remote && old_server_config(v, &config) && config.storage_undelete_ms == 0;
+    return !v->caller->config_is_remote && verb_config(v, &config) == OK && config.storage_undelete_ms == 0;
 }
 
 static void kept_check(struct verb *v, const struct expunge *x)
@@ -172,70 +205,37 @@ static void kept_check(struct verb *v, const struct expunge *x)
     const Pb__ReadAccountResult *r;
     if (x->dry_run) {
         if (keeps_nothing(v)) {
-            fputs("pillarbox ctl: " WHAT ": it will be gone for good: storage.undelete_retention is 0\n", stderr);
+            verb_warn(v, "it will be gone for good: storage.undelete_retention is 0");
         }
     } else if (verb_account_read(v, x->shard, x->account, &r) == OK && r->kept_messages < x->total.messages) {
-        fputs("pillarbox ctl: " WHAT
-              ": it is gone for good: storage.undelete_retention is 0, or the disk is nearly full\n",
-              stderr);
+        verb_warn(v, "it is gone for good: storage.undelete_retention is 0, or the disk is nearly full");
     }
 }
 
-static enum err expunge_all(struct verb *v, struct expunge *x, const char *mailbox)
+static enum err mail_expunge_run(struct verb *v)
 {
-    ctl_out_object(v);
-    ctl_out_list(v, "mailboxes");
-    TRY(verb_mailboxes(v, x->shard, x->account, mailbox, mailbox_sweep, x));
-    ctl_out_end(v);
-    CTL_FIELDS(v, {CTL_TIME("before", x->before_s)}, {CTL_NUMBER("total_messages", x->total.messages)},
-               {CTL_BYTES("total_bytes", x->total.bytes), .title = "total size"}, {CTL_BOOL("dry_run", x->dry_run)});
-    ctl_out_end(v);
-    kept_check(v, x);
+    const char *address = verb_text(v, "address");
+    struct expunge x = {.before_s = (int64_t)((verb_number(v, "before") + 999) / 1000),
+                        .date = verb_given(v, "saved") ? FETCH_SAVED : FETCH_INTERNAL,
+                        .dry_run = verb_given(v, "dry_run")};
+    TRY(user_find(v, address, &x));
+    verb_list(v, "mailboxes");
+    enum err e = verb_mailboxes(v, x.shard, x.account, verb_text(v, "mailbox"), mailbox_sweep, &x);
+    TRY(verb_missing(v, e, address, "there is no such mailbox, or not any more (see `pillarbox ctl user show`)"));
+    VERB_FIELDS(v, {"before", .seconds = x.before_s}, {"total_messages", .number = x.total.messages},
+                {"total_bytes", .number = x.total.bytes}, {"dry_run", .flag = x.dry_run});
+    verb_end(v);
+    kept_check(v, &x);
     return OK;
 }
 
-/* A slip in the year, or a script's empty sum, must not empty an account. */
-static bool before_read(const char *text, int64_t *out_s)
-{
-    uint64_t ms;
-    if (!old_time_option(WHAT, text, &ms)) {
-        return false;
-    }
-    if (text[strspn(text, "0 ")] == '\0' || ms > clock_wall_ms(clock_system())) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": '%s' is no time in the past; 0d means all mail up to now\n", text);
-        return false;
-    }
-    *out_s = (int64_t)((ms + 999) / 1000);
-    return true;
-}
-
-static int mail_expunge_run(struct verb *v, int argc, char **argv)
-{
-    struct expunge x = {.date = FETCH_INTERNAL, .dry_run = ctl_flag(&argc, argv, "--dry-run")};
-    const char *before = ctl_option(&argc, argv, "--before");
-    const char *mailbox = ctl_option(&argc, argv, "--mailbox");
-    if (ctl_flag(&argc, argv, "--saved")) {
-        x.date = FETCH_SAVED;
-    }
-    if (argc != 1 || before == NULL || (mailbox != NULL && mailbox[0] == '\0') || !before_read(before, &x.before_s)) {
-        return CTL_USAGE;
-    }
-    enum err e = user_find(v, argv[0], &x);
-    if (e != OK) {
-        return old_missing(WHAT, argv[0], e, VERB_NO_USER);
-    }
-    e = expunge_all(v, &x, mailbox);
-    if (e != OK) {
-        return old_missing(WHAT, argv[0], e,
-                           "there is no such mailbox, or not any more (see `pillarbox ctl user show`)");
-    }
-    return 0;
-}
-
 VERB(mail_expunge) = {
-    .name = WHAT,
-    .old_args = "ADDRESS --before DATE|AGE [--mailbox NAME] [--saved] [--dry-run] [--json]",
+    .name = "mail expunge",
     .help = "remove messages that arrived before a time (--saved: that were put into their mailbox before it); "
             "`account undelete` brings them back within storage.undelete_retention",
-    .old_run = mail_expunge_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = mail_expunge_run,
 };

@@ -1,16 +1,19 @@
 #include "deploy/program/verbs/users/login.h"
+#include "deploy/program/verbs/verb.h"
 
-static int user_disable_run(struct verb *v, int argc, char **argv)
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static enum err user_disable_run(struct verb *v)
 {
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    return verb_login_set(v, "user disable", argv[0], true);
+    return verb_login_set(v, verb_text(v, "address"), true);
 }
 
 VERB(user_disable) = {
     .name = "user disable",
-    .old_args = "ADDRESS",
     .help = "refuse a user's logins and end the user's sessions; mail goes on arriving",
-    .old_run = user_disable_run,
+    .params = params,
+    .run = user_disable_run,
 };

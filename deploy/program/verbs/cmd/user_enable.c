@@ -1,16 +1,19 @@
 #include "deploy/program/verbs/users/login.h"
+#include "deploy/program/verbs/verb.h"
 
-static int user_enable_run(struct verb *v, int argc, char **argv)
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static enum err user_enable_run(struct verb *v)
 {
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    return verb_login_set(v, "user enable", argv[0], false);
+    return verb_login_set(v, verb_text(v, "address"), false);
 }
 
 VERB(user_enable) = {
     .name = "user enable",
-    .old_args = "ADDRESS",
     .help = "let a disabled user log in again",
-    .old_run = user_enable_run,
+    .params = params,
+    .run = user_enable_run,
 };

@@ -1,33 +1,39 @@
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
 
-static void user_list_print(struct verb *v, const Pb__DirectoryItem *item)
+static const struct verb_param params[] = {
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"user", CELL_TEXT, "the address, as it is stored"},
+    {"account", CELL_NUMBER, "the account's id", .before = "\taccount="},
+    {"shard", CELL_NUMBER, "where it lives", .before = "\tshard="},
+    {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
+     .only = FORM_LINES},
+    {NULL},
+};
+
+static void user_row(struct verb *v, const Pb__DirectoryItem *item)
 {
     const char *people = verb_name_for_people(v, item->name);
-    CTL_ROW(v, {CTL_TEXT("user", item->name), .only = CTL_LINES | CTL_JSON},
-            {CTL_TEXT("user", item->name), .shown = people, .only = CTL_TABLE},
-            {CTL_NUMBER("account", item->account), .before = "\taccount="},
-            {CTL_NUMBER("shard", item->shard), .before = "\tshard="},
-            {CTL_TEXT("spelling", people), .optional = true, .only = CTL_LINES});
+    VERB_ROW(v, {"user", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
+             {"account", .number = item->account}, {"shard", .number = item->shard}, {"spelling", .text = people});
 }
 
-static int user_list_run(struct verb *v, int argc, char **argv)
+static enum err user_list_run(struct verb *v)
 {
-    const char *domain = "";
-    if (argc == 1) {
-        domain = argv[0];
-    }
-    if (argc > 1 || (argc == 1 && !old_domain_check("user list", domain))) {
-        return CTL_USAGE;
-    }
-    return old_list(v, "user list", PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, user_list_print);
+    return verb_list_rows(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, verb_text(v, "domain"), user_row);
 }
 
 VERB(user_list) = {
     .name = "user list",
-    .old_args = "[DOMAIN] [--json]",
     .help = "list users",
-    .old_run = user_list_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
+    .run = user_list_run,
 };

@@ -1,17 +1,30 @@
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/verb.h"
+
+/* The check of the address refuses "", which verb_removed_list takes for all. */
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
+    {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"kept", CELL_BOOL, "whether `user restore` can bring it back"},
+    {"dropped_recipients", CELL_NUMBER, "of the user's mail that had not left yet"},
+    {NULL},
+};
 
 struct removal {
     bool erase;
     bool kept;
-    size_t erased; /* accounts that were removed earlier */
+    uint64_t dropped; /* queued recipients */
+    size_t erased;    /* accounts that were removed earlier */
 };
 
 static const char *account_words(struct verb *v, uint64_t account, uint64_t messages, uint64_t bytes)
@@ -40,9 +53,9 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     op.erase = r->erase;
     verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
     TRY(verb_call(v, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
-    uint64_t recipients = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
-    if (recipients > 0) {
-        printf("queued recipients dropped with the account: %" PRIu64 "\n", recipients);
+    r->dropped = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    if (r->dropped > 0) {
+        verb_say(v, "queued recipients dropped with the account: %" PRIu64, r->dropped);
     }
     return verb_removed_is_kept(v, shard, account, &r->kept);
 }
@@ -88,29 +101,24 @@ static enum err user_erase(struct verb *v, const char *address, struct removal *
     return e;
 }
 
-static int user_remove_run(struct verb *v, int argc, char **argv)
+static enum err user_remove_run(struct verb *v)
 {
-    struct removal r = {.erase = ctl_flag(&argc, argv, "--erase")};
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!old_address_check("user remove", argv[0], false)) { /* above all not "", which stands for all that are kept */
-        return 1;
-    }
-    enum err e = (r.erase ? user_erase : user_remove)(v, argv[0], &r);
-    if (e != OK) {
-        return old_missing("user remove", argv[0], e, VERB_NO_USER);
-    }
+    const char *address = verb_text(v, "address");
+    struct removal r = {.erase = verb_given(v, "erase")};
+    TRY((r.erase ? user_erase : user_remove)(v, address, &r));
+    VERB_FIELDS(v, {"kept", .flag = r.kept}, {"dropped_recipients", .number = r.dropped});
     if (r.kept) {
-        printf("%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back\n", argv[0]);
+        verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);
     }
-    return 0;
+    return OK;
 }
 
 VERB(user_remove) = {
     .name = "user remove",
-    .old_args = "ADDRESS [--erase]",
     .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
             "`user restore`",
-    .old_run = user_remove_run,
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_USER,
+    .run = user_remove_run,
 };

@@ -1,11 +1,19 @@
-#include <stdio.h>
-
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "user rename"
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
+    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG, "the new address and login"},
+    {"no_alias", PARAM_FLAG, PARAM_OPTION, "the old address gets no more mail"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"from", CELL_TEXT, "the old address, as it was stored"},
+    {"to", CELL_TEXT, "the new one"},
+    {NULL},
+};
 
 struct renaming {
     struct verb_rename names;
@@ -43,12 +51,12 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     return verb_rename_in_directory(v, r->names.from, r->names.to, user->account);
 }
 
-static enum err user_rename(struct verb *v, char **argv, struct renaming *r)
+static enum err user_rename(struct verb *v, struct renaming *r)
 {
     char *from;
     char *to;
-    TRY(verb_name(v, argv[0], &from));
-    TRY(verb_name(v, argv[1], &to));
+    TRY(verb_name(v, verb_text(v, "address"), &from));
+    TRY(verb_name(v, verb_text(v, "new_address"), &to));
     TRY(verb_rename_init(v, from, to, &r->names));
     TRY(directory_step(v, r));
     r->begun = true;
@@ -59,48 +67,44 @@ static enum err user_rename(struct verb *v, char **argv, struct renaming *r)
     return verb_rename_in_shard(v, r->names.to, r->shard, r->account);
 }
 
-static int user_rename_fail(const struct renaming *r, char **argv, enum err e)
+static enum err rename_explain(struct verb *v, const struct renaming *r, enum err e)
 {
+    const char *to = verb_text(v, "new_address");
     if (r->begun) {
-        old_fail(WHAT, argv[0], e);
-        fprintf(stderr, "pillarbox ctl: no mail is lost meanwhile; the same command finishes the rename\n");
-        return 1;
+        return verb_rename_interrupted(v, e, verb_text(v, "address"));
     }
     if (e == ERR_EXISTS) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": %s is a user already, or an alias of others\n", argv[1]);
-        return 1;
+        return verb_fail(v, e, "new_address", "%s is a user already, or an alias of others", to);
     }
-    if (e == ERR_NOTFOUND) {
-        return old_missing(WHAT, argv[r->found], e, r->found ? VERB_NO_DOMAIN : VERB_NO_USER);
+    if (e == ERR_NOTFOUND && r->found) {
+        return verb_missing(v, e, to, VERB_NO_DOMAIN);
     }
-    return old_level_fail(WHAT, argv[0], e);
+    return e;
 }
 
-static int user_rename_run(struct verb *v, int argc, char **argv)
+static enum err user_rename_run(struct verb *v)
 {
-    struct renaming r = {.names.keep_old = !ctl_flag(&argc, argv, "--no-alias")};
-    if (argc != 2) {
-        return CTL_USAGE;
+    const char *from = verb_text(v, "address");
+    const char *to = verb_text(v, "new_address");
+    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
+    if (verb_name_same(v, from, to)) {
+        return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
     }
-    if (!old_address_check(WHAT, argv[0], false) || !old_new_address_check(WHAT, argv[1], false)) {
-        return 1;
-    }
-    if (verb_name_same(v, argv[0], argv[1])) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": %s and %s are the same address\n", argv[0], argv[1]);
-        return 1;
-    }
-    enum err e = user_rename(v, argv, &r);
+    enum err e = user_rename(v, &r);
     if (e != OK) {
-        return user_rename_fail(&r, argv, e);
+        return rename_explain(v, &r, e);
     }
-    printf("%s logs in as %s now; mail for the old address %s\n", r.names.from, r.names.to,
-           r.names.keep_old ? "still arrives, by an alias" : "does not reach this user");
-    return 0;
+    VERB_FIELDS(v, {"from", .text = r.names.from}, {"to", .text = r.names.to});
+    verb_say(v, "%s logs in as %s now; mail for the old address %s", r.names.from, r.names.to,
+             r.names.keep_old ? "still arrives, by an alias" : "does not reach this user");
+    return OK;
 }
 
 VERB(user_rename) = {
-    .name = WHAT,
-    .old_args = "ADDRESS NEW-ADDRESS [--no-alias]",
+    .name = "user rename",
     .help = "give an account another address and login; the old address stays as an alias, unless --no-alias",
-    .old_run = user_rename_run,
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_USER,
+    .run = user_rename_run,
 };

@@ -4,7 +4,6 @@
 #include "deploy/program/verbs/sending/limit_show.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "deploy/program/verbs/users/session.h"
@@ -13,6 +12,57 @@
 #include "frontend/auth/auth.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
+
+static const struct verb_cell mailbox_cells[] = {
+    {"mailbox", CELL_TEXT, "its name"},
+    {"messages", CELL_NUMBER, "how many it has"},
+    {"unseen", CELL_NUMBER, "of those, without \\Seen"},
+    {"bytes", CELL_BYTES, "their size", .title = "size"},
+    {NULL},
+};
+
+static const struct verb_cell alias_cells[] = {
+    {"alias", CELL_TEXT, "its address, or @DOMAIN"},
+    {"kind", CELL_TEXT, "alias or catch-all"},
+    {NULL},
+};
+
+static const struct verb_cell session_cells[] = {
+    {NULL},
+};
+
+static const struct verb_cell limit_cells[] = {
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    VERB_USAGE_CELLS,
+    {"account", CELL_NUMBER, "the account's id"},
+    {"shard", CELL_NUMBER, "where it lives"},
+    {"disabled", CELL_BOOL, "whether logins are refused"},
+    {"password_scheme", CELL_TEXT, "how the password is kept"},
+    {"password_imported", CELL_BOOL, "whether that is another server's hash"},
+    {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end"},
+    {"sieve_script", CELL_TEXT, "the active script"},
+    {"blocked_senders", CELL_NUMBER, "entries on that list"},
+    {"allowed_senders", CELL_NUMBER, "entries on that list"},
+    {"identities", CELL_TEXTS, "what `identity add` has granted", .title = "may also send as"},
+    {"queued_recipients", CELL_NUMBER, "of mail that has not left yet"},
+    {"queued_since", CELL_TIME_MS, "when the oldest of it was accepted"},
+    {"held", CELL_TEXT, "why the account is held; empty if it is not"},
+    {"limits", CELL_LIST, "as `limit show` has them", limit_cells},
+    {"mailboxes", CELL_LIST, "those that can hold mail", mailbox_cells},
+    {"aliases", CELL_LIST, "that lead to the user, by however many steps", alias_cells},
+    {"sessions", CELL_LIST, "as `session list` has them", session_cells},
+    {NULL},
+};
 
 /* Outside of the arena, which the parts reset. */
 struct showing {
@@ -22,17 +72,23 @@ struct showing {
     bool partial; /* the list of sessions */
 };
 
+/* Lines have some fields only if they say something unusual. */
+static unsigned lines_unless(bool unusual)
+{
+    return unusual ? 0 : FORM_LINES;
+}
+
 static enum err account_show(struct verb *v, const struct showing *s)
 {
     const Pb__ReadAccountResult *r;
     TRY(verb_account_read(v, s->shard, s->account, &r));
     struct verb_usage usage = verb_usage_of(r);
     struct credentials_scheme scheme = credentials_scheme_of(r->credentials);
-    verb_usage_print(v, s->name, &usage, ctl_out_fields);
-    CTL_FIELDS(v, {CTL_NUMBER("account", s->account.v)}, {CTL_NUMBER("shard", s->shard.v)},
-               {CTL_BOOL("disabled", r->disabled)}, {CTL_TEXT("password_scheme", scheme.name)},
-               {CTL_BOOL("password_imported", scheme.imported)},
-               {CTL_BOOL("text_index", !r->index_off), .only = r->index_off ? 0 : CTL_TABLE | CTL_JSON});
+    verb_usage_give(v, s->name, &usage, verb_fields);
+    VERB_FIELDS(v, {"account", .number = s->account.v}, {"shard", .number = s->shard.v},
+                {"disabled", .flag = r->disabled}, {"password_scheme", .text = scheme.name},
+                {"password_imported", .flag = scheme.imported},
+                {"text_index", .flag = !r->index_off, .hidden = lines_unless(r->index_off)});
     return OK;
 }
 
@@ -47,7 +103,7 @@ static enum err forward_show(struct verb *v, const struct showing *s)
         const Pb__ResolvedTarget *t = r->forwarded->targets[n];
         addresses[n] = t->account != 0 ? t->name : t->remote_address;
     }
-    CTL_FIELDS(v, {CTL_TEXTS("forward", addresses, n)});
+    VERB_FIELDS(v, {"forward", .texts = addresses, .n = n});
     return OK;
 }
 
@@ -55,11 +111,7 @@ static enum err active_script_show(struct verb *v, const struct showing *s)
 {
     const char *name;
     TRY(verb_sieve_active_name(v, s->shard, s->account, &name));
-    unsigned forms = 0;
-    if (name == NULL) {
-        forms = CTL_TABLE | CTL_JSON;
-    }
-    CTL_FIELDS(v, {CTL_TEXT("sieve_script", name), .only = forms});
+    VERB_FIELDS(v, {"sieve_script", .text = name, .hidden = lines_unless(name != NULL)});
     return OK;
 }
 
@@ -68,9 +120,9 @@ static enum err senders_show(struct verb *v, const struct showing *s)
 {
     struct verb_senders lists;
     TRY(verb_senders_get(v, s->name, &lists));
-    unsigned forms = lists.blocked.n + lists.allowed.n > 0 ? 0 : CTL_TABLE | CTL_JSON;
-    CTL_FIELDS(v, {CTL_NUMBER("blocked_senders", lists.blocked.n), .only = forms},
-               {CTL_NUMBER("allowed_senders", lists.allowed.n), .only = forms});
+    const unsigned hidden = lines_unless(lists.blocked.n + lists.allowed.n > 0);
+    VERB_FIELDS(v, {"blocked_senders", .number = lists.blocked.n, .hidden = hidden},
+                {"allowed_senders", .number = lists.allowed.n, .hidden = hidden});
     return OK;
 }
 
@@ -85,81 +137,62 @@ static enum err sending_show(struct verb *v, const struct showing *s)
     if (setting != NULL) {
         identities = *setting->identities;
     }
-    CTL_FIELDS(v, {CTL_TEXTS("identities", identities.grants, identities.n_grants), .title = "may also send as"},
-               {CTL_NUMBER("queued_recipients", queued.recipients[PB__QUEUE_ITEM__STATE__ANY])},
-               {CTL_TIME_MS("queued_since", queued.oldest_ms)});
+    VERB_FIELDS(v, {"identities", .texts = identities.grants, .n = identities.n_grants},
+                {"queued_recipients", .number = queued.recipients[PB__QUEUE_ITEM__STATE__ANY]},
+                {"queued_since", .number = queued.oldest_ms});
     return verb_limit_print(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user});
 }
 
-static enum err mailbox_print(struct verb *v, const Pb__MailboxInfo *m, void *user)
+static enum err mailbox_row(struct verb *v, const Pb__MailboxInfo *m, void *user)
 {
     (void)user;
-    CTL_ROW(v, {CTL_TEXT("mailbox", m->name)}, {CTL_NUMBER("messages", m->messages)}, {CTL_NUMBER("unseen", m->unseen)},
-            {CTL_BYTES("bytes", m->size_bytes), .title = "size"});
+    VERB_ROW(v, {"mailbox", .text = m->name}, {"messages", .number = m->messages}, {"unseen", .number = m->unseen},
+             {"bytes", .number = m->size_bytes});
     return OK;
 }
 
-static void alias_print(struct verb *v, const char *user, const char *alias, const char *kind)
+static void alias_of_user_row(struct verb *v, const char *user, const char *alias, const char *kind)
 {
     (void)user;
-    CTL_ROW(v, {CTL_TEXT("alias", alias)}, {CTL_TEXT("kind", kind)});
+    VERB_ROW(v, {"alias", .text = alias}, {"kind", .text = kind});
 }
 
 static enum err lists_show(struct verb *v, struct showing *s)
 {
-    ctl_out_list(v, "mailboxes");
-    TRY(verb_mailboxes(v, s->shard, s->account, NULL, mailbox_print, NULL));
-    ctl_out_end(v);
-    ctl_out_list(v, "aliases");
-    TRY(verb_aliases_of(v, s->name, s->account, alias_print));
-    ctl_out_end(v);
-    ctl_out_list(v, "sessions");
-    TRY(verb_session_rows(v, s->shard, s->account, &s->partial));
-    ctl_out_end(v);
-    return OK;
+    verb_list(v, "mailboxes");
+    TRY(verb_mailboxes(v, s->shard, s->account, NULL, mailbox_row, NULL));
+    verb_list(v, "aliases");
+    TRY(verb_aliases_of(v, s->name, s->account, alias_of_user_row));
+    verb_list(v, "sessions");
+    return verb_session_rows(v, s->shard, s->account, &s->partial);
 }
 
-static enum err user_show(struct verb *v, const Pb__ResolvedTarget *user, bool *out_partial)
+static enum err user_show_run(struct verb *v)
 {
+    const Pb__ResolvedTarget *user;
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
     struct showing s = {.shard = {user->shard}, .account = {user->account}};
     snprintf(s.name, sizeof(s.name), "%s", user->name);
-    ctl_out_object(v);
     TRY(account_show(v, &s));
     TRY(forward_show(v, &s));
     TRY(active_script_show(v, &s));
     TRY(senders_show(v, &s));
     TRY(sending_show(v, &s));
     TRY(lists_show(v, &s));
-    ctl_out_end(v);
-    *out_partial = s.partial;
+    verb_end(v);
+    if (s.partial) {
+        verb_session_partial(v->name);
+        return verb_fail_quietly(v, ERR_LIMIT);
+    }
     return OK;
-}
-
-static int user_show_run(struct verb *v, int argc, char **argv)
-{
-    const Pb__ResolvedTarget *user;
-    bool partial = false;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    enum err e = verb_account_find(v, argv[0], &user);
-    if (e != OK) {
-        return old_user_missing(v, "user show", argv[0], e);
-    }
-    e = user_show(v, user, &partial);
-    if (e != OK) {
-        return old_level_fail("user show", argv[0], e);
-    }
-    if (partial) {
-        return verb_session_partial("user show");
-    }
-    return 0;
 }
 
 VERB(user_show) = {
     .name = "user show",
-    .old_args = "ADDRESS [--json]",
     .help = "show all about a user: quota and use, login, forward, script, queued mail, limits, mailboxes, aliases, "
             "sessions",
-    .old_run = user_show_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = user_show_run,
 };

@@ -1,19 +1,30 @@
 #include "deploy/program/verbs/directory/alias_targets.h"
 
-#include <stdio.h>
-
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
+const struct verb_param verb_alias_targets_params[] = {
+    {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT | PARAM_CATCH_ALL, "the alias, or @DOMAIN for a catch-all"},
+    {"target", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED, "where its mail goes"},
+    {"forward", PARAM_FLAG, PARAM_OPTION,
+     "the address may be a user's; without this a slip would divert that user's mail"},
+    {NULL},
+};
+
+const struct verb_cell verb_alias_targets_fields[] = {
+    {"alias", CELL_TEXT, "its address, as it is stored"},
+    {"old_targets", CELL_TEXTS, "those that it had before"},
+    {"no_copy_kept", CELL_BOOL, "it is the forward of a user who gets none of the mail"},
+    {NULL},
+};
+
 struct change {
-    const struct verb_alias_change_kind *command;
+    verb_targets_edit edit;
     char *address;
     struct verb_targets given;
     struct verb_targets old;
-    bool may_forward; /* --forward: without it a user's name is taken, so that a slip diverts nobody's mail */
     uint64_t account; /* that has the alias's name, and forwards by it; 0: none */
 
     /* What would happen to mail for the alias. */
@@ -21,11 +32,6 @@ struct change {
     bool loop;
     bool keeps; /* that account gets a copy */
 };
-
-static void change_say(const struct change *ch, const char *address, const char *what)
-{
-    fprintf(stderr, "pillarbox ctl: %s: %s %s\n", ch->command->what, address, what);
-}
 
 static bool names(struct verb *v, char **list, size_t n, const char *address)
 {
@@ -75,14 +81,13 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     const Pb__ReadResolveResult *r;
     if (ch->account == 0 && names(v, &target, 1, ch->address)) {
         ch->loop = true;
-        change_say(ch, target, "is the alias itself");
+        verb_warn(v, "%s is the alias itself", target);
         return OK;
     }
     TRY(verb_resolve(v, target, &r));
     const char *problem = target_problem(target, r);
     if (problem != NULL && names(v, ch->given.list, ch->given.n, target)) {
-        fprintf(stderr, "pillarbox ctl: %s: no mail can be sent to '%s': %s\n", ch->command->what, target, problem);
-        return ERR_PERM;
+        return verb_fail(v, ERR_PERM, "target", "no mail can be sent to '%s': %s", target, problem);
     }
     bool loop = names(v, r->aliases, r->n_aliases, ch->address) || names(v, r->nobody, r->n_nobody, ch->address);
     ch->loop = ch->loop || loop;
@@ -90,11 +95,11 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     const Pb__ReadResolveResult *followed = r->forwarded != NULL ? r->forwarded : r;
     ch->keeps = ch->keeps || reaches(r, ch->account) || reaches(followed, ch->account);
     if (loop) {
-        change_say(ch, target, "leads back to the alias: a loop, which mail does not follow");
+        verb_warn(v, "%s leads back to the alias: a loop, which mail does not follow", target);
     } else if (problem != NULL) { /* an earlier release has stored it */
-        change_say(ch, target, "is no address to which mail can be sent: no copy goes there");
+        verb_warn(v, "%s is no address to which mail can be sent: no copy goes there", target);
     } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
-        change_say(ch, target, "is nobody's address yet: no mail goes there until there is a user or an alias");
+        verb_warn(v, "%s is nobody's address yet: no mail goes there until there is a user or an alias", target);
     }
     return OK;
 }
@@ -105,16 +110,16 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
     ch->old = *old;
     ch->anybody = ch->loop = ch->keeps = false;
     if (verb_targets_domain(old) != NULL) {
-        change_say(ch, ch->address, "is an alias domain, and has no catch-all of its own (see `domain alias --off`)");
-        return ERR_PERM;
+        return verb_fail(v, ERR_PERM, "address",
+                         "%s is an alias domain, and has no catch-all of its own (see `domain alias --off`)",
+                         ch->address);
     }
-    TRY(ch->command->edit(v, old, &ch->given, made));
+    TRY(ch->edit(v, old, &ch->given, made));
     for (size_t i = 0; i < made->n; i++) {
         TRY(look_at(v, ch, made->list[i]));
     }
     if (ch->loop && !ch->anybody) {
-        fprintf(stderr, "pillarbox ctl: %s %s: nobody would get its mail\n", ch->command->what, ch->address);
-        return ERR_PERM;
+        return verb_fail_on(v, ERR_PERM, "target", ch->address, "nobody would get its mail");
     }
     return OK;
 }
@@ -123,51 +128,36 @@ static enum err change_make(struct verb *v, const char *address, struct change *
 {
     TRY(verb_name(v, address, &ch->address));
     TRY(find_owner(v, ch));
-    if (ch->account != 0 && !ch->may_forward) {
-        change_say(ch, address, "already exists as a user; with --forward that user's mail goes to the targets");
-        return ERR_PERM;
+    if (ch->account != 0 && !verb_given(v, "forward")) {
+        return verb_fail(v, ERR_PERM, "address",
+                         "%s already exists as a user; with --forward that user's mail goes to the targets", address);
     }
     return verb_alias_change(v, ch->address, change_edit, ch);
 }
 
-static int change_fail(const struct change *ch, const char *address, enum err e)
+enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const char **out_address,
+                                   struct verb_targets *out_old)
 {
+    const char *address = verb_text(v, "address");
+    const struct verb_texts given = verb_texts(v, "target");
+    struct change ch = {.edit = edit, .given = {given.list, given.n}};
+    enum err e = change_make(v, address, &ch);
     if (e == ERR_EXISTS) {
-        change_say(ch, address, "is a user, and users can forward only when all storage nodes have been upgraded");
-    } else if (e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: %s %s: an alias has %d targets at most\n", ch->command->what, address,
-                DIR_TARGETS_MAX);
-    } else if (e != ERR_PERM) {
-        return old_missing(ch->command->what, address, e, VERB_NO_DOMAIN);
+        return verb_fail(v, e, "address",
+                         "%s is a user, and users can forward only when all storage nodes have been upgraded", address);
     }
-    return 1;
-}
-
-int verb_alias_targets_run(struct verb *v, const struct verb_alias_change_kind *command, int argc, char **argv)
-{
-    struct change ch = {.command = command, .may_forward = ctl_flag(&argc, argv, "--forward")};
-    if (argc < 2) {
-        return CTL_USAGE;
+    if (e == ERR_LIMIT) {
+        return verb_fail_on(v, e, "target", address, "an alias has %d targets at most", DIR_TARGETS_MAX);
     }
-    if (!old_new_address_check(command->what, argv[0], true)) {
-        return 1;
+    TRY(e);
+    const bool no_copy = ch.account != 0 && ch.anybody && !ch.keeps;
+    VERB_FIELDS(v, {"alias", .text = ch.address}, {"old_targets", .texts = ch.old.list, .n = ch.old.n},
+                {"no_copy_kept", .flag = no_copy});
+    if (no_copy) {
+        verb_say(v, "%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target",
+                 address);
     }
-    for (int i = 1; i < argc; i++) {
-        if (!old_address_check(command->what, argv[i], false)) {
-            return 1;
-        }
-    }
-    ch.given = (struct verb_targets){argv + 1, (size_t)argc - 1};
-    enum err e = change_make(v, argv[0], &ch);
-    if (e != OK) {
-        return change_fail(&ch, argv[0], e);
-    }
-    if (ch.account != 0 && ch.anybody && !ch.keeps) {
-        printf("%s: this user's mail is forwarded and no copy is kept; to keep one, name the user as a target\n",
-               argv[0]);
-    }
-    if (command->done != NULL && ch.old.n > 0) {
-        command->done(ch.address, &ch.old);
-    }
-    return 0;
+    *out_address = ch.address;
+    *out_old = ch.old;
+    return OK;
 }

@@ -1,19 +1,18 @@
-/* What the commands that give an alias new targets share: they look at where its mail would go, and say so. */
+/* What the verbs that give an alias new targets share: they check where its mail would go, and say so. */
 #ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H
 
 #include "deploy/program/verbs/directory/alias.h"
 
-struct verb_alias_change_kind {
-    const char *what; /* the command */
-    /* Fills `made` from the old targets and the arguments. */
-    enum err (*edit)(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
-                     struct verb_targets *made);
-    /* May be NULL. Tells of the targets that the alias had, after it was written. */
-    void (*done)(const char *address, const struct verb_targets *old);
-};
+/* ADDRESS TARGET... [--forward] */
+extern const struct verb_param verb_alias_targets_params[];
+extern const struct verb_cell verb_alias_targets_fields[];
 
-/* For the arguments ADDRESS TARGET... [--forward]. Returns the exit status. */
-int verb_alias_targets_run(struct verb *v, const struct verb_alias_change_kind *command, int argc, char **argv);
+/* Fills `made` from the old targets and those that were given. */
+typedef enum err (*verb_targets_edit)(struct verb *v, const struct verb_targets *old, const struct verb_targets *given,
+                                      struct verb_targets *made);
+/* Runs a verb that has these parameters and fields. out_address: as it is stored. */
+MUST_CHECK enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const char **out_address,
+                                              struct verb_targets *out_old);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H */

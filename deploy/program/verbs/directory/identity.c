@@ -1,19 +1,22 @@
 #include "deploy/program/verbs/directory/identity.h"
 
-#include <stdio.h>
-
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
+const struct verb_param verb_identity_params[] = {
+    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "who sends"},
+    {"address", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_CATCH_ALL,
+     "the sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN"},
+    {NULL},
+};
+
 struct grants_change {
-    char **addresses;
-    size_t n;
+    struct verb_texts addresses;
     verb_identity_edit edit;
     Pb__Identities identities;
-    bool refused;
 };
 
 /* Grants are stored with the domain as DNS spells it. ERR_INVAL. */
@@ -49,10 +52,7 @@ static enum err grant_edit(struct verb *v, const char *user, struct grants_chang
 {
     Pb__Identities *identities = &change->identities;
     const char *before = grant_state(identities, address);
-    if (!change->edit(identities, address, grant_find(identities, address))) {
-        change->refused = true;
-        return ERR_INVAL;
-    }
+    TRY(change->edit(v, identities, address, grant_find(identities, address)));
     verb_audit(v, user, before, grant_state(identities, address));
     return OK;
 }
@@ -65,7 +65,7 @@ static enum err grants_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     if (op->setting->identities != NULL) {
         *identities = *op->setting->identities;
     }
-    char **grants = arena_calloc(&v->arena, identities->n_grants + change->n, sizeof(char *));
+    char **grants = arena_calloc(&v->arena, identities->n_grants + change->addresses.n, sizeof(char *));
     if (grants == NULL) {
         return ERR_NOMEM;
     }
@@ -73,44 +73,25 @@ static enum err grants_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         grants[i] = identities->grants[i];
     }
     identities->grants = grants;
-    for (size_t i = 0; i < change->n; i++) {
-        TRY(grant_edit(v, op->setting->name, change, change->addresses[i]));
+    for (size_t i = 0; i < change->addresses.n; i++) {
+        TRY(grant_edit(v, op->setting->name, change, change->addresses.list[i]));
     }
     op->setting->identities = identities;
     op->remove = identities->n_grants == 0;
     return OK;
 }
 
-static enum err grants_store(struct verb *v, const char *user, struct grants_change *change)
+enum err verb_identity_change(struct verb *v, verb_identity_edit edit)
 {
     const Pb__ResolvedTarget *account;
-    TRY(verb_account_find(v, user, &account));
-    return verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, change);
-}
-
-int verb_identity_change(struct verb *v, const char *what, int argc, char **argv, verb_identity_edit edit)
-{
-    if (argc < 2) {
-        return CTL_USAGE;
-    }
-    for (int i = 0; i < argc; i++) {
-        if (!old_address_check(what, argv[i], i > 0)) {
-            return 1;
-        }
-        if (i > 0 && grant_parse(v, argv[i], &argv[i]) != OK) {
-            fprintf(stderr, "pillarbox ctl: %s: argument %d is neither user@domain nor @domain\n", what, i + 1);
-            return 1;
+    struct grants_change change = {.addresses = verb_texts(v, "address"), .edit = edit};
+    for (size_t i = 0; i < change.addresses.n; i++) {
+        if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK) {
+            return verb_fail(v, ERR_INVAL, "address", "argument %zu is neither user@domain nor @domain", i + 2);
         }
     }
-    struct grants_change change = {.addresses = argv + 1, .n = (size_t)argc - 1, .edit = edit};
-    enum err e = grants_store(v, argv[0], &change);
-    if (change.refused) {
-        return 1;
-    }
-    if (e != OK) {
-        return old_identity_fail(what, argv[0], e);
-    }
-    return 0;
+    TRY(verb_account_find(v, verb_text(v, "user"), &account));
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, &change);
 }
 
 int old_identity_fail(const char *what, const char *user, enum err e)

@@ -1,8 +1,6 @@
 #include "deploy/program/verbs/directory/list.h"
 
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include <stdio.h>
 
 #define PAGE 500
@@ -31,36 +29,27 @@ enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const
     }
 }
 
-struct printer {
-    void (*print)(struct verb *v, const Pb__DirectoryItem *item);
+struct listing {
+    void (*row)(struct verb *v, const Pb__DirectoryItem *item);
+    size_t n;
 };
 
-static enum err print_item(struct verb *v, const Pb__DirectoryItem *item, void *user)
+static enum err item_give(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    const struct printer *p = user;
-    p->print(v, item);
-    if (ferror(stdout)) { /* nobody gets the rest */
-        return ERR_IO;
+    struct listing *l = user;
+    l->row(v, item);
+    if (++l->n % PAGE == 0) {
+        return verb_flush(v);
     }
     return OK;
 }
 
-int old_list(struct verb *v, const char *command, Pb__ReadDirectoryList__What what, const char *domain,
-             void (*print)(struct verb *v, const Pb__DirectoryItem *item))
+enum err verb_list_rows(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
+                        void (*row)(struct verb *v, const Pb__DirectoryItem *item))
 {
     const char *stored;
-    enum err e = OK;
-    if (domain[0] != '\0') {
-        e = verb_domain_find(v, domain, &stored);
+    if (domain != NULL) {
+        TRY(verb_domain_find(v, domain, &stored));
     }
-    if (e != OK) {
-        return old_missing(command, domain, e, VERB_NO_SUCH_DOMAIN);
-    }
-    ctl_out_list(v, NULL);
-    e = verb_list_visit(v, what, domain, print_item, &(struct printer){print});
-    if (e != OK && !ferror(stdout)) { /* that is told when the command has ended */
-        return old_fail(command, domain, e);
-    }
-    ctl_out_end(v);
-    return 0;
+    return verb_list_visit(v, what, domain != NULL ? domain : "", item_give, &(struct listing){row});
 }

@@ -13,6 +13,8 @@ MUST_CHECK enum err verb_name(struct verb *v, const char *address, char **out);
 MUST_CHECK enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolveResult **out);
 /* The account of exactly this name: no alias, no detail. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
+/* The same, and it reports its failure. People often name an alias, so that is said. */
+MUST_CHECK enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
 /* Prints its error, and returns the exit status. People often name an alias, so that is said. */
 int old_user_missing(struct verb *v, const char *command, const char *address, enum err e);
 /* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */

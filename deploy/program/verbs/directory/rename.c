@@ -256,3 +256,10 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
 }
+
+enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)
+{
+    verb_missing(v, e, subject, NULL);
+    verb_warn_plain(v, "no mail is lost meanwhile; the same command finishes the rename");
+    return e;
+}

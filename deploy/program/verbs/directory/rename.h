@@ -1,5 +1,5 @@
 /* Renames of a user or a domain. They take many steps, after each of which mail for the old and the new name arrives.
- * A rename that was cut short is finished by running it again. Nothing here prints. */
+ * A rename that was cut short is finished by running it again. */
 #ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
 
@@ -28,5 +28,7 @@ MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, struc
                                          struct account_id account);
 /* The targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
 MUST_CHECK enum err verb_rename_references(struct verb *v, const struct verb_rename *r);
+/* Reports the error of a rename that has begun, and how to go on. */
+enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H */

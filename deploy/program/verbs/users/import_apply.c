@@ -11,6 +11,7 @@
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/domains/add.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
 
@@ -74,15 +75,13 @@ static uint64_t given_or(struct import_number n, uint64_t otherwise)
 static enum err domains_make(struct verb *v, struct verb_import *job)
 {
     for (size_t i = 0; i < job->set.n_domains; i++) {
-        char *name = (char *)(uintptr_t)import_domain_at(&job->set, i)->name;
+        const char *name = import_domain_at(&job->set, i)->name;
         if (!job->domains[i].create) {
             continue;
         }
         arena_reset(&v->arena);
         job->domains[i].stored = name;
-        if (verbs_domain_add.old_run(v, 1, &name) != 0) {
-            return ERR_UNAVAILABLE; /* it has said why */
-        }
+        TRY(verb_domain_add(v, name, true));
         verb_progress_add(&job->progress, 1);
     }
     return OK;

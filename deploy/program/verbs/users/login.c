@@ -2,14 +2,13 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 
 static const char *login_state(bool disabled)
 {
     return disabled ? "disabled=yes" : "disabled=no";
 }
 
-static enum err login_set(struct verb *v, const char *name, bool disabled)
+enum err verb_login_set(struct verb *v, const char *name, bool disabled)
 {
     const Pb__ResolvedTarget *user;
     const Pb__ReadAccountResult *now;
@@ -22,13 +21,4 @@ static enum err login_set(struct verb *v, const char *name, bool disabled)
     op.disabled = disabled;
     verb_audit(v, user->name, login_state(now->disabled), login_state(disabled));
     return verb_call(v, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
-}
-
-int verb_login_set(struct verb *v, const char *what, const char *name, bool disabled)
-{
-    enum err e = login_set(v, name, disabled);
-    if (e != OK) {
-        return old_level_fail(what, name, e);
-    }
-    return 0;
 }

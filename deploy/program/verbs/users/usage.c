@@ -33,10 +33,7 @@ uint64_t verb_usage_percent(const struct verb_usage *u)
 /* Scripts get the 0. */
 static const char *quota_shown(const struct verb *v, uint64_t quota)
 {
-    if (ctl_out_form(v) != CTL_TABLE) {
-        return NULL;
-    }
-    return ctl_out_limit(quota);
+    return quota == 0 && verb_form(v) == FORM_TABLE ? "none" : NULL;
 }
 
 void verb_usage_print(struct verb *v, const char *user, const struct verb_usage *u,
@@ -51,4 +48,15 @@ void verb_usage_print(struct verb *v, const char *user, const struct verb_usage 
                  {CTL_NUMBER("percent", verb_usage_percent(u)), .none = !verb_usage_has_quota(u)},
                  {CTL_BYTES("kept_bytes", u->kept_bytes), .title = "kept"},
                  {CTL_NUMBER("kept_messages", u->kept_messages)}));
+}
+
+void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,
+                     void (*give)(struct verb *v, struct verb_value *values, size_t n))
+{
+    give(v, VERB_VALUES({"user", .text = user}, {"used_bytes", .number = u->used_bytes},
+                        {"quota_bytes", .number = u->quota_bytes, .shown = quota_shown(v, u->quota_bytes)},
+                        {"used_messages", .number = u->used_messages},
+                        {"quota_messages", .number = u->quota_messages, .shown = quota_shown(v, u->quota_messages)},
+                        {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u)},
+                        {"kept_bytes", .number = u->kept_bytes}, {"kept_messages", .number = u->kept_messages}));
 }

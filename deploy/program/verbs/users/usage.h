@@ -1,4 +1,4 @@
-/* An account's quota and use, as `user quota`, `user show` and `user usage` print them. */
+/* An account's quota and use, as `user quota`, `user show` and `user usage` give them. */
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
 #define DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
 
@@ -20,5 +20,21 @@ uint64_t verb_usage_percent(const struct verb_usage *u);
 /* print: ctl_out_row or ctl_out_fields. */
 void verb_usage_print(struct verb *v, const char *user, const struct verb_usage *u,
                       void (*print)(struct verb *v, const struct ctl_cell *cells, size_t n));
+
+/* The cells that verb_usage_give fills. */
+/* clang-format off */
+#define VERB_USAGE_CELLS \
+    {"user", CELL_TEXT, "the user's address"}, \
+    {"used_bytes", CELL_BYTES, "the size of the user's mail", .title = "used"}, \
+    {"quota_bytes", CELL_BYTES, "its limit; 0: none", .title = "quota"}, \
+    {"used_messages", CELL_NUMBER, "the number of messages", .title = "messages"}, \
+    {"quota_messages", CELL_NUMBER, "its limit; 0: none", .title = "message quota"}, \
+    {"percent", CELL_NUMBER, "of the quota that is nearer to its end"}, \
+    {"kept_bytes", CELL_BYTES, "of expunged mail that can be brought back", .title = "kept"}, \
+    {"kept_messages", CELL_NUMBER, "the same in messages"}
+/* clang-format on */
+/* give: verb_row or verb_fields. */
+void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,
+                     void (*give)(struct verb *v, struct verb_value *values, size_t n));
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_USAGE_H */

@@ -1,0 +1,11 @@
+/* A new domain, for `domain add` and `account import`. */
+#ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H
+#define DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H
+
+#include "deploy/program/verbs/call.h"
+
+/* Accepts mail for the domain. One that is new gets its first DKIM keys, if they are wanted and DNS can have its name.
+ * Reports its failure. */
+MUST_CHECK enum err verb_domain_add(struct verb *v, const char *domain, bool with_dkim);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DOMAINS_ADD_H */
