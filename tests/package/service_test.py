@@ -15,6 +15,7 @@ from container import Container, read, wait_for
 from pillarbox import ROOT
 
 INSTALL = "deploy/docs/operating/install.md"
+UPGRADING = "deploy/docs/operating/upgrading.md"
 CONFIG = "/etc/pillarbox/pillarbox.yaml"
 HOST = "mail.example.org"
 CERTIFICATE = f"/etc/pillarbox/self-signed-{HOST}.pem"
@@ -201,7 +202,7 @@ class Beginnings(Case):
         self.sh(f"pillarbox ctl --config {CONFIG} domain add example.org; pillarbox ctl --config {CONFIG} user add {ALICE}", input=PASSWORD + "\n")
         self.deliver("before")
         mine, pid = self.sh("cat " + CONFIG), self.unit("MainPID")
-        self.assertIn("1 upgraded", self.sh(block(INSTALL, "force-confold")))
+        self.assertIn("1 upgraded", self.sh(block(UPGRADING, "force-confold")))
         self.assertNotEqual(self.unit("MainPID"), pid)
         self.assertEqual((self.unit("Type"), self.sh("cat " + CONFIG)), ("notify", mine))
         self.deliver("after")
