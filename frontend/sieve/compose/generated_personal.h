@@ -13,7 +13,7 @@ extern "C" {
 #define GENERATED_RECIPIENTS_ASKED_MAX 8
 
 /* Why the message comes from a list or a program, in words for the trace; NULL if nothing says so. The sender has no
- * tags (letter_sender.h). */
+ * tags (generated_sender.h). */
 const char *generated_why_impersonal(struct slice sender, struct slice header);
 
 /* The owner's addresses are facts.owner, those of the tag :addresses, and those that the host allows. */
