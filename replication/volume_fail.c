@@ -1,4 +1,4 @@
-/* What goes wrong with a group: it starts again from the disk, or stops. */
+/* Handles a group that has failed: it starts again from the disk, or stops. */
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "replication/log/key.h"

@@ -1,4 +1,4 @@
-/* What DNS says of an address: the lists, and whether it has a name that leads back to it. */
+/* The reputation of an address in DNS: its DNSBL and DNSWL listings, and FCrDNS. */
 #include "frontend/abuse/abuse_internal.h"
 #include "frontend/dns/reverse.h"
 #include "proto/base/log.h"

@@ -16,9 +16,9 @@
 static enum err secret_read(const char *path, uint8_t out[CREDENTIALS_KEY_BYTES], struct buf *why)
 {
     SCOPED(buf_wipe) struct buf text;
-    uint8_t *room;
+    uint8_t *scratch;
     buf_init(&text, SECRET_BYTES_MAX);
-    TRY(buf_reserve(&text, SECRET_BYTES_MAX / 2, &room)); /* at once: a buffer that grows leaves copies behind */
+    TRY(buf_reserve(&text, SECRET_BYTES_MAX / 2, &scratch)); /* at once: a buffer that grows leaves copies behind */
     TRY(file_read(path, &text, why));
     struct slice secret = slice_trim(buf_slice(&text)); /* an editor's line end makes no other key */
     if (secret.n < SECRET_BYTES_MIN) {

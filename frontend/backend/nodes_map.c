@@ -1,4 +1,4 @@
-/* What an answer says about the cluster. Refresh thread. */
+/* Takes a node's answer to MAP into the cluster map. Refresh thread. */
 #include <string.h>
 
 #include "frontend/backend/backend_internal.h"

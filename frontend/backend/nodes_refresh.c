@@ -260,7 +260,7 @@ static uint64_t refresh_pause(const struct nodes *m, uint64_t now)
     return pause;
 }
 
-/* A stranger's answer is awaited once a second, since it may not change for long. */
+/* The answer of a node of another cluster is awaited once a second, since it may not change for long. */
 static bool probe_wanted(const struct nodes *m, const struct node *n, uint64_t now)
 {
     if (n->older || !n->said.known || !m->cluster_known || __atomic_load_n(&n->suspected, __ATOMIC_ACQUIRE)) {

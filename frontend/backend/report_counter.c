@@ -74,12 +74,12 @@ uint32_t report_counter_day(const struct report_counter *t)
 
 void report_counter_add(struct report_counter *t, const ProtobufCMessage *count)
 {
-    uint8_t room[REPORT_COUNT_BYTES_MAX];
+    uint8_t scratch[REPORT_COUNT_BYTES_MAX];
     if (protobuf_c_message_get_packed_size(count) > REPORT_COUNTER_COUNT_BYTES_MAX) {
         metric_inc(t->cfg.dropped);
         return;
     }
-    struct slice packed = slice_make(room, protobuf_c_message_pack(count, room));
+    struct slice packed = slice_make(scratch, protobuf_c_message_pack(count, scratch));
     uint64_t hash = hash_table_key(packed.p, packed.n);
     pthread_mutex_lock(&t->lock);
     struct sum *sum = sum_for(&t->sums, packed, hash);

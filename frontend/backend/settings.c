@@ -11,17 +11,17 @@
 #define WRITE_ARENA_BYTES (1024 * 1024)
 
 /* The kind and the name in lower case. Empty: no setting has such a name. */
-static struct slice cache_key(Pb__SettingKind kind, const char *name, uint8_t room[KEY_BYTES_MAX])
+static struct slice cache_key(Pb__SettingKind kind, const char *name, uint8_t scratch[KEY_BYTES_MAX])
 {
     size_t n = strlen(name);
     if (n == 0 || n >= KEY_BYTES_MAX) {
-        return slice_make(room, 0);
+        return slice_make(scratch, 0);
     }
-    room[0] = (uint8_t)kind;
+    scratch[0] = (uint8_t)kind;
     for (size_t i = 0; i < n; i++) {
-        room[1 + i] = ascii_lower((uint8_t)name[i]);
+        scratch[1 + i] = ascii_lower((uint8_t)name[i]);
     }
-    return slice_make(room, 1 + n);
+    return slice_make(scratch, 1 + n);
 }
 
 static const Pb__Setting *only_setting(const Pb__ReadSettingsResult *r)
@@ -62,8 +62,8 @@ static enum err settings_query(struct backend *b, Pb__SettingKind kind, const ch
 enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                       const Pb__Setting **out)
 {
-    uint8_t room[KEY_BYTES_MAX];
-    struct slice key = cache_key(kind, name, room);
+    uint8_t scratch[KEY_BYTES_MAX];
+    struct slice key = cache_key(kind, name, scratch);
     struct slice hit;
     if (key.n == 0 || !backend_has(b, FEATURE_QUEUE)) {
         *out = NULL;
@@ -83,12 +83,12 @@ enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name,
 
 enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)
 {
-    uint8_t room[KEY_BYTES_MAX];
+    uint8_t scratch[KEY_BYTES_MAX];
     struct backend_request call = {.method = METHOD_SETTING_SET, .message = &op->base};
     SCOPED_ARENA(arena, WRITE_ARENA_BYTES);
     SCOPED_REPLY(reply);
     enum err e = backend_call(b, &call, &arena, &reply);
     directory_written(b);
-    reply_cache_forget(b->settings, cache_key(op->setting->kind, op->setting->name, room));
+    reply_cache_forget(b->settings, cache_key(op->setting->kind, op->setting->name, scratch));
     return e;
 }

@@ -163,7 +163,7 @@ static enum err acquire_answer(struct dns *d, struct slice name, enum dns_type t
     return OK;
 }
 
-/* Each look-up that waits holds a fiber, and a stranger's servers decide for how long. */
+/* Each look-up that waits holds a fiber, and the sender's servers decide for how long. */
 static enum err answer_wait(struct dns *d, struct lookup_cache_item *item)
 {
     enum err e = ERR_OVERLOAD;

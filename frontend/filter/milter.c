@@ -218,12 +218,12 @@ static enum err send_body(struct dialogue *d)
     const struct spool *body = &d->mail->content->body;
     struct milter_packet answer = {.reply = MILTER_CONTINUE};
     struct slice piece = slice_str("");
-    SCOPED_BUF(room, MILTER_DATA_BYTES_MAX);
+    SCOPED_BUF(scratch, MILTER_DATA_BYTES_MAX);
     if (!milter_link_wants(&d->link, MILTER_STEP_BODY)) {
         return OK;
     }
     for (uint64_t at = 0; at < spool_bytes(body) && answer.reply == MILTER_CONTINUE; at += piece.n) {
-        TRY(spool_read(body, at, &room, &piece));
+        TRY(spool_read(body, at, &scratch, &piece));
         TRY(milter_link_request(&d->link, MILTER_STEP_BODY, piece, &answer));
         fiber_yield();
     }

@@ -6,23 +6,23 @@
 
 struct reading {
     const struct spooled_message *message;
-    struct buf *room;
+    struct buf *scratch;
 };
 
 static enum err read_spooled(void *user, uint64_t offset, struct slice *out)
 {
     const struct reading *r = user;
-    return spooled_read(r->message, offset, r->room, out);
+    return spooled_read(r->message, offset, r->scratch, out);
 }
 
 static enum err post_message(const struct filter_call *call, struct http_response *response, struct buf *why)
 {
     SCOPED_BUF(path, HTTP_URL_BYTES + sizeof("/checkv2"));
     SCOPED_BUF(fields, RSPAMD_FIELDS_BYTES_MAX);
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     TRY(buf_printf(&path, "%s/checkv2", call->path));
     TRY(rspamd_request_fields(call, &fields));
-    struct reading reading = {call->mail->content, &room};
+    struct reading reading = {call->mail->content, &scratch};
     const struct http_source source = {.bytes = spooled_bytes(reading.message), .read = read_spooled, .user = &reading};
     const struct http_request request = {.host_field = slice_str(call->server),
                                          .path = buf_slice(&path),

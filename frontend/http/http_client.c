@@ -117,8 +117,8 @@ static enum err read_response(const struct fetch *f)
 
 enum err http_field_add(struct buf *fields, const char *name, struct slice value)
 {
-    uint8_t *room;
-    TRY(buf_reserve(fields, strlen(name) + value.n + strlen(": \r\n"), &room));
+    uint8_t *scratch;
+    TRY(buf_reserve(fields, strlen(name) + value.n + strlen(": \r\n"), &scratch));
     TRY(buf_append_str(fields, name));
     TRY(buf_append_str(fields, ": "));
     for (size_t i = 0; i < value.n; i++) {

@@ -216,8 +216,8 @@ static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetc
 static enum err kept_fields(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, struct slice headers)
 {
     SCOPED_BUF(picked, PICKED_BYTES_MAX);
-    uint8_t *room;
-    TRY(buf_reserve(&picked, headers.n + 4, &room)); /* one allocation, where growing would take four */
+    uint8_t *scratch;
+    TRY(buf_reserve(&picked, headers.n + 4, &scratch)); /* one allocation, where growing would take four */
     TRY(msg_headers_select(headers, arg->section->names, arg->section->n_names, false, &picked));
     out_selected(run, arg, buf_slice(&picked));
     return OK;

@@ -36,14 +36,14 @@ static enum err mail_read_more(struct imap_mail *m, uint32_t bytes)
     return OK;
 }
 
-static enum err mail_read_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
+static enum err mail_read_body(void *user, uint64_t offset, struct buf *scratch, struct slice *out)
 {
     struct imap_mail *m = user;
     TRY(script_slot_expect(0)); /* a run that has got no large slot ends here */
     while (offset >= spool_bytes(&m->spooled.body) && m->read_bytes < m->bytes) {
         TRY(mail_read_more(m, READ_BYTES));
     }
-    return spool_read(&m->spooled.body, offset, room, out);
+    return spool_read(&m->spooled.body, offset, scratch, out);
 }
 
 /* APPEND takes a message that ends in the middle of a field. */
@@ -109,13 +109,13 @@ static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, str
 {
     const struct upload_commit_shard commit_shard = {.shard = m->s->account.shard, .account = m->s->account.id};
     struct slice piece;
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     TRY(msg_parser_new(&msg_limits_default, &w->parser));
     TRY(upload_begin(m->s->cfg->backend, &commit_shard, 1,
                      header.n + spooled_bytes(&m->spooled) - m->spooled.header.len, &w->upload));
     TRY(rewrite_add(w, header));
     for (uint64_t at = m->spooled.header.len; at < spooled_bytes(&m->spooled); at += piece.n) {
-        TRY(spooled_read(&m->spooled, at, &room, &piece));
+        TRY(spooled_read(&m->spooled, at, &scratch, &piece));
         TRY(rewrite_add(w, piece));
     }
     return OK;

@@ -134,9 +134,9 @@ static enum err body_survey(const struct spool *body, struct survey *out)
 {
     struct survey s = {.is_utf8 = true};
     struct slice piece = slice_make(NULL, 0);
-    SCOPED_BUF(room, PIECE_BYTES);
+    SCOPED_BUF(scratch, PIECE_BYTES);
     for (uint64_t at = 0; at < spool_bytes(body); at += piece.n) {
-        TRY(spool_read(body, at, &room, &piece));
+        TRY(spool_read(body, at, &scratch, &piece));
         for (size_t i = 0; i < piece.n; i++) {
             s.escapes += piece.p[i] >= 0x7f || piece.p[i] == '=' || (piece.p[i] < ' ' && !msg_is_space(piece.p[i]));
         }
@@ -168,10 +168,10 @@ static enum err waiting_end(struct downgrade *d, bool at_delimiter)
 {
     bool encodes = d->has_8bit || d->has_long_line || d->column > MSG_LINE_BYTES_MAX;
     struct slice piece = slice_make(NULL, 0);
-    SCOPED_BUF(room, 4 * PIECE_BYTES);
+    SCOPED_BUF(scratch, 4 * PIECE_BYTES);
     TRY(encodes ? encoding_begin(d) : emit_header(d, d->entity, d->entity->header));
     for (uint64_t at = 0; at < spool_bytes(&d->body); at += piece.n) {
-        TRY(spool_read(&d->body, at, &room, &piece));
+        TRY(spool_read(&d->body, at, &scratch, &piece));
         TRY(encodes ? emit_encoded(d, piece) : emit(d, piece));
         fiber_yield();
     }

@@ -51,10 +51,10 @@ enum err local_dmarc_setting(struct backend *b, const char *address, enum dmarc_
 
 static enum err hash_body(const struct spooled_message *mail, struct signatures *signatures)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     for (uint64_t at = 0; mail->state == SPOOLED_BODY && at < spool_bytes(&mail->body); at += piece.n) {
-        TRY(spool_read(&mail->body, at, &room, &piece));
+        TRY(spool_read(&mail->body, at, &scratch, &piece));
         signatures_write(signatures, piece);
         fiber_yield();
     }

@@ -120,22 +120,22 @@ uint64_t spool_bytes(const struct spool *s)
     return s->file_bytes + s->memory.len;
 }
 
-enum err spool_read(const struct spool *s, uint64_t offset, struct buf *room, struct slice *out)
+enum err spool_read(const struct spool *s, uint64_t offset, struct buf *scratch, struct slice *out)
 {
     uint8_t *p;
     if (offset >= s->file_bytes) {
         size_t from = (size_t)(offset - s->file_bytes);
-        *out = slice_sub(buf_slice(&s->memory), from, from + room->limit_bytes);
+        *out = slice_sub(buf_slice(&s->memory), from, from + scratch->limit_bytes);
         return OK;
     }
-    size_t wanted = (size_t)u64_min(room->limit_bytes, s->file_bytes - offset);
-    buf_reset(room);
-    TRY(buf_reserve(room, wanted, &p));
+    size_t wanted = (size_t)u64_min(scratch->limit_bytes, s->file_bytes - offset);
+    buf_reset(scratch);
+    TRY(buf_reserve(scratch, wanted, &p));
     ssize_t n = pread(s->fd, p, wanted, (off_t)offset);
     if (n <= 0) {
         return ERR_IO;
     }
-    buf_commit(room, (size_t)n);
-    *out = buf_slice(room);
+    buf_commit(scratch, (size_t)n);
+    *out = buf_slice(scratch);
     return OK;
 }

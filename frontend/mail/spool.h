@@ -36,9 +36,9 @@ void spool_fini(struct spool *s);
 /* ERR_FULL: the place or its disk has no room. ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err spool_write(struct spool *s, struct slice bytes);
 uint64_t spool_bytes(const struct spool *s);
-/* Some bytes from the offset on, and none at the end. They lie in the spool, or in `room`, whose limit says how many
+/* Some bytes from the offset on, and none at the end. They lie in the spool, or in `scratch`, whose limit says how many
  * are read. ERR_IO, ERR_NOMEM. */
-MUST_CHECK enum err spool_read(const struct spool *s, uint64_t offset, struct buf *room, struct slice *out);
+MUST_CHECK enum err spool_read(const struct spool *s, uint64_t offset, struct buf *scratch, struct slice *out);
 
 #ifdef __cplusplus
 }

@@ -53,9 +53,9 @@ static enum err header_line_take(struct spooled_message *h, struct slice *io_byt
 
 enum err spooled_write(struct spooled_message *h, struct slice bytes, struct slice *out_body)
 {
-    uint8_t *room;
+    uint8_t *scratch;
     if (h->header.cap == 0) {
-        TRY(buf_reserve(&h->header, USUAL_HEADER_BYTES, &room));
+        TRY(buf_reserve(&h->header, USUAL_HEADER_BYTES, &scratch));
     }
     while (h->state == SPOOLED_HEADER && bytes.n > 0) {
         TRY(header_line_take(h, &bytes));
@@ -77,7 +77,7 @@ uint64_t spooled_bytes(const struct spooled_message *h)
     return h->header.len + separator(h).n + spool_bytes(&h->body);
 }
 
-enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct buf *room, struct slice *out)
+enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct buf *scratch, struct slice *out)
 {
     if (offset < h->header.len) {
         *out = slice_sub(buf_slice(&h->header), offset, offset + SPOOLED_PIECE_BYTES);
@@ -88,7 +88,7 @@ enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct b
         *out = slice_sub(separator(h), offset, 2);
         return OK;
     }
-    return spool_read(&h->body, offset - separator(h).n, room, out);
+    return spool_read(&h->body, offset - separator(h).n, scratch, out);
 }
 
 struct spooled_message spooled_with_header(const struct spooled_message *h, struct slice header)

@@ -31,8 +31,9 @@ MUST_CHECK enum err spooled_write(struct spooled_message *h, struct slice bytes,
 /* Of the whole message. */
 uint64_t spooled_bytes(const struct spooled_message *h);
 /* At most SPOOLED_PIECE_BYTES of the whole message from the offset on, and none at the end. They lie in the message or
- * in `room`, a buf with the limit SPOOLED_PIECE_BYTES. ERR_IO, ERR_NOMEM. */
-MUST_CHECK enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct buf *room, struct slice *out);
+ * in `scratch`, a buf with the limit SPOOLED_PIECE_BYTES. ERR_IO, ERR_NOMEM. */
+MUST_CHECK enum err spooled_read(const struct spooled_message *h, uint64_t offset, struct buf *scratch,
+                                 struct slice *out);
 
 /* A view of the message with other fields, which only reads. It owns nothing, and must not be finished. */
 struct spooled_message spooled_with_header(const struct spooled_message *h, struct slice header);

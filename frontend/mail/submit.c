@@ -252,7 +252,7 @@ static bool is_own_mail(const struct submit *s, const struct submit_mail *mail)
 static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
 {
     TRY(find_charged(s, mail));
-    if (s->charged.id.v != 0) { /* strangers must not use up the room of a user who forwards */
+    if (s->charged.id.v != 0) { /* other senders must not use up the allowance of a user who forwards */
         row->mail.account = s->charged.id.v;
         row->mail.queued_bytes_max = s->cfg->limits.queued_bytes;
         row->message.flags &= ~QUEUE_FLAG_FORWARDED;

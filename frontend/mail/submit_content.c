@@ -132,11 +132,11 @@ static uint32_t return_path_bytes(struct slice header)
 
 static enum err content_take_spooled(struct submit_content *c, const struct spooled_message *mail)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     c->skip = return_path_bytes(buf_slice(&mail->header));
     for (uint64_t at = c->skip; at < spooled_bytes(mail); at += piece.n) {
-        TRY(spooled_read(mail, at, &room, &piece));
+        TRY(spooled_read(mail, at, &scratch, &piece));
         TRY(submit_content_write(c, piece));
         fiber_yield();
     }

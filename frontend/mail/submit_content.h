@@ -40,7 +40,7 @@ MUST_CHECK enum err submit_content_begin_signed(struct submit_content *c);
 /* Once its header is known; sets signing_domain. author_domain: of the address in From that the user may send with;
  * NULL: there is none. */
 MUST_CHECK enum err submit_content_set_author(struct submit_content *c, const char *user, const char *author_domain);
-/* Before the first byte of a stranger's message that leaves, with `verdicts` and `results` set. A seal is a courtesy to
+/* Before the first byte of an outside message that leaves, with `verdicts` and `results` set. A seal is a courtesy to
  * the next server, so mail that cannot be sealed leaves as it is. */
 void submit_content_begin_sealed(struct submit_content *c, const char *id);
 /* Never blocks. */

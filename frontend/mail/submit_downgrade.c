@@ -14,12 +14,12 @@ static struct slice return_path_of(const struct spooled_message *mail)
 
 enum err submit_downgrade_needed(const struct spooled_message *mail, bool *out)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     size_t column = 0;
     bool needed = false;
     for (uint64_t at = return_path_of(mail).n; !needed && at < spooled_bytes(mail); at += piece.n) {
-        TRY(spooled_read(mail, at, &room, &piece));
+        TRY(spooled_read(mail, at, &scratch, &piece));
         needed = !utf8_is_ascii(piece) || msg_has_long_line(piece, &column);
         fiber_yield();
     }
@@ -35,10 +35,10 @@ static enum err write_spooled(void *spooled, struct slice bytes)
 
 static enum err feed_spooled(struct downgrade *d, const struct spooled_message *mail)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     for (uint64_t at = return_path_of(mail).n; at < spooled_bytes(mail); at += piece.n) {
-        TRY(spooled_read(mail, at, &room, &piece));
+        TRY(spooled_read(mail, at, &scratch, &piece));
         TRY(downgrade_feed(d, piece));
         fiber_yield();
     }

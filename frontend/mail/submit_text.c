@@ -46,16 +46,16 @@ static enum err append_text(void *buf, struct slice bytes)
 }
 
 /* A later conversion would break the signature. */
-static enum err text_to_sign(const struct submit_text *t, const struct submit_rcpts *to, struct buf *room,
+static enum err text_to_sign(const struct submit_text *t, const struct submit_rcpts *to, struct buf *scratch,
                              struct slice *out)
 {
-    const struct downgrade_config config = {.write = append_text, .user = room, .place = t->spool, .utf8 = true};
+    const struct downgrade_config config = {.write = append_text, .user = scratch, .place = t->spool, .utf8 = true};
     if (t->spool == NULL || t->author == NULL || !submit_rcpts_leave(to)) {
         *out = t->text;
         return OK;
     }
     TRY(downgrade_whole(&config, t->text));
-    *out = buf_slice(room);
+    *out = buf_slice(scratch);
     return OK;
 }
 

@@ -53,11 +53,11 @@ enum err upload_spooled(struct backend *b, const struct upload_commit_shard *com
                         struct backend_reply *out)
 {
     SCOPED(whole_fini) struct whole w = {NULL, NULL};
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     TRY(whole_begin(&w, b, commit_shard, spooled_bytes(mail)));
     for (uint64_t at = 0; at < spooled_bytes(mail); at += piece.n) {
-        TRY(spooled_read(mail, at, &room, &piece));
+        TRY(spooled_read(mail, at, &scratch, &piece));
         TRY(whole_write(&w, piece));
     }
     return whole_commit(&w, req, arena, out);

@@ -1,4 +1,4 @@
-/* From a command's words to its descriptor, and the arguments that the descriptor asks for. */
+/* Finds a command's descriptor, and checks the arguments against it. */
 #include <stdio.h>
 
 #include "frontend/managesieve/managesieve_session.h"

@@ -1,4 +1,4 @@
-/* What the commands on scripts share: compiling, the log of changes, and the memory that scripts may take. */
+/* Shared by the commands on scripts: compiling, the log of changes, and the memory that scripts may take. */
 #include <stdio.h>
 
 #include "frontend/managesieve/managesieve_session.h"

@@ -1,4 +1,4 @@
-/* Who the client is: the socket's peer, until a balancer's PROXY header or a session tells another address. */
+/* The client's address: the socket's peer, until a balancer's PROXY header or a session tells another address. */
 #include <sys/socket.h>
 
 #include "frontend/net/conn_internal.h"

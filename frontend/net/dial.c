@@ -293,9 +293,9 @@ static enum err take_received(struct dial *d)
         buf_consume(&d->raw, some.n);
         return OK;
     }
-    uint8_t *room;
-    TRY(buf_reserve(&d->in, n, &room));
-    enum err err = tls_session_read(d->tls, room, n, &n);
+    uint8_t *scratch;
+    TRY(buf_reserve(&d->in, n, &scratch));
+    enum err err = tls_session_read(d->tls, scratch, n, &n);
     if (err == ERR_CLOSED) {
         return dial_lost(d, 0);
     }

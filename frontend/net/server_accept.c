@@ -151,7 +151,7 @@ static void accept_admit(struct server_socket *ss, int fd, const struct sockaddr
     }
 }
 
-/* Whoever may send a PROXY header can claim any address, so not a byte of a stranger is read. */
+/* Whoever may send a PROXY header can claim any address, so nothing is read from an untrusted peer. */
 static void untrusted_refuse(const struct server_socket *ss, int fd, const struct sockaddr_storage *peer)
 {
     static uint64_t logged_ms;

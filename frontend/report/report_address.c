@@ -29,7 +29,7 @@ void report_addresses_add(struct report_addresses *to, const char *address)
     }
 }
 
-static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], struct slice *out)
+static enum err percent_decode(struct slice text, uint8_t scratch[URI_BYTES_MAX], struct slice *out)
 {
     size_t n = 0;
     for (size_t i = 0; i < text.n; i++) {
@@ -37,30 +37,30 @@ static enum err percent_decode(struct slice text, uint8_t room[URI_BYTES_MAX], s
             return ERR_INVAL;
         }
         if (text.p[i] != '%') {
-            room[n++] = text.p[i];
+            scratch[n++] = text.p[i];
             continue;
         }
         int octet = hex_octet(text, i + 1);
         if (octet < 0) {
             return ERR_INVAL;
         }
-        room[n++] = (uint8_t)octet;
+        scratch[n++] = (uint8_t)octet;
         i += 2;
     }
-    *out = slice_make(room, n);
+    *out = slice_make(scratch, n);
     return OK;
 }
 
 /* "mailto:" address ["?" fields] ["!" size]. Both ends are ignored; the size is of RFC 7489. */
 static enum err uri_parse(struct slice uri, struct arena *arena, const char **out)
 {
-    uint8_t room[URI_BYTES_MAX];
+    uint8_t scratch[URI_BYTES_MAX];
     struct slice address;
     if (!slice_ieq_str(piece_cut(&uri, ':'), "mailto")) {
         return ERR_INVAL;
     }
     uri = piece_cut(&uri, '!');
-    TRY(percent_decode(piece_take(&uri, '?'), room, &address));
+    TRY(percent_decode(piece_take(&uri, '?'), scratch, &address));
     return report_address_parse(address, arena, out);
 }
 

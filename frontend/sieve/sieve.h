@@ -51,9 +51,9 @@ struct sieve_message {
     struct slice header; /* the fields, each with its CRLF, without the empty line */
     uint64_t body_bytes; /* behind the empty line */
     bool has_body;       /* there is an empty line */
-    /* Some bytes of the body from the offset on, and none at its end. They lie in `room`, a buf with the limit
+    /* Some bytes of the body from the offset on, and none at its end. They lie in `scratch`, a buf with the limit
      * SIEVE_PIECE_BYTES, or elsewhere, until the next call. */
-    enum err (*read)(void *user, uint64_t offset, struct buf *room, struct slice *out);
+    enum err (*read)(void *user, uint64_t offset, struct buf *scratch, struct slice *out);
     void *user;
 };
 

@@ -1,4 +1,4 @@
-/* What commands can ask of their call. */
+/* The accessors by which a command reads its call. */
 #include "frontend/sieve/mail/mail.h"
 #include "frontend/sieve/sieve_compiler.h"
 #include "frontend/sieve/sieve_machine.h"

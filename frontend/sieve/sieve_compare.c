@@ -108,7 +108,7 @@ static enum err matcher_make(struct sieve_call *call, struct sieve_match how, co
     return sieve_matcher_new(how, keys, n_keys, &call->eval->budget, &call->compare->matcher, out_why);
 }
 
-/* A variable may hold what a stranger has written, so a wrong expression is left out and does not end the script. */
+/* A variable may hold text from the message, so a wrong expression is left out and does not end the script. */
 static enum err matcher_of_sound_keys(struct sieve_call *call, struct sieve_match how,
                                       const struct sieve_argument *keys, const char **out_why)
 {

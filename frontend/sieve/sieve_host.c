@@ -61,11 +61,11 @@ static void host_trace(void *user, const struct sieve_script *script, uint32_t l
     machine->job->host->trace(machine->job->host->user, script, line, text);
 }
 
-static enum err host_body(void *user, uint64_t offset, struct buf *room, struct slice *out)
+static enum err host_body(void *user, uint64_t offset, struct buf *scratch, struct slice *out)
 {
     struct sieve_machine *machine = user;
     const struct sieve_message *message = machine->job->message;
-    enum err err = message->read(message->user, offset, room, out);
+    enum err err = message->read(message->user, offset, scratch, out);
     if (err != OK) {
         machine->host_error = err;
     }

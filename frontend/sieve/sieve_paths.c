@@ -1,4 +1,4 @@
-/* What a program can do with any message. Jumps only go forward, so one pass follows all paths. */
+/* Finds the actions that a program can reach, for any message. Jumps only go forward, so one pass follows all paths. */
 #include "frontend/sieve/sieve_program.h"
 #include "proto/base/scope.h"
 

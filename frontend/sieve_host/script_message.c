@@ -2,10 +2,10 @@
 
 #include "frontend/sieve_host/script_slot.h"
 
-static enum err read_spool(void *user, uint64_t offset, struct buf *room, struct slice *out)
+static enum err read_spool(void *user, uint64_t offset, struct buf *scratch, struct slice *out)
 {
     TRY(script_slot_expect(0)); /* a run that has got no large slot ends here, and not after all its tests */
-    return spool_read(user, offset, room, out);
+    return spool_read(user, offset, scratch, out);
 }
 
 struct sieve_message script_message_of(const struct spooled_message *mail)

@@ -102,9 +102,9 @@ static enum err commit_with_version(const struct script_pending *pending_ids, co
                                     Pb__Outcome *outcome, const struct script_version *v)
 {
     struct spooled_message content;
-    SCOPED(spooled_fini) struct spooled_message room;
-    spooled_init(&room, pending_ids->plan->mail->cfg->spool);
-    TRY(script_plan_content(pending_ids->plan, v, &room, &content));
+    SCOPED(spooled_fini) struct spooled_message scratch;
+    spooled_init(&scratch, pending_ids->plan->mail->cfg->spool);
+    TRY(script_plan_content(pending_ids->plan, v, &scratch, &content));
     return commit_outcome(pending_ids, account, outcome, &content, SUBMIT_REDIRECT);
 }
 

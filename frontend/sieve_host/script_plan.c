@@ -228,16 +228,16 @@ enum err script_plan_version(struct script_plan *p, struct slice header, struct 
     return OK;
 }
 
-enum err script_plan_content(const struct script_plan *p, const struct script_version *v, struct spooled_message *room,
-                             struct spooled_message *out)
+enum err script_plan_content(const struct script_plan *p, const struct script_version *v,
+                             struct spooled_message *scratch, struct spooled_message *out)
 {
     const struct spooled_message mail = spooled_with_header(p->mail->content, v->header);
     if (!v->downgraded) {
         *out = mail;
         return OK;
     }
-    TRY(submit_downgrade(&mail, (p->mail->flags & QUEUE_FLAG_UTF8) != 0, room));
-    *out = *room;
+    TRY(submit_downgrade(&mail, (p->mail->flags & QUEUE_FLAG_UTF8) != 0, scratch));
+    *out = *scratch;
     return OK;
 }
 

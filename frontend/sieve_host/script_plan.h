@@ -48,10 +48,10 @@ struct script_plan {
 MUST_CHECK enum err script_plan_make(struct script_plan *p, const struct sieve_result *result);
 /* The version with this header; a new one if there is none. ERR_LIMIT: there are too many. */
 MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice header, struct script_version **out);
-/* The version's message. It is a view that owns nothing (spooled_with_header), of the plan's message or of `room`,
+/* The version's message. It is a view that owns nothing (spooled_with_header), of the plan's message or of `scratch`,
  * which the caller has made with spooled_init. */
 MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v,
-                                        struct spooled_message *room, struct spooled_message *out);
+                                        struct spooled_message *scratch, struct spooled_message *out);
 /* Adds a copy to an outcome. action NULL: it is a copy of a generated message, which a keep puts into INBOX. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);

@@ -63,9 +63,9 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     const struct script_mail *m = p->mail;
     const struct spooled_message mail = spooled_with_header(m->content, v->header);
     struct spooled_message leaving;
-    SCOPED(spooled_fini) struct spooled_message room;
-    spooled_init(&room, m->cfg->spool);
-    TRY(script_plan_content(p, v, &room, &leaving));
+    SCOPED(spooled_fini) struct spooled_message scratch;
+    spooled_init(&scratch, m->cfg->spool);
+    TRY(script_plan_content(p, v, &scratch, &leaving));
     const struct submit_redirect redirect = {.id = m->id,
                                              .owner = p->host->account->name,
                                              .login = m->login,

@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-/* What one process may write in a day for the forwards of one domain. Strangers choose the senders, and without this
+/* What one process may write in a day for the forwards of one domain. Outsiders choose the senders, and without this
  * share one of them could use up the directory's room for all domains. */
 #define SRS_SENDERS_DOMAIN_DAY_MAX 5000
 

@@ -172,10 +172,10 @@ static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard,
 
 static enum err upload_waiting(struct smtp_body *b)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     for (uint64_t at = 0; !b->lost && at < spooled_bytes(&b->waiting); at += piece.n) {
-        TRY(spooled_read(&b->waiting, at, &room, &piece));
+        TRY(spooled_read(&b->waiting, at, &scratch, &piece));
         TRY(parse_and_upload(b, piece));
         fiber_yield();
     }
@@ -211,12 +211,12 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
     enum err err = body_finish(b);
     for (uint32_t i = 0; i < b->session->envelope.n_commit_shards; i++) {
         SCOPED_ARENA(arena, REQUEST_BYTES_MAX);
-        enum err commit_shard = err;
-        if (commit_shard == OK) {
-            commit_shard = deliver_commit_shard(b, i, outgoing, &arena);
+        enum err shard_err = err;
+        if (shard_err == OK) {
+            shard_err = deliver_commit_shard(b, i, outgoing, &arena);
         }
-        if (commit_shard != OK) {
-            smtp_envelope_settle(&b->session->envelope, i, commit_shard, NULL);
+        if (shard_err != OK) {
+            smtp_envelope_settle(&b->session->envelope, i, shard_err, NULL);
         }
     }
     smtp_sieve_end(b->session);

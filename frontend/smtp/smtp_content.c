@@ -283,8 +283,8 @@ static enum err keep_content(struct smtp_content *c, struct slice bytes)
         return pass_on(c, bytes);
     }
     SCOPED_BUF(filtered, bytes.n + FIELDS_BYTES_MAX + SMTP_HEAD_EXTRA_BYTES);
-    uint8_t *room;
-    TRY(buf_reserve(&filtered, bytes.n, &room)); /* or it grows line by line */
+    uint8_t *scratch;
+    TRY(buf_reserve(&filtered, bytes.n, &scratch)); /* or it grows line by line */
     TRY(smtp_head_feed(&c->head, bytes, &filtered));
     return write_filtered(c, buf_slice(&filtered));
 }
@@ -311,7 +311,7 @@ static enum err finish_header(struct smtp_content *c)
 
 static enum err write_spooled(struct smtp_content *c)
 {
-    SCOPED_BUF(room, SPOOLED_PIECE_BYTES);
+    SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
     c->outgoing.verdicts = smtp_inspect_verdicts(&c->inspect);
     c->outgoing.results = buf_slice(&c->inspect.results);
@@ -320,7 +320,7 @@ static enum err write_spooled(struct smtp_content *c)
     }
     TRY(write_trace(c));
     for (uint64_t at = 0; takes_more(c) && at < spooled_bytes(&c->inspect.mail); at += piece.n) {
-        TRY(spooled_read(&c->inspect.mail, at, &room, &piece));
+        TRY(spooled_read(&c->inspect.mail, at, &scratch, &piece));
         TRY(write_incoming(c, piece));
         fiber_yield();
     }

@@ -1,4 +1,4 @@
-/* From an envelope to the local part of a request, and from its result back. */
+/* Fills a request's local recipients from an envelope, and records its result there. */
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/smtp/smtp_envelope_internal.h"
 

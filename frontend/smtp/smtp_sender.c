@@ -68,7 +68,7 @@ static bool stays_in_own_domain(const struct smtp_session *s)
     return stays;
 }
 
-/* Mail of another customer may be passed on as a stranger's may, if the user says so. ERR_PERM: it may not. */
+/* Mail of another customer may be passed on as outside mail may, if the user says so. ERR_PERM: it may not. */
 static enum err check_passed_on(struct smtp_session *s, const struct smtp_head_people *people)
 {
     const char *reverse_path = s->envelope.reverse_path;

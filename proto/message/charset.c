@@ -215,7 +215,7 @@ static enum err flush_iconv(iconv_t cd, struct buf *out)
 }
 
 /* The same character in Shift_JIS. Empty: the text begins with none of JIS X 0208, nor with a half-width kana. */
-static struct slice as_shift_jis(struct slice in, uint8_t first, uint8_t room[2])
+static struct slice as_shift_jis(struct slice in, uint8_t first, uint8_t scratch[2])
 {
     unsigned row = (unsigned)in.p[0] - first;
     if (row >= 94 && in.p[0] >= 0xa1 && in.p[0] <= 0xdf) {
@@ -225,19 +225,19 @@ static struct slice as_shift_jis(struct slice in, uint8_t first, uint8_t room[2]
         return slice_sub(in, 0, 0);
     }
     unsigned trail = row % 2 * 94 + in.p[1] - first;
-    room[0] = (uint8_t)(row / 2 + 0x81 + 0x40u * (row / 62));
-    room[1] = (uint8_t)(trail + 0x40 + (trail >= 0x3f));
-    return slice_make(room, 2);
+    scratch[0] = (uint8_t)(row / 2 + 0x81 + 0x40u * (row / 62));
+    scratch[1] = (uint8_t)(trail + 0x40 + (trail >= 0x3f));
+    return slice_make(scratch, 2);
 }
 
 /* Converts the first character by the extension. *out_bytes: its length; 0: it is unknown there too. */
 static enum err put_extended(struct msg_charset *c, struct slice in, struct buf *out, size_t *out_bytes)
 {
-    uint8_t room[2];
+    uint8_t scratch[2];
     struct slice character = slice_sub(in, 0, 1 + (size_t)(in.p[0] > 0x80));
     int why;
     if (c->extension->jis_first != 0) {
-        character = as_shift_jis(in, c->extension->jis_first, room);
+        character = as_shift_jis(in, c->extension->jis_first, scratch);
     }
     *out_bytes = 0;
     if (character.n == 0) {

@@ -222,7 +222,7 @@ static const char *without_vendor(const char *key)
 
 /* What all spellings of a label have in common: its letters and digits, without "x-", IANA's "cs", a vendor and zeros
  * at the front. A label that is too long is cut, and no key is that long. */
-static const char *label_key(struct slice label, char room[KEY_BYTES])
+static const char *label_key(struct slice label, char scratch[KEY_BYTES])
 {
     size_t n = 0;
     while (slice_istarts_with(label, "x-") || slice_istarts_with(label, "x_")) {
@@ -231,11 +231,11 @@ static const char *label_key(struct slice label, char room[KEY_BYTES])
     for (size_t i = 0; i < label.n && label.p[i] != '*' && n + 1 < KEY_BYTES; i++) {
         char c = (char)ascii_lower(label.p[i]);
         if (is_digit(c) || (c >= 'a' && c <= 'z')) {
-            room[n++] = c;
+            scratch[n++] = c;
         }
     }
-    room[n] = '\0';
-    const char *key = room;
+    scratch[n] = '\0';
+    const char *key = scratch;
     if (strncmp(key, "cs", 2) == 0) {
         key += 2;
     }
@@ -250,9 +250,9 @@ static int label_compare(const void *key, const void *row)
 
 const char *msg_charset_name(struct slice label)
 {
-    char room[KEY_BYTES];
+    char scratch[KEY_BYTES];
     const struct label *row =
-        bsearch(label_key(label, room), labels, sizeof(labels) / sizeof(labels[0]), sizeof(*row), label_compare);
+        bsearch(label_key(label, scratch), labels, sizeof(labels) / sizeof(labels[0]), sizeof(*row), label_compare);
     if (row == NULL) {
         return NULL;
     }

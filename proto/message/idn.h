@@ -12,7 +12,7 @@
 extern "C" {
 #endif
 
-/* Longer names are ERR_INVAL: DNS has none, and the text comes from strangers. */
+/* Longer names are ERR_INVAL: DNS has none, and the text is untrusted. */
 #define IDN_DOMAIN_BYTES_MAX 1024
 
 /* Whether it has two spellings: a label begins with "xn--", or something is not ASCII. */

@@ -43,13 +43,13 @@ static void lz4_load(struct pack_encoder *e)
 
 static bool encoder_init(struct pack_encoder *e)
 {
-    uint8_t *room;
+    uint8_t *scratch;
     lz4_load(e);
     buf_init(&e->unpacked, PACK_RECORD_RAW_MAX);
     e->zstd_small = ZSTD_createCCtx();
     e->zstd_large = ZSTD_createCCtx();
     return zstd_set_short_head(e->zstd_small) && zstd_set_small(e->zstd_small) && zstd_set_short_head(e->zstd_large) &&
-           zstd_set_large(e->zstd_large) && buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &room) == OK &&
+           zstd_set_large(e->zstd_large) && buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &scratch) == OK &&
            pack_decoder_new(&e->decoder) == OK;
 }
 

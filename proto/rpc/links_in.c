@@ -1,4 +1,4 @@
-/* What we accept: one I/O thread for all connections. */
+/* The links that we accept, with one I/O thread for all connections. */
 #include <errno.h>
 #include <string.h>
 
@@ -21,7 +21,7 @@ struct links_accepted {
     struct list node;
     struct rpc_links *links;
     struct rpc_stream *stream;
-    struct links_node *peer; /* NULL: a stranger, no hello yet */
+    struct links_node *peer; /* NULL: unidentified, no hello yet */
     enum rpc_lane lane;
     struct rpc_ip ip;
     uint64_t hello_until_ms;
@@ -242,7 +242,7 @@ static const struct rpc_stream_ops accepted_ops = {.on_frame = accepted_frame};
 
 /* --- accepting --- */
 
-/* When all places are taken the stranger that has waited longest gives way. */
+/* When all places are taken the unidentified connection that has waited longest gives way. */
 static void place_make(struct rpc_links *l)
 {
     LIST_FOREACH (it, &l->accepted) {

@@ -16,7 +16,7 @@
 #include "proto/rpc/socket.h"
 
 #if NNG_MAJOR_VERSION != 1 || NNG_MINOR_VERSION < 5 || NNG_MINOR_VERSION > 12
-#error "The private functions that nng_dial.c, nng_mend.c and nng_tasks.c use are those of nng 1.5 to 1.12."
+#error "The private functions that nng_dial.c, nng_patch.c and nng_tasks.c use are those of nng 1.5 to 1.12."
 #endif
 
 #define TICK_MS 20

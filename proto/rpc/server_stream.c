@@ -49,7 +49,7 @@ struct peer {
     struct rpc_stream *stream;
     struct port *port;
     struct rpc_peer who;     /* does not change after its greeting */
-    uint64_t greet_until_ms; /* a stranger: no greeting inside TLS yet. 0: none. The I/O thread's. */
+    uint64_t greet_until_ms; /* unidentified: no greeting inside TLS yet. 0: none. The I/O thread's. */
     bool pub;
     bool greeted;
     bool closed;
@@ -377,7 +377,7 @@ static void peer_run(struct peer *p, bool hangup)
     if (why != NULL && !p->closed) {
         rpc_refusal_log(&p->port->refusal, "rpc.refused", p->port->url, why);
     }
-    peer_known(p); /* the limit for strangers is over */
+    peer_known(p); /* the limit for unidentified peers is over */
     (void)pthread_mutex_lock(&ss->mutex);
     p->closed = true;
     (void)pthread_mutex_unlock(&ss->mutex);

@@ -143,10 +143,10 @@ static enum err add_ranges(struct copy_out *c, struct copy_walk *w)
 /* Adds the row of a key as it is now, or that it is gone. */
 static enum err add_current(const struct group *g, struct copy_out *c, struct kv_txn *t, struct slice rest)
 {
-    uint8_t room[KV_KEY_BYTES_MAX];
+    uint8_t scratch[KV_KEY_BYTES_MAX];
     struct slice row = {NULL, 0};
     bool found;
-    TRY(row_optional(kv_get(t, key_with_replica(g->replica, rest, room), &row), &found));
+    TRY(row_optional(kv_get(t, key_with_replica(g->replica, rest, scratch), &row), &found));
     return copy_row_put(&c->rows, rest, row, found ? 0 : COPY_ROW_GONE);
 }
 

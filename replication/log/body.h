@@ -35,9 +35,9 @@ static inline size_t body_chunk_full(uint32_t chunk)
 MUST_CHECK enum err repl_body_read(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
                                    uint64_t off, size_t n, struct buf *out);
 /* The first REPL_BODY_CHUNK_DATA bytes of a body that is not staged, or all of a shorter one: where they lie in the
- * store, or gathered in `room`. ERR_NOTFOUND, ERR_CORRUPT. */
+ * store, or gathered in `scratch`. ERR_NOTFOUND, ERR_CORRUPT. */
 MUST_CHECK enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
-                                    uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out);
+                                    uint8_t scratch[BODY_SHORT_BYTES_MAX], struct slice *out);
 
 /* A piece of a staged body. Its bytes are body (index, REPL_ORDINAL_PIECE). */
 struct repl_piece {

@@ -75,7 +75,7 @@ enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out
 
 /* The cursor stands at the first of them. */
 static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice row,
-                             uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out)
+                             uint8_t scratch[BODY_SHORT_BYTES_MAX], struct slice *out)
 {
     struct repl_key next = {.n = (uint8_t)key.n};
     size_t n = 0;
@@ -83,7 +83,7 @@ static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice
     for (bool more = true; more && slice_eq(key, key_slice(&next));) {
         struct slice data;
         TRY(body_chunk_decode(key, row, &data));
-        memcpy(room + n, data.p, data.n);
+        memcpy(scratch + n, data.p, data.n);
         n += data.n;
         if (data.n < BODY_SHORT_DATA || n == BODY_SHORT_BYTES_MAX) {
             break;
@@ -91,12 +91,12 @@ static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice
         put_be32(next.b + KEY_BODY_BYTES, chunk_of(key) + 1);
         TRY(row_optional(kv_cursor_next(c, &key, &row), &more));
     }
-    *out = slice_make(room, n);
+    *out = slice_make(scratch, n);
     return OK;
 }
 
 enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
-                         uint8_t room[BODY_SHORT_BYTES_MAX], struct slice *out)
+                         uint8_t scratch[BODY_SHORT_BYTES_MAX], struct slice *out)
 {
     uint32_t replica = get_be32(prefix);
     struct repl_key first = key_chunk(replica, index, ordinal, 0);
@@ -106,7 +106,7 @@ enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t ind
     TRY(kv_cursor_open(t, &c));
     TRY(kv_cursor_seek(c, key_slice(&first), &key, &row));
     if (is_chunk(key, replica, index, ordinal, BODY_SHORT_FIRST)) {
-        return gather_short(c, key, row, room, out);
+        return gather_short(c, key, row, scratch, out);
     }
     if (!slice_eq(key, key_slice(&first))) {
         return ERR_NOTFOUND;

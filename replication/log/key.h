@@ -64,11 +64,11 @@ static inline struct slice key_without_replica(struct slice key)
     return slice_sub(key, KEY_REPLICA_BYTES, key.n);
 }
 
-static inline struct slice key_with_replica(uint32_t replica, struct slice rest, uint8_t room[KV_KEY_BYTES_MAX])
+static inline struct slice key_with_replica(uint32_t replica, struct slice rest, uint8_t scratch[KV_KEY_BYTES_MAX])
 {
-    put_be32(room, replica);
-    memcpy(room + KEY_REPLICA_BYTES, rest.p, rest.n);
-    return slice_make(room, KEY_REPLICA_BYTES + rest.n);
+    put_be32(scratch, replica);
+    memcpy(scratch + KEY_REPLICA_BYTES, rest.p, rest.n);
+    return slice_make(scratch, KEY_REPLICA_BYTES + rest.n);
 }
 
 static inline struct slice key_slice(const struct repl_key *k)

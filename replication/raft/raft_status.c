@@ -1,4 +1,4 @@
-/* How a server stands: what the driver's caller may ask between steps. */
+/* The state of a Raft server, which the driver's caller may read between steps. */
 #include "proto/base/minmax.h"
 #include "replication/raft/raft_driver_internal.h"
 

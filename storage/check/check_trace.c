@@ -1,4 +1,4 @@
-/* What is kept about mail that has left: traces, and the directory's counters. */
+/* Checks the traces of mail that has left, and the directory's counters. */
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/send_totals.h"

@@ -195,14 +195,14 @@ enum err annotation_copy_all(struct annotation_place from, uint32_t to_node)
 {
     struct annotation_place to = {.store = from.store, .account = from.account, .node = to_node};
     struct annotation_use totals;
-    uint8_t room[METADATA_NAME_BYTES_MAX]; /* a put may move what lies in the store */
-    struct slice name = slice_make(room, 0);
+    uint8_t scratch[METADATA_NAME_BYTES_MAX]; /* a put may move what lies in the store */
+    struct slice name = slice_make(scratch, 0);
     struct slice next;
     enum err e;
     SCOPED_BUF(value, SIZE_MAX / 2);
     TRY(totals_with_copy(from, &totals));
     while ((e = annotation_next(from, slice_make(NULL, 0), name, &next)) == OK) {
-        memcpy(room, next.p, next.n);
+        memcpy(scratch, next.p, next.n);
         name.n = next.n;
         buf_reset(&value);
         TRY(store_required(annotation_get(from, name, &value)));

@@ -42,13 +42,13 @@ struct blob {
     struct body_ref ref;
     struct slice first; /* its first bytes, which are all of most blobs */
     struct pack_blob head;
-    uint8_t room[BODY_SHORT_BYTES_MAX];
+    uint8_t scratch[BODY_SHORT_BYTES_MAX];
 };
 
 static enum err blob_open(const struct store *s, struct body_ref ref, struct blob *out)
 {
     out->ref = ref;
-    TRY(repl_body_start(s->t, s->prefix, ref.index, ref.ordinal, out->room, &out->first));
+    TRY(repl_body_start(s->t, s->prefix, ref.index, ref.ordinal, out->scratch, &out->first));
     uint64_t stored_bytes = out->first.n;
     if (stored_bytes == REPL_BODY_CHUNK_DATA) {
         TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &stored_bytes));
@@ -65,9 +65,9 @@ static enum err frame_bytes(const struct store *s, const struct blob *b, const s
         *out = slice_sub(b->first, frame->stored_off, end);
         return OK;
     }
-    struct buf *room = frame_reader_room(reader);
-    TRY(stored_read(s, b->ref, frame->stored_off, frame->stored_bytes, room));
-    *out = buf_slice(room);
+    struct buf *scratch = frame_reader_room(reader);
+    TRY(stored_read(s, b->ref, frame->stored_off, frame->stored_bytes, scratch));
+    *out = buf_slice(scratch);
     return OK;
 }
 

@@ -6,7 +6,7 @@
 
 struct frame_reader {
     struct pack_decoder *decoder;
-    struct buf room;
+    struct buf scratch;
     struct pack_frame kept; /* raw_bytes 0: none */
     uint8_t kept_stored[PACK_FRAME_STORED_MAX];
     uint8_t kept_octets[PACK_FRAME_RAW_MAX];
@@ -20,7 +20,7 @@ static void frame_reader_free(void *reader)
 {
     struct frame_reader *r = reader;
     pack_decoder_free(r->decoder);
-    buf_fini(&r->room);
+    buf_fini(&r->scratch);
     mem_free(r);
 }
 
@@ -35,7 +35,7 @@ static enum err frame_reader_new(struct frame_reader **out)
     if (r == NULL) {
         return ERR_NOMEM;
     }
-    buf_init(&r->room, PACK_FRAME_STORED_MAX);
+    buf_init(&r->scratch, PACK_FRAME_STORED_MAX);
     if (pack_decoder_new(&r->decoder) != OK || pthread_setspecific(key, r) != 0) {
         frame_reader_free(r);
         return ERR_NOMEM;
@@ -59,8 +59,8 @@ enum err frame_reader_of_thread(struct frame_reader **out)
 
 struct buf *frame_reader_room(struct frame_reader *r)
 {
-    buf_reset(&r->room);
-    return &r->room;
+    buf_reset(&r->scratch);
+    return &r->scratch;
 }
 
 static bool is_kept(const struct frame_reader *r, const struct pack_frame *frame, struct slice stored)

@@ -15,7 +15,7 @@ static enum err work_item_read_body(struct work_item *item, const struct store *
     TRY(email_get(s, id.account, id.email, &email));
     enum err e = content_read(s, &email, 0, email.body_bytes, &item->body);
     if (e == ERR_CORRUPT) {
-        return OK; /* the relay asks for the body and fails with this parcel, instead of the queue standing still */
+        return OK; /* the relay asks for the body and fails with this parcel, instead of the whole queue stalling */
     }
     TRY(e);
     item->work.body = pb_bytes(buf_slice(&item->body));

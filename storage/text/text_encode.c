@@ -1,4 +1,4 @@
-/* From a builder to the content of a segment. */
+/* Encodes a builder as the content of a segment. */
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/text/text_block.h"

@@ -1,4 +1,4 @@
-/* From a segment back into a builder, without the emails that are gone. No mail is read. */
+/* Reads a segment back into a builder, without the emails that are gone. No mail is read. */
 #include "proto/base/scope.h"
 #include "storage/text/text_block.h"
 #include "storage/text/text_builder.h"

@@ -1,4 +1,4 @@
-/* What is to be done for an account, and the change that does it. */
+/* Decides an account's next step of indexing, and makes its change. */
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"

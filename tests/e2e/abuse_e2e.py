@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Limits, DNS lists, greylisting, greeting delay and tarpit, on several frontends of one storage node. Each test has networks of its own."""
+"""Limits, DNSBLs, greylisting, greeting delay and tarpit, on several frontends of one storage node. Each test has networks of its own."""
 
 import base64
 import select

@@ -115,13 +115,13 @@ class AtOnce(Case):
         self.assertEqual(header.get_content().split(), ["From:", STRANGER, "Subject:", "a", "letter"])
 
     def test_mail_of_an_alias_is_held_until_the_operator_releases_it(self):
-        self.remote.rules.append(Rule("RCPT", "550 5.7.1 not now", match="<mended"))
-        self.receive(STRANGER, self.alias("nobodys", "mended@far.test"))
-        self.wait_held("mended@far.test")
+        self.remote.rules.append(Rule("RCPT", "550 5.7.1 not now", match="<fixed"))
+        self.receive(STRANGER, self.alias("nobodys", "fixed@far.test"))
+        self.wait_held("fixed@far.test")
         eventually(lambda: metric(self.server, "queue_undeliverable") >= 1, "the gauge")
         self.remote.rules.pop()
-        self.server.ctl("queue", "release", "--to", "mended@far.test")
-        self.assertIn(CONTENT.encode(), self.left_for("mended@far.test").data)
+        self.server.ctl("queue", "release", "--to", "fixed@far.test")
+        self.assertIn(CONTENT.encode(), self.left_for("fixed@far.test").data)
 
     def test_a_dsn_that_is_refused_causes_nothing(self):
         user = self.forwarder("twice")

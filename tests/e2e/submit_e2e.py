@@ -142,7 +142,7 @@ class RepliesFromUsers(ScriptCase):
     settings = {"sieve.reply_sender": "user"}
 
     def test_a_vacation_reply_and_a_refusal_have_their_author_as_sender(self) -> None:
-        away, grumpy, correspondent = self.user("away", 'vacation "Back soon.";'), self.user("grumpy", 'reject "No.";'), self.user("asker")
+        away, grumpy, correspondent = self.user("away", 'vacation "Back soon.";'), self.user("grumpy", 'reject "No.";'), self.user("writer")
         self.deliver(away, make_message(STRANGER, f"To: {away}\r\n"), STRANGER)
         reply = self.left_for(STRANGER)
         self.assertEqual((reply.sender, reply.rcpt_parameters[STRANGER]), (away, {"NOTIFY": "NEVER"}))
@@ -164,7 +164,7 @@ class WithoutRelay(ScriptCase):
         return re.search(rf"(?m)^{name} (\d+)", self.server.get("/metrics")[1])[1]
 
     def test_local_mail_arrives_and_mail_for_other_servers_waits_untouched(self) -> None:
-        correspondent, deputy = self.user("asker"), self.user("deputy")
+        correspondent, deputy = self.user("writer"), self.user("deputy")
         away = self.user("away", f'vacation "Back soon."; redirect "{deputy}";')
         self.submit(correspondent, away, "waits@far.test")
         self.assertEqual(self.stored(deputy, 1)[0]["X-Sieve-Redirected-From"], away)

@@ -1,4 +1,4 @@
-/* Writes the messages that scripts send. Texts may be any bytes, from a script or from a stranger: none can begin a
+/* Writes the messages that scripts send. Texts may be any bytes, from a script or from a message: none can begin a
  * field. A generated message is 7-bit unless an address has UTF-8 before its "@". Functions append to a buffer, and
  * fail as it does. */
 #ifndef FRONTEND_SIEVE_COMPOSE_GENERATED_H

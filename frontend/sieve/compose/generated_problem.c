@@ -62,7 +62,7 @@ static const char *problem_domain(const struct sieve_facts *facts)
     return mail_address_domain(facts->owner);
 }
 
-/* The duplicate record goes by the problem's place and not by its text, which may quote the message: a stranger could
+/* The duplicate record goes by the problem's place and not by its text, which may quote the message: a sender could
  * otherwise cause a notice with each mail. */
 enum err sieve_notice_problem(const struct sieve_facts *facts, const struct sieve_message *message,
                               const struct sieve_script *script, const struct sieve_problem *problem,

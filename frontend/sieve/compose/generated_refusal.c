@@ -70,7 +70,7 @@ static enum err put_disposition(struct buf *out, const struct refusal *r)
     return buf_append_str(out, "Disposition: automatic-action/MDN-sent-automatically; deleted\r\n");
 }
 
-/* Only the header goes back, since a stranger's content would leave in our name. */
+/* Only the header goes back, since untrusted content would leave in our name. */
 static enum err put_returned_header(struct buf *out, const struct refusal *r)
 {
     struct slice rest = r->header;

@@ -33,7 +33,7 @@ enum err sieve_mail_new(const struct sieve_message *message, struct arena *arena
     };
     arena_init(&mail->part_headers, SIEVE_ARENA_BYTES);
     arena_init(&mail->part_bodies, SIEVE_ARENA_BYTES);
-    buf_init(&mail->room, SIEVE_PIECE_BYTES);
+    buf_init(&mail->scratch, SIEVE_PIECE_BYTES);
     *out = mail;
     return OK;
 }
@@ -45,7 +45,7 @@ void sieve_mail_free(struct sieve_mail **mail)
     }
     arena_fini(&(*mail)->part_headers);
     arena_fini(&(*mail)->part_bodies);
-    buf_fini(&(*mail)->room);
+    buf_fini(&(*mail)->scratch);
     *mail = NULL;
 }
 

@@ -55,8 +55,8 @@ struct sieve_mail {
     struct arena part_headers; /* emptied when it has grown large */
     struct arena part_bodies;
 
-    struct buf room;
-    struct slice window; /* the last piece, if it lies in `room` */
+    struct buf scratch;
+    struct slice window; /* the last piece, if it lies in `scratch` */
     uint64_t window_off; /* in the body */
 };
 

@@ -31,17 +31,17 @@ static enum err piece_fetch(struct sieve_mail *mail, uint64_t off, struct slice 
 {
     struct slice piece = {NULL, 0};
     mail->window.n = 0;
-    buf_reset(&mail->room);
-    TRY(mail->message->read(mail->message->user, off, &mail->room, &piece));
+    buf_reset(&mail->scratch);
+    TRY(mail->message->read(mail->message->user, off, &mail->scratch, &piece));
     if (piece.n == 0) {
         return ERR_IO; /* the body is shorter than it was said to be */
     }
-    if (piece.p == buf_slice(&mail->room).p) {
+    if (piece.p == buf_slice(&mail->scratch).p) {
         mail->window = piece;
         mail->window_off = off;
     }
     *out = slice_sub(piece, 0, SIEVE_PIECE_BYTES);
-    return sieve_budget_spend(mail->budget, READ_STEPS + mail->room.len / READ_BYTES_PER_STEP);
+    return sieve_budget_spend(mail->budget, READ_STEPS + mail->scratch.len / READ_BYTES_PER_STEP);
 }
 
 /* Small parts follow each other closely, so the last piece often has the next one too. */

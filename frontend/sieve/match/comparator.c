@@ -70,44 +70,44 @@ enum err sieve_match_check_key(struct sieve_match how, struct slice key, const c
     return regex_parse(key, &nfa, &arena, &tree, out_why);
 }
 
-static enum err fold_ascii_case(struct slice text, struct buf *room)
+static enum err fold_ascii_case(struct slice text, struct buf *scratch)
 {
     if (utf8_is_ascii(text)) {
-        return msg_casemap(text, room); /* which takes eight octets at once */
+        return msg_casemap(text, scratch); /* which takes eight octets at once */
     }
     uint8_t *to;
-    TRY(buf_reserve(room, text.n, &to));
+    TRY(buf_reserve(scratch, text.n, &to));
     for (size_t i = 0; i < text.n; i++) {
         to[i] = ascii_upper(text.p[i]);
     }
-    buf_commit(room, text.n);
+    buf_commit(scratch, text.n);
     return OK;
 }
 
-static enum err fold_unicode_case(struct sieve_budget *budget, struct slice text, struct buf *room)
+static enum err fold_unicode_case(struct sieve_budget *budget, struct slice text, struct buf *scratch)
 {
     uint64_t high = 0;
     for (size_t i = 0; i < text.n; i++) {
         high += text.p[i] >> 7;
     }
     TRY(sieve_budget_spend(budget, high * STEPS_OF_UNICODE_OCTET));
-    TRY(msg_casemap(text, room));
-    return sieve_budget_spend(budget, room->len * STEPS_OF_FOLDED_OCTET);
+    TRY(msg_casemap(text, scratch));
+    return sieve_budget_spend(budget, scratch->len * STEPS_OF_FOLDED_OCTET);
 }
 
-enum err match_fold(const struct match_task *t, struct slice text, struct buf *room, struct slice *out)
+enum err match_fold(const struct match_task *t, struct slice text, struct buf *scratch, struct slice *out)
 {
     if (text.n == 0 || t->how.comparator == SIEVE_OCTET || t->how.comparator == SIEVE_ASCII_NUMERIC) {
         *out = text;
         return OK;
     }
-    buf_reset(room);
+    buf_reset(scratch);
     if (t->how.comparator == SIEVE_UNICODE_CASEMAP) {
-        TRY(fold_unicode_case(t->budget, text, room));
+        TRY(fold_unicode_case(t->budget, text, scratch));
     } else {
         TRY(sieve_budget_spend(t->budget, text.n));
-        TRY(fold_ascii_case(text, room));
+        TRY(fold_ascii_case(text, scratch));
     }
-    *out = buf_slice(room);
+    *out = buf_slice(scratch);
     return OK;
 }

@@ -39,7 +39,7 @@ extern const struct match_method match_by_regex;
 /* Whether the key is about blanks or characters without width, so that it must see them. */
 bool match_key_is_about_blanks(enum sieve_match_type type, struct slice key);
 
-/* The form in which the comparator compares octets. It is the text itself, or replaces what `room` holds. */
-MUST_CHECK enum err match_fold(const struct match_task *t, struct slice text, struct buf *room, struct slice *out);
+/* The form in which the comparator compares octets. It is the text itself, or replaces what `scratch` holds. */
+MUST_CHECK enum err match_fold(const struct match_task *t, struct slice text, struct buf *scratch, struct slice *out);
 
 #endif /* FRONTEND_SIEVE_MATCH_METHOD_H */

@@ -86,12 +86,12 @@ struct unfolding {
     struct slice value;
     size_t at;
     size_t folded_at;
-    struct buf room;
+    struct buf scratch;
 };
 
 static void unfolding_fini(struct unfolding *u)
 {
-    buf_fini(&u->room);
+    buf_fini(&u->scratch);
 }
 
 /* Moves on to the first character that begins at or behind the folded offset. */
@@ -102,7 +102,7 @@ static enum err unfold_to(struct match_task *t, struct unfolding *u, size_t fold
         size_t from = u->at;
         struct slice folded;
         (void)nfa_read(&p->nfa, u->value, &u->at);
-        TRY(match_fold(t, slice_sub(u->value, from, u->at), &u->room, &folded));
+        TRY(match_fold(t, slice_sub(u->value, from, u->at), &u->scratch, &folded));
         u->folded_at += folded.n;
     }
     return OK;
@@ -114,11 +114,11 @@ static enum err patterns_capture_wildcards(struct match_task *t, struct slice va
     if (t->how.comparator != SIEVE_UNICODE_CASEMAP || value.n == 0) {
         return patterns_capture(t, value, out);
     }
-    SCOPED_BUF(room, SIZE_MAX / 2);
+    SCOPED_BUF(scratch, SIZE_MAX / 2);
     SCOPED(unfolding_fini) struct unfolding u = {.value = value};
-    buf_init(&u.room, SIZE_MAX / 2);
+    buf_init(&u.scratch, SIZE_MAX / 2);
     struct slice folded;
-    TRY(match_fold(t, value, &room, &folded));
+    TRY(match_fold(t, value, &scratch, &folded));
     TRY(patterns_capture(t, folded, out));
     out->at[0] = value;
     for (uint32_t i = 1; i < out->n; i++) {

@@ -75,12 +75,12 @@ static enum err event_begin(struct op_context *ox, struct plan *p)
     if (p->event == NULL) {
         return OK;
     }
-    uint8_t *room = arena_zalloc(ox->arena, more_bytes + p->rows.n * 8);
-    if (room == NULL) {
+    uint8_t *scratch = arena_zalloc(ox->arena, more_bytes + p->rows.n * 8);
+    if (scratch == NULL) {
         return ERR_NOMEM;
     }
-    p->event->toggled_more = pb_bytes(slice_make(room, more_bytes));
-    p->event->toggled = pb_bytes(slice_make(room + more_bytes, p->rows.n * 8));
+    p->event->toggled_more = pb_bytes(slice_make(scratch, more_bytes));
+    p->event->toggled = pb_bytes(slice_make(scratch + more_bytes, p->rows.n * 8));
     return OK;
 }
 

@@ -324,7 +324,7 @@ void Node::read_done(struct repl_read *r, enum err status)
     delete self;
 }
 
-/* What changed of a shard's standing. */
+/* What has changed in a shard's group. */
 void Node::trace(uint32_t shard)
 {
     struct volume_status st;

@@ -38,7 +38,7 @@ TEST_F(SessionTest, TheMethodsOwnRefusalComesAtOnce)
 TEST_F(SessionTest, ACallWaitsForANodeThatComesBackAndIsAppliedOnce)
 {
     Account a = make_account("a", 1);
-    std::string msg = message("patience");
+    std::string msg = message("timeouts");
     std::string packed = deliver_op(msg, a);
     down();
     Session s(port());
