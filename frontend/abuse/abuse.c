@@ -1,6 +1,7 @@
 #include "frontend/abuse/abuse.h"
 
 #include "frontend/abuse/abuse_internal.h"
+#include "proto/base/clock.h"
 
 struct client_limits *abuse_limits(struct abuse *g)
 {

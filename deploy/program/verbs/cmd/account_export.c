@@ -16,6 +16,7 @@
 #include "deploy/program/verbs/users/walk.h"
 #include "deploy/program/import/export.h"
 #include "proto/base/scope.h"
+#include "deploy/program/ctl/ctl_text.h"
 
 #define LINE_BYTES_MAX (1024 * 1024)
 
