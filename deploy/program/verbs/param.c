@@ -263,6 +263,18 @@ static enum err values_check(struct verb *v, const struct verb_param *p, struct 
     return OK;
 }
 
+/* Plain numbers are checked first. A word in the place of one shows that the whole request was misunderstood. */
+static enum err all_values_check(struct verb *v, bool numbers)
+{
+    const struct verb_param *params = v->def->params;
+    for (size_t i = 0; params != NULL && params[i].name != NULL; i++) {
+        if ((params[i].type == PARAM_NUMBER && params[i].check == NULL) == numbers) {
+            TRY(values_check(v, &params[i], &v->given[i]));
+        }
+    }
+    return OK;
+}
+
 enum err verb_params_take(struct verb *v, struct arena *arena)
 {
     const struct verb_param *params = v->def->params;
@@ -272,8 +284,6 @@ enum err verb_params_take(struct verb *v, struct arena *arena)
     for (size_t i = 0; params != NULL && params[i].name != NULL; i++) {
         TRY(use_check(v, &params[i]));
     }
-    for (size_t i = 0; params != NULL && params[i].name != NULL; i++) {
-        TRY(values_check(v, &params[i], &v->given[i]));
-    }
-    return OK;
+    TRY(all_values_check(v, true));
+    return all_values_check(v, false);
 }
