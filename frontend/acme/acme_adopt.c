@@ -10,7 +10,7 @@
 #define ANNOUNCE_MS (24 * 3600 * 1000)
 #define LISTING_MS_PER_DOMAIN 30 /* 10,000 domains are listed every five minutes */
 #define LISTING_MS_MAX (15 * 60 * 1000)
-#define ADOPTING_MS_MAX 3000 /* then the rest of the round has its turn */
+#define ADOPTING_MS_MAX 3000 /* then the rest of the round runs */
 
 static enum err names_plan(Pb__Setting *setting, struct arena *arena, void *user)
 {

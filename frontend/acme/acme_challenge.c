@@ -64,7 +64,7 @@ void acme_challenge_close(struct acme *a, const char *token)
     }
 }
 
-/* --- whether a name leads here --- */
+/* --- whether a name points here --- */
 
 static void random_token(char out[ACME_SELF_CHECK_BYTES])
 {

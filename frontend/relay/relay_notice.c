@@ -71,7 +71,7 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
     return OK;
 }
 
-/* The owner's scripts and forwards have had their turn. */
+/* The owner's scripts and forwards have already run. */
 static void find_owner(const Pb__QueueWork *notice, struct script_delivery *out)
 {
     out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
@@ -154,7 +154,7 @@ static enum err spool_dsn(struct backend *b, const struct relay_dsn *dsn, struct
 
 /* --- one entry stores it and removes the notices --- */
 
-/* It names no recipient yet. `settles` is the room for its notices. */
+/* It names no recipient yet. `settles` is the array for its notices. */
 static struct script_delivery settling_delivery(const struct relay_dsn *dsn, Pb__QueueRef *settles[RELAY_NOTICES_MAX])
 {
     const Pb__QueueWork *first = dsn->notices[0];

@@ -33,12 +33,12 @@ static enum err keep_usable(const struct dns_answer *answer, struct arena *arena
     return OK;
 }
 
-static enum err look_below(struct route_lookup *l, const char *base, struct arena *arena, struct route_server *server)
+static enum err find_tlsa_at(struct route_lookup *l, const char *base, struct arena *arena, struct route_server *server)
 {
     char prefix[sizeof("_65535._tcp.")];
     struct dns_answer answer;
     (void)snprintf(prefix, sizeof(prefix), "_%u._tcp.", l->router->cfg.port);
-    TRY(route_lookup_ask(l, prefix, base, DNS_TLSA, &answer));
+    TRY(route_lookup_query(l, prefix, base, DNS_TLSA, &answer));
     if (!answer.secure || answer.n_records == 0) {
         return OK;
     }
@@ -55,17 +55,17 @@ static enum err find_records(struct route_lookup *l, const struct dns_answer *ad
                              struct route_server *server)
 {
     if (addresses->secure) {
-        TRY(look_below(l, addresses->name, arena, server));
+        TRY(find_tlsa_at(l, addresses->name, arena, server));
     }
     if (server->facts.dane != ROUTE_DANE_NONE || strcmp(addresses->name, server->host) == 0) {
         return OK;
     }
     struct dns_answer alias;
-    TRY(route_lookup_ask(l, "", server->host, DNS_CNAME, &alias));
+    TRY(route_lookup_query(l, "", server->host, DNS_CNAME, &alias));
     if (!alias.secure) {
         return OK;
     }
-    return look_below(l, server->host, arena, server);
+    return find_tlsa_at(l, server->host, arena, server);
 }
 
 void dane_find(struct route_lookup *l, const struct dns_answer *addresses, struct arena *arena,

@@ -118,10 +118,10 @@ static enum err set_site(struct search *s, const char *servers_name)
 
 static enum err find_smarthosts(struct search *s)
 {
-    const struct route_rule *way = s->rules[ROUTE_TOPIC_WAY];
-    s->route.site_limits = limits_of(way);
-    TRY(set_site(s, way->name));
-    return route_resolve_smarthosts(s->router, way, &s->servers);
+    const struct route_rule *transport = s->rules[ROUTE_TOPIC_WAY];
+    s->route.site_limits = limits_of(transport);
+    TRY(set_site(s, transport->name));
+    return route_resolve_smarthosts(s->router, transport, &s->servers);
 }
 
 static enum err find_mx_hosts(struct search *s)
@@ -150,7 +150,7 @@ static enum err choose_hops(struct search *s)
     rng_seeded_init(&rng, __atomic_add_fetch(&s->router->shuffle_seed, 1, __ATOMIC_RELAXED));
     const struct route_attempt attempt = {.query = s->query,
                                           .domain = s->mail.to_domain,
-                                          .way = s->rules[ROUTE_TOPIC_WAY],
+                                          .transport = s->rules[ROUTE_TOPIC_WAY],
                                           .source = s->rules[ROUTE_TOPIC_SOURCE],
                                           .hostname = s->router->cfg.hostname,
                                           .port = s->router->cfg.port,
@@ -175,7 +175,7 @@ static enum err search_run(struct search *s)
     if (route_table_get(s->router, &s->table) != OK) {
         return no_route(s, "4.3.0", "the routes cannot be read");
     }
-    s->rules[ROUTE_TOPIC_WAY] = &s->router->default_way;
+    s->rules[ROUTE_TOPIC_WAY] = &s->router->default_transport;
     TRY(choose_rule(s, ROUTE_TOPIC_WAY));
     TRY(choose_rule(s, ROUTE_TOPIC_SOURCE));
     TRY(choose_rule(s, ROUTE_TOPIC_DOMAIN_LIMITS));

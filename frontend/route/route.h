@@ -60,7 +60,7 @@ struct route_query {
     const char *domain; /* of the recipients */
     uint32_t flags;     /* QueueMessage.flags */
     uint32_t attempt;
-    bool bounce; /* it has the null sender. A stranger may have chosen its domain, so TLS reports leave it out */
+    bool bounce; /* it has the null sender. An outsider may have chosen its domain, so TLS reports leave it out */
 };
 
 /* Limits hold over all relays, since one relay sends all mail of a site. 0: the operator has set none. */

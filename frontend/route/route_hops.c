@@ -72,7 +72,7 @@ static void shuffle_equals(const struct route_servers *servers, struct rng *rng,
     }
 }
 
-/* The families take turns, each from a random one of its addresses on. */
+/* The families alternate, each from a random one of its addresses on. */
 static void order_addresses(const struct choice *c, struct candidate *candidate)
 {
     uint32_t attempt = c->attempt->query->attempt;
@@ -89,11 +89,11 @@ static void order_addresses(const struct choice *c, struct candidate *candidate)
 
 static void plan_tls(const struct route_attempt *a, struct candidate *candidate)
 {
-    if (a->way->route->n_smarthosts == 0) {
+    if (a->transport->route->n_smarthosts == 0) {
         candidate->plan = route_tls_of_mx(&candidate->server->facts, a->query->flags);
         return;
     }
-    candidate->smarthost = a->way->route->smarthosts[candidate->server->preference];
+    candidate->smarthost = a->transport->route->smarthosts[candidate->server->preference];
     if (candidate->smarthost->port != 0) {
         candidate->port = (uint16_t)candidate->smarthost->port;
     }
@@ -128,8 +128,8 @@ static void consider(struct choice *c, const struct route_server *server, struct
     }
 }
 
-/* Gives each candidate in turn up to `each` hops in all, and returns what is left. */
-static size_t deal_hops(struct candidate *candidates, size_t n, size_t each, size_t left)
+/* Gives each candidate, in order, up to `each` hops in all, and returns what is left. */
+static size_t distribute_hops(struct candidate *candidates, size_t n, size_t each, size_t left)
 {
     for (size_t i = 0; i < n; i++) {
         size_t more = size_min(size_min(candidates[i].n_addresses, each) - candidates[i].n_hops, left);
@@ -242,10 +242,12 @@ static enum err write_hops(const struct choice *c, const struct candidate *candi
         return ERR_NOMEM;
     }
     route->hops = hop;
-    uint64_t reuse = hash_on(c->attempt->way->smarthosts_id, slice_str(helo));
-    uint64_t way = hash_on(c->attempt->way->smarthosts_id, slice_str(c->any_source ? "" : c->attempt->source->name));
+    uint64_t reuse = hash_on(c->attempt->transport->smarthosts_id, slice_str(helo));
+    uint64_t transport =
+        hash_on(c->attempt->transport->smarthosts_id, slice_str(c->any_source ? "" : c->attempt->source->name));
     for (size_t i = 0; i < c->n_candidates && candidates[i].n_hops > 0; i++) {
-        struct route_hop common = {.helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse, .server = way};
+        struct route_hop common = {
+            .helo = helo, .peer.other_name = c->attempt->domain, .reuse = reuse, .server = transport};
         TRY(hop_set_server(&common, &candidates[i], arena));
         TRY(hop_set_reports(&common, servers, candidates[i].server, arena));
         for (size_t k = 0; k < candidates[i].n_hops; k++, hop++) {
@@ -272,8 +274,8 @@ enum err route_hops_make(const struct route_servers *servers, const struct route
     if (c.n_candidates == 0) {
         return OK;
     }
-    size_t hops_max = size_max(ROUTE_MX_HOPS_MAX, HOPS_A_SERVER * attempt->way->route->n_smarthosts);
-    size_t left = deal_hops(candidates, c.n_candidates, HOPS_A_SERVER, hops_max);
-    route->n_hops = hops_max - deal_hops(candidates, c.n_candidates, hops_max, left);
+    size_t hops_max = size_max(ROUTE_MX_HOPS_MAX, HOPS_A_SERVER * attempt->transport->route->n_smarthosts);
+    size_t left = distribute_hops(candidates, c.n_candidates, HOPS_A_SERVER, hops_max);
+    route->n_hops = hops_max - distribute_hops(candidates, c.n_candidates, hops_max, left);
     return write_hops(&c, candidates, servers, arena, route);
 }

@@ -42,7 +42,7 @@ struct route_servers {
 struct route_attempt {
     const struct route_query *query;
     const char *domain; /* in ASCII; hops point to it */
-    const struct route_rule *way;
+    const struct route_rule *transport;
     const struct route_rule *source; /* may be NULL */
     const char *hostname;
     uint16_t port;

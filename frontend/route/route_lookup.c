@@ -41,8 +41,8 @@ static struct dns *resolver_for(const struct route_lookup *l, enum dns_type type
     return l->router->dns;
 }
 
-enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type,
-                          struct dns_answer *out)
+enum err route_lookup_query(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type,
+                            struct dns_answer *out)
 {
     struct full_name full = full_name(prefix, name);
     if (!domain_name_valid(slice_str(full.text), DOMAIN_DNS)) {
@@ -76,7 +76,7 @@ static void add_address(struct route_server *server, struct ip ip)
     server->refusal = (struct route_refusal){NULL, NULL};
 }
 
-/* A stranger chooses these addresses, and servers in our own network may trust what comes from us. */
+/* The domain's owner chooses these addresses, and servers in our own network may trust what comes from us. */
 static void add_public_address(const struct route_lookup *l, struct route_server *server, struct ip ip)
 {
     if (l->router->cfg.private_mx || ip_is_public(&ip)) {
@@ -94,7 +94,7 @@ void route_lookup_smarthost(struct route_lookup *l, struct route_server *server)
         add_address(server, ip);
         return;
     }
-    if (route_lookup_ask(l, "", server->host, DNS_HOST, &answer) != OK) {
+    if (route_lookup_query(l, "", server->host, DNS_HOST, &answer) != OK) {
         server->refusal = (struct route_refusal){"4.4.3", "the DNS look-up of the smarthost failed"};
         return;
     }
@@ -127,7 +127,7 @@ struct dns_answer route_lookup_host(struct route_lookup *l, struct route_server 
     server->refusal = no_address;
     for (size_t t = 0; t < sizeof(types) / sizeof(types[0]); t++) {
         struct dns_answer answer = {.name = server->host};
-        if (route_lookup_ask(l, "", server->host, types[t], &answer) != OK) {
+        if (route_lookup_query(l, "", server->host, types[t], &answer) != OK) {
             failed = true;
             server->ipv4_unknown |= types[t] == DNS_A;
         }

@@ -22,8 +22,8 @@ void route_lookup_fini(struct route_lookup *l);
 #define SCOPED_LOOKUP(l, router) SCOPED(route_lookup_fini) struct route_lookup l = route_lookup_make(router)
 
 /* As dns_lookup, for prefix + name. A name that DNS cannot have does not exist. */
-MUST_CHECK enum err route_lookup_ask(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type,
-                                     struct dns_answer *out);
+MUST_CHECK enum err route_lookup_query(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type,
+                                       struct dns_answer *out);
 void route_lookup_prefetch(struct route_lookup *l, const char *prefix, const char *name, enum dns_type type);
 
 /* Each gives the server its addresses or its refusal. Only smarthosts may have private ones without relay.private_mx.

@@ -31,7 +31,7 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
         TRY(route_mx_from_literal(of->domain, &item->arena, mx));
     } else {
         struct dns_answer answer;
-        TRY(route_lookup_ask(&l, "", of->domain, DNS_MX, &answer));
+        TRY(route_lookup_query(&l, "", of->domain, DNS_MX, &answer));
         TRY(route_mx_from_answer(of->domain, &answer, of->router->cfg.hostname, &item->arena, mx));
     }
     item->value = mx;
@@ -99,16 +99,16 @@ static enum err smarthosts_make(const void *arg, struct lookup_cache_item *item)
     return OK;
 }
 
-enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way, struct lookup_cache_item **held)
+enum err route_resolve_smarthosts(struct router *r, const struct route_rule *transport, struct lookup_cache_item **held)
 {
-    const struct resolution of = {.router = r, .route = way->route};
-    struct slice key = slice_make(&way->smarthosts_id, sizeof(way->smarthosts_id));
+    const struct resolution of = {.router = r, .route = transport->route};
+    struct slice key = slice_make(&transport->smarthosts_id, sizeof(transport->smarthosts_id));
     return lookup_cache_get(&r->smarthosts, key, smarthosts_make, &of, held);
 }
 
 /* --- MX hosts and their policies --- */
 
-static void ask_ahead(struct route_lookup *l, const char *domain, const struct route_mx *mx)
+static void prefetch_records(struct route_lookup *l, const char *domain, const struct route_mx *mx)
 {
     for (size_t i = 0; i < mx->n_hosts; i++) {
         if (route_mx_is_address(slice_str(mx->hosts[i].name))) {
@@ -150,7 +150,7 @@ static enum err apply_policy(struct route_lookup *l, const char *domain, struct 
     struct dns_answer txt;
     struct sts_result sts = {.policy.mode = STS_MODE_NONE};
     servers->reported =
-        route_lookup_ask(l, STS_REPORTS_TXT_PREFIX, domain, DNS_TXT, &txt) == OK && sts_report_addresses(&txt).n > 0;
+        route_lookup_query(l, STS_REPORTS_TXT_PREFIX, domain, DNS_TXT, &txt) == OK && sts_report_addresses(&txt).n > 0;
     TRY(find_policy(l, domain, servers, &sts));
     if (__atomic_load_n(&l->router->stopped, __ATOMIC_ACQUIRE)) {
         return ERR_SHUTDOWN; /* the failures are not the domain's */
@@ -177,7 +177,7 @@ static enum err mx_servers_make(const void *arg, struct lookup_cache_item *item)
     if (mx->literal) {
         route_lookup_literal(&l, &servers->list[0]);
     } else {
-        ask_ahead(&l, of->domain, mx);
+        prefetch_records(&l, of->domain, mx);
         find_hosts(&l, mx->secure, &item->arena, servers);
         TRY(apply_policy(&l, of->domain, &item->arena, servers));
     }

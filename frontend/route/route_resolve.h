@@ -15,7 +15,7 @@ MUST_CHECK enum err route_resolve_mx(struct router *r, const char *domain, struc
 MUST_CHECK enum err route_resolve_servers(struct router *r, const char *domain, const struct lookup_cache_item *mx,
                                           struct lookup_cache_item **held);
 /* A struct route_servers. ERR_NOMEM. */
-MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct route_rule *way,
+MUST_CHECK enum err route_resolve_smarthosts(struct router *r, const struct route_rule *transport,
                                              struct lookup_cache_item **held);
 
 #ifdef __cplusplus

@@ -9,7 +9,7 @@
 
 #define MIB (1024 * 1024)
 
-static enum err default_way_make(struct router *r, struct buf *why)
+static enum err default_transport_make(struct router *r, struct buf *why)
 {
     Pb__Route *route = arena_alloc(&r->arena, sizeof(*route));
     if (route == NULL) {
@@ -20,7 +20,7 @@ static enum err default_way_make(struct router *r, struct buf *why)
     if (e != OK) {
         return EXPLAIN(why, e, " (relay.smarthost, relay.tls, relay.user, relay.password_file)");
     }
-    return route_rule_make(r->cfg.smarthosts.list, route, &r->arena, &r->default_way);
+    return route_rule_make(r->cfg.smarthosts.list, route, &r->arena, &r->default_transport);
 }
 
 static enum err resolvers_open(struct router *r, struct buf *why)
@@ -37,7 +37,7 @@ static enum err resolvers_open(struct router *r, struct buf *why)
 
 static enum err router_start(struct router *r, struct buf *why)
 {
-    TRY(default_way_make(r, why));
+    TRY(default_transport_make(r, why));
     enum err e = tls_client_new(r->cfg.authorities, &r->tls, why);
     if (e != OK) {
         return EXPLAIN(why, e, " (relay.authorities)");

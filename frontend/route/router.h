@@ -1,4 +1,4 @@
-/* The life of a router; route.h is what it does. */
+/* Creates and frees a router. route.h has its queries. */
 #ifndef FRONTEND_ROUTE_ROUTER_H
 #define FRONTEND_ROUTE_ROUTER_H
 
@@ -19,7 +19,7 @@ struct router_config {
     bool smarthosts_by_system; /* their names are asked of the resolvers of /etc/resolv.conf */
     const char *hostname;
     const char *authorities;             /* path of a PEM file; NULL: none is trusted */
-    struct smarthost_options smarthosts; /* for mail whose way no route gives */
+    struct smarthost_options smarthosts; /* for mail whose transport no route sets */
     enum route_dkim dkim;                /* for mail of which no route says it */
     uint16_t port;                       /* of MX hosts, and of smarthosts that name none */
     uint16_t sts_port;

@@ -1,4 +1,4 @@
-/* The parts of a router, for the files of this folder. */
+/* The state of a router, for the files of this folder. */
 #ifndef FRONTEND_ROUTE_ROUTER_INTERNAL_H
 #define FRONTEND_ROUTE_ROUTER_INTERNAL_H
 
@@ -16,7 +16,7 @@ extern "C" {
 struct router {
     struct router_config cfg;
     struct arena arena;
-    struct route_rule default_way;
+    struct route_rule default_transport;
     struct dns *dns;
     struct dns *smarthost_dns; /* may be the same */
     struct tls_client *tls;

@@ -140,7 +140,7 @@ static enum err use_kept(struct route_lookup *l, struct policy_search *s, struct
 static enum err read_announcement(struct route_lookup *l, struct policy_search *s, struct sts_result *result)
 {
     struct dns_answer txt = {.n_records = 0};
-    result->unknown = route_lookup_ask(l, STS_TXT_PREFIX, s->domain, DNS_TXT, &txt) != OK;
+    result->unknown = route_lookup_query(l, STS_TXT_PREFIX, s->domain, DNS_TXT, &txt) != OK;
     struct slice id = sts_announced_id(&txt);
     if (id.n == 0) {
         return OK;

@@ -18,7 +18,7 @@ static enum err get_document(struct router *r, const struct route_server *server
                                    .tls = r->tls,
                                    .timeout_ms = FETCH_MS,
                                    .stopped = &r->stopped};
-    for (size_t i = 0; i < 2 * HTTP_ADDRESSES_A_FAMILY; i++) { /* the families take turns */
+    for (size_t i = 0; i < 2 * HTTP_ADDRESSES_A_FAMILY; i++) { /* the families alternate */
         if (i / 2 < server->families[i % 2].n) {
             http_request_address(&request, server->families[i % 2].addresses[i / 2]);
         }

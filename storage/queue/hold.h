@@ -1,5 +1,5 @@
-/* Holds of accounts: one row keeps all mail of an account from leaving, but not its notices. The hold of account 0 is
- * the shard's switch: while it is there, no parcel of the shard is leased, and none ages. */
+/* Holds of accounts: one row keeps all mail of an account from leaving, but not its notices. The hold of account 0
+ * stops the shard's queue: while it is there, no parcel is leased, warned of or expired. */
 #ifndef STORAGE_QUEUE_HOLD_H
 #define STORAGE_QUEUE_HOLD_H
 

@@ -1,4 +1,4 @@
-/* Parcels: recipients of one queued message that are sent, reported and retried together. A parcel's row is a fixed
+/* Parcels: recipients of one queued message that are leased, sent and retried together. A parcel's row is a fixed
  * head and a packed QueueParcel. Reading fails with ERR_CORRUPT for a row that cannot be read. */
 #ifndef STORAGE_QUEUE_PARCEL_H
 #define STORAGE_QUEUE_PARCEL_H
@@ -44,7 +44,7 @@ struct parcel_row {
     uint8_t priority;
     uint8_t command;
     uint8_t passed; /* 1: a relay has moved it to this site since its last attempt */
-    uint8_t silent; /* leases in a row, with the open one, whose end nobody has reported */
+    uint8_t silent; /* leases in a row, with the open one, for which no relay has committed a result */
     uint16_t recipients;
     uint32_t attempt;  /* rises with each lease, and when recipients leave between leases */
     uint32_t lease_ms; /* LEASED: the length of the lease, or of its last renewal */
@@ -84,7 +84,7 @@ static inline bool parcel_is_leased(const struct parcel_row *row, const Pb__Queu
     return row->state == PARCEL_LEASED && row->attempt == ref->attempt;
 }
 
-/* When the parcel has to be reported as AGED next: for the warning, or for its expiry. */
+/* When the parcel next needs the result AGED: for the warning, or for its expiry. */
 uint64_t parcel_aged_ms(const struct parcel_row *row);
 
 void parcel_key(struct key *k, const struct store *s, struct parcel_id id);

@@ -20,7 +20,7 @@ struct queued_row {
     uint64_t accepted_ms;
     uint64_t first_due_ms;  /* its acceptance, or its release */
     uint32_t counted;       /* 1: it counts against its account's limits, and so do its failures */
-    uint32_t charged_bytes; /* its part of the account's queued bytes */
+    uint32_t charged_bytes; /* its share of the account's queued bytes */
 };
 
 /* A warning to a user has an email's number, but no email (storage/apply/warning.h). */

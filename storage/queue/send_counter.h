@@ -28,7 +28,7 @@ struct send_bucket {
 struct send_counter {
     uint64_t reset_ms;       /* mail from before is not in the buckets */
     uint64_t newest_ms;      /* lies in the first bucket of both windows */
-    uint32_t failed_percent; /* the limit that came with the last message: reports bring none */
+    uint32_t failed_percent; /* the limit that came with the last message: delivery results bring none */
     uint32_t unused;
     struct send_bucket hour[SEND_HOUR_BUCKETS];
     struct send_bucket day[SEND_DAY_BUCKETS];

@@ -1,11 +1,20 @@
 /* Backlogs, and the order in which those of a shard are served.
  *
- * Plain turns would put a letter behind the 20,000 sites of a newsletter. So the few sites that each sender has written
- * to last are express: together they get every second turn. */
+ * Plain round robin would put a single message behind the 20,000 sites of a newsletter. So the few sites that each
+ * sender has written to last count as recent, and every second backlog that is served is a recent one. */
 #include "proto/base/mem.h"
 #include "storage/scheduler/scheduler_internal.h"
 
 #define RECENT_OF_SENDER_MAX 8
+
+/* NULL: there is no relay. Local mail goes to relays that also send to other servers, as long as there are any. */
+static struct relay_state *site_owner(const struct scheduler *sched, uint64_t site)
+{
+    if (sched->n_owners == 0 && queue_site_is_local(site)) {
+        return relay_find(sched, queue_site_owner(site, sched->owners_local, sched->n_owners_local));
+    }
+    return relay_find(sched, queue_site_owner(site, sched->owners, sched->n_owners));
+}
 
 void backlog_enqueue(struct backlog *b, struct relay_state *owner)
 {
@@ -22,7 +31,7 @@ void backlog_requeue_all(struct scheduler *sched)
         struct hmap_iter it = hmap_iter_make(&sched->shards[i].backlogs);
         for (struct hmap_node *n = hmap_iter_next(&it); n != NULL; n = hmap_iter_next(&it)) {
             struct backlog *b = HMAP_ENTRY(n, struct backlog, node);
-            backlog_enqueue(b, relay_table_owner(sched, b->site));
+            backlog_enqueue(b, site_owner(sched, b->site));
         }
     }
 }
@@ -42,7 +51,7 @@ struct backlog *run_queue_pop(struct run_queue *queue)
     return LIST_ENTRY(list_pop_front(from), struct backlog, link);
 }
 
-/* --- express --- */
+/* --- recent backlogs --- */
 
 static void recent_remove(struct backlog *b)
 {
@@ -57,7 +66,7 @@ static void recent_remove(struct backlog *b)
     b->recent = false;
 }
 
-/* The backlog that must make way for another one of this sender, or NULL. */
+/* The backlog that stops being recent when this sender gets another one, or NULL. */
 static struct backlog *recent_surplus(const struct scheduler_shard *sh, struct account_id sender)
 {
     uint32_t of_sender = 0;
@@ -84,16 +93,16 @@ void backlog_mark_recent(struct scheduler *sched, struct backlog *b, struct acco
         due_scan_expect(sh, 0);
     } else if (surplus != NULL) {
         recent_remove(surplus);
-        backlog_enqueue(surplus, relay_table_owner(sched, surplus->site));
+        backlog_enqueue(surplus, site_owner(sched, surplus->site));
     }
     sh->recent[sh->n_recent++] = (struct recent_backlog){.backlog = b, .sender = sender};
     b->recent = true;
     if (!was_recent) {
-        backlog_enqueue(b, relay_table_owner(sched, b->site));
+        backlog_enqueue(b, site_owner(sched, b->site));
     }
 }
 
-/* --- life --- */
+/* --- creating and freeing --- */
 
 struct backlog *backlog_activate(struct scheduler *sched, struct scheduler_shard *sh, uint64_t site)
 {
@@ -113,7 +122,7 @@ struct backlog *backlog_activate(struct scheduler *sched, struct scheduler_shard
     b->shard = sh;
     b->site = site;
     list_init(&b->link);
-    backlog_enqueue(b, relay_table_owner(sched, site));
+    backlog_enqueue(b, site_owner(sched, site));
     return b;
 }
 

@@ -28,7 +28,7 @@ void batch_release(struct scheduler *sched, const struct relay_state *relay, str
     }
 }
 
-/* Notices of one message are parted only if they fill a batch by themselves. */
+/* Notices of one message are separated only if they fill a batch by themselves. */
 static size_t batch_length(const struct list *items)
 {
     size_t n = 0;

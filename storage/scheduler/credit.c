@@ -1,9 +1,10 @@
-/* How much a relay takes. Backlogs of a site without room wait outside the lines, so that they cost nothing. */
+/* Credit: how many parcels a relay takes. Backlogs of a site without credit wait outside the run queues,
+ * so that they cost nothing. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "storage/scheduler/scheduler_internal.h"
 
-/* Bounds the offers that are in memory for one relay. */
+/* Bounds the work items that are in memory for one relay. */
 #define CREDIT_MAX (4 * QUEUE_BATCH_MAX)
 
 static struct site_credit *credit_of(struct hmap_node *node)
@@ -42,7 +43,7 @@ enum err credit_of_site(struct relay_state *relay, uint64_t site, struct site_cr
     return OK;
 }
 
-/* Forgets what earlier calls said. Rooms stay only where backlogs wait. */
+/* Forgets what earlier calls said. Entries stay only where backlogs wait. */
 static void credit_reset(struct relay_state *relay)
 {
     struct hmap_iter it = hmap_iter_make(&relay->credit_by_site);

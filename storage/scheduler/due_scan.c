@@ -1,19 +1,14 @@
 /* Finds the sites with due parcels that no event has named: when the node comes to lead, and when retries fall due. It
- * walks the index at one seek for each site, however much waits there. */
+ * scans the index with one seek for each site, however much waits there. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/scheduler/scheduler_internal.h"
 #include "storage/scheduler/rows.h"
 
 #define STEP_SITES 64
-/* A walk is followed by a rest that grows with it, up to a part of the lease. Retries are that much late at most. */
+/* A scan is followed by a pause that grows with it, up to a tenth of the lease. Retries are at most that late. */
 #define PAUSE_MS_PER_SITE 10
 #define PAUSE_LEASE_DIVISOR 10
-
-void due_scan_expect(struct scheduler_shard *sh, uint64_t wall_ms)
-{
-    sh->due_scan.due_wall_ms = u64_min(sh->due_scan.due_wall_ms, wall_ms);
-}
 
 static uint64_t due_scan_due_ms(const struct scheduler *sched, const struct scheduler_shard *sh)
 {
@@ -31,7 +26,7 @@ static uint64_t due_scan_due_ms(const struct scheduler *sched, const struct sche
     return due_ms;
 }
 
-/* Memory has long been full of backlogs that do not move. Walks go on where they stand, so others get their turn. */
+/* Memory has long been full of backlogs that do not move. Scans resume where they stand, so other sites come in. */
 static void backlogs_refill(struct scheduler *sched)
 {
     for (uint32_t i = 0; i < sched->n_shards; i++) {
@@ -41,7 +36,7 @@ static void backlogs_refill(struct scheduler *sched)
     sched->filled_ms = sched->now.mono_ms;
 }
 
-/* ERR_NOTFOUND: the walk is over. */
+/* ERR_NOTFOUND: the scan is over. */
 static enum err sites_find(struct scheduler *sched, struct scheduler_shard *sh, const struct store *s)
 {
     struct due_scan *f = &sh->due_scan;

@@ -1,5 +1,5 @@
-/* Walks a shard's index when it has changed or a parcel has aged. It reports parcels as AGED, so that senders are
- * warned and mail expires even where no relay takes it, and it counts for the census. */
+/* Scans a shard's index when it has changed, or when a warning or an expiry is due. It commits the result AGED for such
+ * parcels, so that senders are warned and mail expires even if no relay takes it. It also counts for queue_stats.h. */
 #include <stdio.h>
 
 #include "proto/base/minmax.h"
@@ -10,7 +10,7 @@
 
 #define STEP_ROWS 500
 #define ROWS_PER_MS 50 /* of all shards together */
-/* A walk is followed by a rest that grows with it, up to a lease. */
+/* A scan is followed by a pause that grows with it, up to a lease. */
 #define PAUSE_MS_MIN 500
 #define PAUSE_MS_PER_ROW 4
 #define ARENA_BYTES ((size_t)128 * 1024)
@@ -65,7 +65,7 @@ static enum err count_site(const struct step *st, const struct queue_index_entry
     return OK;
 }
 
-/* Whatever keeps a parcel from ageing ends with an event, and so with another walk. */
+/* Whatever keeps a parcel from ageing ends with an event, and so with another scan. */
 static enum err add_if_aged(struct step *st, const struct queue_index_entry *e)
 {
     struct parcel p;
@@ -82,7 +82,7 @@ static enum err add_if_aged(struct step *st, const struct queue_index_entry *e)
         result_list_add(&st->results, PB__QUEUE_RESULT__WHAT__AGED, rows_ref(&p));
     }
     st->expiry_scan->due_wall_ms =
-        u64_min(st->expiry_scan->due_wall_ms, e->aged_ms); /* also if reported: that may fail */
+        u64_min(st->expiry_scan->due_wall_ms, e->aged_ms); /* also if it was added: the commit may fail */
     return OK;
 }
 
@@ -108,7 +108,7 @@ static enum err row_scan(struct step *st, const struct queue_index_entry *e)
     return count_oldest(st, e->id);
 }
 
-/* ERR_NOTFOUND: the walk is over. */
+/* ERR_NOTFOUND: the scan is over. */
 static enum err rows_scan(struct step *st)
 {
     SCOPED(scan_close) struct scan index = {.c = NULL};
@@ -118,7 +118,7 @@ static enum err rows_scan(struct step *st)
     TRY(queue_index_seek(&index, &st->expiry_scan->next, &e));
     while (st->rows < STEP_ROWS && st->results.op.n_results < QUEUE_BATCH_MAX) {
         st->rows++;
-        st->expiry_scan->next = e; /* a damaged row does not stop the walk for good */
+        st->expiry_scan->next = e; /* a damaged row does not stop the scan for good */
         st->expiry_scan->next.id.number++;
         TRY(store_optional(row_scan(st, &e))); /* an account that arrives or is purged lacks rows */
         TRY(queue_index_next(&index, &e));

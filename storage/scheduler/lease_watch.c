@@ -1,9 +1,10 @@
 /* Ends the leases of relays that have fallen silent.
  *
- * Wall clocks differ, and a leader may believe that it leads while nobody can report to it. So neither a lease's end
+ * Wall clocks differ, and a leader may believe that it leads while no relay can reach it. So neither a lease's end
  * nor the time of leading decides. The leader looks at the shard's leases in rounds. Each round commits an entry, and
- * the next one begins a rest after that commit. A lease lapses when it has stayed the same for rests that add up to its
- * length: by then its relay has stopped sending (proto/rpc/queue_lease.h), and could have reported all along. */
+ * the next one begins after a pause from that commit. A lease lapses when it has stayed the same for pauses that add up
+ * to its length: by then its relay has stopped sending (proto/rpc/queue_lease.h), and could have committed a result all
+ * along. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -47,8 +48,8 @@ void lease_watch_expect(const struct scheduler *sched, struct scheduler_shard *s
     }
 }
 
-/* A message that kills its relay must not kill one after the other. The delay is random, so that the innocent parcels
- * of the same relay do not meet it again. */
+/* A message that kills its relay must not kill one relay after the other. The delay is random, so that the other
+ * parcels of the same relay do not meet it again. */
 static enum err suspect_delay(const struct round *r, const struct parcel *p, uint32_t *out_ms)
 {
     const struct scheduler_host *host = &r->sched->host;
@@ -105,7 +106,7 @@ static enum err lease_check(struct round *r, const struct queue_index_entry *e)
     bool live;
     TRY(rows_account_live(r->store, e->id.account, &live));
     if (!live) {
-        return OK; /* reports are refused; an event tells when that ends */
+        return OK; /* results are refused; an event tells when that ends */
     }
     TRY(store_required(parcel_get(r->store, e->id, &p)));
     struct watched_lease lease = {.entry = *e, .attempt = p.row.attempt};

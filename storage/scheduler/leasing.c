@@ -1,4 +1,4 @@
-/* Fills the room of the calls that wait: one OpQueueBegin for each shard that has work, in a random order. */
+/* Uses the credit of the calls that wait: one OpQueueBegin for each shard that has work, in a random order. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/plant.h"
@@ -11,19 +11,18 @@
 #define PAUSE_MS 2
 #define STALL_MS 500
 #define REFUSED_PAUSE_MS 20
-#define SHARE_MIN 8       /* parcels of a shard or a site in one turn, if there is room: entries should not be tiny */
-#define SITES_PER_ENTRY 4 /* where several wait, none fills more than this part of an entry */
-#define UNKNOWN_FLAG_LEASE_DIVISOR                                                                                     \
-    5 /* mail with a must that its relay does not know waits for this part of the lease */
+#define SHARE_MIN 8       /* parcels of a shard or a site at a time, if there is credit: entries should not be tiny */
+#define SITES_PER_ENTRY 4 /* where several wait, none fills more than a quarter of an entry */
+#define UNKNOWN_FLAG_LEASE_DIVISOR 5 /* mail with a flag that its relay does not implement waits */
 #define RESULT_ARENA_BYTES 4096
 
-/* An OpQueueBegin in the making. */
+/* An OpQueueBegin that is being built. */
 struct choice {
     struct scheduler *sched;
     struct scheduler_shard *shard;
     struct relay_state *relay;
     struct store store;
-    uint32_t share; /* offers at most, but for further notices of a message */
+    uint32_t share; /* work items at most, except for further notices of a message */
     uint32_t n_items;
     uint32_t n_held;
     Pb__QueueRef held[PICK_HELD_MAX];
@@ -108,7 +107,7 @@ static uint32_t site_share(const struct choice *c, const struct site_credit *cre
     return share;
 }
 
-/* The backlog stays in its list unless it must wait for room, or nothing is left of it. */
+/* The backlog stays in its list unless it must wait for credit, or nothing is left of it. */
 static enum err choose_of_site(struct choice *c, struct backlog *b)
 {
     struct site_credit *credit;
@@ -132,7 +131,7 @@ static enum err choose_of_site(struct choice *c, struct backlog *b)
 
 /* --- one shard --- */
 
-/* A backlog has one turn in an entry, since the snapshot would show its parcels again. It waits in `served`. */
+/* A backlog is served once in an entry, since the snapshot would show its parcels again. It waits in `served`. */
 static enum err choose_of_shard(struct choice *c, struct list *served)
 {
     struct run_queue *queue = &c->relay->run_queues[c->shard->id.v];
@@ -253,7 +252,7 @@ static uint64_t next_round_ms(struct scheduler *sched)
     return u64_max(next_ms, sched->lease_not_before_ms);
 }
 
-/* A shard that cannot commit must not keep a relay's room from the others. Returns when to look again. */
+/* A shard that cannot commit must not keep a relay's credit from the others. Returns when to look again. */
 static uint64_t stalls_check(struct scheduler *sched)
 {
     uint64_t next_ms = SCHEDULER_NEVER;
@@ -283,7 +282,7 @@ uint64_t leasing_run(struct scheduler *sched)
 
 /* --- the entry's result --- */
 
-/* Drops the offers that were not leased, and has their sites looked at again. */
+/* Drops the work items that were not leased, and has their sites looked at again. */
 static void items_settle(struct scheduler *sched, struct scheduler_shard *sh, struct slice taken)
 {
     size_t i = 0;

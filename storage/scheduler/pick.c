@@ -12,7 +12,7 @@
 #define RETRY_ROWS_MAX 2048
 #define RETRY_AGAIN_MS 1000
 
-/* Shares of the turns while all have mail: three ordinary parcels go for each retry, and none waits for ever. */
+/* Weights while all sources have mail: three ordinary parcels go for each retry, and none waits for ever. */
 static const int16_t weights[PICK_SOURCES] = {12, 6, 3, 1, 1};
 
 enum account_status { MAY_SEND, HELD, NOT_LIVE };
@@ -186,7 +186,7 @@ static enum err sources_list(struct picker *p)
     return retries_list(p, first);
 }
 
-/* Smooth weighted round robin: sources with candidates earn their weight, and the richest pays for all. */
+/* Smooth weighted round robin: sources with candidates earn their weight, and the highest one loses the sum. */
 static size_t source_next(struct picker *p)
 {
     int16_t *current_weight = p->state->current_weight;

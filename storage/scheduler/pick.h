@@ -1,5 +1,5 @@
-/* Which of a shard's parcels for one site go next. Priorities and retries take turns by weight. Within a priority the
- * senders take turns, and each sends alternately of its oldest and its newest message. */
+/* Which of a shard's parcels for one site go next. Priorities and retries are served by weighted round robin.
+ * Within a priority the senders are served round robin, alternately from their oldest and their newest message. */
 #ifndef STORAGE_SCHEDULER_PICK_H
 #define STORAGE_SCHEDULER_PICK_H
 
@@ -13,7 +13,7 @@ extern "C" {
 #define PICK_SOURCES (PARCEL_PRIORITIES + 1)
 #define PICK_HELD_MAX 64
 
-/* Whose turn it is. Begins zeroed, and is kept from one pick to the next. */
+/* The position in the round robin. Begins zeroed, and is kept from one pick to the next. */
 struct pick_state {
     uint64_t account[PARCEL_PRIORITIES]; /* the next sender has this number or a higher one */
     bool newest[PARCEL_PRIORITIES];      /* this round of the senders takes their newest messages */

@@ -1,5 +1,5 @@
 /* What is queued in the shards that a scheduler's node leads, for gauges. Totals are up to a second old; the oldest
- * message and the sites are those of each shard's last sweep. */
+ * message and the sites are those of each shard's last expiry scan. */
 #ifndef STORAGE_SCHEDULER_QUEUE_STATS_H
 #define STORAGE_SCHEDULER_QUEUE_STATS_H
 
@@ -23,7 +23,7 @@ struct queue_stats {
     struct queue_totals totals;
     uint64_t undeliverable; /* parcels that are held because nobody could be told of their failure */
     uint32_t stopped_shards;
-    uint32_t relays;    /* in the draw, without those that take only local mail */
+    uint32_t relays;    /* that own sites, without those that take only local mail */
     uint64_t unserved;  /* parcels that wait, and that no relay which calls would take */
     uint64_t oldest_ms; /* when the oldest message was accepted; SCHEDULER_NEVER: there is none */
     /* Largest first. A shard counts only its own largest sites, so small figures can be too low. */

@@ -1,4 +1,4 @@
-/* The relays that call this node, and the draw that gives each site to one of them. */
+/* The relays that call this node, and which of them may own sites. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -7,29 +7,10 @@
 #include "storage/mailbox/pb.h"
 
 #define REQUEST_ARENA_BYTES ((size_t)4 << 20)
-/* A relay is left out of the draw after these parts of its lease, but not within PATIENCE_MS_MIN. */
+/* A relay loses its sites after these fractions of its lease, but not within TIMEOUT_MS_MIN. */
 #define SILENT_LEASE_DIVISOR 30 /* without a call */
-#define FULL_LEASE_DIVISOR 10   /* without room */
+#define FULL_LEASE_DIVISOR 10   /* without credit */
 #define TIMEOUT_MS_MIN 1000
-
-static struct relay_state *relay_find(const struct scheduler *sched, uint64_t id)
-{
-    for (uint32_t i = 0; i < sched->n_relays; i++) {
-        if (sched->relays[i]->id == id) {
-            return sched->relays[i];
-        }
-    }
-    return NULL;
-}
-
-/* Local mail is left to relays that send, as long as there are any. */
-struct relay_state *relay_table_owner(const struct scheduler *sched, uint64_t site)
-{
-    if (sched->n_owners == 0 && queue_site_is_local(site)) {
-        return relay_find(sched, queue_site_owner(site, sched->owners_local, sched->n_owners_local));
-    }
-    return relay_find(sched, queue_site_owner(site, sched->owners, sched->n_owners));
-}
 
 static enum err relay_new(struct scheduler *sched, uint64_t id, struct relay_state **out)
 {
@@ -118,7 +99,7 @@ enum err relay_table_call(struct scheduler *sched, void *call, struct slice requ
     return OK;
 }
 
-/* --- the draw --- */
+/* --- owners --- */
 
 static uint64_t may_own_until_ms(const struct scheduler *sched, const struct relay_state *relay)
 {

@@ -1,4 +1,4 @@
-/* What several parts of the scheduler ask about the queue's rows. */
+/* Queries about the queue's rows that several of the scheduler's files need. */
 #ifndef STORAGE_SCHEDULER_ROWS_H
 #define STORAGE_SCHEDULER_ROWS_H
 

@@ -90,7 +90,7 @@ void scheduler_event(struct scheduler *sched, struct shard_id shard, const struc
     if (ev->site == QUEUE_EVENT_ANY_SITE) {
         due_scan_expect(sh, 0);
         sh->due_scan.not_before_ms = 0;
-        lease_watch_restart(sh); /* an account may have been fenced since the last round, refusing reports */
+        lease_watch_restart(sh); /* an account may have been fenced since the last round, refusing results */
     } else if (ev->site == QUEUE_INDEX_SITE_LEASES) {
         lease_watch_expect(sched, sh);
     } else if (ev->due_ms > now.wall_ms) {

@@ -1,8 +1,17 @@
-/* The scheduler's state, and what its files ask of each other. Times are monotonic unless their name says "wall". */
+/* The scheduler's state, and the functions that its files share.
+ *
+ * The unit of scheduling is the backlog: the due parcels of one shard for one site (in Postfix's terms, a destination).
+ * Each site is owned by one relay, and a backlog waits in its owner's run queue. A relay asks for work with a call that
+ * grants credit: the number of parcels that it will take. The scheduler pops backlogs, picks parcels from them until
+ * the credit is used, commits leases for those, and answers the call with them. Concurrency limits are the relay's
+ * affair.
+ *
+ * Times are monotonic unless their name says "wall". */
 #ifndef STORAGE_SCHEDULER_SCHEDULER_INTERNAL_H
 #define STORAGE_SCHEDULER_SCHEDULER_INTERNAL_H
 
 #include "proto/base/hmap.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "storage/scheduler/queue_stats.h"
 #include "storage/scheduler/work_item.h"
@@ -12,17 +21,17 @@
 #define RECENT_MAX 64 /* backlogs of a shard */
 #define EXPIRY_SCAN_ACCOUNTS 64
 
-/* A site for which a shard may have parcels that are due. Other sites are not in memory. */
+/* The parcels of one shard for one site, while some of them may be due. The parcels themselves stay in the store. */
 struct backlog {
     struct hmap_node node;
-    struct list link; /* in its owner's line, or in a room that is full; in none while there is no relay */
+    struct list link; /* in a run queue, or in site_credit.waiting; in no list while there is no relay */
     struct scheduler_shard *shard;
     uint64_t site;
-    bool recent;
+    bool recent; /* it is in scheduler_shard.recent */
     struct pick_state state;
 };
 
-/* The backlogs of one shard that one relay owns. Its two lists take turns. */
+/* The backlogs of one shard that one relay owns. The two lists are served alternately. */
 struct run_queue {
     struct list recent;
     struct list ordinary;
@@ -34,30 +43,30 @@ struct site_credit {
     struct hmap_node node; /* its hash is the site */
     uint32_t granted;      /* by the relay's last call */
     uint32_t used;         /* by leases that are proposed */
-    struct list waiting;   /* backlogs that found it full */
+    struct list waiting;   /* backlogs that wait for more credit */
 };
 
 /* A relay, as far as this node knows it. */
 struct relay_state {
     uint64_t id;
-    uint32_t known_flags;
+    uint32_t known_flags; /* the QUEUE_FLAGS_MUST that it implements */
     uint32_t lease_ms;
-    bool leaving;
-    bool local_only; /* it sends nothing to other servers */
-    bool may_own_sites;
-    void *call; /* that waits; NULL: none */
-    uint64_t last_batch;
+    bool leaving;        /* it stops, or has withdrawn */
+    bool local_only;     /* it sends nothing to other servers */
+    bool may_own_sites;  /* it calls regularly, grants credit, and is not leaving */
+    void *call;          /* its open QUEUE_TAKE; NULL: none */
+    uint64_t last_batch; /* the last one that it has acknowledged */
     uint64_t called_ms;
     uint64_t answer_ms;     /* when the call is answered at the latest, or when the last one was */
-    uint64_t full_since_ms; /* it has given no room since; SCHEDULER_NEVER: it has room */
-    uint32_t granted;       /* room in all, as in struct room */
+    uint64_t full_since_ms; /* since when it grants no credit; SCHEDULER_NEVER: it grants some */
+    uint32_t granted;       /* credit for all sites together, as in struct site_credit */
     uint32_t used;
-    bool used_is_current; /* `used` is up to date, here and in its rooms */
+    bool used_is_current; /* `used` is up to date, here and in credit_by_site */
     struct hmap credit_by_site;
-    uint32_t proposals; /* of leases for it that are under way */
-    struct list leased; /* offers that wait for a call */
-    struct list sent;   /* offers of the last batch, until a call says that it has arrived */
-    uint64_t batch;
+    uint32_t proposals;            /* of leases for it that are under way */
+    struct list leased;            /* work items that wait for a call */
+    struct list sent;              /* work items of the last batch, until a call acknowledges it */
+    uint64_t batch;                /* the number of that batch */
     struct run_queue run_queues[]; /* by shard */
 };
 
@@ -66,26 +75,28 @@ struct leasing {
     struct relay_state *holder; /* NULL: there is none */
     struct list items;
     uint64_t proposed_ms;
-    bool stalled; /* it takes so long that its room has gone to other shards */
+    bool stalled; /* it takes so long that its credit has gone to other shards */
 };
 
+/* Scans the index for sites whose parcels have become due. */
 struct due_scan {
     bool scanning;
     uint64_t last_site;
-    uint64_t sites;       /* that this walk has seen */
+    uint64_t sites;       /* that this scan has seen */
     uint64_t due_wall_ms; /* of the first parcel that no backlog covers */
     uint64_t not_before_ms;
 };
 
+/* Checks the leases in rounds, to find those whose relay has died. */
 struct lease_watch {
     struct watched_lease *leases; /* in the order of the index */
     size_t n;
     uint64_t round_ms;    /* of the next round */
-    uint64_t deadline_ms; /* if that comes later, the watch begins anew */
+    uint64_t deadline_ms; /* if the round comes later than this, the count begins again */
     uint32_t pause_ms;    /* from the commit of the last round's entry to the next round */
 };
 
-/* What a sweep has seen. */
+/* What an expiry scan has counted. */
 struct expiry_scan_stats {
     uint64_t oldest_wall_ms;
     uint64_t local_parcels, remote_parcels; /* that are neither held nor leased */
@@ -93,21 +104,22 @@ struct expiry_scan_stats {
     uint64_t undeliverable; /* parcels */
 };
 
+/* Scans the index for parcels that need a delay warning or have expired. */
 struct expiry_scan {
     bool scanning;
-    uint64_t due_wall_ms; /* when a parcel has aged; 0: the queue has changed */
+    uint64_t due_wall_ms; /* of the next warning or expiry; 0: the queue has changed */
     uint64_t not_before_ms;
     struct expiry_scan_stats last;
-    /* Of the walk. */
+    /* The scan that is under way. */
     struct queue_index_entry next;
     uint64_t rows;
     struct expiry_scan_stats seen;
     struct queue_stats_site site; /* that is being counted */
-    struct parcel_id
-        oldest[EXPIRY_SCAN_ACCOUNTS]; /* of some accounts, by their number: later emails need not be read */
+    /* The oldest parcel seen of some accounts, by a hash of their number. Their later messages need not be read. */
+    struct parcel_id oldest[EXPIRY_SCAN_ACCOUNTS];
 };
 
-/* Of each kind but the last, a shard has one under way at most. */
+/* A shard has at most one proposal of each kind under way, except for releases. */
 enum proposal_kind { PROPOSAL_LEASE, PROPOSAL_WATCH, PROPOSAL_EXPIRY, PROPOSAL_RELEASE };
 #define PROPOSAL_KINDS 4
 
@@ -121,7 +133,7 @@ struct scheduler_shard {
     struct recent_backlog {
         struct backlog *backlog;
         struct account_id sender;
-    } recent[RECENT_MAX]; /* oldest first */
+    } recent[RECENT_MAX]; /* the sites that senders have written to last, oldest first */
     struct leasing leasing;
     struct due_scan due_scan;
     struct lease_watch watch;
@@ -129,33 +141,33 @@ struct scheduler_shard {
     bool totals_changed;
     uint64_t totals_not_before_ms;
     struct queue_totals totals;
-    bool stopped;
+    bool stopped; /* by the operator */
 };
 
 struct scheduler {
     struct scheduler_host host;
     struct scheduler_time now;
-    struct rng rng;    /* seeded: for fair turns, not for secrets */
+    struct rng rng;    /* seeded: for fairness, not for secrets */
     uint32_t lease_ms; /* of the last call: pauses are fractions of it */
     bool draining;
-    uint64_t batch; /* the last number given */
+    uint64_t batch; /* the number of the last batch */
     struct buf packed;
     uint32_t n_relays;
     struct relay_state *relays[RELAYS_MAX];
     uint32_t n_owners;
-    uint64_t owners[RELAYS_MAX];
-    uint32_t n_owners_local; /* those that are local_only have a draw of their own */
-    uint64_t owners_local[RELAYS_MAX];
+    uint64_t owners[RELAYS_MAX]; /* the ids of the relays among which sites are divided */
+    uint32_t n_owners_local;
+    uint64_t owners_local[RELAYS_MAX]; /* the same for relays that are local_only */
     size_t n_backlogs;
     uint64_t filled_ms; /* when their number last reached host.backlogs_max */
     uint64_t lease_not_before_ms;
     uint64_t expiry_scan_not_before_ms;
-    uint32_t *order; /* room for the numbers of all shards */
+    uint32_t *order; /* scratch space for shuffling the shards */
     uint32_t n_shards;
     struct scheduler_shard shards[];
 };
 
-/* Something that is done for each shard that the node leads. */
+/* Periodic work for each shard that the node leads. */
 struct scheduler_job {
     uint64_t (*due_ms)(const struct scheduler *sched, const struct scheduler_shard *sh);
     /* A bounded step. After a failure the job is still due. */
@@ -172,13 +184,13 @@ struct result_list {
 };
 
 void result_list_init(struct result_list *r);
-/* It has fewer than QUEUE_BATCH_MAX results. */
+/* The list must have fewer than QUEUE_BATCH_MAX results. */
 Pb__QueueResult *result_list_add(struct result_list *r, Pb__QueueResult__What what, Pb__QueueRef ref);
 MUST_CHECK enum err host_propose(struct scheduler *sched, struct scheduler_shard *sh, enum proposal_kind kind,
                                  const ProtobufCMessage *op);
-/* Unless e is OK: tells the host, and leaves the shard alone for a moment. */
+/* Unless e is OK: notifies the host, and pauses the shard for a moment. */
 void host_check(struct scheduler *sched, struct scheduler_shard *sh, enum err e);
-/* When the wall clock will show this time, or sooner: it may step. */
+/* The monotonic time of a wall time, but at most one lease ahead, since the wall clock may step. */
 uint64_t host_mono_ms(const struct scheduler *sched, uint64_t wall_ms);
 
 /* --- relay_table.c --- */
@@ -189,42 +201,51 @@ static inline void run_queue_init(struct run_queue *queue)
     list_init(&queue->ordinary);
 }
 
-/* Keeps the call when it succeeds. */
+/* NULL: the relay is not known. */
+static inline struct relay_state *relay_find(const struct scheduler *sched, uint64_t id)
+{
+    for (uint32_t i = 0; i < sched->n_relays; i++) {
+        if (sched->relays[i]->id == id) {
+            return sched->relays[i];
+        }
+    }
+    return NULL;
+}
+
+/* Records a QUEUE_TAKE. After OK the scheduler owns the call. */
 MUST_CHECK enum err relay_table_call(struct scheduler *sched, void *call, struct slice request);
-/* Answers calls, and draws the owners anew when relays have come or gone. Returns when it is due again. */
+/* Answers calls, and reassigns the sites when relays have come or gone. Returns when it is due again. */
 uint64_t relay_table_run(struct scheduler *sched);
-/* NULL: there is no relay. */
-struct relay_state *relay_table_owner(const struct scheduler *sched, uint64_t site);
 void relay_table_free(struct scheduler *sched);
 
-/* --- answer.c --- */
+/* --- batch.c --- */
 
-/* Ends the call with the batch that the relay has not got, else with a new one, else without work. */
+/* Answers the call with the batch that the relay has not acknowledged, else with a new one, else without work. */
 void batch_answer(struct scheduler *sched, struct relay_state *relay);
 void batch_answer_empty(struct scheduler *sched, struct relay_state *relay);
-/* Gives up leases that the relay was not told of, and frees their offers. */
+/* Releases leases that were never sent to the relay, and frees their work items. */
 void batch_release(struct scheduler *sched, const struct relay_state *relay, struct list *items, uint32_t retry_ms);
 
-/* --- rooms.c --- */
+/* --- credit.c --- */
 
 MUST_CHECK enum err credit_grant(struct relay_state *relay, const Pb__ReadQueueTake *request);
 MUST_CHECK enum err credit_of_site(struct relay_state *relay, uint64_t site, struct site_credit **out);
-/* Counts what is used, and puts backlogs back in line where there is room again. */
+/* Counts the credit in use, and requeues the backlogs of sites that have credit again. */
 void credit_count(struct scheduler *sched, struct relay_state *relay);
 void credit_free(struct relay_state *relay);
 
 /* --- backlog.c --- */
 
-/* The site has parcels that are due. NULL: there is no memory for that, and the finder comes back to it. */
+/* The site has parcels that are due. NULL: there is no memory for that, and the due scan will find it again. */
 struct backlog *backlog_activate(struct scheduler *sched, struct scheduler_shard *sh, uint64_t site);
 /* The sender has just added to the backlog. */
 void backlog_mark_recent(struct scheduler *sched, struct backlog *b, struct account_id sender);
-/* Puts it at the end of the owner's line. The owner may be NULL. */
+/* Moves it to the end of the owner's run queue. The owner may be NULL. */
 void backlog_enqueue(struct backlog *b, struct relay_state *owner);
 /* The owners have changed. */
 void backlog_requeue_all(struct scheduler *sched);
 bool run_queue_has_any(const struct run_queue *queue);
-/* Takes the next one out of a line that has any. */
+/* The queue must not be empty. */
 struct backlog *run_queue_pop(struct run_queue *queue);
 void backlog_free(struct scheduler *sched, struct backlog *b);
 void backlog_free_ordinary(struct scheduler *sched, struct scheduler_shard *sh);
@@ -236,7 +257,7 @@ void backlog_free_all(struct scheduler *sched, struct scheduler_shard *sh);
 uint64_t leasing_run(struct scheduler *sched);
 void leasing_done(struct scheduler *sched, struct scheduler_shard *sh, enum err status, struct slice result);
 
-/* --- finder.c, takeover.c, sweep.c, census.c --- */
+/* --- due_scan.c, lease_watch.c, expiry_scan.c, queue_stats.c --- */
 
 extern const struct scheduler_job due_scan_job;
 extern const struct scheduler_job lease_watch_job;
@@ -244,7 +265,11 @@ extern const struct scheduler_job expiry_scan_job;
 extern const struct scheduler_job queue_stats_job;
 
 /* Some site of the shard has a parcel that is due then. */
-void due_scan_expect(struct scheduler_shard *sh, uint64_t wall_ms);
+static inline void due_scan_expect(struct scheduler_shard *sh, uint64_t wall_ms)
+{
+    sh->due_scan.due_wall_ms = u64_min(sh->due_scan.due_wall_ms, wall_ms);
+}
+
 /* Forgets how long leases have been watched. */
 void lease_watch_restart(struct scheduler_shard *sh);
 /* The shard may have a new lease. */

@@ -1,4 +1,5 @@
-/* An offer is a parcel on its way to a relay: read before its lease is proposed, and kept until the relay has it. */
+/* A work item is a parcel on its way to a relay. It is read before its lease is proposed, and kept until the relay has
+ * it. */
 #ifndef STORAGE_SCHEDULER_WORK_ITEM_H
 #define STORAGE_SCHEDULER_WORK_ITEM_H
 
@@ -23,14 +24,15 @@ static inline struct work_item *work_item_of(struct list *link)
     return LIST_ENTRY(link, struct work_item, link);
 }
 
-/* Appends an offer of the parcel to the list. A small body comes with it, unless it follows a notice of its message. */
+/* Appends a work item for the parcel to the list. A small body comes with it, unless it follows a notice of its
+ * message. */
 MUST_CHECK enum err work_item_add(struct list *items, const struct store *s, struct shard_id shard,
                                   const struct parcel *p);
 /* Takes it out of its list. */
 void work_item_free(struct work_item *item);
 void work_item_free_all(struct list *items);
 void work_item_move(struct work_item *item, struct list *to);
-/* Whether o and the offer before it in the list are notices of one message, which should share a DSN. */
+/* Whether the item and the one before it in the list are notices of one message, which should share a DSN. */
 bool work_item_follows_notice(const struct list *items, const struct work_item *item);
 
 #ifdef __cplusplus

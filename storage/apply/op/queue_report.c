@@ -72,7 +72,7 @@ static enum err outcome_deferred(const struct result_step *r, struct queue_parce
 {
     Pb__QueueReply *reply;
     TRY(queue_reply_copy(r->q->ox, o->reply, "4.0.0", &reply));
-    if (p->row.command == PARCEL_COMMAND_NONE) { /* else the reply holds the order's reason */
+    if (p->row.command == PARCEL_COMMAND_NONE) { /* else the reply holds the command's reason */
         p->content->reply = reply;
     }
     struct trace event = {

@@ -11,7 +11,7 @@ namespace sending
 static const std::string DSN_HEADER = "Subject: DSN\r\n\r\n";
 static const std::string OWNER_HEADER = "Subject: for the owner\r\n\r\n";
 
-const char *Window::excuse() const
+const char *AttemptFaults::excuse() const
 {
     if (reply_lost) {
         return "the reply to the dot was lost";
@@ -25,16 +25,16 @@ const char *Window::excuse() const
     return relay_away ? "the relay was stalled or cut off" : nullptr;
 }
 
-void Checker::arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now)
+void Checker::arrived(const std::string &address, const std::shared_ptr<const AttemptFaults> &faults, uint64_t now)
 {
     RecipientStatus &f = recipients.at(address);
     if (f.copies.empty()) {
         f.first_copy_at = now;
     } else if (f.copies.back()->excuse() == nullptr) {
         ADD_FAILURE() << address << " is doubled outside the window at " << now << ": by " << f.copies.back()->name
-                      << ", and by " << window->name;
+                      << ", and by " << faults->name;
     }
-    f.copies.push_back(window);
+    f.copies.push_back(faults);
 }
 
 std::string Checker::dsn_text(const Pb__QueueParcel &notice)
@@ -69,18 +69,18 @@ void Checker::found(uint64_t account, const std::string &text)
             f.owner_told++;
             continue;
         }
-        EXPECT_EQ(f.letter->sender, account) << address;
+        EXPECT_EQ(f.submission->sender, account) << address;
         EXPECT_EQ(++f.dsns[static_cast<Pb__QueueAction>(action)], 1u)
             << address << " has two DSNs of action " << action;
     }
 }
 
-size_t Checker::counted_letters_delivered(uint64_t sender) const
+size_t Checker::counted_messages_delivered(uint64_t sender) const
 {
-    std::set<const Letter *> delivered;
+    std::set<const Submission *> delivered;
     for (const auto &[address, f] : recipients) {
-        if (f.letter->counted && f.letter->sender == sender && !f.copies.empty()) {
-            delivered.insert(f.letter);
+        if (f.submission->counted && f.submission->sender == sender && !f.copies.empty()) {
+            delivered.insert(f.submission);
         }
     }
     return delivered.size();
@@ -95,15 +95,15 @@ static const char *what_is_wrong(const RecipientStatus &f)
     bool told_relayed = f.dsns.count(PB__QUEUE_ACTION__ACTION_RELAYED) != 0;
     unsigned ends = f.stored + told_failed + f.owner_told + f.held;
     const std::pair<bool, const char *> rules[] = {
-        {f.letter->answer == Letter::Answer::TAKEN && !arrived && ends == 0 && !f.dropped, "is lost"},
+        {f.submission->answer == Submission::Answer::TAKEN && !arrived && ends == 0 && !f.dropped, "is lost"},
         {ends > 1, "has more than one end"},
-        {!f.letter->proven && !f.dsns.empty(), "has a DSN for a sender who is not proven"},
-        {f.letter->proven && (f.owner_told > 0 || f.held), "has failed, and its proven sender is not told"},
+        {!f.submission->proven && !f.dsns.empty(), "has a DSN for a sender who is not proven"},
+        {f.submission->proven && (f.owner_told > 0 || f.held), "has failed, and its proven sender is not told"},
         {f.held && f.owner != 0, "is held, though its owner could be told"},
-        {f.letter->answer == Letter::Answer::REFUSED && (arrived || ends > 0 || !f.dsns.empty()),
+        {f.submission->answer == Submission::Answer::REFUSED && (arrived || ends > 0 || !f.dsns.empty()),
          "was queued, though SEND was refused"},
         {told_failed && (reported || told_relayed), "was delivered, and its sender is told that it failed"},
-        {ends > f.stored && !f.refused && !f.letter->short_lived, "has failed without a cause"},
+        {ends > f.stored && !f.refused && !f.submission->short_lived, "has failed without a cause"},
         {told_relayed && !(arrived && f.wants_success), "has a DSN of success without a cause"},
         {!told_relayed && reported && f.wants_success && !f.dropped, "lacks its DSN of success"},
     };

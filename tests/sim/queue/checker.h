@@ -1,5 +1,5 @@
-/* The judge of the queue's promise. It hears what senders, remote servers and the operator saw, and which faults hit a
- * relay; it never looks into the store. */
+/* Checks that no mail is lost or sent twice. It hears what senders, remote servers and the operator saw, and which
+ * faults hit a relay; it never looks into the store. */
 #ifndef TESTS_SIM_QUEUE_CHECKER_H
 #define TESTS_SIM_QUEUE_CHECKER_H
 
@@ -15,7 +15,7 @@ namespace sending
 
 using Happened = std::map<std::string, uint64_t>;
 
-struct Letter {
+struct Submission {
     enum class Answer { UNKNOWN, TAKEN, REFUSED };
     uint64_t sender = 0; /* the account that gets its DSNs */
     bool proven = true;  /* else it must get none */
@@ -26,8 +26,8 @@ struct Letter {
     std::string body;
 };
 
-/* What befell one attempt at one parcel, up to the receipt for its result. */
-struct Window {
+/* The faults that hit one attempt at one parcel, up to the receipt for its result. */
+struct AttemptFaults {
     std::string name;
     bool reply_lost = false;
     bool relay_died = false;
@@ -38,9 +38,9 @@ struct Window {
     const char *excuse() const;
 };
 
-/* Of one recipient of one letter. */
+/* Of one recipient of one message. */
 struct RecipientStatus {
-    const Letter *letter = nullptr;
+    const Submission *submission = nullptr;
     bool wants_success = false; /* NOTIFY=SUCCESS */
     bool refused = false;       /* by a remote server, or bounced by the operator */
     bool dropped = false;       /* the operator asked for it */
@@ -48,7 +48,7 @@ struct RecipientStatus {
     unsigned stored = 0;        /* copies in the owner's INBOX */
     unsigned owner_told = 0;    /* notices there */
     bool held = false;          /* as undeliverable, when the faults were over */
-    std::vector<std::shared_ptr<const Window>> copies;
+    std::vector<std::shared_ptr<const AttemptFaults>> copies;
     uint64_t first_copy_at = 0;
     std::map<Pb__QueueAction, unsigned> dsns; /* in the sender's INBOX */
 };
@@ -57,17 +57,17 @@ class Checker
 {
   public:
     /* A remote server has taken a copy. */
-    void arrived(const std::string &address, const std::shared_ptr<const Window> &window, uint64_t now);
+    void arrived(const std::string &address, const std::shared_ptr<const AttemptFaults> &faults, uint64_t now);
     static std::string dsn_text(const Pb__QueueParcel &notice);
-    /* The address under which an account gets its copy of a letter. */
+    /* The address under which an account gets its copy of a message. */
     static std::string copy_address(const std::string &id, uint64_t account);
     /* An account's INBOX has this: a DSN, a notice for the owner, or a copy. */
     void found(uint64_t account, const std::string &text);
-    size_t counted_letters_delivered(uint64_t sender) const;
+    size_t counted_messages_delivered(uint64_t sender) const;
     /* Once the queue is empty and all DSNs are found. */
     void check_end(Happened *happened);
 
-    std::map<std::string, Letter> letters;             /* by id */
+    std::map<std::string, Submission> submissions;     /* by id */
     std::map<std::string, RecipientStatus> recipients; /* by address: none is used twice */
 };
 

@@ -13,11 +13,11 @@ using sending::Sending;
 #ifdef PB_SANITIZE_address
 constexpr uint64_t SEEDS = 2;
 constexpr uint64_t STORY_SEEDS = 1;
-constexpr uint64_t MANY_LETTERS = 1000;
+constexpr uint64_t MANY_MESSAGES = 1000;
 #else
 constexpr uint64_t SEEDS = 24;
 constexpr uint64_t STORY_SEEDS = 4;
-constexpr uint64_t MANY_LETTERS = 20000;
+constexpr uint64_t MANY_MESSAGES = 20000;
 #endif
 
 void print(const Happened &happened)
@@ -100,7 +100,7 @@ TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
         Options o = sending::calm(seed);
         o.ms = 15000;
         o.accounts = 1;
-        o.delivery_percent = o.forward_percent = o.stranger_percent = o.refuse_percent = 50;
+        o.delivery_percent = o.forward_percent = o.unproven_percent = o.refuse_percent = 50;
         o.short_lived_percent = o.defer_percent = 20;
         o.crash_per_min = o.relay_death_per_min = 4;
         o.move_per_min = 20;
@@ -111,7 +111,7 @@ TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
     }
 }
 
-TEST(QueueSim, ABlockedSiteHoldsUpNoFreshLetter)
+TEST(QueueSim, ABlockedSiteDelaysNoNewMessage)
 {
     Options o = sending::calm(1);
     o.ms = 10000;
@@ -124,29 +124,29 @@ TEST(QueueSim, ABlockedSiteHoldsUpNoFreshLetter)
         if (address.find(sending::BLOCKED_DOMAIN) != address.npos) {
             blocked++;
         } else {
-            ASSERT_LT(f.first_copy_at - f.letter->sent_at, 2000u) << address;
+            ASSERT_LT(f.first_copy_at - f.submission->sent_at, 2000u) << address;
         }
     }
     EXPECT_GT(blocked, 2000u);
 }
 
-TEST(QueueSim, ManyLettersLeaveWhileRelaysAndNodesAreKilled)
+TEST(QueueSim, ManyMessagesLeaveWhileRelaysAndNodesAreKilled)
 {
     uint64_t seed = env("PB_SIM_SEED", 1);
     Options o = sending::calm(seed);
-    o.letters_max = MANY_LETTERS;
+    o.messages_max = MANY_MESSAGES;
     o.parcels_max = o.recipients_max = 1;
     o.devices = 4;
-    o.pause_ms = 1500000 / MANY_LETTERS; /* they take about a minute */
+    o.pause_ms = 1500000 / MANY_MESSAGES; /* they take about a minute */
     o.relay_death_per_min = o.crash_per_min = 3;
     Sending w(seed, o);
     w.begin();
-    for (int second = 0; second < 600 && w.checker.letters.size() < MANY_LETTERS; second++) {
+    for (int second = 0; second < 600 && w.checker.submissions.size() < MANY_MESSAGES; second++) {
         w.step_ms(1000);
     }
     w.end();
     print(w.happened);
-    EXPECT_EQ(w.happened["recipients delivered"], MANY_LETTERS);
+    EXPECT_EQ(w.happened["recipients delivered"], MANY_MESSAGES);
     EXPECT_GT(w.happened["relays killed"], 0u);
     EXPECT_GT(w.happened["nodes killed"], 0u);
     EXPECT_EQ(w.happened["duplicates"], w.happened["duplicates: the relay died before its report"]);

@@ -61,7 +61,7 @@ void Relay::start(const post::CallRef &c, const Sending::Reply &then)
 void Relay::die()
 {
     for (const AttemptRef &a : attempts_) {
-        a->window->relay_died = true;
+        a->faults->relay_died = true;
     }
     for (const post::CallRef &c : w_->calls_) {
         c->finished |= c->device == device->number;
@@ -92,7 +92,7 @@ void Relay::count_time_away()
         }
         for (const AttemptRef &a : attempts_) {
             if (a->shard == shard && (away || has_moved(*a))) {
-                a->window->old_shard_down |= !away;
+                a->faults->old_shard_down |= !away;
                 set_away(a.get(), a->away_ms + RELAY_TICK_MS);
             }
         }
@@ -109,7 +109,7 @@ bool Relay::has_moved(const Attempt &a) const
 void Relay::set_away(Attempt *a, uint64_t ms) const
 {
     a->away_ms = ms;
-    a->window->relay_away = ms >= w_->queue.lease_ms * 2 / 5;
+    a->faults->relay_away = ms >= w_->queue.lease_ms * 2 / 5;
 }
 
 /* --- taking work --- */
@@ -124,20 +124,20 @@ std::string Relay::take_request(const Poll &poll) const
         used[site_of(BLOCKED_DOMAIN)] = SITE_CREDIT;
     }
     Parts parts;
-    std::vector<Pb__QueueCredit *> rooms;
+    std::vector<Pb__QueueCredit *> credits;
     for (const auto &[site, n] : used) {
-        rooms.push_back(parts.keep<Pb__QueueCredit>(PB__QUEUE_CREDIT__INIT));
-        rooms.back()->site = site;
-        rooms.back()->credit = SITE_CREDIT - std::min(n, SITE_CREDIT);
+        credits.push_back(parts.keep<Pb__QueueCredit>(PB__QUEUE_CREDIT__INIT));
+        credits.back()->site = site;
+        credits.back()->credit = SITE_CREDIT - std::min(n, SITE_CREDIT);
     }
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     take.relay = id_;
-    take.last_batch = poll.got;
+    take.last_batch = poll.last_batch;
     take.known_flags = QUEUE_FLAG_FOR_OWNER;
     take.credit = static_cast<uint32_t>(CREDIT - std::min(attempts_.size(), CREDIT));
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
-    parts.list(&take.sites, &take.n_sites, rooms);
+    parts.list(&take.sites, &take.n_sites, credits);
     return mail::pack(&take.base);
 }
 
@@ -163,7 +163,7 @@ void Relay::took(Poll *poll, const post::Answer &answer)
     }
     poll->next_at = w_->now();
     auto batch = std::make_shared<const Batch>(&pb__read_queue_take_result__descriptor, answer.meta);
-    if (std::exchange(poll->got, (*batch)->batch) == (*batch)->batch) {
+    if (std::exchange(poll->last_batch, (*batch)->batch) == (*batch)->batch) {
         return;
     }
     for (size_t i = 0; i < (*batch)->n_work; i++) {
@@ -185,18 +185,18 @@ static bool is_notice(const Pb__QueueWork &work)
 void Relay::begin(const AttemptRef &a)
 {
     const Pb__QueueWork &work = *a->work;
-    a->window->name = (testing::Message() << work.message->id << " parcel " << work.ref->parcel << " attempt "
+    a->faults->name = (testing::Message() << work.message->id << " parcel " << work.ref->parcel << " attempt "
                                           << work.ref->attempt << " (account " << work.ref->account << ", shard "
                                           << work.shard << ", caller " << device->number << ", at " << w_->now() << ")")
                           .GetString();
-    w_->trace(a->window->name + " taken");
+    w_->trace(a->faults->name + " taken");
     a->stage_at = w_->now() + remote_pause();
     if (!is_notice(work) && work.parcel->site != site_of(work.parcel->domain) && !work.rerouted) {
         finish(a.get()); /* the report names the right site */
     } else if (work.body.len == 0) {
         read_body(a);
     } else {
-        EXPECT_TRUE(mail::string_of(work.body) == w_->checker.letters.at(work.message->id).body) << a->window->name;
+        EXPECT_TRUE(mail::string_of(work.body) == w_->checker.submissions.at(work.message->id).body) << a->faults->name;
     }
 }
 
@@ -211,7 +211,7 @@ void Relay::read_body(const AttemptRef &a)
         if (r.status != OK) {
             return finish(a.get());
         }
-        EXPECT_TRUE(r.attach == w_->checker.letters.at(a->work->message->id).body) << a->window->name;
+        EXPECT_TRUE(r.attach == w_->checker.submissions.at(a->work->message->id).body) << a->faults->name;
         a->stage = Stage::TALKING;
     });
 }
@@ -256,8 +256,8 @@ bool Relay::may_send_dot(const Attempt &a) const
  */
 void Relay::send_dot(Attempt *a)
 {
-    w_->trace(a->window->name + " dot");
-    a->window->reply_lost = w_->chance(w_->queue.lost_reply_percent);
+    w_->trace(a->faults->name + " dot");
+    a->faults->reply_lost = w_->chance(w_->queue.lost_reply_percent);
     for (size_t i = 0; i < a->work->parcel->n_rcpts; i++) {
         const char *address = a->work->parcel->rcpts[i]->address;
         Pb__QueueOutcome__Result verdict = PB__QUEUE_OUTCOME__RESULT__DEFERRED;
@@ -265,8 +265,8 @@ void Relay::send_dot(Attempt *a)
             w_->checker.recipients.at(address).refused = true;
             verdict = PB__QUEUE_OUTCOME__RESULT__FAILED;
         } else if (w_->quiet() || !w_->chance(w_->queue.defer_percent)) {
-            w_->checker.arrived(address, a->window, w_->now());
-            verdict = a->window->reply_lost ? verdict : PB__QUEUE_OUTCOME__RESULT__DELIVERED;
+            w_->checker.arrived(address, a->faults, w_->now());
+            verdict = a->faults->reply_lost ? verdict : PB__QUEUE_OUTCOME__RESULT__DELIVERED;
         }
         a->verdicts.push_back(verdict);
     }
@@ -276,7 +276,7 @@ void Relay::send_dot(Attempt *a)
 
 void Relay::send_dsn(const AttemptRef &a)
 {
-    uint64_t id = w_->checker.letters.at(a->work->message->id).sender;
+    uint64_t id = w_->checker.submissions.at(a->work->message->id).sender;
     if (a->work->parcel->for_owner) {
         id = a->work->parcel->owner != 0 ? a->work->parcel->owner : a->work->ref->account;
     }
@@ -390,7 +390,7 @@ void Relay::take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__
     std::string what = std::string(renewal ? "renewal " : "result ") +
                        pb__queue_receipt__status__descriptor.values[receipt.status].name;
     w_->happened[what]++;
-    w_->trace(a->window->name + " " + what);
+    w_->trace(a->faults->name + " " + what);
     if (receipt.status == PB__QUEUE_RECEIPT__STATUS__MOVED) {
         a->shard = receipt.shard;
     } else if (receipt.status == PB__QUEUE_RECEIPT__STATUS__LATER) {

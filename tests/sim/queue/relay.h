@@ -38,11 +38,11 @@ class Relay
         uint64_t stage_at = 0;                          /* when the remote server goes on; REPORTING: since when */
         std::vector<Pb__QueueOutcome__Result> verdicts; /* by recipient; empty: it is released untried */
         uint64_t away_ms = 0;                           /* since its last renewal */
-        std::shared_ptr<Window> window = std::make_shared<Window>();
+        std::shared_ptr<AttemptFaults> faults = std::make_shared<AttemptFaults>();
     };
     using AttemptRef = std::shared_ptr<Attempt>;
     struct Poll {
-        uint64_t got = 0;
+        uint64_t last_batch = 0;
         uint64_t asked_at = 0;
         uint64_t next_at = 0;
     };

@@ -15,7 +15,7 @@ constexpr int SENT_COPY_PERCENT = 10;
 
 void Sending::use(post::Device *d)
 {
-    if (d->account->shard == 0 || checker.letters.size() >= queue.letters_max) {
+    if (d->account->shard == 0 || checker.submissions.size() >= queue.messages_max) {
         d->next_at = UINT64_MAX;
         return;
     }
@@ -39,7 +39,7 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
         rcpt->address = parts->text(id + "." + std::to_string(checker.recipients.size()) + "@" + domain);
         rcpt->notify = dsn ? QUEUE_NOTIFY_SUCCESS | QUEUE_NOTIFY_FAILURE | QUEUE_NOTIFY_DELAY : 0;
         RecipientStatus &f = checker.recipients[rcpt->address];
-        f.letter = &checker.letters.at(id);
+        f.submission = &checker.submissions.at(id);
         f.wants_success = dsn;
     }
     auto *parcel = parts->keep<Pb__QueueParcel>(PB__QUEUE_PARCEL__INIT);
@@ -49,23 +49,23 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
     return parcel;
 }
 
-std::string Sending::make_letter(uint64_t sender, bool proven)
+std::string Sending::make_submission(uint64_t sender, bool proven)
 {
-    std::string id = "L" + std::to_string(checker.letters.size());
-    Letter &letter = checker.letters[id];
-    letter.sender = sender;
-    letter.proven = proven;
-    letter.sent_at = now();
-    letter.short_lived = chance(queue.short_lived_percent);
-    letter.body = "Subject: " + id + "\r\n\r\n" +
-                  std::string(chance(LARGE_PERCENT) ? QUEUE_SMALL_BODY_BYTES : below(200), 'x') + "\r\n";
+    std::string id = "L" + std::to_string(checker.submissions.size());
+    Submission &submission = checker.submissions[id];
+    submission.sender = sender;
+    submission.proven = proven;
+    submission.sent_at = now();
+    submission.short_lived = chance(queue.short_lived_percent);
+    submission.body = "Subject: " + id + "\r\n\r\n" +
+                      std::string(chance(LARGE_PERCENT) ? QUEUE_SMALL_BODY_BYTES : below(200), 'x') + "\r\n";
     return id;
 }
 
 Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender, bool proven)
 {
-    std::string id = make_letter(sender, proven);
-    const Letter &letter = checker.letters.at(id);
+    std::string id = make_submission(sender, proven);
+    const Submission &submission = checker.submissions.at(id);
     bool dsn = chance(queue.dsn_percent) && proven;
     bool newsletter = chance(queue.newsletter_percent);
     std::vector<Pb__QueueParcel *> list(newsletter ? NEWSLETTER_PARCELS : 1 + below(queue.parcels_max));
@@ -78,7 +78,7 @@ Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender, bool proven)
     m->message->id = parts->text(id);
     m->message->reverse_path = m->message->tenant = parts->text(address_of(sender));
     m->message->priority = chance(10) ? static_cast<int32_t>(below(19)) - 9 : 0;
-    m->lifetime_ms = letter.short_lived ? 1 + below(SHORT_MS) : LIFETIME_MS;
+    m->lifetime_ms = submission.short_lived ? 1 + below(SHORT_MS) : LIFETIME_MS;
     m->queued_bytes_max = UINT64_MAX;
     m->warn_ms = dsn ? 1 + below(SHORT_MS) : 0;
     parts->list(&m->parcels, &m->n_parcels, list);
@@ -98,15 +98,15 @@ post::CallRef Sending::send_call(post::Device *d, uint32_t shard, uint64_t accou
     return c;
 }
 
-void Sending::sent(post::Device *d, Letter *letter, const post::Answer &a)
+void Sending::sent(post::Device *d, Submission *submission, const post::Answer &a)
 {
     d->busy = false;
     unanswered_--;
     if (a.status == OK) {
-        letter->answer = Letter::Answer::TAKEN;
-        happened["letters acknowledged"]++;
+        submission->answer = Submission::Answer::TAKEN;
+        happened["messages acknowledged"]++;
     } else if (a.sure) {
-        letter->answer = Letter::Answer::REFUSED;
+        submission->answer = Submission::Answer::REFUSED;
     }
     EXPECT_TRUE(a.status == OK || a.status == ERR_TIMEOUT) << "SEND: " << err_name(a.status);
 }
@@ -132,11 +132,11 @@ void Sending::submit(post::Device *d)
         op.recipients[0]->account = account;
         op.recipients[0]->mailbox = parts.text("Sent");
     }
-    Letter *letter = &checker.letters.at(m->message->id);
-    post::CallRef c = send_call(d, believed(*d, *d->account), account, op, letter->body);
+    Submission *submission = &checker.submissions.at(m->message->id);
+    post::CallRef c = send_call(d, believed(*d, *d->account), account, op, submission->body);
     c->deadline = UINT64_MAX;
-    letter->counted = is_limited(account);
-    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    submission->counted = is_limited(account);
+    c->done = [this, d, submission](const post::Answer &a, post::Span) { sent(d, submission, a); };
     start(c);
 }
 
@@ -146,9 +146,9 @@ void Sending::forward(post::Device *d)
     uint32_t shard = some_account()->shard;
     Parts parts;
     Pb__OpSend op = PB__OP_SEND__INIT;
-    Pb__QueueMail *m = make_mail(&parts, d->account->id, !sometimes(queue.stranger_percent));
-    Letter *letter = &checker.letters.at(m->message->id);
-    m->message->flags = QUEUE_FLAG_FORWARDED | (letter->proven ? 0 : QUEUE_FLAG_NO_DSN);
+    Pb__QueueMail *m = make_mail(&parts, d->account->id, !sometimes(queue.unproven_percent));
+    Submission *submission = &checker.submissions.at(m->message->id);
+    m->message->flags = QUEUE_FLAG_FORWARDED | (submission->proven ? 0 : QUEUE_FLAG_NO_DSN);
     if (chance(75)) {
         const post::Account &by = *some_account();
         m->account = by.id;
@@ -160,9 +160,9 @@ void Sending::forward(post::Device *d)
         }
     }
     parts.list(&op.mails, &op.n_mails, {m});
-    post::CallRef c = send_call(d, shard, 0, op, letter->body);
+    post::CallRef c = send_call(d, shard, 0, op, submission->body);
     c->stays = true;
-    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    c->done = [this, d, submission](const post::Answer &a, post::Span) { sent(d, submission, a); };
     start(c);
 }
 
@@ -172,21 +172,21 @@ Pb__Recipient *Sending::make_copy(Parts *parts, const std::string &id, uint64_t 
     r->account = account;
     r->address = parts->text(Checker::copy_address(id, account));
     RecipientStatus &f = checker.recipients[r->address];
-    f.letter = &checker.letters.at(id);
+    f.submission = &checker.submissions.at(id);
     f.refused = account == FULL_ACCOUNT || account == GONE_ACCOUNT;
     f.owner = account == GONE_ACCOUNT ? 0 : account;
     return r;
 }
 
-/* One mailbox takes the letter, so the answer cannot refuse the other. That one is in shard 1. */
+/* One mailbox takes the message, so the answer cannot refuse the other. That one is in shard 1. */
 void Sending::deliver(post::Device *d)
 {
-    std::string id = make_letter(d->account->id, !sometimes(queue.stranger_percent));
-    Letter *letter = &checker.letters.at(id);
+    std::string id = make_submission(d->account->id, !sometimes(queue.unproven_percent));
+    Submission *submission = &checker.submissions.at(id);
     const post::Account &receiver = *some_account();
     uint32_t shard = believed(*d, receiver);
-    bool full = full_account_.id != 0 && letters_to_full_ < SHORT_NOTICES_MAX && chance(50);
-    letters_to_full_ += full;
+    bool full = full_account_.id != 0 && messages_to_full_ < SHORT_NOTICES_MAX && chance(50);
+    messages_to_full_ += full;
     Parts parts;
     Pb__OpDeliver op = PB__OP_DELIVER__INIT;
     Pb__Handoff handoff = PB__HANDOFF__INIT;
@@ -203,18 +203,18 @@ void Sending::deliver(post::Device *d)
         parts.list(&handoff.recipients, &handoff.n_recipients, {refused});
         parts.list(&op.handoffs, &op.n_handoffs, {&handoff});
     }
-    origin.flags = QUEUE_FLAG_FORWARDED | (letter->proven ? 0 : QUEUE_FLAG_NO_DSN);
-    source.size = static_cast<uint32_t>(letter->body.size());
+    origin.flags = QUEUE_FLAG_FORWARDED | (submission->proven ? 0 : QUEUE_FLAG_NO_DSN);
+    source.size = static_cast<uint32_t>(submission->body.size());
     op.origin = &origin;
     op.body = &source;
     op.id = id.data();
-    op.reverse_path = parts.text(address_of(letter->sender));
-    const packed_mail::Form form = form_of(letter->body, post::record_of(letter->body));
+    op.reverse_path = parts.text(address_of(submission->sender));
+    const packed_mail::Form form = form_of(submission->body, post::record_of(submission->body));
     form.fill(&op);
     post::CallRef c = call_at(d, shard, 0, METHOD_DELIVER, &op.base);
     c->body = form.attachment;
     c->stays = true;
-    c->done = [this, d, letter](const post::Answer &a, post::Span) { sent(d, letter, a); };
+    c->done = [this, d, submission](const post::Answer &a, post::Span) { sent(d, submission, a); };
     start(c);
 }
 
@@ -228,7 +228,7 @@ void Sending::check_limits()
     for (const auto &[account, all] : submitted_) {
         SCOPED_TRACE("the limit of account " + std::to_string(account));
         uint32_t allowed = std::min(all.messages, queue.messages_hour);
-        EXPECT_LE(checker.counted_letters_delivered(account), allowed);
+        EXPECT_LE(checker.counted_messages_delivered(account), allowed);
         Pb__ReadSendCounts op = PB__READ_SEND_COUNTS__INIT;
         op.account = account;
         post::Answer a = read_now(*accounts_.at(account), METHOD_SEND_COUNTS, &op.base);
@@ -237,7 +237,7 @@ void Sending::check_limits()
         EXPECT_EQ(counted->used->messages_hour, allowed);
         EXPECT_EQ(counted->held[0] != '\0', all.messages > allowed);
         EXPECT_EQ(counted->used->recipients_hour == all.recipients, all.messages == allowed);
-        happened["letters held by a limit"] += all.messages - allowed;
+        happened["messages held by a limit"] += all.messages - allowed;
     }
 }
 

@@ -138,7 +138,7 @@ void Sending::storage_faults()
     if (per_min(queue.hang_per_min) && now() >= hang_until_) {
         hang_until_ = now() + queue.lease_ms + below(3 * queue.lease_ms);
         trace("all disks hang until " + std::to_string(hang_until_));
-        overloaded_until_ = chance(50) ? hang_until_ : 0; /* else renewals wait in line, ahead of any takeover */
+        overloaded_until_ = chance(50) ? hang_until_ : 0; /* else renewals wait in line, ahead of the lease watch */
         for (auto &n : nodes) {
             n->busy_until = hang_until_;
         }
@@ -236,7 +236,7 @@ void Sending::check_end()
     for (const auto &[id, a] : accounts_) {
         read_inbox(*a);
     }
-    if (letters_to_full_ > 0) {
+    if (messages_to_full_ > 0) {
         read_inbox(full_account_);
     }
     checker.check_end(&happened);

@@ -15,14 +15,14 @@ struct Options : post::PostOptions {
     unsigned relays = 2;
     uint32_t backlogs_max = 0; /* of scheduler_host */
     uint32_t lease_ms = 10000;
-    uint64_t letters_max = UINT64_MAX;
-    unsigned parcels_max = 3;    /* of a letter */
+    uint64_t messages_max = UINT64_MAX;
+    unsigned parcels_max = 3;    /* of a message */
     unsigned recipients_max = 3; /* of a parcel */
     uint32_t messages_hour = 0;  /* the limit of every second account */
 
-    /* Shares of the letters. */
+    /* Shares of the messages. */
     int forward_percent = 0;
-    int stranger_percent = 0; /* of forwards and deliveries: the sender is not proven */
+    int unproven_percent = 0; /* of forwards and deliveries: the sender is not proven */
     int delivery_percent = 0; /* for a mailbox, and for one that is full or gone */
     int short_lived_percent = 0;
     int dsn_percent = 0;        /* their senders want to hear of success and delay */
@@ -108,14 +108,14 @@ class Sending : public post::Post
     /* senders.cc */
     void use(post::Device *d) override;
     Pb__QueueParcel *make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn);
-    std::string make_letter(uint64_t sender, bool proven);
+    std::string make_submission(uint64_t sender, bool proven);
     Pb__QueueMail *make_mail(Parts *parts, uint64_t sender, bool proven);
     post::CallRef send_call(post::Device *d, uint32_t shard, uint64_t account, Pb__OpSend op, const std::string &body);
     void submit(post::Device *d);
     void forward(post::Device *d);
     Pb__Recipient *make_copy(Parts *parts, const std::string &id, uint64_t account);
     void deliver(post::Device *d);
-    void sent(post::Device *d, Letter *letter, const post::Answer &a);
+    void sent(post::Device *d, Submission *submission, const post::Answer &a);
     bool is_limited(uint64_t account) const;
     void check_limits();
 
@@ -134,10 +134,10 @@ class Sending : public post::Post
     std::vector<std::unique_ptr<Relay>> relays_;
     post::Account no_account_;
     post::Account full_account_;
-    unsigned letters_to_full_ = 0;
+    unsigned messages_to_full_ = 0;
     post::Device *operator_ = nullptr;
     std::map<uint64_t, Submitted> submitted_;
-    unsigned unanswered_ = 0;     /* letters */
+    unsigned unanswered_ = 0;     /* messages */
     uint64_t latest_wall_ms_ = 0; /* that any node's clock has shown */
     uint64_t hang_until_ = 0;
     uint64_t faults_ended_at_ = 0;

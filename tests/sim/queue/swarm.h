@@ -62,7 +62,7 @@ inline Options swarm(uint64_t seed)
     o.command_per_min = some({0, 300});
     o.backlogs_max = static_cast<uint32_t>(some({0, 0, 6}));
     o.fence_loss_percent = some({0, 30});
-    o.stranger_percent = some({0, 50, 50});
+    o.unproven_percent = some({0, 50, 50});
     o.delivery_percent = some({0, 20, 20});
     return o;
 }

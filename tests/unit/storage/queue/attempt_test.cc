@@ -89,9 +89,9 @@ TEST_F(Attempt, of_a_lapsed_lease_only_deliveries_count)
     post(make_message({"a@x", "b@x", "c@x"}));
     Ref old = lease();
     EXPECT_EQ(kTaken, lapse(parcel()));
-    Ref read_by_dispatcher = parcel().ref;
+    Ref read_by_scheduler = parcel().ref;
     EXPECT_EQ(kStale, report({old, {{kDelivered, {0}}, {kFailed, {1}}}}));
-    EXPECT_FALSE(begin(read_by_dispatcher));
+    EXPECT_FALSE(begin(read_by_scheduler));
     lease();
     EXPECT_EQ(kStale, report({old, {{kDelivered, {2}}, {kFailed, {1}}}}));
     EXPECT_EQ("leased b@x", queue());

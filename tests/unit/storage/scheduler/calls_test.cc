@@ -38,22 +38,22 @@ TEST_F(Calls, a_lost_answer_comes_again_with_the_age_of_its_leases)
     send();
     call(relay);
     pass(60000);
-    relay.got = 0;
+    relay.last_batch = 0;
     ASSERT_EQ(2u, serve(1000));
     EXPECT_EQ(relay.work[0].batch, relay.work[1].batch);
     EXPECT_EQ(1u, relay.work[1].ref.attempt);
     EXPECT_EQ(60000u, relay.work[1].age_ms);
 }
 
-TEST_F(Calls, a_new_call_replaces_the_one_that_waits_and_rooms_hold_over_all_shards)
+TEST_F(Calls, a_new_call_replaces_the_one_that_waits_and_credit_holds_over_all_shards)
 {
     send({kAlice, "a", 20});
     send({kCarol, "c", 20});
     send({kCarol, "unnamed", 20, kSite + 1});
-    relay.room = 0;
+    relay.credit = 0;
     EXPECT_EQ(0u, serve(100));
-    relay.room = 100;
-    relay.rooms[kSite] = 3;
+    relay.credit = 100;
+    relay.credit_by_site[kSite] = 3;
     call(relay);
     EXPECT_EQ(1, relay.open_calls);
     EXPECT_EQ(3u + QUEUE_SITE_CREDIT, counted().totals.parcels[PARCEL_LEASED]);
@@ -64,7 +64,7 @@ TEST_F(Calls, much_work_comes_in_several_frames_and_each_parcel_once)
     TestMail l = {kAlice, "a", 300};
     l.bytes = 16000;
     send(l);
-    relay.room = relay.rooms[kSite] = UINT32_MAX;
+    relay.credit = relay.credit_by_site[kSite] = UINT32_MAX;
     ASSERT_EQ(300u, serve(100));
     std::set<uint32_t> numbers;
     for (const Work &w : relay.work) {
@@ -151,7 +151,7 @@ TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
     EXPECT_EQ(2 * share, serve(5000));
     EXPECT_EQ(share + 40, serve(5000)) << "silent";
 
-    other.room = 0;
+    other.credit = 0;
     call(other);
     send(everywhere);
     pass(29000, {&relay, &other});
@@ -159,7 +159,7 @@ TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
     pass(2000, {&relay, &other});
     EXPECT_EQ(share + 80, relay.work.size()) << "full";
 
-    other.room = 100;
+    other.credit = 100;
     call(other);
     send(everywhere);
     run();
@@ -193,7 +193,7 @@ TEST_F(Calls, a_relay_for_local_mail_gets_nothing_else_and_nothing_while_another
     EXPECT_EQ(0u, now_counted.unserved);
 }
 
-TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
+TEST_F(Calls, mail_with_an_unknown_flag_waits_without_blocking_other_mail)
 {
     TestMail strict = {kAlice, "strict", 20};
     strict.flags = QUEUE_FLAG_REQUIRETLS;
@@ -201,7 +201,7 @@ TEST_F(Calls, mail_with_an_unknown_must_waits_without_blocking_other_mail)
     send();
     send(strict);
     EXPECT_EQ(1u, serve(1000));
-    relay.knows = QUEUE_FLAG_REQUIRETLS;
+    relay.known_flags = QUEUE_FLAG_REQUIRETLS;
     EXPECT_EQ(41u, serve(kLease / 2));
 }
 
@@ -214,7 +214,7 @@ TEST_F(Calls, only_the_notices_of_a_sender_elsewhere_wait_for_a_relay_that_can_s
     ASSERT_EQ(1u, serve(1000));
     defer_all(100 * kLease);
     EXPECT_EQ(0u, serve(10 * kLease));
-    relay.knows = QUEUE_FLAG_DSN_LEAVES;
+    relay.known_flags = QUEUE_FLAG_DSN_LEAVES;
     EXPECT_EQ(1u, serve(kLease / 2));
 }
 
@@ -234,7 +234,7 @@ TEST_F(Calls, a_node_that_stops_releases_what_it_has_not_handed_out)
 TEST_F(Calls, no_failure_of_memory_or_the_store_strands_a_parcel)
 {
     send({kAlice, "a", 2, kSite, 1});
-    relay.rooms[kSite] = 5;
+    relay.credit_by_site[kSite] = 5;
     for (bool memory : {true, false}) {
         bool fired = true;
         for (uint64_t nth = 1; fired; nth++) {
@@ -277,10 +277,10 @@ TEST_F(Fairness, a_message_passes_the_many_sites_of_a_newsletter)
 {
     take_singly(1);
     send({kAlice, "news", 300, 1000, 1});
-    send({kBob, "letter"});
+    send({kBob, "message"});
     send({kAlice, "news", 300, 2000, 1});
     take_singly(4);
-    EXPECT_EQ(1u, relay.count("letter"));
+    EXPECT_EQ(1u, relay.count("message"));
 }
 
 TEST_F(Fairness, priorities_and_retries_get_their_shares)
@@ -300,7 +300,7 @@ TEST_F(Fairness, priorities_and_retries_get_their_shares)
     EXPECT_EQ(2u, relay.count("retry"));
 }
 
-TEST_F(Fairness, a_shard_that_cannot_commit_gives_its_room_to_the_others)
+TEST_F(Fairness, a_shard_that_cannot_commit_gives_its_credit_to_the_others)
 {
     hung = 1;
     send({kAlice, "stuck", 50});
@@ -318,20 +318,20 @@ TEST_F(Fairness, held_accounts_and_throttled_sites_are_not_read_on_the_way_to_a_
     ASSERT_EQ(300u, serve(1000));
     defer_all(1000);
     hold(kAlice, true);
-    relay.rooms[kSite - 1] = 0;
+    relay.credit_by_site[kSite - 1] = 0;
     call(relay);
     send({kBob, "throttled", 300, kSite - 1});
     serve(kLease);
     send({kBob, "starts a sweep"});
     serve(1000);
     reads = 0;
-    send({kBob, "letter"});
+    send({kBob, "message"});
     EXPECT_EQ(2u, serve(0));
     EXPECT_GT(reads, 0u);
     EXPECT_LT(reads, 50u);
     hold(kAlice, false);
     EXPECT_EQ(302u, serve(1000));
-    relay.rooms.clear();
+    relay.credit_by_site.clear();
     call(relay);
     EXPECT_EQ(602u, serve(1000));
 }
@@ -340,14 +340,14 @@ TEST_F(Fairness, more_throttled_sites_than_memory_holds_delay_no_message_and_sto
 {
     restart(100);
     for (uint64_t site = 1000; site < 1300; site++) {
-        relay.rooms[site] = 0;
+        relay.credit_by_site[site] = 0;
     }
     send({kAlice, "news", 400, 1000, 1});
-    send({kBob, "letter", 1, 2000});
+    send({kBob, "message", 1, 2000});
     EXPECT_LT(serve(100), 101u);
-    EXPECT_EQ(1u, relay.count("letter"));
+    EXPECT_EQ(1u, relay.count("message"));
     EXPECT_EQ(101u, serve(kLease / 2));
-    relay.rooms.clear();
+    relay.credit_by_site.clear();
     EXPECT_EQ(401u, serve(kLease / 4));
 }
 

@@ -24,7 +24,7 @@ constexpr uint64_t kCarol = 21; /* in shard 2 */
 
 struct TestMail {
     uint64_t account = kAlice;
-    std::string id = "letter";
+    std::string id = "message";
     uint32_t parcels = 1;
     uint64_t site = kSite;
     uint64_t site_step = 0; /* from one parcel to the next */
@@ -47,12 +47,12 @@ struct Work {
 
 struct Relay {
     uint64_t id = 1;
-    uint32_t room = QUEUE_BATCH_MAX;
-    std::map<uint64_t, uint32_t> rooms;
-    uint32_t knows = 0;
+    uint32_t credit = QUEUE_BATCH_MAX;
+    std::map<uint64_t, uint32_t> credit_by_site;
+    uint32_t known_flags = 0;
     bool leaving = false;
     bool local_only = false;
-    uint64_t got = 0;
+    uint64_t last_batch = 0;
     int open_calls = 0;
     enum err status = OK;
     std::vector<Work> work;
@@ -77,7 +77,7 @@ class Host : public ::testing::Test
     {
         one.level = two.level = LEVEL_QUEUE;
         for (uint64_t account : {kAlice, kBob, kCarol}) {
-            ASSERT_EQ(OK, home(account).create_account(account));
+            ASSERT_EQ(OK, shard_of(account).create_account(account));
         }
         restart();
     }
@@ -106,7 +106,7 @@ class Host : public ::testing::Test
         return n == 1 ? one : two;
     }
 
-    Shard &home(uint64_t account)
+    Shard &shard_of(uint64_t account)
     {
         return account == kCarol ? two : one;
     }
@@ -166,7 +166,7 @@ class Host : public ::testing::Test
         form.fill(&op);
         op.mails = &mails;
         op.n_mails = 1;
-        commit(home(l.account), METHOD_SEND, l.account, packed(&op.base), form.attachment);
+        commit(shard_of(l.account), METHOD_SEND, l.account, packed(&op.base), form.attachment);
     }
 
     void report(Work w, Pb__QueueResult__What what, uint32_t retry_ms)
@@ -179,7 +179,7 @@ class Host : public ::testing::Test
         op.holder = relay.id;
         op.results = &results;
         op.n_results = 1;
-        commit(home(w.ref.account), METHOD_QUEUE_REPORT, 0, packed(&op.base));
+        commit(shard_of(w.ref.account), METHOD_QUEUE_REPORT, 0, packed(&op.base));
     }
 
     void defer_all(uint32_t retry_ms)
@@ -204,20 +204,20 @@ class Host : public ::testing::Test
     static std::string request_of(const Relay &r)
     {
         Pb__ReadQueueTake q = PB__READ_QUEUE_TAKE__INIT;
-        std::vector<Pb__QueueCredit> rooms(r.rooms.size(), PB__QUEUE_CREDIT__INIT);
+        std::vector<Pb__QueueCredit> credit_by_site(r.credit_by_site.size(), PB__QUEUE_CREDIT__INIT);
         std::vector<Pb__QueueCredit *> pointers;
-        for (auto [site, room] : r.rooms) {
-            pointers.push_back(&rooms[pointers.size()]);
+        for (auto [site, credit] : r.credit_by_site) {
+            pointers.push_back(&credit_by_site[pointers.size()]);
             pointers.back()->site = site;
-            pointers.back()->credit = room;
+            pointers.back()->credit = credit;
         }
         q.relay = r.id;
-        q.last_batch = r.got;
-        q.credit = r.room;
+        q.last_batch = r.last_batch;
+        q.credit = r.credit;
         q.sites = pointers.data();
         q.n_sites = pointers.size();
         q.leaving = r.leaving;
-        q.known_flags = r.knows;
+        q.known_flags = r.known_flags;
         q.local_only = r.local_only;
         q.lease_ms = kLease;
         q.wait_ms = 20000;
@@ -280,7 +280,7 @@ class Host : public ::testing::Test
             }
             ms -= wait_ms;
         }
-        FAIL() << "the dispatcher does not come to rest";
+        FAIL() << "the dispatcher does not become idle";
     }
 
     /* Returns how much the relay has got in all. */
@@ -293,7 +293,7 @@ class Host : public ::testing::Test
     /* One call for each. */
     void take_singly(size_t parcels)
     {
-        relay.room = 1;
+        relay.credit = 1;
         for (size_t i = 0; i < parcels; i++) {
             call(relay);
             pass(10);
@@ -353,7 +353,7 @@ class Host : public ::testing::Test
         }
         EXPECT_LE(result.n, size_t{RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES});
         Message<Pb__ReadQueueTakeResult> m(pb__read_queue_take_result__unpack(nullptr, result.n, result.p));
-        r.got = m->batch;
+        r.last_batch = m->batch;
         for (size_t i = 0; i < m->n_work; i++) {
             const Pb__QueueWork *w = m->work[i];
             r.work.push_back({*w->ref, w->message->id, w->parcel->site, str(w->body), w->age_ms, m->batch});

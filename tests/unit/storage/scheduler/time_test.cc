@@ -114,7 +114,7 @@ TEST_F(LeaseWatch, a_later_lease_with_an_earlier_end_has_its_own_count)
     now.wall_ms -= 2 * kLease;
     send({kBob, "later"});
     serve(kLease - 1);
-    EXPECT_EQ(2u, relay.count("letter"));
+    EXPECT_EQ(2u, relay.count("message"));
     EXPECT_EQ(1u, relay.count("later"));
 }
 
@@ -139,7 +139,7 @@ TEST_F(LeaseWatch, the_third_silent_attempt_makes_a_suspect)
     for (int i = 0; i < 4000 && suspects.empty(); i++) {
         serve(kLease / 100);
     }
-    EXPECT_EQ(std::vector<std::string>{"letter"}, suspects);
+    EXPECT_EQ(std::vector<std::string>{"message"}, suspects);
     EXPECT_EQ(3u, serve(kLease - kLease / 50));
     EXPECT_EQ(4u, serve(kLease + kLease / 50));
 }
