@@ -155,30 +155,6 @@ struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct 
     return kv_tracker_init(tracker, t, group_wrote, g);
 }
 
-enum err volume_reader(struct volume *v, struct kv_txn **out)
-{
-    if (v->reader == NULL) {
-        TRY(kv_begin(v->cfg.kv, false, &v->reader));
-    }
-    *out = v->reader;
-    return OK;
-}
-
-void volume_end_reader(struct volume *v)
-{
-    if (v->reader != NULL) {
-        kv_abort(v->reader);
-        v->reader = NULL;
-    }
-}
-
-void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message)
-{
-    if (v->cfg.send != NULL) {
-        v->cfg.send(v->cfg.send_ctx, to, bulk, message);
-    }
-}
-
 static enum err send_for_copy(void *ctx, const struct repl_message *m)
 {
     struct volume *v = ctx;

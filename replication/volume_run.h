@@ -88,10 +88,6 @@ void volume_cleanup(struct volume *v, struct group *g);
 void volume_drop_partial(struct volume *v, struct group *g);
 /* t as the group's part of a transaction has to use it: its writes are counted, and tracked for its copies. */
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
-/* The read transaction of this turn, begun if there is none. */
-MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
-void volume_end_reader(struct volume *v);
-void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message);
 static inline void volume_answer(struct proposal *p, enum err status)
 {
     const struct slice nothing = {NULL, 0};
@@ -113,6 +109,10 @@ MUST_CHECK bool volume_floor_admits(struct volume *v, const struct group *g, str
 
 /* --- volume_send.c --- */
 
+/* The read transaction of this turn, begun if there is none. */
+MUST_CHECK enum err volume_reader(struct volume *v, struct kv_txn **out);
+void volume_end_reader(struct volume *v);
+void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message);
 /* A step of raft for one group. */
 struct volume_step {
     struct volume *v;

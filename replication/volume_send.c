@@ -9,6 +9,30 @@
 #define LATE_HEAD_BYTES 12
 
 /* Raft lives with a lost message, so one that finds no memory is dropped. */
+enum err volume_reader(struct volume *v, struct kv_txn **out)
+{
+    if (v->reader == NULL) {
+        TRY(kv_begin(v->cfg.kv, false, &v->reader));
+    }
+    *out = v->reader;
+    return OK;
+}
+
+void volume_end_reader(struct volume *v)
+{
+    if (v->reader != NULL) {
+        kv_abort(v->reader);
+        v->reader = NULL;
+    }
+}
+
+void volume_send(struct volume *v, struct node_id to, bool bulk, struct slice message)
+{
+    if (v->cfg.send != NULL) {
+        v->cfg.send(v->cfg.send_ctx, to, bulk, message);
+    }
+}
+
 static void keep_late(struct group *g, struct node_id to, struct slice message)
 {
     uint8_t *p;

@@ -1,4 +1,5 @@
 pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURRENT_SOURCE_DIR}/config_file.c ${CMAKE_CURRENT_SOURCE_DIR}/config_keys.c
+           ${CMAKE_CURRENT_SOURCE_DIR}/config_load.c
            ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/local_time.c LINK pb_base PkgConfig::YAML)
 
 pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CMAKE_CURRENT_SOURCE_DIR}/open_ports.c LINK pb_config pb_rpc)
@@ -12,7 +13,7 @@ pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfi
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
-list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|local_time|cluster_tls|kubernetes)\.c$") # libraries of their own
+list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|config_load|local_time|cluster_tls|kubernetes)\.c$") # libraries of their own
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
 add_executable(pillarbox ${program_sources} ${verb_sources})

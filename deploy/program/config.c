@@ -3,17 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "deploy/program/config_load.h"
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define PROBLEMS_MAX 20
-#define FILE_BYTES_MAX (1024 * 1024)
-#define WARNINGS_BYTES_MAX 4096
 
 const struct config_key *config_key_find(const char *name)
 {
@@ -243,7 +239,7 @@ static enum err variables_expand(const char *text, struct buf *out)
 
 void config_assign(struct config_loader *l, const char *where, const char *key, const char *value)
 {
-    SCOPED_BUF(expanded, FILE_BYTES_MAX);
+    SCOPED_BUF(expanded, CONFIG_BYTES_MAX);
     char text[600];
     char allowed[200];
     const struct config_key *k = config_key_find(key);
@@ -261,7 +257,7 @@ void config_assign(struct config_loader *l, const char *where, const char *key, 
 
 /* --- the environment and --set --- */
 
-static void env_name(const char *key, char *out, size_t n)
+void config_env_name(const char *key, char *out, size_t n)
 {
     size_t at = (size_t)snprintf(out, n, "PILLARBOX_");
     for (; *key != '\0' && at + 1 < n; key++) {
@@ -270,117 +266,12 @@ static void env_name(const char *key, char *out, size_t n)
     out[at] = '\0';
 }
 
-static void env_load(struct config_loader *l)
+void config_defaults_set(struct config *c)
 {
-    char name[128];
     for (size_t i = 0; i < config_keys_n; i++) {
-        env_name(config_keys[i].key, name, sizeof(name));
-        const char *v = getenv(name);
-        if (v != NULL) {
-            char where[160];
-            snprintf(where, sizeof(where), "environment %s", name);
-            config_assign(l, where, config_keys[i].key, v);
-        }
-    }
-}
-
-/* Kubernetes tells each container of the services beside it: PILLARBOX_SERVICE_HOST, PILLARBOX_PORT_25_TCP. */
-static bool is_of_a_service(struct slice name)
-{
-    static const char *const parts[] = {"_SERVICE_HOST", "_SERVICE_PORT", "_PORT"};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        size_t n = strlen(parts[i]);
-        for (size_t at = 0; at + n <= name.n; at++) {
-            if (memcmp(name.p + at, parts[i], n) == 0 && (at + n == name.n || name.p[at + n] == '_')) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-static bool env_known(struct slice variable)
-{
-    char name[128];
-    if (slice_eq_str(variable, "PILLARBOX_FAULT") || slice_eq_str(variable, "PILLARBOX_ETC") ||
-        is_of_a_service(variable)) {
-        return true;
-    }
-    for (size_t i = 0; i < config_keys_n; i++) {
-        env_name(config_keys[i].key, name, sizeof(name));
-        if (slice_eq_str(variable, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A misspelt variable would be ignored silently. It is only a warning, since the environment may have variables of
- * other programs. */
-static void env_check(struct config_loader *l)
-{
-    static const char prefix[] = "PILLARBOX_";
-    for (char **v = environ; v != NULL && *v != NULL; v++) {
-        struct slice name = slice_sub(slice_str(*v), 0, slice_find(slice_str(*v), '='));
-        if (strncmp(*v, prefix, sizeof(prefix) - 1) == 0 && !env_known(name)) {
-            char text[200];
-            snprintf(text, sizeof(text), "%.*s is no variable of ours (`pillarbox config` prints all)",
-                     (int)(size_min(name.n, 100)), (const char *)name.p);
-            config_warn(l, "environment", text);
-        }
-    }
-}
-
-static void sets_load(struct config_loader *l, const struct config_override *sets, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        const char *eq = strchr(sets[i].assignment, '=');
-        char key[256];
-        if (eq == NULL || (size_t)(eq - sets[i].assignment) >= sizeof(key)) {
-            config_problem(l, "--set", "expected key=value");
-            continue;
-        }
-        snprintf(key, sizeof(key), "%.*s", (int)(eq - sets[i].assignment), sets[i].assignment);
-        config_assign(l, "--set", key, eq + 1);
-    }
-}
-
-static enum err all_load(struct config_loader *l, const char *file, const struct config_override *sets, size_t n_sets)
-{
-    l->lines = arena_zalloc(&l->c->arena, config_keys_n * sizeof(size_t));
-    if (l->lines == NULL) {
-        return ERR_NOMEM;
-    }
-    for (size_t i = 0; i < config_keys_n; i++) {
-        bool good = value_set(l->c, &config_keys[i], config_keys[i].fallback);
+        bool good = value_set(c, &config_keys[i], config_keys[i].fallback);
         ASSERT(good);
     }
-    if (file != NULL) {
-        TRY(config_file_load(l, file));
-    }
-    env_load(l);
-    env_check(l);
-    sets_load(l, sets, n_sets);
-    if (l->problems > 0) {
-        return ERR_INVAL;
-    }
-    return OK;
-}
-
-enum err config_load(struct config *c, const char *file, const struct config_override *sets, size_t n_sets,
-                     struct buf *why)
-{
-    memset(c, 0, sizeof(*c));
-    arena_init(&c->arena, FILE_BYTES_MAX);
-    SCOPED_BUF(warnings, WARNINGS_BYTES_MAX);
-    struct config_loader l = {.c = c, .why = why, .warnings = &warnings};
-    enum err e = all_load(&l, file, sets, n_sets);
-    if (e != OK) {
-        config_fini(c);
-        return e;
-    }
-    (void)!buf_append_slice(why, buf_slice(&warnings)); /* warnings may be lost */
-    return OK;
 }
 
 void config_fini(struct config *c)
@@ -428,7 +319,7 @@ enum err config_value_copy(struct config *to, const struct config *from, const s
 
 enum err config_copy(struct config *to, const struct config *from)
 {
-    arena_init(&to->arena, FILE_BYTES_MAX);
+    arena_init(&to->arena, CONFIG_BYTES_MAX);
     for (size_t i = 0; i < config_keys_n; i++) {
         TRY(config_value_copy(to, from, &config_keys[i]));
     }
@@ -481,7 +372,7 @@ void config_key_facts(const struct config_key *k, char out[CONFIG_FACTS_BYTES_MA
 {
     char env[128];
     char allowed[200];
-    env_name(k->key, env, sizeof(env));
+    config_env_name(k->key, env, sizeof(env));
     allowed_text(k, allowed, sizeof(allowed));
     const char *live = config_key_reload(k) != CONFIG_RELOAD_NEVER ? " `pillarbox reload` applies it." : "";
     snprintf(out, CONFIG_FACTS_BYTES_MAX, "Allowed: %s. Default: %s.%s Environment: %s", allowed,

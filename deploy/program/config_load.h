@@ -1,10 +1,12 @@
-/* Shared by the readers of a configuration: config.c reads values, the environment and --set, config_file.c the
- * file. */
+/* Shared by the readers of a configuration: config.c reads values, config_file.c the file, and config_load.c
+ * the environment and --set. */
 #ifndef DEPLOY_PROGRAM_CONFIG_LOAD_H
 #define DEPLOY_PROGRAM_CONFIG_LOAD_H
 
 #include "deploy/program/config.h"
 #include "deploy/program/config_keys.h"
+
+#define CONFIG_BYTES_MAX (1024 * 1024)
 
 struct config_loader {
     struct config *c;
@@ -17,6 +19,9 @@ struct config_loader {
 
 /* NULL: there is none. */
 const struct config_key *config_key_find(const char *name);
+/* PILLARBOX_ and the key in capitals. */
+void config_env_name(const char *key, char *out, size_t n);
+void config_defaults_set(struct config *c);
 /* `where` as file:line or environment NAME. */
 void config_assign(struct config_loader *l, const char *where, const char *key, const char *value);
 void config_problem(struct config_loader *l, const char *where, const char *text);

@@ -1,4 +1,4 @@
-/* Finds listeners of a configuration that cannot be used. */
+/* The listeners of a configuration: splits their lists, and finds those that cannot be used. */
 #include <stdio.h>
 #include <string.h>
 
@@ -104,4 +104,15 @@ enum err listeners_check(const struct config *c, struct buf *why)
     }
     TRY(places_of_config(&required, &p, why));
     return balancers_check(c, &p, why);
+}
+
+size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])
+{
+    size_t n = 0;
+    snprintf(copy, copy_n, "%s", list);
+    char *save = NULL;
+    for (char *p = strtok_r(copy, ", ", &save); p != NULL && n < STORAGE_URLS_MAX; p = strtok_r(NULL, ", ", &save)) {
+        out[n++] = p;
+    }
+    return n;
 }

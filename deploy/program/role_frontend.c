@@ -480,7 +480,7 @@ static bool storage_is_replaced(void *user)
     return backend_replaced(f->backend);
 }
 
-int frontend_serve(const struct config *c, struct service *s)
+static int frontend_serve(const struct config *c, struct service *s)
 {
     struct frontend *f = NULL;
     SCOPED_BUF(why, 4096);
@@ -506,4 +506,22 @@ int role_frontend(struct service *s)
 {
     s->certificates_reload = frontend_reload;
     return frontend_serve(s->config, s);
+}
+
+/* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */
+int role_relay(struct service *s)
+{
+    struct config alone = *s->config;
+    alone.relay_enabled = true;
+    alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
+    alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
+    alone.smtp_proxy_listen = alone.submission_proxy_listen = alone.submissions_proxy_listen = "";
+    alone.lmtp_proxy_listen = alone.pop3_proxy_listen = alone.pop3s_proxy_listen = "";
+    alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
+    alone.managesieve_listen = alone.managesieve_proxy_listen = "";
+    alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
+    alone.public_hostname = alone.public_ports = alone.public_spf = ""; /* its hostname may be another one */
+    alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
+    alone.auth_cache_entries = 0;
+    return frontend_serve(&alone, s);
 }

@@ -1,4 +1,3 @@
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,17 +26,6 @@
 
 METRIC_GAUGE(metric_backup_age_max, "pillarbox_backup_age_max_seconds",
              "storage.backup_age_max; 0: no backups are expected");
-
-size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])
-{
-    size_t n = 0;
-    snprintf(copy, copy_n, "%s", list);
-    char *save = NULL;
-    for (char *p = strtok_r(copy, ", ", &save); p != NULL && n < STORAGE_URLS_MAX; p = strtok_r(NULL, ", ", &save)) {
-        out[n++] = p;
-    }
-    return n;
-}
 
 /* A watermark close to the map's size would refuse mail from the first day on. */
 static enum err room_check(const struct config *c, struct buf *why)

@@ -41,8 +41,6 @@ MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls,
 bool frontend_ready(void *user);
 MUST_CHECK enum err frontend_reload(void *user, const struct config *c, struct buf *why);
 void frontend_stop(struct frontend *f);
-/* The life of a process that is only a frontend, with c instead of the service's configuration. */
-int frontend_serve(const struct config *c, struct service *s);
 
 /* --- a frontend's relays; without relay.enabled only one for local mail --- */
 struct script_config;

@@ -1,6 +1,5 @@
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_sieve.h"
 #include "frontend/imap/imap_status.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/assert.h"
@@ -117,6 +116,11 @@ static enum err add_words(const struct imap_session *s, const char *words, struc
         }
     }
     return OK;
+}
+
+bool imap_sieve_capable(const struct imap_session *s)
+{
+    return s->cfg->scripts != NULL && backend_has(s->cfg->backend, FEATURE_SIEVE);
 }
 
 /* RFC 6785, 2.1. A URL without a port means 4190, where ManageSieve is seen from outside. */

@@ -44,26 +44,6 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
     DEFAULT(cfg->literal_ms, 2 * 60000);
 }
 
-void imap_session_enter(struct imap_session *s, enum imap_state state)
-{
-    static const unsigned predecessors[] = {
-        [IMAP_STATE_NOT_AUTHENTICATED] = 0, /* imap_session_forget */
-        [IMAP_STATE_AUTHENTICATED] = IMAP_STATES_ALL,
-        [IMAP_STATE_SELECTED] = IMAP_STATE_AUTHENTICATED,
-        [IMAP_STATE_LOGOUT] = IMAP_STATES_ALL,
-    };
-    if ((predecessors[state] & (unsigned)s->state) != 0) {
-        s->state = state;
-        return;
-    }
-    log_error("imap.state", "a command entered a state that may not follow", LOG_U64("from", s->state),
-              LOG_U64("to", state), LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
-              LOG_U64("conn", conn_id(s->conn)));
-    imap_bye(s, "[SERVERBUG] Internal error", "state");
-    imap_out_flush(&s->out);
-    s->out.err = ERR_INVAL;
-}
-
 /* These two undo each other: what one sets, the other sets back. */
 void imap_session_login(struct imap_session *s, const struct account_ref *account)
 {
@@ -85,19 +65,6 @@ void imap_session_forget(struct imap_session *s)
     s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
     imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);
     conn_set_idle_ms(s->conn, s->cfg->login_ms);
-}
-
-void imap_condstore_enable(struct imap_session *s)
-{
-    if (s->condstore) {
-        return;
-    }
-    s->condstore = true;
-    if (s->view != NULL) {
-        imap_out_str(&s->out, "* OK [HIGHESTMODSEQ ");
-        imap_out_u64(&s->out, s->view->modseq);
-        imap_out_str(&s->out, "] CONDSTORE is on\r\n");
-    }
 }
 
 /* Responses must not contain NUL (CHAR8 of RFC 3501, 9), but messages can. NUL is sent as 0x80, which keeps every

@@ -11,11 +11,6 @@
 #define PAGE_COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE)
 #define ADDRESS_BYTES_MAX 320
 
-bool imap_sieve_capable(const struct imap_session *s)
-{
-    return s->cfg->scripts != NULL && backend_has(s->cfg->backend, FEATURE_SIEVE);
-}
-
 /* --- what a run is told --- */
 
 /* The address in the first field of this name, without its angle brackets. *io stays if there is none. */

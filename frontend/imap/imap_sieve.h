@@ -23,9 +23,6 @@ struct imap_sieve {
     void *user;
 };
 
-/* The session has scripts, and the cluster's level allows them. */
-bool imap_sieve_capable(const struct imap_session *s);
-
 /* "line 3, column 1: ...", in the arena or static. */
 const char *imap_sieve_problem(const struct sieve_problem *problem, struct arena *arena);
 

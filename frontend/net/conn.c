@@ -170,40 +170,6 @@ static void conn_free(struct conn *c)
     mem_free(c);
 }
 
-void conn_turn_soon(struct conn *c)
-{
-    if (c->starved) { /* its reason may have gone while it waited for a fiber */
-        c->starved = false;
-        loop_defer_cancel(&c->turn);
-    }
-    loop_defer(c->loop, &c->turn);
-}
-
-void conn_abort(struct conn *c)
-{
-    c->dead = true;
-    conn_wake(c, CONN_WAIT_ANY);
-    conn_turn_soon(c);
-}
-
-void conn_drain(struct conn *c)
-{
-    if (!c->draining) {
-        c->draining = true;
-        c->events |= CONN_EVENT_BIT(CONN_EVENT_DRAIN);
-        conn_turn_soon(c);
-    }
-}
-
-void conn_force(struct conn *c)
-{
-    c->forced = true;
-    c->draining = true;
-    c->close_wanted = true;
-    conn_wake(c, CONN_WAIT_ANY);
-    conn_turn_soon(c);
-}
-
 /* --- the session's fiber --- */
 
 static enum err conn_deliver(struct conn *c, enum conn_event ev)

@@ -52,6 +52,30 @@ static bool in_has_view(const struct conn *c)
     return c->fiber != NULL && (c->waiting & CONN_WAIT_INPUT) == 0;
 }
 
+void conn_tls_step(struct conn *c)
+{
+    if (c->tls_failed) {
+        buf_reset(&c->raw);
+        return;
+    }
+    switch (tls_session_handshake(c->tls)) {
+    case TLS_PROGRESS_MORE:
+        break;
+    case TLS_PROGRESS_DONE:
+        metric_inc(&net_metric_tls_handshakes);
+        c->tls_up = true;
+        conn_wake(c, CONN_WAIT_ANY);
+        break;
+    case TLS_PROGRESS_FAILED:
+        metric_inc(&net_metric_tls_failures);
+        c->tls_failed = true;
+        buf_reset(&c->raw);
+        conn_wake(c, CONN_WAIT_ANY);
+        break;
+    }
+    conn_turn_soon(c); /* sends the flight or the alert */
+}
+
 void conn_in_received(struct conn *c, const uint8_t *p, int n)
 {
     if (n <= 0) {

@@ -110,12 +110,16 @@ struct conn {
  * loop's stack. all: the list of its connections. */
 MUST_CHECK enum err conn_new(struct loop *l, const struct conn_env *env, int fd, const struct sockaddr_storage *peer,
                              struct list *all);
+
+/* conn_signal.c */
 /* Sends CONN_EVENT_DRAIN once. */
 void conn_drain(struct conn *c);
 /* Ends it without grace: parked conn_read and conn_write calls fail. */
 void conn_force(struct conn *c);
-
-/* conn.c */
+/* Wakes the fiber if it is parked for one of these reasons (enum conn_wait). */
+void conn_wake(struct conn *c, unsigned reasons);
+/* Cuts off a client that takes nothing. */
+void conn_evict(struct conn *c);
 void conn_turn_soon(struct conn *c);
 /* The connection is broken: nothing more can be exchanged. */
 void conn_abort(struct conn *c);
@@ -131,14 +135,14 @@ void conn_proxy_step(struct conn *c);
 void conn_proxy_expired(struct conn *c);
 
 /* conn_wait.c */
-/* Wakes the fiber if it is parked for one of these reasons (enum conn_wait). */
-void conn_wake(struct conn *c, unsigned reasons);
 /* Parks the fiber; returns after a conn_wake, or without a reason. */
 void conn_park(struct conn *c, enum conn_wait reason);
 /* The client took or sent something while the fiber waits. */
 void conn_heard(struct conn *c);
 
 /* conn_in.c */
+/* Advances the TLS handshake with what has arrived. */
+void conn_tls_step(struct conn *c);
 void conn_in_received(struct conn *c, const uint8_t *p, int n);
 /* Moves raw input into the plain input as far as it fits; records end of file and errors. */
 void conn_in_refill(struct conn *c);
@@ -152,12 +156,6 @@ size_t conn_unsent(const struct conn *c);
 void conn_out_push(struct conn *c);
 void conn_out_sent(struct conn *c, int n);
 void conn_out_stalled(struct loop *l, struct loop_timer *t);
-/* Cuts off a client that takes nothing. */
-void conn_evict(struct conn *c);
-
-/* conn_tls.c */
-/* Advances the handshake with what has arrived. */
-void conn_tls_step(struct conn *c);
 
 #ifdef __cplusplus
 }

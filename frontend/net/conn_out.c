@@ -100,15 +100,6 @@ static bool acknowledged_some(struct conn *c)
     return some;
 }
 
-void conn_evict(struct conn *c)
-{
-    /* Resets the connection, so that the kernel drops the output that the client never takes. */
-    const struct linger now = {.l_onoff = 1, .l_linger = 0};
-    (void)setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &now, sizeof(now));
-    metric_inc(&net_metric_evicted);
-    conn_abort(c);
-}
-
 void conn_out_stalled(struct loop *l, struct loop_timer *t)
 {
     struct conn *c = LIST_ENTRY(t, struct conn, stall);

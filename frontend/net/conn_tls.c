@@ -2,33 +2,8 @@
  */
 #include "frontend/net/conn_internal.h"
 #include "frontend/net/fiber.h"
-#include "frontend/net/net_metrics.h"
 #include "frontend/net/tls.h"
 #include "proto/base/assert.h"
-
-void conn_tls_step(struct conn *c)
-{
-    if (c->tls_failed) {
-        buf_reset(&c->raw);
-        return;
-    }
-    switch (tls_session_handshake(c->tls)) {
-    case TLS_PROGRESS_MORE:
-        break;
-    case TLS_PROGRESS_DONE:
-        metric_inc(&net_metric_tls_handshakes);
-        c->tls_up = true;
-        conn_wake(c, CONN_WAIT_ANY);
-        break;
-    case TLS_PROGRESS_FAILED:
-        metric_inc(&net_metric_tls_failures);
-        c->tls_failed = true;
-        buf_reset(&c->raw);
-        conn_wake(c, CONN_WAIT_ANY);
-        break;
-    }
-    conn_turn_soon(c); /* sends the flight or the alert */
-}
 
 bool conn_is_tls(const struct conn *c)
 {

@@ -35,13 +35,6 @@ static void give_way(struct conn *c)
     }
 }
 
-void conn_wake(struct conn *c, unsigned reasons)
-{
-    if ((c->waiting & reasons) != 0) {
-        fiber_wake(c->fiber);
-    }
-}
-
 void conn_heard(struct conn *c)
 {
     if (!list_empty(&c->silent)) {

@@ -12,19 +12,6 @@
 #define SLOTS_MIN 64
 #define SLOTS_MAX (1U << 24)
 
-enum err io_new(enum io_backend backend, struct io **out_io, int *out_errno)
-{
-    switch (backend) {
-    case IO_BACKEND_IO_URING:
-        return io_ring_new(out_io, out_errno);
-    case IO_BACKEND_EPOLL:
-        return io_epoll_new(out_io, out_errno);
-    case IO_BACKEND_AUTO:
-        break;
-    }
-    return ERR_INVAL;
-}
-
 enum err io_init(struct io *io, const struct io_ops *ops, int *out_errno)
 {
     io->ops = ops;

@@ -10,6 +10,7 @@
 #include "frontend/net/net_metrics.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
+#include "frontend/net/io_internal.h"
 
 #define PROBE_ROUNDS 20
 #define PROBE_ROUND_MS 50
@@ -151,4 +152,17 @@ enum err loop_backend_decide(enum io_backend want, enum io_backend *out_got, str
     loop_backend_publish(got);
     *out_got = got;
     return OK;
+}
+
+enum err io_new(enum io_backend backend, struct io **out_io, int *out_errno)
+{
+    switch (backend) {
+    case IO_BACKEND_IO_URING:
+        return io_ring_new(out_io, out_errno);
+    case IO_BACKEND_EPOLL:
+        return io_epoll_new(out_io, out_errno);
+    case IO_BACKEND_AUTO:
+        break;
+    }
+    return ERR_INVAL;
 }

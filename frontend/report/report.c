@@ -53,14 +53,6 @@ void report_id(const Pb__Report *head, const struct report_author *by, char out[
                    siphash24(key.b, by->address, strlen(by->address)), by->domain);
 }
 
-enum err report_write(const struct report *r, const struct report_author *by, struct buf *out)
-{
-    if (r->head->kind == PB__REPORT__KIND__TLS) {
-        return report_write_tls(r, by, out);
-    }
-    return report_write_dmarc(r, by, out);
-}
-
 /* C0, DEL and C1, and U+FFFE and U+FFFF, which XML does not have. */
 static bool is_unfit(struct slice c)
 {

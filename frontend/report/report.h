@@ -45,10 +45,18 @@ struct u128 report_key(const Pb__Report *head);
 /* In the form of a Message-ID without its brackets. */
 void report_id(const Pb__Report *head, const struct report_author *by, char out[REPORT_ID_BYTES]);
 
-/* Appends the document: XML for DMARC, JSON for TLS. ERR_LIMIT, ERR_NOMEM. */
-MUST_CHECK enum err report_write(const struct report *r, const struct report_author *by, struct buf *out);
 MUST_CHECK enum err report_write_dmarc(const struct report *r, const struct report_author *by, struct buf *out);
 MUST_CHECK enum err report_write_tls(const struct report *r, const struct report_author *by, struct buf *out);
+
+/* Appends the document: XML for DMARC, JSON for TLS. ERR_LIMIT, ERR_NOMEM. */
+MUST_CHECK static inline enum err report_write(const struct report *r, const struct report_author *by, struct buf *out)
+{
+    if (r->head->kind == PB__REPORT__KIND__TLS) {
+        return report_write_tls(r, by, out);
+    }
+    return report_write_dmarc(r, by, out);
+}
+
 /* Appends the text as UTF-8 that XML and JSON can hold: controls and bad bytes become question marks. */
 MUST_CHECK enum err report_clean_text(struct slice text, struct buf *out);
 

@@ -18,21 +18,6 @@ static const char *const type_words[] = {
     [SIEVE_VARIABLE] = "a string",
 };
 
-enum err sieve_bind_extension(const struct sieve_call *call, const struct sieve_argument *argument,
-                              enum sieve_extension extension, const char *what)
-{
-    struct sieve_compiler *compiler = call->compiler;
-    if (sieve_has_extension(call, extension)) {
-        compiler->needs |= SIEVE_EXTENSION_BIT(extension) & ~compiler->required;
-        return OK;
-    }
-    const char *name = sieve_extension_name(extension);
-    if (extension == SIEVE_EXT_DIALECT) {
-        name = compiler->dialect->extension;
-    }
-    return sieve_fail_at(call, argument, 0, "%s needs require \"%s\"", what, name);
-}
-
 /* --- strings --- */
 
 static bool is_dialect_prefix(const struct sieve_call *call, struct slice prefix)

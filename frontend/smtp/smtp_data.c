@@ -3,8 +3,6 @@
 #include <stdio.h>
 
 #include "frontend/net/fiber.h"
-#include "frontend/smtp/smtp_content.h"
-#include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_log.h"
 #include "frontend/smtp/smtp_sieve.h"
 #include "proto/base/minmax.h"
@@ -13,15 +11,6 @@
 #define PIECE_BYTES (16 * 1024)
 #define SILENCE_MS_SHORT 60000 /* enough for a client when others need the memory */
 #define REPLY_TEXT_BYTES 500   /* RFC 5321, 4.5.3.1.5: a reply line has 512 */
-
-struct smtp_data { /* in the transaction's arena */
-    struct smtp_session *s;
-    struct smtp_dot dot;
-    struct smtp_chunk chunk; /* of BDAT: what is still to come */
-    struct smtp_content content;
-    uint64_t begin_ms;
-    uint64_t heard_ms; /* the client's last input */
-};
 
 static enum err data_begin(struct smtp_session *s)
 {
@@ -39,18 +28,6 @@ static enum err data_begin(struct smtp_session *s)
     s->data = d;
     conn_want_gone(s->conn, true);
     return OK;
-}
-
-void smtp_data_drop(struct smtp_session *s)
-{
-    if (s->data == NULL) {
-        return;
-    }
-    smtp_content_fini(&s->data->content);
-    s->data = NULL;
-    s->take_input = NULL;
-    conn_want_gone(s->conn, false);
-    conn_set_idle_ms(s->conn, s->cfg->command_ms);
 }
 
 /* Ends the transaction after its reply, which reads what is freed here, and passes on the reply's result. */

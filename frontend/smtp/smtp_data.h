@@ -4,6 +4,8 @@
 #ifndef FRONTEND_SMTP_SMTP_DATA_H
 #define FRONTEND_SMTP_SMTP_DATA_H
 
+#include "frontend/smtp/smtp_content.h"
+#include "frontend/smtp/smtp_dot.h"
 #include "frontend/smtp/smtp_session.h"
 
 #ifdef __cplusplus
@@ -13,6 +15,15 @@ extern "C" {
 struct smtp_chunk {
     uint64_t bytes;
     bool last;
+};
+
+struct smtp_data { /* in the transaction's arena */
+    struct smtp_session *s;
+    struct smtp_dot dot;
+    struct smtp_chunk chunk; /* of BDAT: what is still to come */
+    struct smtp_content content;
+    uint64_t begin_ms;
+    uint64_t heard_ms; /* the client's last input */
 };
 
 /* Asks for the content, which s->take_input then gets as it comes. */
@@ -25,8 +36,6 @@ MUST_CHECK enum err smtp_data_refuse_unaddressed(struct smtp_session *s);
 MUST_CHECK enum err smtp_data_tick(struct smtp_session *s);
 /* The client is gone, or was cut off, before the end of its message. */
 void smtp_data_gone(struct smtp_session *s);
-/* Frees the message under way, if there is one. Blocks. */
-void smtp_data_drop(struct smtp_session *s);
 
 #ifdef __cplusplus
 }

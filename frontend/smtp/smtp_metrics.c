@@ -1,4 +1,4 @@
-#include "frontend/smtp/smtp_verdict.h"
+#include "frontend/smtp/smtp_session.h"
 #include "proto/base/metrics.h"
 
 #define ROLES 3
@@ -46,7 +46,6 @@ static unsigned role_index(enum smtp_role role)
 
 void smtp_metrics_register(void)
 {
-    smtp_verdict_metrics_register();
     for (unsigned role = 0; role < ROLES; role++) {
         for (unsigned m = 0; m < SMTP_METRIC_COUNT; m++) {
             metric_register(&counters[m][role]);

@@ -5,6 +5,7 @@
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_data.h"
 #include "frontend/smtp/smtp_greet.h"
+#include "frontend/smtp/smtp_verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 
@@ -38,6 +39,7 @@ void smtp_server_config_init(struct smtp_server_config *cfg)
     cfg->submit.hold = "";
     cfg->submit.lifetime_ms = 5 * 24 * 3600 * 1000;
     cfg->submit.warn_ms = 4 * 3600 * 1000;
+    smtp_verdict_metrics_register();
     smtp_metrics_register();
 }
 

@@ -1,7 +1,5 @@
 #include "proto/message/field.h"
 
-#include "proto/message/message.h"
-
 _Static_assert(MSG_FIELD_COUNT <= 64, "headers_cut has a bit for each");
 
 struct field_name {
@@ -69,24 +67,4 @@ enum msg_field msg_field_find(struct slice name)
         }
     }
     return MSG_FIELD_OTHER;
-}
-
-void msg_fields_read(struct msg_fields *f, struct slice block)
-{
-    memset(f, 0, sizeof(*f));
-    f->block = block;
-    struct slice name;
-    struct slice value;
-    struct slice line;
-    while (msg_header_next(&block, &name, &value, &line)) {
-        enum msg_field id = msg_field_find(name);
-        if (id == MSG_FIELD_OTHER) {
-            continue;
-        }
-        if (f->value[id].p == NULL) {
-            f->value[id] = value;
-        } else {
-            f->repeated |= UINT64_C(1) << id;
-        }
-    }
 }

@@ -81,6 +81,26 @@ bool msg_header_next(struct slice *io_rest, struct slice *out_name, struct slice
 }
 
 /* Orders names by length, then by letters without case. It serves the search only. */
+void msg_fields_read(struct msg_fields *f, struct slice block)
+{
+    memset(f, 0, sizeof(*f));
+    f->block = block;
+    struct slice name;
+    struct slice value;
+    struct slice line;
+    while (msg_header_next(&block, &name, &value, &line)) {
+        enum msg_field id = msg_field_find(name);
+        if (id == MSG_FIELD_OTHER) {
+            continue;
+        }
+        if (f->value[id].p == NULL) {
+            f->value[id] = value;
+        } else {
+            f->repeated |= UINT64_C(1) << id;
+        }
+    }
+}
+
 static int name_cmp(const void *a, const void *b)
 {
     const struct slice *x = a;

@@ -23,6 +23,8 @@ enum msg_view_kind {
 /* Of a leaf, by msg_part.is_text and the value of its first Content-Type. Texts are the types text, XHTML, and the
  * reports of delivery, of reading and of abuse. */
 enum msg_view_kind msg_view_kind_of(bool is_text, struct slice content_type);
+/* Whether message/SUBTYPE is a report in plain text. */
+bool msg_view_is_report(struct slice subtype);
 
 /* A record does not keep the kind. This is what its BODY says of all parts, so that few headers have to be read. */
 struct msg_view_hints {

@@ -50,11 +50,16 @@ struct rpc_client {
     struct list timer_link; /* client_timer.c's */
 };
 
+/* --- client_finish.c --- */
+
 /* With the mutex held. */
 struct rpc_call *client_slot_take(struct client_slot *s);
 void client_slot_release(struct client_slot *s);
 /* Completes a call that was taken off its slot. Takes msg (may be NULL). */
 void client_call_finish(struct rpc_call *call, enum err status, const struct u128 *id, nng_msg *msg);
+/* Ends the calls whose deadline is until_ms or earlier. */
+void client_calls_end(struct rpc_client *c, uint64_t until_ms, enum err status);
+uint64_t client_check_ms(uint64_t deadline_ms);
 void client_free(struct rpc_client *c);
 /* Ends the calls whose deadline has come, and sets check_at_ms. */
 void client_expire(struct rpc_client *c, uint64_t now_ms);

@@ -1,14 +1,8 @@
-#include <errno.h>
 #include <string.h>
 
 #include "proto/base/assert.h"
-#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/links_internal.h"
-
-/* Room for 65,536 connections a millisecond before an epoch could meet that of a restart. */
-#define EPOCH_SHIFT 16
-#define SILENCE_MS_DEFAULT 5000
 
 /* --- what we dial: on the dialer's thread --- */
 
@@ -95,24 +89,6 @@ bool links_address_ok(const char *url)
 
 /* --- the table --- */
 
-struct links_node *links_find(struct rpc_links *l, struct node_id id)
-{
-    uint16_t *hint = &l->place_hints[id.v % LINKS_PLACE_HINTS];
-    const uint32_t first = __atomic_load_n(hint, __ATOMIC_ACQUIRE);
-    const uint32_t n = __atomic_load_n(&l->n_nodes, __ATOMIC_ACQUIRE);
-    for (uint32_t i = 0; i < n; i++) {
-        const uint32_t at = (first + i) % n;
-        if (__atomic_load_n(&l->nodes[at]->id, __ATOMIC_ACQUIRE) != id.v) {
-            continue;
-        }
-        if (at != first) {
-            __atomic_store_n(hint, (uint16_t)at, __ATOMIC_RELEASE);
-        }
-        return l->nodes[at];
-    }
-    return NULL;
-}
-
 /* Whether the place can be reused: nobody wants the node any more, and no connection or frame of it is left. */
 static bool place_is_free(struct links_node *n)
 {
@@ -146,7 +122,7 @@ static enum err place_reuse(struct rpc_links *l, struct node_id id, struct links
     return ERR_LIMIT;
 }
 
-static void place_stop(struct links_node *n)
+void links_node_stop(struct links_node *n)
 {
     for (int i = 0; i < RPC_LANES; i++) {
         struct rpc_dial *dial = n->out[i].dial;
@@ -157,9 +133,9 @@ static void place_stop(struct links_node *n)
     }
 }
 
-static void place_free(struct links_node *n)
+void links_node_free(struct links_node *n)
 {
-    place_stop(n);
+    links_node_stop(n);
     for (int i = 0; i < RPC_LANES; i++) {
         ASSERT(n->in[i].unreleased == 0);
         (void)pthread_mutex_destroy(&n->out[i].mutex);
@@ -190,7 +166,7 @@ enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_
         whole = whole && rpc_dial_open(l->dialer, &out_ops, &n->out[i], &n->out[i].dial) == OK;
     }
     if (!whole) {
-        place_free(n);
+        links_node_free(n);
         return ERR_NOMEM;
     }
     l->nodes[at] = n;
@@ -282,98 +258,4 @@ bool rpc_links_is_up(struct rpc_links *l, struct node_id id)
 bool rpc_links_is_down(struct rpc_links *l, struct node_id id)
 {
     return control_state(l, id, NULL) == RPC_DIAL_DOWN;
-}
-
-/* --- life --- */
-
-static enum err config_copy(struct rpc_links *l, const struct rpc_links_config *cfg)
-{
-    const char *address = cfg->address == NULL ? "" : cfg->address;
-    l->cfg = *cfg;
-    if (cfg->silence_ms == 0) {
-        l->cfg.silence_ms = SILENCE_MS_DEFAULT;
-    }
-    l->cfg.listen_url = mem_strdup(cfg->listen_url);
-    l->cfg.address = mem_strdup(address);
-    if (l->cfg.listen_url == NULL || l->cfg.address == NULL) {
-        return ERR_NOMEM;
-    }
-    if (address[0] == '\0' || links_address_ok(address)) {
-        return OK;
-    }
-    return ERR_INVAL;
-}
-
-static enum err links_start(struct rpc_links *l, const struct rpc_links_config *cfg, struct buf *why)
-{
-    enum err e = config_copy(l, cfg);
-    if (e == ERR_INVAL) {
-        return rpc_socket_error(EINVAL, "announce", cfg->address, why);
-    }
-    if (e != OK) {
-        return e;
-    }
-    const struct rpc_dialer_config dc = {.tls = cfg->tls,
-                                         .from = l->cfg.listen_url,
-                                         .queued_bytes_max = LINKS_WINDOW_BYTES,
-                                         .silence_ms = l->cfg.silence_ms,
-                                         .idle_ms = cfg->idle_ms};
-    TRY(rpc_dialer_open(&dc, &l->dialer));
-    int error = links_in_start(l);
-    if (error != 0) {
-        return rpc_socket_error(error, "listen", cfg->listen_url, why);
-    }
-    return OK;
-}
-
-enum err rpc_links_open(const struct rpc_links_config *cfg, struct rpc_links **out, struct buf *why)
-{
-    ASSERT(cfg->on_frame != NULL && cfg->self.v != 0);
-    struct rpc_links *l = mem_zalloc(sizeof(*l));
-    if (l == NULL) {
-        return ERR_NOMEM;
-    }
-    (void)pthread_mutex_init(&l->mutex, NULL);
-    l->listen_fd = -1;
-    l->poller = (struct rpc_poller){-1, -1};
-    l->epoch = (cfg->started_ms != 0 ? cfg->started_ms : clock_wall_ms(clock_system())) << EPOCH_SHIFT;
-    list_init(&l->accepted);
-    enum err e = links_start(l, cfg, why);
-    if (e != OK) {
-        rpc_links_close(l);
-        return e;
-    }
-    *out = l;
-    return OK;
-}
-
-void rpc_links_stop(struct rpc_links *l)
-{
-    if (l->stopped) {
-        return;
-    }
-    (void)pthread_mutex_lock(&l->mutex);
-    __atomic_store_n(&l->stopping, true, __ATOMIC_RELEASE);
-    (void)pthread_mutex_unlock(&l->mutex);
-    links_in_stop(l); /* adds no node any more */
-    for (uint32_t i = 0; i < l->n_nodes; i++) {
-        place_stop(l->nodes[i]);
-    }
-    rpc_dialer_close(l->dialer);
-    l->stopped = true;
-}
-
-void rpc_links_close(struct rpc_links *l)
-{
-    if (l == NULL) {
-        return;
-    }
-    rpc_links_stop(l);
-    for (uint32_t i = 0; i < l->n_nodes; i++) {
-        place_free(l->nodes[i]);
-    }
-    (void)pthread_mutex_destroy(&l->mutex);
-    mem_free((void *)(uintptr_t)l->cfg.listen_url); /* our copies */
-    mem_free((void *)(uintptr_t)l->cfg.address);
-    mem_free(l);
 }

@@ -81,13 +81,33 @@ struct rpc_links {
 };
 
 /* NULL: unknown. Without a lock. */
-struct links_node *links_find(struct rpc_links *l, struct node_id id);
+static inline struct links_node *links_find(struct rpc_links *l, struct node_id id)
+{
+    uint16_t *hint = &l->place_hints[id.v % LINKS_PLACE_HINTS];
+    const uint32_t first = __atomic_load_n(hint, __ATOMIC_ACQUIRE);
+    const uint32_t n = __atomic_load_n(&l->n_nodes, __ATOMIC_ACQUIRE);
+    for (uint32_t i = 0; i < n; i++) {
+        const uint32_t at = (first + i) % n;
+        if (__atomic_load_n(&l->nodes[at]->id, __ATOMIC_ACQUIRE) != id.v) {
+            continue;
+        }
+        if (at != first) {
+            __atomic_store_n(hint, (uint16_t)at, __ATOMIC_RELEASE);
+        }
+        return l->nodes[at];
+    }
+    return NULL;
+}
+
 /* With the mutex held. ERR_LIMIT, ERR_NOMEM. */
 MUST_CHECK enum err links_find_or_add(struct rpc_links *l, struct node_id id, struct links_node **out);
 /* What a hello may announce. */
 bool links_address_ok(const char *url);
 /* With the mutex held. NULL: no longer. ERR_NOMEM, ERR_IO: as before, or not at all. */
 MUST_CHECK enum err links_dial(struct links_node *n, const char *address);
+/* Closes what we have dialled. */
+void links_node_stop(struct links_node *n);
+void links_node_free(struct links_node *n);
 
 /* --- links_ip.c --- */
 /* With the mutex held: the node is there, at this address. */

@@ -1,5 +1,5 @@
-/* Shared by the server's files: requests and their replies (server.c), calls and hints within the process (inproc.h),
- * tcp and ipc (server_stream.c). */
+/* Shared by the server's files: requests and their replies (server_request.c), calls and hints within the process
+ * (inproc.h), tcp and ipc (server_stream.c). */
 #ifndef PROTO_RPC_SERVER_INTERNAL_H
 #define PROTO_RPC_SERVER_INTERNAL_H
 

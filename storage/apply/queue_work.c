@@ -4,6 +4,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/event_log.h"
 #include "storage/queue/queue_index.h"
+#include "storage/apply/queue_lifetime.h"
 
 /* Parcels of a message that queue_mail_close looks at. The notices of a larger message wait until they are due. */
 #define SURVEY_PARCELS_MAX 64
@@ -230,4 +231,11 @@ enum err queue_parcel_trace(const struct queue_parcel *p, struct rcpt_set who, s
         }
     }
     return queue_mail_trace(&p->mail, event);
+}
+
+enum err queue_parcel_drop(struct queue_parcel *p, const char *reason)
+{
+    TRY(queue_parcel_trace(p, p->left, (struct trace){.kind = PB__TRACE_EVENT__KIND__DROPPED, .reason = reason}));
+    p->left.bits = 0;
+    return OK;
 }

@@ -85,6 +85,9 @@ MUST_CHECK enum err queue_parcel_close(struct queue_parcel *p);
 /* Adds the recipients to the event, too. */
 MUST_CHECK enum err queue_parcel_trace(const struct queue_parcel *p, struct rcpt_set who, struct trace event);
 
+/* Removes all recipients. Only the trace tells of it. */
+MUST_CHECK enum err queue_parcel_drop(struct queue_parcel *p, const char *reason);
+
 #ifdef __cplusplus
 }
 #endif

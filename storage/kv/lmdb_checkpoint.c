@@ -14,6 +14,7 @@
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
 #include "proto/base/rng.h"
+#include "proto/base/mem.h"
 
 /* While there are commits, a checkpoint is made at least this often. LMDB does not reuse the pages of the last
  * checkpoint's state until the next one is made, so the file grows meanwhile. */
@@ -484,4 +485,28 @@ void lmdb_checkpoint_stop(struct lmdb_kv *kv)
     ASSERT(pthread_mutex_destroy(&c->mutex) == 0);
     resources_free(kv);
     checkpoint_close(&c->file);
+}
+
+/* A new file's name must survive a power loss too. */
+enum err lmdb_sync_parent(const char *path)
+{
+    char *dir = mem_strdup(path);
+    if (dir == NULL) {
+        return ERR_NOMEM;
+    }
+    char *slash = strrchr(dir, '/');
+    if (slash != NULL) {
+        slash[slash == dir ? 1 : 0] = '\0';
+    }
+    int fd = open(slash == NULL ? "." : dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    mem_free(dir);
+    if (fd < 0) {
+        return ERR_IO;
+    }
+    int rc = fsync(fd);
+    close(fd);
+    if (rc != 0) {
+        return ERR_IO;
+    }
+    return OK;
 }

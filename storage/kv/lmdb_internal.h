@@ -128,11 +128,11 @@ void lmdb_space_stat(struct lmdb_kv *kv, struct kv_stat *out);
 
 extern const struct kv_ops lmdb_ops; /* kv_lmdb.c */
 void lmdb_close(struct kv *base);
-/* The names of files made in the volume's folder survive a power cut. ERR_IO, ERR_NOMEM. */
-MUST_CHECK enum err lmdb_sync_parent(const char *path);
 
 /* --- lmdb_checkpoint.c: called on the writer's thread, or before there is one --- */
 
+/* The names of files made in the volume's folder survive a power cut. ERR_IO, ERR_NOMEM. */
+MUST_CHECK enum err lmdb_sync_parent(const char *path);
 /* Before LMDB opens the file: puts it back to the last checkpoint. *out_known: there is one. Errors explain why. */
 MUST_CHECK enum err lmdb_checkpoint_restore(struct lmdb_kv *kv, const char *path, bool *out_known, struct buf *why);
 /* After LMDB has opened the file: carries out the log's records behind the checkpoint, makes a checkpoint of the

@@ -21,30 +21,6 @@ static enum err refuse(struct buf *why, enum err e, const char *path, const char
     return EXPLAIN(why, e, "%s: %s: %s", path, what, reason);
 }
 
-/* A new file's name must survive a power loss too. */
-enum err lmdb_sync_parent(const char *path)
-{
-    char *dir = mem_strdup(path);
-    if (dir == NULL) {
-        return ERR_NOMEM;
-    }
-    char *slash = strrchr(dir, '/');
-    if (slash != NULL) {
-        slash[slash == dir ? 1 : 0] = '\0';
-    }
-    int fd = open(slash == NULL ? "." : dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    mem_free(dir);
-    if (fd < 0) {
-        return ERR_IO;
-    }
-    int rc = fsync(fd);
-    close(fd);
-    if (rc != 0) {
-        return ERR_IO;
-    }
-    return OK;
-}
-
 static enum err lock_file(const struct kv_lmdb_config *cfg, int *out_fd, struct buf *why)
 {
     int fd = open(cfg->path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

@@ -7,27 +7,6 @@
 #define COST_HEADER 32
 #define HARD_MS_PER_MIB UINT64_C(50) /* four times what dense HTML takes */
 
-enum err search_spend(struct search *s, unsigned cost)
-{
-    if (s->budget.clock == NULL) {
-        s->cost_left = u64_minus(s->cost_left, cost);
-        return s->cost_left == 0 ? ERR_LIMIT : OK;
-    }
-    s->spent += cost;
-    if (s->spent < SEARCH_COST_CLOCK) {
-        return OK;
-    }
-    s->spent = 0;
-    uint64_t now_ms = clock_mono_ms(s->budget.clock);
-    if (now_ms >= (s->progress ? s->budget.end_ms : s->budget.deadline_ms)) {
-        return ERR_TIMEOUT;
-    }
-    if (!s->progress && now_ms >= s->budget.hard_ms) {
-        return ERR_LIMIT;
-    }
-    return OK;
-}
-
 /* Evaluates level after level until the program is decided. */
 static enum err match_deep(struct search *s, struct email_reader *emails, struct search_message *m,
                            enum search_answer *out)

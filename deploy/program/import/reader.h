@@ -65,11 +65,11 @@ struct slice import_or(struct slice text, struct slice other);
 bool import_is_comment(struct slice line);
 /* The position of the first of these characters, or text.n. */
 size_t import_find_any(struct slice text, const char *characters);
-/* A value for a message: in quotes, cut, and hidden if it looks like a password. Lasts for the row. */
-const char *import_shown(struct import_set *s, struct slice value);
 
 /* --- set.c --- */
 
+/* A value for a message: in quotes, cut, and hidden if it looks like a password. Lasts for the row. */
+const char *import_shown(struct import_set *s, struct slice value);
 /* Finds or makes it. */
 MUST_CHECK enum err import_entry_get(struct import_set *s, const char *address, uint32_t line,
                                      struct import_entry **out);

@@ -5,6 +5,9 @@
 #include "deploy/program/import/reader.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/utf8.h"
+
+#define SHOWN_BYTES_MAX 100
 
 #define ARENA_BYTES (4 * IMPORT_FILE_BYTES_MAX)
 #define SCRATCH_BYTES IMPORT_FILE_BYTES_MAX
@@ -236,4 +239,21 @@ void import_messages_sort(struct import_set *s)
     if (s->n_messages > 0) {
         qsort(s->messages.base, s->n_messages, sizeof(void *), message_order);
     }
+}
+
+const char *import_shown(struct import_set *s, struct slice value)
+{
+    enum utf8_stop stop;
+    if (value.n == 0) {
+        return "''";
+    }
+    if (slice_find(value, '{') < value.n || slice_find(value, '$') < value.n) {
+        return "(not shown, as it may hold a password)";
+    }
+    size_t n = utf8_valid_bytes(slice_sub(value, 0, SHOWN_BYTES_MAX), &stop);
+    const char *shown = arena_printf(&s->scratch, "'%.*s%s'", (int)n, (const char *)value.p, n < value.n ? "..." : "");
+    if (shown == NULL) {
+        return "(not shown)";
+    }
+    return shown;
 }

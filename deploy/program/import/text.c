@@ -4,7 +4,6 @@
 #include "proto/message/charset.h"
 #include "proto/message/utf8.h"
 
-#define SHOWN_BYTES_MAX 100
 #define UTF8_BOM "\xef\xbb\xbf"
 
 static bool begins(struct slice text, const char *prefix)
@@ -200,21 +199,4 @@ size_t import_find_any(struct slice text, const char *characters)
         i++;
     }
     return i;
-}
-
-const char *import_shown(struct import_set *s, struct slice value)
-{
-    enum utf8_stop stop;
-    if (value.n == 0) {
-        return "''";
-    }
-    if (import_find_any(value, "{$") < value.n) {
-        return "(not shown, as it may hold a password)";
-    }
-    size_t n = utf8_valid_bytes(slice_sub(value, 0, SHOWN_BYTES_MAX), &stop);
-    const char *shown = arena_printf(&s->scratch, "'%.*s%s'", (int)n, (const char *)value.p, n < value.n ? "..." : "");
-    if (shown == NULL) {
-        return "(not shown)";
-    }
-    return shown;
 }

@@ -49,16 +49,6 @@ void sieve_mail_free(struct sieve_mail **mail)
     *mail = NULL;
 }
 
-enum err sieve_mail_keep(struct arena *arena, struct slice text, struct slice *out)
-{
-    const void *copy = arena_dup(arena, text.p, text.n);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
-    *out = slice_make(copy, text.n);
-    return OK;
-}
-
 /* --- fields --- */
 
 static enum err own_fields_read(struct sieve_mail *mail)

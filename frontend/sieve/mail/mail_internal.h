@@ -67,7 +67,15 @@ MUST_CHECK enum err sieve_mail_part_fields(struct sieve_mail *mail, uint32_t par
 /* A sink's `put` for a sink whose user is a struct buf. */
 MUST_CHECK enum err sieve_sink_collect(struct sieve_sink *sink, struct slice piece);
 /* Copies the text to the arena. `p` is not NULL afterwards, also for an empty text. */
-MUST_CHECK enum err sieve_mail_keep(struct arena *arena, struct slice text, struct slice *out);
+MUST_CHECK static inline enum err sieve_mail_keep(struct arena *arena, struct slice text, struct slice *out)
+{
+    const void *copy = arena_dup(arena, text.p, text.n);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = slice_make(copy, text.n);
+    return OK;
+}
 
 #ifdef __cplusplus
 }

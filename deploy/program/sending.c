@@ -1,4 +1,4 @@
-/* Sending, as a part of a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
+/* Sending, inside a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "frontend/relay/relay.h"
@@ -68,22 +68,4 @@ void sending_stop(struct sending *s)
     router_free(s->router);
     buf_fini(&s->warn_text);
     buf_fini(&s->full_text);
-}
-
-/* A frontend that serves no clients, so that it can share the frontends' configuration without their secrets. */
-int role_relay(struct service *s)
-{
-    struct config alone = *s->config;
-    alone.relay_enabled = true;
-    alone.smtp_listen = alone.submission_listen = alone.submissions_listen = alone.lmtp_listen = "";
-    alone.pop3_listen = alone.pop3s_listen = alone.imap_listen = alone.imaps_listen = "";
-    alone.smtp_proxy_listen = alone.submission_proxy_listen = alone.submissions_proxy_listen = "";
-    alone.lmtp_proxy_listen = alone.pop3_proxy_listen = alone.pop3s_proxy_listen = "";
-    alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
-    alone.managesieve_listen = alone.managesieve_proxy_listen = "";
-    alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
-    alone.public_hostname = alone.public_ports = alone.public_spf = ""; /* its hostname may be another one */
-    alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
-    alone.auth_cache_entries = 0;
-    return frontend_serve(&alone, s);
 }
