@@ -80,9 +80,6 @@ EDGES = {
     "deploy/program/": [""],
 }
 
-# Folders whose files include each other in one direction only. A file is a .c with its .h.
-DIRECTED = ("storage/node/",)
-
 # Each third-party header has one owner: header pattern -> path patterns that may include it.
 OWNERS = [
     (r"nng/", [r"proto/rpc/"]),
@@ -157,23 +154,6 @@ def edges(tree):
                 yield f'{at}: "{target}" is not a path from the root'
             elif not target.startswith(tuple(allowed)):
                 yield f'{at}: may not include "{target}" (allowed: {", ".join(allowed)})'
-
-
-def circles(tree):
-    """In the folders of DIRECTED no file includes itself through others."""
-    uses = {}
-    for path in tree.program_code():
-        if path.startswith(DIRECTED):
-            name = os.path.splitext(path)[0]
-            uses.setdefault(name, set()).update(os.path.splitext(m.group(1) or name)[0] for m in INCLUDE.finditer(tree.text(path)))
-            uses[name].discard(name)
-    before = None
-    while uses != before:  # what nobody uses, or what uses nothing, is in no circle
-        before = uses
-        used = set().union(*uses.values())
-        uses = {name: use & uses.keys() for name, use in uses.items() if name in used and use & uses.keys()}
-    if uses:
-        yield f"{min(uses)}.h:1: is in a circle of includes: {', '.join(sorted(uses))}"
 
 
 def owners(tree):
@@ -256,4 +236,4 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, circles, owners, banned, addresses, queue_rows, guards, unfinished, machine, tables]
+ALL = [edges, owners, banned, addresses, queue_rows, guards, unfinished, machine, tables]

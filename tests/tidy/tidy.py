@@ -13,6 +13,7 @@ import argparse
 import os
 import sys
 
+import circles
 import documented
 import rules
 import schema
@@ -25,7 +26,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def problems_of(tree, what, argument):
     if what == "text":
-        for rule in rules.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
             yield from rule(tree)
     elif what == "layout":
         yield from tools.layout(tree)

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 import unittest.mock
 
+import circles
 import documented
 import measures
 import rules
@@ -74,7 +75,7 @@ class Case(unittest.TestCase):
 
 class Rules(Case):
     def test_a_sound_tree_has_no_problems(self):
-        for rule in rules.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
             self.assertEqual(self.found(rule), [], rule.__name__)
 
     def test_every_edge_of_the_architecture_is_enforced(self):
@@ -95,12 +96,6 @@ class Rules(Case):
                 kept = SOUND.get(path, "")
                 self.fails(rules.edges, path, f'{kept}#include "{target}"\n', "may not include")
                 self.put(path, kept)
-
-    def test_files_of_a_node_that_include_each_other_in_a_circle_are_found(self):
-        self.put("storage/node/b.c", '#include "storage/node/a.h"\n')
-        self.put("storage/node/c.h", '#include "storage/node/a.h"\n')
-        self.assertEqual(self.found(rules.circles), [])
-        self.fails(rules.circles, "storage/node/a.h", '#include "storage/node/b.h"\n', "storage/node/a, storage/node/b")
 
     def test_an_include_that_is_not_a_path_from_the_root_is_found(self):
         self.fails(rules.edges, "storage/a.c", '#include "node.h"\n', "not a path from the root")
@@ -233,6 +228,51 @@ class Schema(Case):
         for text in ["message A {}\n", "// ---- Part ----\nenum A {\n  B = 0; // B.\n}\n", "// A.\n\nmessage A {}\n",
                      "// A.\nmessage A {\n  bool a = 1; // A.\n  bool b = 2;\n}\n", "// A.\nenum A {\n  B = 0; //\n}\n"]:
             self.fails(schema.explained, self.PATH, self.HEAD + text, "without a comment")
+
+
+class Circles(Case):
+    def setUp(self):
+        super().setUp()
+        self.put("frontend/x.h", "void a(void);\nvoid b(void);\nvoid c(void);\n#define DO_A() \\\n    a()\n"
+                                 "static inline void do_a(void)\n{\n    DO_A();\n}\n")
+        for name, body in [("a", "b();"), ("b", "c();"), ("c", "")]:
+            self.put(f"frontend/{name}.c", self.defining(name, body))
+
+    @staticmethod
+    def defining(name, body):
+        return f'#include "frontend/x.h"\nvoid {name}(void)\n{{\n    {body}\n}}\n'
+
+    def test_a_circle_of_calls_is_found_however_the_function_is_used(self):
+        self.assertEqual(self.found(circles.calls), [])
+        for body in ["a();", "spawn(a);", "struct ops o = {.run = a};", "DO_A();", "do_a();"]:
+            with self.subTest(body=body):
+                self.put("frontend/c.c", self.defining("c", body))
+                self.assertEqual(self.found(circles.calls),
+                                 ["frontend/a.c:1: is in a circle of calls: a.c uses b of b.c, b.c uses c of c.c, c.c uses a of a.c"])
+
+    def test_members_tags_texts_and_undeclared_names_are_no_calls(self):
+        for text in [self.defining("c", 'struct a *p = o.a; p->a("a()"); /* a() */'), "void c(void)\n{\n    int a;\n}\n"]:
+            self.put("frontend/c.c", text)
+            self.assertEqual(self.found(circles.calls), [])
+
+    def test_an_accepted_circle_may_neither_grow_nor_be_stale(self):
+        allowed = [("frontend", "a b", "a reason")]
+        self.assertIn("correct ALLOWED", self.found(circles.calls, allowed)[0])
+        self.put("frontend/b.c", self.defining("b", "a(); c();"))
+        self.assertEqual(self.found(circles.calls, allowed), [])
+        self.put("frontend/c.c", self.defining("c", "a();"))
+        self.assertIn("is in a circle", self.found(circles.calls, allowed)[0])
+
+    def test_headers_that_include_each_other_are_found_in_any_folder(self):
+        self.put("proto/b.h", '#include "proto/a.h"\n')
+        self.fails(circles.includes, "proto/a.h", '#include "proto/b.h"\n', "proto/a.h, proto/b.h")
+
+    def test_in_a_layered_folder_a_source_counts_with_its_header(self):
+        self.put("storage/b.c", '#include "storage/a.h"\n')
+        self.put("storage/a.h", '#include "storage/b.h"\n')
+        self.assertEqual(self.found(circles.includes), [])
+        self.put("frontend/relay/b.c", '#include "frontend/relay/a.h"\n')
+        self.fails(circles.includes, "frontend/relay/a.h", '#include "frontend/relay/b.h"\n', "frontend/relay/b.h")
 
 
 class Measures(Case):
