@@ -62,7 +62,7 @@ struct renaming {
 };
 
 /* What the new domain has under the name of a user or alias of the old one. */
-struct twin {
+struct counterpart {
     const char *name;
     const Pb__ResolvedTarget *user; /* NULL: none */
     struct verb_targets alias;
@@ -78,7 +78,8 @@ static enum err user_or_null(struct verb *v, const char *name, const Pb__Resolve
     return e;
 }
 
-static enum err twin_find(struct verb *v, const struct renaming *r, const char *old_name, struct twin *out)
+static enum err counterpart_find(struct verb *v, const struct renaming *r, const char *old_name,
+                                 struct counterpart *out)
 {
     TRY(verb_rename_address(v, &r->names, old_name, &out->name));
     TRY(user_or_null(v, out->name, &out->user));
@@ -88,7 +89,7 @@ static enum err twin_find(struct verb *v, const struct renaming *r, const char *
 /* --- names that both domains have --- */
 
 /* An alias that only leads to the old name gives way. */
-static bool twin_is_free(struct verb *v, const struct twin *t, const char *old_name)
+static bool counterpart_is_free(struct verb *v, const struct counterpart *t, const char *old_name)
 {
     return t->user == NULL && (t->alias.n == 0 || verb_rename_leads_to(v, &t->alias, old_name));
 }
@@ -101,17 +102,17 @@ static void conflict_say(struct verb *v, struct renaming *r, const char *name)
 
 static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    struct twin t;
-    TRY(twin_find(v, user, item->name, &t));
-    if (!twin_is_free(v, &t, item->name)) {
+    struct counterpart t;
+    TRY(counterpart_find(v, user, item->name, &t));
+    if (!counterpart_is_free(v, &t, item->name)) {
         conflict_say(v, user, t.name);
     }
     return OK;
 }
 
 /* Whether both lead to the same people: one is an earlier run's copy of the other. */
-static enum err is_copy(struct verb *v, const struct renaming *r, const Pb__DirectoryItem *item, const struct twin *t,
-                        bool *out)
+static enum err is_copy(struct verb *v, const struct renaming *r, const Pb__DirectoryItem *item,
+                        const struct counterpart *t, bool *out)
 {
     *out = t->user == NULL && t->alias.n == item->n_targets;
     for (size_t i = 0; *out && i < item->n_targets; i++) {
@@ -131,13 +132,13 @@ static bool has_moved(struct verb *v, const Pb__DirectoryItem *alias, const char
 
 static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
-    struct twin t;
+    struct counterpart t;
     const Pb__ResolvedTarget *forwarder;
     bool copy;
     TRY(user_or_null(v, item->name, &forwarder));
-    TRY(twin_find(v, user, item->name, &t));
+    TRY(counterpart_find(v, user, item->name, &t));
     TRY(is_copy(v, user, item, &t, &copy));
-    if (forwarder == NULL && !copy && !has_moved(v, item, t.name) && !twin_is_free(v, &t, item->name)) {
+    if (forwarder == NULL && !copy && !has_moved(v, item, t.name) && !counterpart_is_free(v, &t, item->name)) {
         conflict_say(v, user, t.name);
     }
     return OK;
@@ -241,9 +242,9 @@ static enum err user_move(struct verb *v, size_t i, void *user)
 static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
     struct renaming *r = user;
-    struct twin t;
+    struct counterpart t;
     const Pb__ResolvedTarget *forwarder;
-    TRY(twin_find(v, r, item->name, &t));
+    TRY(counterpart_find(v, r, item->name, &t));
     if (has_moved(v, item, t.name) && t.user != NULL) { /* an earlier run may have ended between a user's two steps */
         return verb_rename_in_shard(v, t.name, (struct shard_id){t.user->shard}, (struct account_id){t.user->account});
     }
