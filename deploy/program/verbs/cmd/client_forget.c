@@ -1,5 +1,5 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/cluster/guard.h"
+#include "deploy/program/verbs/cluster/client_record.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 
 static enum err good_withdraw(struct verb *v, const char *text, const struct network_address *a)
@@ -13,8 +13,8 @@ static enum err good_withdraw(struct verb *v, const char *text, const struct net
     op.keys = &key;
     op.withdrawn = &withdrawn;
     op.n_keys = op.n_withdrawn = 1;
-    TRY(verb_guard_good_until(v, a, &until_ms));
-    TRY(verb_guard_shard(v, key, &shard));
+    TRY(verb_client_allowlisted_until(v, a, &until_ms));
+    TRY(verb_client_shard(v, key, &shard));
     verb_audit(v, text, until_ms != 0 ? "known_good=yes" : "known_good=no", "known_good=no");
     return verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_REMEMBER, &op.base, NULL);
 }

@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/cluster/guard.h"
+#include "deploy/program/verbs/cluster/client_record.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "deploy/program/ctl/ctl_out.h"
 
@@ -23,7 +23,7 @@ static enum err count_read(struct verb *v, uint64_t key, uint32_t *out)
     req.keys = &key;
     req.values = req.keep_ms = &zero;
     req.n_keys = req.n_values = req.n_keep_ms = 1;
-    TRY(verb_guard_shard(v, key, &shard));
+    TRY(verb_client_shard(v, key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_COUNT, &req.base, &reply));
     const Pb__ReadGuardCountResult *sums = (const Pb__ReadGuardCountResult *)(const void *)reply;
     *out = sums->n_others == 1 ? sums->others[0] : 0;
@@ -33,7 +33,7 @@ static enum err count_read(struct verb *v, uint64_t key, uint32_t *out)
 static enum err client_print(struct verb *v, const struct network_address *a)
 {
     uint64_t until_ms;
-    TRY(verb_guard_good_until(v, a, &until_ms));
+    TRY(verb_client_allowlisted_until(v, a, &until_ms));
     ctl_out_object(v);
     CTL_FIELDS(v, {CTL_BOOL("known_good", until_ms)}, {CTL_TIME("until", until_ms / 1000), .none = until_ms == 0});
     ctl_out_list(v, "counts");

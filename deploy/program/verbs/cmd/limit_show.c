@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/sending/limit_show.h"
+#include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/ctl/ctl_out.h"
 
 static enum err limits_print(struct verb *v, const struct verb_limit_subject *subject)

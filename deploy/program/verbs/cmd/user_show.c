@@ -1,7 +1,7 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/directory/aliases_of.h"
-#include "deploy/program/verbs/sending/limit_show.h"
+#include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/sending/queue.h"

@@ -1,6 +1,6 @@
 /* The limits that apply to a subject, where each is set, and how much of it is used. */
-#ifndef DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_SHOW_H
-#define DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_SHOW_H
+#ifndef DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H
+#define DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H
 
 #include "deploy/program/verbs/sending/limit.h"
 
@@ -9,4 +9,4 @@ MUST_CHECK enum err verb_limit_print(struct verb *v, const struct verb_limit_sub
 /* Prints the lines of `limit show`, whose columns have fixed widths. */
 MUST_CHECK enum err verb_limit_print_padded(struct verb *v, const struct verb_limit_subject *subject);
 
-#endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_SHOW_H */
+#endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H */

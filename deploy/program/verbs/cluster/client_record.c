@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/cluster/guard.h"
+#include "deploy/program/verbs/cluster/client_record.h"
 
 #include <stdio.h>
 
@@ -13,7 +13,7 @@ bool verb_guard_address(const char *command, const char *text, struct network_ad
     return true;
 }
 
-enum err verb_guard_shard(struct verb *v, uint64_t key, struct shard_id *out)
+enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out)
 {
     Pb__MapSince no_rows = PB__MAP_SINCE__INIT;
     Pb__ReadMap req = PB__READ_MAP__INIT;
@@ -27,7 +27,7 @@ enum err verb_guard_shard(struct verb *v, uint64_t key, struct shard_id *out)
     return OK;
 }
 
-enum err verb_guard_good_until(struct verb *v, const struct network_address *a, uint64_t *out_ms)
+enum err verb_client_allowlisted_until(struct verb *v, const struct network_address *a, uint64_t *out_ms)
 {
     Pb__ReadGuardRecall req = PB__READ_GUARD_RECALL__INIT;
     ProtobufCMessage *reply;
@@ -35,7 +35,7 @@ enum err verb_guard_good_until(struct verb *v, const struct network_address *a, 
     req.kind = CLIENT_RECORD_ALLOWLIST;
     req.key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
     TRY(verb_require(v, FEATURE_ABUSE));
-    TRY(verb_guard_shard(v, req.key, &shard));
+    TRY(verb_client_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
     const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;
     bool good = note->n_at_ms == 1 && note->n_withdrawn == 1 && !note->withdrawn[0];

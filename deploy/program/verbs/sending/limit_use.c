@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/sending/limit_show.h"
+#include "deploy/program/verbs/sending/limit_use.h"
 
 #include <stdio.h>
 

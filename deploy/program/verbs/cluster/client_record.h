@@ -1,6 +1,6 @@
 /* What the cluster knows of a client's address, for `client show` and `client forget`. */
-#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_GUARD_H
-#define DEPLOY_PROGRAM_VERBS_CLUSTER_GUARD_H
+#ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H
+#define DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/limits/networks.h"
@@ -9,8 +9,8 @@
 
 /* False: the text is no IP address, and that was printed. */
 MUST_CHECK bool verb_guard_address(const char *command, const char *text, struct network_address *out);
-MUST_CHECK enum err verb_guard_shard(struct verb *v, uint64_t key, struct shard_id *out);
+MUST_CHECK enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out);
 /* Until when the address is known good; 0: it is not. ERR_UNSUPPORTED: some node runs an older program. */
-MUST_CHECK enum err verb_guard_good_until(struct verb *v, const struct network_address *a, uint64_t *out_ms);
+MUST_CHECK enum err verb_client_allowlisted_until(struct verb *v, const struct network_address *a, uint64_t *out_ms);
 
-#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_GUARD_H */
+#endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_CLIENT_RECORD_H */
