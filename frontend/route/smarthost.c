@@ -42,9 +42,10 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
 }
 
 /* Leaves the password in `text`, without the end of its line. */
-static enum err password_read(const char *path, struct buf *text, struct buf *why)
+static enum err password_read(const struct smarthost_options *o, struct buf *text, struct buf *why)
 {
-    TRY(file_read(path, text, why));
+    const char *path = o->password_file;
+    TRY(o->read != NULL ? o->read(o->reader, text, why) : file_read(path, text, why));
     if (slice_istarts_with(buf_slice(text), BYTE_ORDER_MARK)) {
         buf_consume(text, strlen(BYTE_ORDER_MARK));
     }
@@ -67,7 +68,7 @@ static enum err common_make(const struct smarthost_options *o, struct arena *are
     SCOPED(buf_wipe) struct buf password = {.limit_bytes = PASSWORD_FILE_BYTES_MAX};
     TRY(options_check(o, why));
     if (o->password_file[0] != '\0') {
-        TRY(password_read(o->password_file, &password, why));
+        TRY(password_read(o, &password, why));
     }
     common->tls = arena_strdup(arena, o->tls);
     common->user = arena_strdup(arena, o->user);

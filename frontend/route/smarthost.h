@@ -19,6 +19,9 @@ struct smarthost_options {
     const char *tls;  /* verify, require, may or off */
     const char *user;
     const char *password_file;
+    /* Appends the bytes of the password file. NULL: the file is opened by its name. */
+    enum err (*read)(void *reader, struct buf *out, struct buf *why);
+    void *reader;
 };
 
 /* Reads the password, and sets the route's smarthosts; one that names no port gets 0. ERR_INVAL, ERR_IO, ERR_LIMIT with

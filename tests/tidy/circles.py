@@ -20,8 +20,6 @@ ALLOWED = [
      "not untied yet"),
     ("deploy/program/verbs", "audit call map",
      "not untied yet"),
-    ("deploy/program/verbs/sieve", "sieve sieve_global",
-     "not untied yet"),
     ("frontend/backend", "attempt backend call gateway_link nodes nodes_changes nodes_choice nodes_ip nodes_map nodes_refresh nodes_route packing "
      "sessions sessions_all sessions_changes upload watch watch_check",
      "not untied yet"),

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "deploy/program/verbs/sending/queue.h"
 #include "proto/message/mail_address.h"
 
 /* An address may begin with one dash, and a dash alone is stdin or stdout. */
@@ -30,11 +29,7 @@ static const char *option_find(const struct verb_def *cmd, const char *option)
     if (strcmp(option, "--table") == 0) {
         option = "--json";
     }
-    const char *rest = usage_find(cmd->old_args, option);
-    if (rest == NULL && strstr(cmd->old_args, "FILTER...") != NULL) {
-        return usage_find(VERB_QUEUE_FILTERS, option);
-    }
-    return rest;
+    return usage_find(cmd->old_args, option);
 }
 
 static bool takes_value(const char *rest)

@@ -61,7 +61,7 @@ static enum err scripts_restore(const struct mail_side *from, const Pb__ReadScri
         }
         TRY(script_restore(from, to, script));
         if (script->active && now.n == 0 && verb_name_same(to->verb, from->user, to->owner)) {
-            TRY(verb_scripts_activate(to, &now, script->name, script_store_activate_soon));
+            TRY(verb_scripts_activate(to, &now, script->name, false));
             script_result_print(script->name, "restored and active");
         } else {
             script_result_print(script->name, "restored");
@@ -81,8 +81,6 @@ enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_sid
     if (saved->n_scripts == 0) {
         return OK;
     }
-    if (!verb_sieve_open(to->verb, "restore", to->user, &target)) {
-        return ERR_UNAVAILABLE;
-    }
+    TRY(verb_sieve_open(to->verb, to->user, &target));
     return scripts_restore(from, saved, &target);
 }

@@ -1,16 +1,18 @@
 #include "deploy/program/verbs/cluster/client_record.h"
 
-#include <stdio.h>
-
 #include "proto/base/clock.h"
 
-bool verb_guard_address(const char *command, const char *text, struct network_address *out)
+const struct verb_param verb_client_params[] = {
+    {"ip", PARAM_TEXT, PARAM_SUBJECT, "the client's IPv4 or IPv6 address"},
+    {NULL},
+};
+
+enum err verb_client_address(struct verb *v, struct network_address *out)
 {
-    if (network_address_parse(slice_str(text), out) != OK) {
-        fprintf(stderr, "pillarbox ctl: %s: give an IP address, such as 192.0.2.7 or 2001:db8::7\n", command);
-        return false;
+    if (network_address_parse(slice_str(verb_text(v, "ip")), out) != OK) {
+        return verb_refuse(v, "ip", "give an IP address, such as 192.0.2.7 or 2001:db8::7");
     }
-    return true;
+    return OK;
 }
 
 enum err verb_client_shard(struct verb *v, uint64_t key, struct shard_id *out)
@@ -37,9 +39,9 @@ enum err verb_client_allowlisted_until(struct verb *v, const struct network_addr
     TRY(verb_require(v, FEATURE_ABUSE));
     TRY(verb_client_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
-    const Pb__ReadGuardRecallResult *note = (const Pb__ReadGuardRecallResult *)(const void *)reply;
-    bool good = note->n_at_ms == 1 && note->n_withdrawn == 1 && !note->withdrawn[0];
-    uint64_t until_ms = good ? note->at_ms[0] + client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST) : 0;
+    const Pb__ReadGuardRecallResult *record = (const Pb__ReadGuardRecallResult *)(const void *)reply;
+    bool allowlisted = record->n_at_ms == 1 && record->n_withdrawn == 1 && !record->withdrawn[0];
+    uint64_t until_ms = allowlisted ? record->at_ms[0] + client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST) : 0;
     *out_ms = until_ms > clock_wall_ms(clock_system()) ? until_ms : 0;
     return OK;
 }

@@ -1,11 +1,10 @@
 #include "deploy/program/verbs/cluster/index.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/users/account.h"
 
 static enum err nodes_find(struct verb *v, struct verb_index *x)
 {
@@ -25,21 +24,15 @@ static enum err nodes_find(struct verb *v, struct verb_index *x)
     return OK;
 }
 
-bool verb_index_begin(struct verb *v, const char *what, const char *user, struct verb_index *out)
+enum err verb_index_begin(struct verb *v, struct verb_index *out)
 {
+    const char *user = verb_text(v, "address");
     *out = (struct verb_index){.n_nodes = 0};
-    enum err e = nodes_find(v, out);
-    if (e != OK) {
-        old_fail(what, "", e);
-        return false;
+    TRY(verb_report(v, nodes_find(v, out), NULL));
+    if (user == NULL) {
+        return OK;
     }
-    if (user != NULL) {
-        e = verb_account(v, user, &out->shard, &out->account);
-    }
-    if (e != OK) {
-        old_missing(what, user, e, VERB_NO_USER);
-    }
-    return e == OK;
+    return verb_missing(v, verb_account(v, user, &out->shard, &out->account), user, VERB_NO_USER);
 }
 
 enum err verb_index_call(struct verb *v, const struct verb_index_node *node, enum method method,
@@ -52,25 +45,22 @@ enum err verb_index_call(struct verb *v, const struct verb_index_node *node, enu
     return verb_call(v, (struct shard_id){0}, (struct account_id){0}, method, request, out_reply);
 }
 
-int verb_index_fail(const char *what, const struct verb_index_node *node, const char *why)
+enum err verb_index_report(struct verb *v, const struct verb_index_node *node, enum err e)
 {
-    fprintf(stderr, "pillarbox ctl: %s: node %" PRIu64 ": %s\n", what, node->id, why);
-    return 1;
-}
-
-const char *verb_index_why(enum err e)
-{
-    if (e == ERR_UNSUPPORTED) {
-        return "it runs an older version, which has no index, or the node that ctl talks to does";
+    static const struct verb_error reasons[] = {
+        {ERR_UNSUPPORTED, "it runs an older version, which has no index, or the node that ctl talks to does"},
+        {ERR_UNAVAILABLE, "it does not answer"},
+        {ERR_STALE, "it was restarted meanwhile, and has forgotten the request; repeat the command"},
+        {ERR_NONEMPTY, "some mail could not be indexed (see index.skipped in its log)"},
+    };
+    const char *why = err_text(e);
+    if (e == OK) {
+        return OK;
     }
-    if (e == ERR_UNAVAILABLE) {
-        return "it does not answer";
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
+        if (reasons[i].err == e) {
+            why = reasons[i].text;
+        }
     }
-    if (e == ERR_STALE) {
-        return "it was restarted meanwhile, and has forgotten the request; repeat the command";
-    }
-    if (e == ERR_NONEMPTY) {
-        return "some mail could not be indexed (see index.skipped in its log)";
-    }
-    return err_text(e);
+    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node->id, why);
 }

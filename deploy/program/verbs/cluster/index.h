@@ -16,14 +16,12 @@ struct verb_index {
     } nodes[DIR_NODES_LIVE_MAX];
 };
 
-/* Finds the cluster's nodes, and the user unless that is NULL. False: the reason was printed. */
-MUST_CHECK bool verb_index_begin(struct verb *v, const char *what, const char *user, struct verb_index *out);
+/* Finds the cluster's nodes, and the user of the parameter "address" if that is given. Reports its failure. */
+MUST_CHECK enum err verb_index_begin(struct verb *v, struct verb_index *out);
 /* Sends a request that names the node. ERR_UNAVAILABLE: the node is down; ERR_UNSUPPORTED: its program is older. */
 MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_index_node *node, enum method method,
                                     const ProtobufCMessage *request, ProtobufCMessage **out_reply);
-/* Says why a node has not done its part, and returns the exit status. */
-int verb_index_fail(const char *what, const struct verb_index_node *node, const char *why);
-/* The reason for that, if verb_index_call has failed. */
-const char *verb_index_why(enum err e);
+/* Says why a node has not done its part. Returns e, which may be OK. */
+enum err verb_index_report(struct verb *v, const struct verb_index_node *node, enum err e);
 
 #endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H */

@@ -1,9 +1,13 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/verb.h"
 #include "frontend/acme/acme_plan.h"
-#include "proto/rpc/level.h"
+
+static const struct verb_param params[] = {
+    {"name", PARAM_WORD, PARAM_SUBJECT, "a host name, or a hosted domain"},
+    {NULL},
+};
 
 /* user: the one name that is meant, or NULL for all that the setting has. */
 static enum err make_due(struct verb *v, Pb__OpSettingSet *op, void *user)
@@ -51,15 +55,11 @@ static enum err name_renew(struct verb *v, const char *ascii)
     return e;
 }
 
-static enum err renew(struct verb *v, const char *name)
+static enum err certificate_renew_run(struct verb *v)
 {
-    const Pb__ReadMapResult *map;
     const char *ascii;
-    TRY(verb_map(v, &map));
-    if (map->level < LEVEL_ACME) {
-        return ERR_UNSUPPORTED;
-    }
-    TRY(verb_domain_new(v, name, &ascii));
+    TRY(verb_require(v, FEATURE_ACME));
+    TRY(verb_domain_new(v, verb_text(v, "name"), &ascii));
     TRY(name_renew(v, ascii));
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", end_pause, NULL);
     if (e == ERR_NOTFOUND) {
@@ -68,25 +68,11 @@ static enum err renew(struct verb *v, const char *name)
     return e;
 }
 
-static int certificate_renew_run(struct verb *v, int argc, char **argv)
-{
-    if (argc != 1 || argv[0][0] == '\0') {
-        return CTL_USAGE;
-    }
-    enum err e = renew(v, argv[0]);
-    if (e == ERR_NOTFOUND) {
-        return old_missing("certificate renew", argv[0], e,
-                           "ACME looks after no such name (see `pillarbox ctl certificate list`)");
-    }
-    if (e != OK) {
-        return old_setting_fail("certificate renew", argv[0], e);
-    }
-    return 0;
-}
-
 VERB(certificate_renew) = {
     .name = "certificate renew",
-    .old_args = "NAME",
     .help = "have ACME try a name, or all names of a domain, now; ends the pause after failures",
-    .old_run = certificate_renew_run,
+    .params = params,
+    .missing = "ACME looks after no such name (see `pillarbox ctl certificate list`)",
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = certificate_renew_run,
 };

@@ -1,6 +1,19 @@
 #include "deploy/program/verbs/cluster/client_record.h"
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_cell count_cells[] = {
+    {"what", CELL_TEXT, "the counter"},
+    {"address", CELL_NUMBER, "its value for the address", .before = "\taddress="},
+    {"network", CELL_NUMBER, "and for the address's network", .before = "\tnetwork="},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"known_good", CELL_BOOL, "whether the address is allowlisted"},
+    {"until", CELL_TIME, "when that ends"},
+    {"counts", CELL_LIST, "the sums of all frontends", count_cells},
+    {NULL},
+};
 
 static const struct {
     const char *name;
@@ -30,42 +43,30 @@ static enum err count_read(struct verb *v, uint64_t key, uint32_t *out)
     return OK;
 }
 
-static enum err client_print(struct verb *v, const struct network_address *a)
+static enum err client_show_run(struct verb *v)
 {
+    struct network_address a;
     uint64_t until_ms;
-    TRY(verb_client_allowlisted_until(v, a, &until_ms));
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_BOOL("known_good", until_ms)}, {CTL_TIME("until", until_ms / 1000), .none = until_ms == 0});
-    ctl_out_list(v, "counts");
+    TRY(verb_client_address(v, &a));
+    TRY(verb_client_allowlisted_until(v, &a, &until_ms));
+    VERB_FIELDS(v, {"known_good", .flag = until_ms != 0},
+                {"until", .seconds = (int64_t)(until_ms / 1000), .none = until_ms == 0});
+    verb_list(v, "counts");
     for (size_t i = 0; i < sizeof(measures) / sizeof(measures[0]); i++) {
         uint32_t address;
         uint32_t network;
-        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_ADDRESS, network_address_client(a)), &address));
-        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_NETWORK, network_address_network(a)), &network));
-        CTL_ROW(v, {CTL_TEXT("what", measures[i].name)}, {CTL_NUMBER("address", address), .before = "\taddress="},
-                {CTL_NUMBER("network", network), .before = "\tnetwork="});
+        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_ADDRESS, network_address_client(&a)), &address));
+        TRY(count_read(v, abuse_key(measures[i].topic, ABUSE_NETWORK, network_address_network(&a)), &network));
+        VERB_ROW(v, {"what", .text = measures[i].name}, {"address", .number = address}, {"network", .number = network});
     }
-    ctl_out_end(v);
-    ctl_out_end(v);
     return OK;
-}
-
-static int client_show_run(struct verb *v, int argc, char **argv)
-{
-    struct network_address a;
-    if (argc != 1 || !verb_guard_address("client show", argv[0], &a)) {
-        return CTL_USAGE;
-    }
-    enum err e = client_print(v, &a);
-    if (e != OK) {
-        return old_level_fail("client show", argv[0], e);
-    }
-    return 0;
 }
 
 VERB(client_show) = {
     .name = "client show",
-    .old_args = "IP [--json]",
     .help = "show whether an address is known good, and what the frontends have counted of it and of its network",
-    .old_run = client_show_run,
+    .params = verb_client_params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = client_show_run,
 };

@@ -1,22 +1,35 @@
 #include "deploy/program/verbs/domains/dkim.h"
-#include "proto/base/explain.h"
-#include "proto/base/file.h"
+#include "deploy/program/verbs/domains/zone.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 
 #define FILE_BYTES_MAX (256 * 1024)
 
-static enum err key_read(struct verb *v, const char *path, Pb__DkimKey *key, struct buf *why)
+#define WHY_BYTES_MAX 8192
+
+static enum err selector_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!dkim_selector_valid(text) || strcasestr(text, "._domainkey") != NULL) {
+        return verb_fail(v, ERR_INVAL, p->name,
+                         "the selector is what stands before ._domainkey: up to 63 letters, digits, '-', '_' and '.'");
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    VERB_DKIM_DOMAIN_PARAM,
+    {"selector", PARAM_WORD, PARAM_ARG, "the key's name in DNS", .check = selector_check},
+    {"file", PARAM_INPUT, PARAM_ARG, "the private key"},
+    {NULL},
+};
+
+static enum err key_read(struct verb *v, Pb__DkimKey *key, struct buf *why)
 {
     SCOPED_BUF(file, FILE_BYTES_MAX);
-    if (!dkim_selector_valid(key->selector) || strcasestr(key->selector, "._domainkey") != NULL) {
-        return EXPLAIN(why, ERR_INVAL,
-                       "the selector is what stands before ._domainkey: up to 63 letters, digits, '-', '_' and '.'");
-    }
-    if (strcmp(path, "-") == 0) {
-        path = "/dev/stdin";
-    }
-    TRY(file_read(path, &file, why));
+    key->selector = (char *)(uintptr_t)verb_text(v, "selector");
+    TRY(verb_read(v, "file", &file, why));
     return dkim_key_import(buf_slice(&file), &v->arena, key, why);
 }
 
@@ -31,32 +44,22 @@ static enum err add_imported(struct verb *v, struct verb_dkim *d, void *user)
     return dkim_ring_add(&d->ring, key, d->now_s, &v->arena);
 }
 
-static int dkim_import_run(struct verb *v, int argc, char **argv)
+static enum err dkim_import_run(struct verb *v)
 {
     struct verb_dkim d;
     Pb__DkimKey key = PB__DKIM_KEY__INIT;
-    SCOPED_BUF(why, 8192);
-    if (argc != 3) {
-        return CTL_USAGE;
-    }
-    key.selector = argv[1];
-    enum err e = key_read(v, argv[2], &key, &why);
-    if (e != OK) {
-        return old_fail_why("dkim import", buf_slice(&why), e);
-    }
-    if (!verb_dkim_open(v, "dkim import", argv[0], &d)) {
-        return 1;
-    }
-    e = verb_dkim_change(v, &d, add_imported, &key);
-    if (e != OK) {
-        return verb_dkim_fail(&d, e);
-    }
-    return verb_dkim_print_pending(v, &d);
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    TRY(verb_fail_why(v, key_read(v, &key, &why), &why));
+    TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
+    TRY(verb_report(v, verb_dkim_change(v, &d, add_imported, &key), d.stored));
+    return verb_dkim_pending_rows(v, &d);
 }
 
 VERB(dkim_import) = {
     .name = "dkim import",
-    .old_args = "DOMAIN SELECTOR FILE",
     .help = "take over a private key of another signer (- reads stdin); it signs after `dkim activate`",
-    .old_run = dkim_import_run,
+    .params = params,
+    .rows = verb_zone_cells,
+    .errors = {VERB_DKIM_ERRORS},
+    .run = dkim_import_run,
 };

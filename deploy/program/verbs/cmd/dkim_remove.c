@@ -1,49 +1,42 @@
 #include "deploy/program/verbs/domains/dkim.h"
+#include "deploy/program/verbs/verb.h"
 
-struct removal {
-    const char *selector;
-    bool force;
+static const struct verb_param params[] = {
+    VERB_DKIM_DOMAIN_PARAM,
+    {"selector", PARAM_TEXT, PARAM_ARG, "the key"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if it signs or is retired"},
+    {NULL},
 };
 
 static enum err remove_key(struct verb *v, struct verb_dkim *d, void *user)
 {
-    const struct removal *r = user;
     Pb__DkimKey *key;
-    (void)v;
-    TRY(verb_dkim_find(d, r->selector, &key));
+    (void)user;
+    TRY(verb_dkim_find(v, d, verb_text(v, "selector"), &key));
     enum dkim_state state = dkim_state_of(key, d->now_s);
-    if (state == DKIM_SIGNING && !r->force) {
-        return verb_dkim_refuse(d, "the key signs the domain's mail: `dkim rotate` first, or add --force");
+    if (state == DKIM_SIGNING && !verb_given(v, "force")) {
+        return verb_fail_on(v, ERR_PERM, "selector", d->stored,
+                            "the key signs the domain's mail: `dkim rotate` first, or add --force");
     }
-    if (state == DKIM_RETIRED && !r->force) {
-        return verb_dkim_refuse(
-            d, "mail that the key signed may be on its way: wait until it has expired, or add --force");
+    if (state == DKIM_RETIRED && !verb_given(v, "force")) {
+        return verb_fail_on(v, ERR_PERM, "selector", d->stored,
+                            "mail that the key signed may be on its way: wait until it has expired, or add --force");
     }
     dkim_ring_remove(&d->ring, key);
     return OK;
 }
 
-static int dkim_remove_run(struct verb *v, int argc, char **argv)
+static enum err dkim_remove_run(struct verb *v)
 {
-    struct removal r = {.force = ctl_flag(&argc, argv, "--force")};
     struct verb_dkim d;
-    if (argc != 2) {
-        return CTL_USAGE;
-    }
-    if (!verb_dkim_open(v, "dkim remove", argv[0], &d)) {
-        return 1;
-    }
-    r.selector = argv[1];
-    enum err e = verb_dkim_change(v, &d, remove_key, &r);
-    if (e != OK) {
-        return verb_dkim_fail(&d, e);
-    }
-    return 0;
+    TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
+    return verb_report(v, verb_dkim_change(v, &d, remove_key, NULL), d.stored);
 }
 
 VERB(dkim_remove) = {
     .name = "dkim remove",
-    .old_args = "DOMAIN SELECTOR [--force]",
     .help = "delete a DKIM key; --force: also one that signs or is retired",
-    .old_run = dkim_remove_run,
+    .params = params,
+    .errors = {VERB_DKIM_ERRORS},
+    .run = dkim_remove_run,
 };

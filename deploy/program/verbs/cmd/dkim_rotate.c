@@ -1,4 +1,11 @@
 #include "deploy/program/verbs/domains/dkim.h"
+#include "deploy/program/verbs/domains/zone.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    VERB_DKIM_DOMAIN_PARAM,
+    {NULL},
+};
 
 static enum err add_pending(struct verb *v, struct verb_dkim *d, void *user)
 {
@@ -6,25 +13,19 @@ static enum err add_pending(struct verb *v, struct verb_dkim *d, void *user)
     return verb_dkim_generate(v, d);
 }
 
-static int dkim_rotate_run(struct verb *v, int argc, char **argv)
+static enum err dkim_rotate_run(struct verb *v)
 {
     struct verb_dkim d;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_dkim_open(v, "dkim rotate", argv[0], &d)) {
-        return 1;
-    }
-    enum err e = verb_dkim_change(v, &d, add_pending, NULL);
-    if (e != OK) {
-        return verb_dkim_fail(&d, e);
-    }
-    return verb_dkim_print_pending(v, &d);
+    TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
+    TRY(verb_report(v, verb_dkim_change(v, &d, add_pending, NULL), d.stored));
+    return verb_dkim_pending_rows(v, &d);
 }
 
 VERB(dkim_rotate) = {
     .name = "dkim rotate",
-    .old_args = "DOMAIN",
     .help = "make new DKIM keys, or the first ones, and print their records; they sign after `dkim activate`",
-    .old_run = dkim_rotate_run,
+    .params = params,
+    .rows = verb_zone_cells,
+    .errors = {VERB_DKIM_ERRORS},
+    .run = dkim_rotate_run,
 };

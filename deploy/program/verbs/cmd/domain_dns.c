@@ -1,35 +1,40 @@
-#include <stdio.h>
-
-#include "deploy/program/verbs/domains/dkim.h"
-#include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/verbs/directory/relayed.h"
-#include "deploy/program/verbs/domains/spf.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/server_config.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/relayed.h"
+#include "deploy/program/verbs/domains/dkim.h"
+#include "deploy/program/verbs/domains/spf.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_public.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-#define WHAT "domain dns"
-#define EXIT_UNKNOWN 3
 #define TEXT_BYTES_MAX 4096
+
+static const struct verb_param params[] = {
+    VERB_DKIM_DOMAIN_PARAM,
+    {"check", PARAM_FLAG, PARAM_OPTION, "compare the records with DNS"},
+    {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an MX host, in place of the public host name"},
+    {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an SPF term for other servers that send the domain's mail"},
+    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "a proxy offers each listener on its standard port"},
+    {NULL},
+};
 
 /* --- the facts --- */
 
-static enum err take_options(struct verb *v, int *argc, char **argv, struct zone_facts *f, struct buf *spf,
-                             struct buf *why)
+static enum err params_read(struct verb *v, struct zone_facts *f, struct buf *spf, struct buf *why)
 {
-    const char *value;
-    f->standard_ports = ctl_flag(argc, argv, "--standard-ports");
-    while ((value = ctl_option(argc, argv, "--mx")) != NULL) {
-        if (f->n_mx == ZONE_MX_MAX || zone_host_parse(value, &v->arena, &f->mx[f->n_mx++]) != OK) {
+    const struct verb_texts hosts = verb_texts(v, "mx");
+    const struct verb_texts terms = verb_texts(v, "spf");
+    f->standard_ports = verb_given(v, "standard_ports");
+    for (size_t i = 0; i < hosts.n; i++) {
+        if (i == ZONE_MX_MAX || zone_host_parse(hosts.list[i], &v->arena, &f->mx[f->n_mx++]) != OK) {
             return EXPLAIN(why, ERR_INVAL, "--mx takes a full host name, up to %d times", ZONE_MX_MAX);
         }
     }
-    while ((value = ctl_option(argc, argv, "--spf")) != NULL) {
-        TRY(zone_spf_terms_parse("--spf", value, spf, why));
+    for (size_t i = 0; i < terms.n; i++) {
+        TRY(zone_spf_terms_parse("--spf", terms.list[i], spf, why));
     }
     return OK;
 }
@@ -138,10 +143,10 @@ static enum err relayed_note(struct verb *v, const char *domain)
     enum verb_relayed how;
     TRY(verb_relayed_get(v, domain, &how));
     if (how != VERB_RELAYED_NO) {
-        fprintf(stderr,
-                "%s is relayed. If the other server sends its mail too, give its addresses with --spf. If that "
-                "is the first MX host, keep its record, with a lower number than ours.\n",
-                domain);
+        verb_advise(v,
+                    "%s is relayed. If the other server sends its mail too, give its addresses with --spf. If that "
+                    "is the first MX host, keep its record, with a lower number than ours.",
+                    domain);
     }
     return OK;
 }
@@ -163,94 +168,93 @@ static enum err zone_gather(struct verb *v, const struct config *config, struct 
     return zone_make(f, &v->arena, out);
 }
 
-/* --- the check --- */
+/* --- the results --- */
 
-static void print_verdict(const struct zone_record *r, const struct zone_verdict *verdict)
+/* A zone file, whose notes are comments. */
+static enum err zone_give(struct verb *v, const struct zone *z)
 {
-    if (verdict->status == ZONE_SKIPPED && r->purpose == ZONE_AUTOCONFIG) {
-        return;
+    for (size_t i = 0; i < z->n; i++) {
+        const struct zone_record *r = &z->records[i];
+        const bool new_purpose = i == 0 || r->purpose != r[-1].purpose;
+        if (i > 0 && new_purpose) {
+            verb_say(v, "%s", "");
+        }
+        if (new_purpose || !slice_eq_str(slice_str(r->note), r[-1].note)) {
+            verb_say(v, "; %s%s%s%s", zone_purpose_name(r->purpose), r->value == NULL ? ", left out" : "",
+                     r->note != NULL ? ": " : "", r->note != NULL ? r->note : "");
+        }
+        if (r->value != NULL) {
+            TRY(verb_zone_say(v, r));
+        }
+        verb_zone_row(v, r, NULL);
     }
-    printf("%s\t%s\t%s", zone_status_name(verdict->status), zone_purpose_name(r->purpose), r->name);
-    if (verdict->why[0] != '\0') {
-        printf("\t%s", verdict->why);
-    }
-    putchar('\n');
+    return OK;
 }
 
-static int exit_status(const struct zone_verdict *verdicts, size_t n)
+static void verdict_give(struct verb *v, const struct zone_record *r, const struct zone_verdict *verdict)
 {
-    int status = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (verdicts[i].status >= ZONE_MISSING) {
-            return 1;
-        }
-        if (verdicts[i].status == ZONE_UNKNOWN) {
-            status = EXIT_UNKNOWN;
-        }
+    verb_zone_row(v, r, verdict);
+    if (verdict->status != ZONE_SKIPPED || r->purpose != ZONE_AUTOCONFIG) {
+        verb_say(v, "%s\t%s\t%s%s%s", zone_status_name(verdict->status), zone_purpose_name(r->purpose), r->name,
+                 verdict->why[0] != '\0' ? "\t" : "", verdict->why);
     }
-    return status;
 }
 
-static int check_all(struct verb *v, const struct config *config, const struct zone *z, bool json)
+static enum err zone_compare(struct verb *v, const struct config *config, const struct zone *z)
 {
-    struct zone_verdict verdicts[ZONE_RECORDS_MAX] = {0};
     SCOPED(verb_zone_dns_close) struct zone_dns dns = {0};
-    if (!verb_zone_dns_open(v, config, &dns)) {
-        return EXIT_UNKNOWN;
+    bool wrong = false;
+    bool unknown = false;
+    enum err e = verb_zone_dns_open(v, config, &dns);
+    if (e != OK) {
+        return verb_fail_as(v, VERB_UNDECIDED, e);
     }
     for (size_t i = 0; i < z->n; i++) {
-        verdicts[i] = zone_check(&dns, z->facts, &z->records[i]);
-        if (!json) {
-            print_verdict(&z->records[i], &verdicts[i]);
-        }
+        const struct zone_verdict verdict = zone_check(&dns, z->facts, &z->records[i]);
+        verdict_give(v, &z->records[i], &verdict);
+        wrong = wrong || verdict.status >= ZONE_MISSING;
+        unknown = unknown || verdict.status == ZONE_UNKNOWN;
     }
-    if (json) {
-        verb_zone_print_json(v, z, verdicts);
+    verb_end(v);
+    if (wrong) {
+        return verb_fail_quietly(v, ERR_INVAL);
     }
-    return exit_status(verdicts, z->n);
+    if (unknown) {
+        return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
+    }
+    return OK;
 }
 
-static int domain_dns_run(struct verb *v, int argc, char **argv)
+static enum err domain_dns_run(struct verb *v)
 {
-    bool json = ctl_out_form(v) == CTL_JSON;
-    bool check = ctl_flag(&argc, argv, "--check");
     struct verb_dkim d;
     struct zone_facts facts = {.ring = &d.ring};
     struct zone zone = {0};
     SCOPED(config_fini) struct config config = {0};
     SCOPED_BUF(spf, TEXT_BYTES_MAX);
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    enum err e = take_options(v, &argc, argv, &facts, &spf, &why);
+    enum err e = params_read(v, &facts, &spf, &why);
     if (e != OK) {
-        old_fail_why(WHAT, buf_slice(&why), e);
-        return CTL_USAGE;
+        return verb_fail_as(v, VERB_REFUSED, verb_fail_why(v, e, &why));
     }
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_dkim_open(v, WHAT, argv[0], &d) || !old_server_config(v, &config)) {
-        return 1;
-    }
+    TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
+    TRY(verb_config(v, &config));
     facts.domain = d.domain;
     facts.now_s = d.now_s;
-    e = zone_gather(v, &config, buf_slice(&spf), &facts, &zone, &why);
-    if (e != OK) {
-        return old_fail_why(WHAT, buf_slice(&why), e);
+    TRY(verb_fail_why(v, zone_gather(v, &config, buf_slice(&spf), &facts, &zone, &why), &why));
+    if (verb_given(v, "check")) {
+        return zone_compare(v, &config, &zone);
     }
-    if (check) {
-        return check_all(v, &config, &zone, json);
-    }
-    if (json) {
-        verb_zone_print_json(v, &zone, NULL);
-    } else {
-        verb_zone_print(&zone);
-    }
-    return 0;
+    return zone_give(v, &zone);
 }
 
 VERB(domain_dns) = {
-    .name = WHAT,
-    .old_args = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
+    .name = "domain dns",
     .help = "print the DNS records that a domain needs; --check compares them with DNS (exit 1: wrong, 3: cannot tell)",
-    .old_run = domain_dns_run,
+    .params = params,
+    .usage = "DOMAIN [--check] [--json] [--mx HOST]... [--spf TERM]... [--standard-ports]",
+    .rows = verb_zone_cells,
+    .forms = FORM_JSON,
+    .errors = {VERB_DKIM_ERRORS},
+    .run = domain_dns_run,
 };

@@ -1,25 +1,19 @@
-#include <time.h>
+#include <inttypes.h>
 
 #include "deploy/program/verbs/cluster/index.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "index build"
 #define POLL_MS 50
 
-/* Why the node cannot build; NULL: it can, or it is configured to have no index. */
-static const char *state_trouble(Pb__IndexState state)
-{
-    if (state == PB__INDEX_STATE__INDEX_NO_ROOM) {
-        return "there is no room for its index (see index.no_room in its log)";
-    }
-    if (state == PB__INDEX_STATE__INDEX_FAILED) {
-        return "its index has failed (see index.failed in its log)";
-    }
-    return NULL;
-}
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's mail"},
+    {"wait", PARAM_FLAG, PARAM_OPTION, "until it is indexed"},
+    {NULL},
+};
 
-/* Returns the exit status. */
-static int node_ask(struct verb *v, const struct verb_index *x, const struct verb_index_node *node, bool begin,
-                    bool *out_building)
+/* Reports its failure. It is none if the node is configured to have no index. */
+static enum err node_request(struct verb *v, const struct verb_index *x, const struct verb_index_node *node, bool begin,
+                             bool *out_building)
 {
     Pb__ReadIndexBuild req = PB__READ_INDEX_BUILD__INIT;
     ProtobufCMessage *reply = NULL;
@@ -27,55 +21,55 @@ static int node_ask(struct verb *v, const struct verb_index *x, const struct ver
     req.begin = begin;
     req.shard = x->shard.v;
     req.account = x->account.v;
-    enum err e = verb_index_call(v, node, METHOD_INDEX_BUILD, &req.base, &reply);
-    if (e != OK) {
-        return verb_index_fail(WHAT, node, verb_index_why(e));
-    }
+    TRY(verb_index_report(v, node, verb_index_call(v, node, METHOD_INDEX_BUILD, &req.base, &reply)));
     const Pb__ReadIndexBuildResult *r = (const Pb__ReadIndexBuildResult *)(const void *)reply;
-    if (state_trouble(r->state) != NULL) {
-        return verb_index_fail(WHAT, node, state_trouble(r->state));
+    if (r->state == PB__INDEX_STATE__INDEX_NO_ROOM) {
+        return verb_fail(v, ERR_FULL, NULL,
+                         "node %" PRIu64 ": there is no room for its index (see index.no_room in its log)", node->id);
+    }
+    if (r->state == PB__INDEX_STATE__INDEX_FAILED) {
+        return verb_fail(v, ERR_IO, NULL, "node %" PRIu64 ": its index has failed (see index.failed in its log)",
+                         node->id);
     }
     *out_building = r->building;
-    return 0;
+    return OK;
 }
 
-static int node_await(struct verb *v, const struct verb_index *x, const struct verb_index_node *node)
+static enum err node_await(struct verb *v, const struct verb_index *x, const struct verb_index_node *node,
+                           bool building)
 {
-    for (bool building = true; building;) {
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
-        if (node_ask(v, x, node, false, &building) != 0) {
-            return 1;
-        }
+    while (building) {
+        backend_pause(POLL_MS);
+        TRY(node_request(v, x, node, false, &building));
     }
-    return 0;
+    return OK;
 }
 
-static int index_build_run(struct verb *v, int argc, char **argv)
+/* The other nodes go on after one has failed. */
+static enum err index_build_run(struct verb *v)
 {
     struct verb_index x;
     bool building[DIR_NODES_LIVE_MAX] = {false};
-    bool wait = ctl_flag(&argc, argv, "--wait");
-    int status = 0;
-    if (argc > 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_index_begin(v, WHAT, argc == 1 ? argv[0] : NULL, &x)) {
-        return 1;
-    }
+    enum err last = OK;
+    TRY(verb_index_begin(v, &x));
     for (size_t i = 0; i < x.n_nodes; i++) {
-        status |= node_ask(v, &x, &x.nodes[i], true, &building[i]);
-    }
-    for (size_t i = 0; wait && i < x.n_nodes; i++) {
-        if (building[i]) {
-            status |= node_await(v, &x, &x.nodes[i]);
+        enum err e = node_request(v, &x, &x.nodes[i], true, &building[i]);
+        if (e != OK) {
+            last = e;
         }
     }
-    return status;
+    for (size_t i = 0; verb_given(v, "wait") && i < x.n_nodes; i++) {
+        enum err e = node_await(v, &x, &x.nodes[i], building[i]);
+        if (e != OK) {
+            last = e;
+        }
+    }
+    return last;
 }
 
 VERB(index_build) = {
-    .name = WHAT,
-    .old_args = "[ADDRESS] [--wait]",
+    .name = "index build",
     .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
-    .old_run = index_build_run,
+    .params = params,
+    .run = index_build_run,
 };

@@ -1,7 +1,23 @@
 #include "deploy/program/verbs/cluster/index.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
 
-#define WHAT "index status"
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "count only this user's mail"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"node", CELL_NUMBER, "its id"},
+    {"state", CELL_TEXT, "off, opening, on, no_room, failed or unknown"},
+    {"users", CELL_NUMBER, "whose mail the node has"},
+    {"users_off", CELL_NUMBER, "of those, with the index turned off"},
+    {"users_small", CELL_NUMBER, "of those, with too little mail for an index"},
+    {"indexed", CELL_NUMBER, "messages in the index"},
+    {"waiting", CELL_NUMBER, "messages that are not in it yet"},
+    {"bytes", CELL_BYTES, "the size of these users' index", .title = "size"},
+    {"file_bytes", CELL_BYTES, "the size of its file", .title = "file"},
+    {NULL},
+};
 
 static void page_add(Pb__ReadIndexStatusResult *sum, const Pb__ReadIndexStatusResult *page)
 {
@@ -43,46 +59,39 @@ static const char *state_name(Pb__IndexState state)
     return (size_t)state < sizeof(names) / sizeof(names[0]) ? names[state] : "unknown";
 }
 
-/* Returns the exit status. */
-static int node_print(struct verb *v, const struct verb_index *x, const struct verb_index_node *node)
+static enum err node_row(struct verb *v, const struct verb_index *x, const struct verb_index_node *node)
 {
     Pb__ReadIndexStatusResult sum = PB__READ_INDEX_STATUS_RESULT__INIT;
-    enum err e = node_sum(v, x, node, &sum);
-    bool none = e != OK;
-    CTL_ROW(v, {CTL_NUMBER("node", node->id)}, {CTL_TEXT("state", none ? "unknown" : state_name(sum.state))},
-            {CTL_NUMBER("users", sum.accounts), .none = none},
-            {CTL_NUMBER("users_off", sum.accounts_off), .none = none},
-            {CTL_NUMBER("users_small", sum.accounts_small), .none = none},
-            {CTL_NUMBER("indexed", sum.indexed), .none = none}, {CTL_NUMBER("waiting", sum.waiting), .none = none},
-            {CTL_BYTES("bytes", sum.bytes), .title = "size", .none = none},
-            {CTL_BYTES("file_bytes", sum.file_bytes), .title = "file", .none = none});
-    if (e != OK) {
-        return verb_index_fail(WHAT, node, verb_index_why(e));
-    }
-    return 0;
+    const enum err e = node_sum(v, x, node, &sum);
+    const bool none = e != OK;
+    VERB_ROW(v, {"node", .number = node->id}, {"state", .text = none ? "unknown" : state_name(sum.state)},
+             {"users", .number = sum.accounts, .none = none}, {"users_off", .number = sum.accounts_off, .none = none},
+             {"users_small", .number = sum.accounts_small, .none = none},
+             {"indexed", .number = sum.indexed, .none = none}, {"waiting", .number = sum.waiting, .none = none},
+             {"bytes", .number = sum.bytes, .none = none}, {"file_bytes", .number = sum.file_bytes, .none = none});
+    return verb_index_report(v, node, e);
 }
 
-static int index_status_run(struct verb *v, int argc, char **argv)
+static enum err index_status_run(struct verb *v)
 {
     struct verb_index x;
-    int status = 0;
-    if (argc > 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_index_begin(v, WHAT, argc == 1 ? argv[0] : NULL, &x)) {
-        return 1;
-    }
-    ctl_out_list(v, NULL);
+    enum err last = OK;
+    TRY(verb_index_begin(v, &x));
     for (size_t i = 0; i < x.n_nodes; i++) {
-        status |= node_print(v, &x, &x.nodes[i]);
+        enum err e = node_row(v, &x, &x.nodes[i]);
+        if (e != OK) {
+            last = e;
+        }
     }
-    ctl_out_end(v);
-    return status;
+    verb_end(v);
+    return last;
 }
 
 VERB(index_status) = {
-    .name = WHAT,
-    .old_args = "[ADDRESS] [--json]",
+    .name = "index status",
     .help = "show each node's full-text index, or one user's part of it: messages indexed and waiting, and its size",
-    .old_run = index_status_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = index_status_run,
 };

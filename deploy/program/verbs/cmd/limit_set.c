@@ -1,49 +1,59 @@
-#include <stdio.h>
+#include <inttypes.h>
 
+#include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/sending/limit.h"
+#include "deploy/program/verbs/verb.h"
 
-static bool limit_read(enum limit_kind kind, const char *text, Pb__LimitValue *out)
+/* "none" is 0. */
+static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    uint32_t most = kind == LIMIT_FAILED_PERCENT ? 100 : UINT32_MAX;
-    uint64_t number = 0;
-    if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), &number) != OK || number > most)) {
-        fprintf(stderr, "pillarbox ctl: limit set: %s takes a number up to %u, or none\n",
-                verb_limit_names[kind].option, most);
-        return false;
+    const struct verb_limit_name *name = verb_limit_names;
+    while (strcmp(name->field, p->name) != 0) {
+        name++;
     }
-    pb__limit_value__init(out);
-    out->value = (uint32_t)number;
-    return true;
+    if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), out) != OK || *out > p->max)) {
+        return verb_refuse(v, p->name, "%s takes a number up to %" PRIu64 ", or none", name->option, p->max);
+    }
+    return OK;
 }
 
-static int limit_set_run(struct verb *v, int argc, char **argv)
+#define LIMIT_PARAM(name, help, most)                                                                                  \
+    name, PARAM_NUMBER, PARAM_OPTION, help, .label = "N", .max = (most), .check = limit_check
+
+static const struct verb_param params[] = {
+    VERB_LIMIT_SUBJECT_PARAMS,
+    VERB_LIMIT_TOTAL_PARAM,
+    {LIMIT_PARAM("messages_hour", "messages in an hour", UINT32_MAX)},
+    {LIMIT_PARAM("messages_day", "messages in a day", UINT32_MAX)},
+    {LIMIT_PARAM("recipients_hour", "recipients in an hour", UINT32_MAX)},
+    {LIMIT_PARAM("recipients_day", "recipients in a day", UINT32_MAX)},
+    {LIMIT_PARAM("failed_percent", "the share of recipients that may fail", 100)},
+    {NULL},
+};
+
+static enum err limit_set_run(struct verb *v)
 {
-    struct verb_limit_edit edit = {.named = {false}};
+    struct verb_limit_edit edit;
     Pb__LimitValue values[LIMIT_KINDS];
     bool any = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const char *text = ctl_option(&argc, argv, verb_limit_names[kind].option);
-        if (text == NULL) {
-            continue;
-        }
-        if (!limit_read(kind, text, &values[kind])) {
-            return CTL_USAGE;
-        }
-        edit.named[kind] = true;
+        pb__limit_value__init(&values[kind]);
+        values[kind].value = (uint32_t)verb_number(v, verb_limit_names[kind].field);
         edit.values[kind] = &values[kind];
-        any = true;
+        edit.named[kind] = verb_given(v, verb_limit_names[kind].field);
+        any = any || edit.named[kind];
     }
     if (!any) {
-        return CTL_USAGE;
+        return verb_misuse(v, NULL, "it needs a limit");
     }
-    return verb_limit_change(v, "limit set", argc, argv, &edit);
+    return verb_limit_change(v, &edit);
 }
 
 VERB(limit_set) = {
     .name = "limit set",
-    .old_args = "(USER | DOMAIN | --all) [--total] [--messages-hour N] [--messages-day N] [--recipients-hour N] "
-                "[--recipients-day N] [--failed-percent N]",
     .help =
         "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
-    .old_run = limit_set_run,
+    .params = params,
+    .errors = {VERB_SETTING_TOO_LARGE},
+    .run = limit_set_run,
 };

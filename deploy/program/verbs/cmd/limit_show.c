@@ -1,34 +1,51 @@
 #include "deploy/program/verbs/sending/limit_use.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
 
-static enum err limits_print(struct verb *v, const struct verb_limit_subject *subject)
+#define LINE "%-5s  %-15s  %10s  %10s  %s"
+
+static const struct verb_param params[] = {
+    VERB_LIMIT_SUBJECT_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"held", CELL_TEXT, "why the user's account is held; empty if it is not"},
+    {"limits", CELL_LIST, "those of each user, then the totals", verb_limit_cells},
+    {NULL},
+};
+
+static void limits_say(struct verb *v, const struct verb_limit_use *use)
 {
-    if (ctl_out_form(v) == CTL_LINES) {
-        return verb_limit_print_padded(v, subject);
+    verb_say(v, LINE, "SCOPE", "LIMIT", "USED", "MAX", "SET BY");
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
+        char used[16];
+        char max[16];
+        verb_say(v, LINE, r->scope, verb_limit_names[r->kind].field, verb_limit_used_text(r, used),
+                 verb_limit_max_text(r, max), verb_safe(&v->arena, r->set_by));
     }
-    ctl_out_object(v);
-    TRY(verb_limit_print(v, subject));
-    ctl_out_end(v);
-    return OK;
+    if (use->held[0] != '\0') {
+        verb_say(v, "the account is held: %s", verb_safe(&v->arena, use->held));
+    }
 }
 
-static int limit_show_run(struct verb *v, int argc, char **argv)
+static enum err limit_show_run(struct verb *v)
 {
     struct verb_limit_subject subject;
-    int status = verb_limit_subject(v, "limit show", argc, argv, &subject);
-    if (status != 0) {
-        return status;
+    struct verb_limit_use use;
+    TRY(verb_limit_subject(v, &subject));
+    TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));
+    verb_limit_use_give(v, &use);
+    if (verb_form(v) == FORM_LINES) {
+        limits_say(v, &use);
     }
-    enum err e = limits_print(v, &subject);
-    if (e != OK) {
-        return old_setting_fail("limit show", subject.name, e);
-    }
-    return 0;
+    return OK;
 }
 
 VERB(limit_show) = {
     .name = "limit show",
-    .old_args = "(USER | DOMAIN | --all) [--json]",
     .help = "show the limits that apply, where each is set, and how much of it is used",
-    .old_run = limit_show_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = limit_show_run,
 };

@@ -1,9 +1,13 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/domains/public.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/domains/public.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_public.h"
 
-#define WHAT "public remove"
+static const struct verb_param params[] = {
+    {"source", PARAM_CHOICE, PARAM_SUBJECT, "whose values", .choices = PUBLIC_BY_OPERATOR "|" PUBLIC_BY_FRONTENDS},
+    {NULL},
+};
 
 static enum err profile_remove(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
@@ -16,21 +20,14 @@ static enum err profile_remove(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-static int public_remove_run(struct verb *v, int argc, char **argv)
+static enum err public_remove_run(struct verb *v)
 {
-    if (argc != 1 || (strcmp(argv[0], PUBLIC_BY_OPERATOR) != 0 && strcmp(argv[0], PUBLIC_BY_FRONTENDS) != 0)) {
-        return CTL_USAGE;
-    }
-    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, argv[0], profile_remove, NULL);
-    if (e != OK) {
-        return old_setting_fail(WHAT, argv[0], e);
-    }
-    return 0;
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, verb_text(v, "source"), profile_remove, NULL);
 }
 
 VERB(public_remove) = {
-    .name = WHAT,
-    .old_args = "operator|frontends",
+    .name = "public remove",
     .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
-    .old_run = public_remove_run,
+    .params = params,
+    .run = public_remove_run,
 };

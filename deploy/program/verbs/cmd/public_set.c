@@ -1,75 +1,65 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/domains/public.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/domains/public.h"
+#include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_public.h"
 #include "proto/base/scope.h"
 
-#define WHAT "public set"
 #define WHY_BYTES_MAX 4096
 
-/* A field that is NULL stays as it is. */
-struct change {
-    const char *hostname, *ports, *spf;
-    Pb__PublicProfile result;
+static const struct verb_param params[] = {
+    {"hostname", PARAM_TEXT, PARAM_OPTION, "as the key public.hostname", .label = "HOST"},
+    {"ports", PARAM_TEXT, PARAM_OPTION, "as public.ports", .label = "LIST"},
+    {"spf", PARAM_TEXT, PARAM_OPTION, "as public.spf", .label = "TERMS"},
+    {NULL},
 };
 
-static void field_change(char **field, const char *text)
+static void field_change(const struct verb *v, const char *name, char **field)
 {
-    if (text != NULL) {
-        *field = (char *)(uintptr_t)text;
+    if (verb_given(v, name)) {
+        *field = (char *)(uintptr_t)verb_text(v, name);
     }
 }
 
-static void change_apply(struct change *ch, const Pb__PublicProfile *old)
+/* What is not given stays as it is. */
+static void profile_change(const struct verb *v, Pb__PublicProfile *io)
 {
-    pb__public_profile__init(&ch->result);
-    if (old != NULL) {
-        ch->result = *old;
-    }
-    field_change(&ch->result.hostname, ch->hostname);
-    field_change(&ch->result.ports, ch->ports);
-    field_change(&ch->result.spf, ch->spf);
+    field_change(v, "hostname", &io->hostname);
+    field_change(v, "ports", &io->ports);
+    field_change(v, "spf", &io->spf);
 }
 
-static enum err profile_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+/* given: the profile if none is stored yet. */
+static enum err profile_edit(struct verb *v, Pb__OpSettingSet *op, void *given)
 {
-    struct change *ch = user;
     const char *before = verb_public_state(v, op->setting);
-    change_apply(ch, op->setting->public_profile);
-    op->setting->public_profile = &ch->result;
+    if (op->setting->public_profile == NULL) {
+        op->setting->public_profile = given;
+    }
+    profile_change(v, op->setting->public_profile);
     verb_audit(v, op->setting->name, before, verb_public_state(v, op->setting));
     return OK;
 }
 
-static int public_set_run(struct verb *v, int argc, char **argv)
+static enum err public_set_run(struct verb *v)
 {
-    struct change ch;
+    Pb__PublicProfile given = PB__PUBLIC_PROFILE__INIT;
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    ch.hostname = ctl_option(&argc, argv, "--hostname");
-    ch.ports = ctl_option(&argc, argv, "--ports");
-    ch.spf = ctl_option(&argc, argv, "--spf");
-    if (argc != 0 || (ch.hostname == NULL && ch.ports == NULL && ch.spf == NULL)) {
-        return CTL_USAGE;
+    if (v->n_args == 0) {
+        return verb_misuse(v, NULL, "it needs a value");
     }
-    change_apply(&ch, NULL);
-    enum err e = zone_public_check(&ch.result, &why);
+    profile_change(v, &given);
+    enum err e = zone_public_check(&given, &why);
     if (e != OK) {
-        old_fail_why(WHAT, buf_slice(&why), e);
-        return CTL_USAGE;
+        return verb_fail_as(v, VERB_REFUSED, verb_fail_why(v, e, &why));
     }
-    e = verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, PUBLIC_BY_OPERATOR, profile_edit, &ch);
-    if (e == ERR_LIMIT) {
-        return old_fail_why(WHAT, slice_str("the name, the ports and the SPF terms may have 8 KiB together"), e);
-    }
-    if (e != OK) {
-        return old_setting_fail(WHAT, "", e);
-    }
-    return 0;
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, PUBLIC_BY_OPERATOR, profile_edit, &given);
 }
 
 VERB(public_set) = {
-    .name = WHAT,
-    .old_args = "[--hostname HOST] [--ports LIST] [--spf TERMS]",
+    .name = "public set",
     .help = "set the host name, ports and SPF terms for `domain dns`, written as the keys public.*; \"\" unsets one",
-    .old_run = public_set_run,
+    .params = params,
+    .errors = {{ERR_LIMIT, "the name, the ports and the SPF terms may have 8 KiB together"}},
+    .run = public_set_run,
 };

@@ -1,13 +1,17 @@
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
 
-static int queue_bounce_run(struct verb *v, int argc, char **argv)
+static enum err queue_bounce_run(struct verb *v)
 {
-    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__BOUNCE, argc, argv);
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__BOUNCE);
 }
 
 VERB(queue_bounce) = {
     .name = "queue bounce",
-    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "return queued mail to its senders (filters: see `queue list`)",
-    .old_run = queue_bounce_run,
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_bounce_run,
 };

@@ -1,13 +1,17 @@
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
 
-static int queue_drop_run(struct verb *v, int argc, char **argv)
+static enum err queue_drop_run(struct verb *v)
 {
-    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__DROP, argc, argv);
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__DROP);
 }
 
 VERB(queue_drop) = {
     .name = "queue drop",
-    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "delete queued mail, and tell nobody (filters: see `queue list`)",
-    .old_run = queue_drop_run,
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_drop_run,
 };

@@ -1,7 +1,13 @@
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    VERB_QUEUE_CHANGE_PARAMS,
+    {"account", PARAM_USER, PARAM_OPTION, "all of this user's mail, also what is sent later",
+     .excludes = "id|from|to|domain|site|state|older|accepted_before|all"},
+    {NULL},
+};
 
 static enum err account_hold(struct verb *v, const char *user, const char *reason)
 {
@@ -10,27 +16,26 @@ static enum err account_hold(struct verb *v, const char *user, const char *reaso
     return verb_queue_hold_account(v, (struct shard_id){t->shard}, (struct account_id){t->account}, t->name, reason);
 }
 
-static int queue_hold_run(struct verb *v, int argc, char **argv)
+static enum err queue_hold_run(struct verb *v)
 {
-    const char *user = ctl_option(&argc, argv, "--account");
-    const char *reason = "held by the operator";
+    const char *user = verb_text(v, "account");
+    const char *reason = verb_given(v, "reason") ? verb_text(v, "reason") : "held by the operator";
     if (user == NULL) {
-        return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__HOLD, argc, argv);
+        return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__HOLD);
     }
-    if (!verb_queue_reason("queue hold", &argc, argv, &reason) || argc != 0 || ctl_out_form(v) == CTL_JSON) {
-        return CTL_USAGE;
+    if (verb_form(v) == FORM_JSON) {
+        return verb_misuse(v, "account", "the hold of an account has no result");
     }
-    enum err e = account_hold(v, user, reason);
-    if (e != OK) {
-        return old_missing("queue hold", user, e, VERB_NO_USER);
-    }
-    return 0;
+    return verb_missing(v, account_hold(v, user, reason), user, VERB_NO_USER);
 }
 
 VERB(queue_hold) = {
     .name = "queue hold",
-    .old_args = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
     .help =
         "keep queued mail from leaving; with --account also all that the user sends later (filters: see `queue list`)",
-    .old_run = queue_hold_run,
+    .params = params,
+    .usage = "((ID | FILTER... | --all) [--json] | --account USER) [--reason TEXT]",
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_hold_run,
 };

@@ -1,51 +1,37 @@
-#include <stdio.h>
-
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
+#include "deploy/program/verbs/verb.h"
 #include "storage/queue/queue_filter.h"
 
-/* Lines are printed as they come, so the widths are fixed. */
-#define ID_WIDTH 16
-#define ADDRESS_WIDTH 28
+/* Lines are given as they come, so the widths are fixed. */
+#define LINE "%-16s  %-19s  %-7s  %-28s  %-28s  %s"
 
-static void recipient_row(const Pb__QueueItem *item, const char *recipient)
+static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_before)
 {
-    char why[VERB_QUEUE_REPLY_BYTES];
-    ctl_text_padded(item->message->id, ID_WIDTH);
-    verb_queue_time(item->accepted_ms);
-    printf("  %-7s  ", verb_queue_state_name(item->state));
-    ctl_text_padded(verb_queue_sender(queue_filter_sender(item->message)), ADDRESS_WIDTH);
-    ctl_text_padded(recipient, ADDRESS_WIDTH);
-    ctl_text(verb_queue_why(item, why));
-    putchar('\n');
-}
-
-static void parcel_rows(const Pb__QueueItem *item, size_t n_before)
-{
+    char time[32];
+    char reply[VERB_QUEUE_REPLY_BYTES];
+    const char *id = verb_safe(&v->arena, item->message->id);
+    const char *from = verb_safe(&v->arena, verb_queue_sender(queue_filter_sender(item->message)));
+    const char *why = verb_safe(&v->arena, verb_queue_why(item, reply));
     if (n_before == 0) {
-        printf("%-*s  %-19s  %-7s  %-*s  %-*s  WHY\n", ID_WIDTH, "ID", "ACCEPTED", "STATE", ADDRESS_WIDTH, "FROM",
-               ADDRESS_WIDTH, "TO");
+        verb_say(v, LINE, "ID", "ACCEPTED", "STATE", "FROM", "TO", "WHY");
     }
     for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
-        recipient_row(item, item->parcel->rcpts[i]->address);
+        verb_say(v, LINE, id, verb_queue_time(item->accepted_ms, time), verb_queue_state_name(item->state), from,
+                 verb_safe(&v->arena, item->parcel->rcpts[i]->address), why);
     }
 }
 
-static int queue_list_run(struct verb *v, int argc, char **argv)
+static enum err queue_list_run(struct verb *v)
 {
-    Pb__QueueFilter filter;
     size_t n;
-    int status = verb_queue_filter(v, "queue list", argc, argv, &filter);
-    if (status != 0) {
-        return status;
-    }
-    return verb_queue_print(v, "queue list", &filter, ctl_out_form(v) == CTL_LINES ? parcel_rows : NULL, &n);
+    return verb_queue_items(v, verb_form(v) == FORM_LINES ? parcel_say : NULL, &n);
 }
 
 VERB(queue_list) = {
     .name = "queue list",
-    .old_args = "[ID] " VERB_QUEUE_FILTERS " [--json]",
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice",
-    .old_run = queue_list_run,
+    .params = verb_queue_filter_params,
+    .rows = verb_queue_item_cells,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = queue_list_run,
 };

@@ -1,14 +1,18 @@
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
 
-static int queue_release_run(struct verb *v, int argc, char **argv)
+static enum err queue_release_run(struct verb *v)
 {
-    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__RELEASE, argc, argv);
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__RELEASE);
 }
 
 VERB(queue_release) = {
     .name = "queue release",
-    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "let held mail leave; with only --from USER, --from DOMAIN or --all also release held accounts (filters: "
             "see `queue list`)",
-    .old_run = queue_release_run,
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_release_run,
 };

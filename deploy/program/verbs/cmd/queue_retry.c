@@ -1,13 +1,17 @@
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
 
-static int queue_retry_run(struct verb *v, int argc, char **argv)
+static enum err queue_retry_run(struct verb *v)
 {
-    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__RETRY, argc, argv);
+    return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__RETRY);
 }
 
 VERB(queue_retry) = {
     .name = "queue retry",
-    .old_args = "(ID | FILTER... | --all) [--reason TEXT] [--json]",
     .help = "try waiting mail now (filters: see `queue list`)",
-    .old_run = queue_retry_run,
+    .params = verb_queue_change_params,
+    .usage = VERB_QUEUE_CHANGE_USAGE,
+    .fields = verb_queue_change_fields,
+    .forms = FORM_JSON,
+    .run = queue_retry_run,
 };

@@ -1,10 +1,35 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/rpc/queue.h"
+
+static const struct verb_cell held_cells[] = {
+    {"user", CELL_TEXT, "whose account it is", .title = "held account"},
+    {"since", CELL_TIME_MS, "when it was held"},
+    {"reason", CELL_TEXT, "why"},
+    {"recipients", CELL_NUMBER, "of its queued mail"},
+    {NULL},
+};
+
+static const struct verb_cell stopped_cells[] = {
+    {"shard", CELL_NUMBER, "its number", .title = "stopped shard"},
+    {"reason", CELL_TEXT, "why"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"held_accounts", CELL_LIST, "those whose mail does not leave", held_cells},
+    {"stopped_shards", CELL_LIST, "those that send nothing", stopped_cells},
+    {"ready", CELL_NUMBER, "recipients that are due"},
+    {"waiting", CELL_NUMBER, "those that wait for their next attempt"},
+    {"sending", CELL_NUMBER, "those that a relay is trying"},
+    {"held", CELL_NUMBER, "those that are held"},
+    {"notice", CELL_NUMBER, "those whose sender is still to get a DSN"},
+    {"oldest", CELL_TIME_MS, "when the oldest message was accepted"},
+    {NULL},
+};
 
 struct survey {
     struct verb_queue_counts counts;
@@ -12,15 +37,15 @@ struct survey {
     char (*stopped)[QUEUE_REPLY_BYTES_MAX + 1]; /* the reason, by shard */
 };
 
-static void held_print(struct verb *v, const Pb__QueueHeldAccount *held, uint64_t recipients)
+static void held_give(struct verb *v, const Pb__QueueHeldAccount *held, uint64_t recipients)
 {
-    char count[48];
-    snprintf(count, sizeof(count), "(queued recipients: %" PRIu64 ")", recipients);
-    CTL_ROW(v, {CTL_TEXT("user", held->name), .before = "held account: ", .title = "held account"},
-            {CTL_TIME_MS("since", held->since_ms), .before = " since "},
-            {CTL_TEXT("reason", held->reason), .before = ": "},
-            {CTL_TEXT("recipients", count), .before = " ", .only = CTL_LINES},
-            {CTL_NUMBER("recipients", recipients), .only = CTL_TABLE | CTL_JSON});
+    char since[32];
+    VERB_ROW(v, {"user", .text = held->name}, {"since", .number = held->since_ms}, {"reason", .text = held->reason},
+             {"recipients", .number = recipients});
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "held account: %s since %s: %s (queued recipients: %" PRIu64 ")", verb_safe(&v->arena, held->name),
+                 verb_queue_time(held->since_ms, since), verb_safe(&v->arena, held->reason), recipients);
+    }
 }
 
 static enum err survey_page(struct verb *v, struct shard_id shard, const void *page, void *user)
@@ -31,7 +56,7 @@ static enum err survey_page(struct verb *v, struct shard_id shard, const void *p
     for (size_t i = 0; i < r->n_held; i++) {
         struct verb_queue_counts counts = {.oldest_ms = 0};
         TRY(verb_queue_count(v, shard, (struct account_id){r->held[i]->account}, &counts));
-        held_print(v, r->held[i], counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
+        held_give(v, r->held[i], counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
     }
     return OK;
 }
@@ -43,23 +68,23 @@ static enum err survey_shard(struct verb *v, struct shard_id shard, void *user)
     return verb_queue_count(v, shard, (struct account_id){0}, &s->counts);
 }
 
-static void summary_print(struct verb *v, const struct survey *s)
+static void summary_give(struct verb *v, const struct survey *s)
 {
-    ctl_out_list(v, "stopped_shards");
+    verb_list(v, "stopped_shards");
     for (uint32_t shard = 1; shard <= s->shards; shard++) {
         if (s->stopped[shard][0] != '\0') {
-            CTL_ROW(v, {CTL_NUMBER("shard", shard), .title = "stopped shard"}, {CTL_TEXT("reason", s->stopped[shard])});
+            VERB_ROW(v, {"shard", .number = shard}, {"reason", .text = s->stopped[shard]});
         }
     }
-    ctl_out_end(v);
     for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < VERB_QUEUE_STATES; state++) {
-        CTL_FIELDS(v, {CTL_NUMBER(verb_queue_state_name(state), s->counts.recipients[state])});
+        VERB_FIELDS(v, {verb_queue_state_name(state), .number = s->counts.recipients[state]});
     }
-    CTL_FIELDS(v, {CTL_TIME_MS("oldest", s->counts.oldest_ms)});
+    VERB_FIELDS(v, {"oldest", .number = s->counts.oldest_ms});
+    verb_end(v);
 }
 
 /* One line for each run of shards with the same reason. */
-static void stopped_print(const struct survey *s)
+static void stopped_say(struct verb *v, const struct survey *s)
 {
     uint32_t first = 1;
     for (uint32_t last = 1; last <= s->shards; last++) {
@@ -67,66 +92,49 @@ static void stopped_print(const struct survey *s)
             continue;
         }
         if (s->stopped[last][0] != '\0') {
-            printf("stopped: shards %u to %u: ", first, last);
-            ctl_text(s->stopped[last]);
-            puts(" (see `pillarbox ctl queue start`)");
+            verb_say(v, "stopped: shards %u to %u: %s (see `pillarbox ctl queue start`)", first, last,
+                     verb_safe(&v->arena, s->stopped[last]));
         }
         first = last + 1;
     }
 }
 
-static void summary_lines(const struct survey *s)
+static void counts_say(struct verb *v, const struct verb_queue_counts *counts)
 {
-    const char *before = "recipients: ";
-    stopped_print(s);
-    for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < VERB_QUEUE_STATES; state++) {
-        printf("%s%" PRIu64 " %s", before, s->counts.recipients[state], verb_queue_state_name(state));
-        before = ", ";
+    const uint64_t *n = counts->recipients;
+    char time[32];
+    verb_say(v,
+             "recipients: %" PRIu64 " ready, %" PRIu64 " waiting, %" PRIu64 " sending, %" PRIu64 " held, %" PRIu64
+             " notice",
+             n[PB__QUEUE_ITEM__STATE__READY], n[PB__QUEUE_ITEM__STATE__WAITING], n[PB__QUEUE_ITEM__STATE__SENDING],
+             n[PB__QUEUE_ITEM__STATE__HELD], n[PB__QUEUE_ITEM__STATE__NOTICE]);
+    if (counts->oldest_ms != 0) {
+        verb_say(v, "oldest: accepted %s", verb_queue_time(counts->oldest_ms, time));
     }
-    if (s->counts.oldest_ms != 0) {
-        fputs("\noldest: accepted ", stdout);
-        verb_queue_time(s->counts.oldest_ms);
-    }
-    putchar('\n');
 }
 
-static enum err survey_init(struct verb *v, struct survey *s)
-{
-    TRY(verb_shards(v, &s->shards));
-    s->stopped = arena_calloc(&v->arena, (size_t)s->shards + 1, sizeof(s->stopped[0]));
-    if (s->stopped == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
-
-static int queue_status_run(struct verb *v, int argc, char **argv)
+static enum err queue_status_run(struct verb *v)
 {
     struct survey s = {.shards = 0};
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
+    TRY(verb_shards(v, &s.shards));
+    s.stopped = arena_calloc(&v->arena, (size_t)s.shards + 1, sizeof(s.stopped[0]));
+    if (s.stopped == NULL) {
+        return ERR_NOMEM;
     }
-    enum err e = survey_init(v, &s);
-    if (e != OK) {
-        return old_fail("queue status", "", e);
+    verb_list(v, "held_accounts");
+    enum err e = verb_queue_shards(v, survey_shard, &s);
+    summary_give(v, &s);
+    if (verb_form(v) == FORM_LINES) {
+        stopped_say(v, &s);
+        counts_say(v, &s.counts);
     }
-    ctl_out_object(v);
-    ctl_out_list(v, "held_accounts");
-    int status = verb_queue_shards(v, "queue status", survey_shard, &s);
-    ctl_out_end(v);
-    if (ctl_out_form(v) == CTL_LINES) {
-        summary_lines(&s);
-    } else {
-        summary_print(v, &s);
-    }
-    ctl_out_end(v);
-    return status;
+    return e;
 }
 
 VERB(queue_status) = {
     .name = "queue status",
-    .old_args = "[--json]",
     .help = "count the queued recipients by state, and name held accounts and stopped shards",
-    .old_run = queue_status_run,
+    .fields = fields,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = queue_status_run,
 };

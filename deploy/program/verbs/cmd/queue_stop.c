@@ -1,23 +1,26 @@
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"reason", PARAM_WORD, PARAM_OPTION, "one line, which `queue status` shows", .label = "TEXT",
+     .otherwise = "stopped by the operator", .check = verb_queue_reason_check},
+    {NULL},
+};
 
 static enum err stop_shard(struct verb *v, struct shard_id shard, void *user)
 {
-    const char *const *reason = user;
-    return verb_queue_stop_shard(v, shard, *reason);
+    (void)user;
+    return verb_queue_stop_shard(v, shard, verb_text(v, "reason"));
 }
 
-static int queue_stop_run(struct verb *v, int argc, char **argv)
+static enum err queue_stop_run(struct verb *v)
 {
-    const char *reason = "stopped by the operator";
-    if (!verb_queue_reason("queue stop", &argc, argv, &reason) || argc != 0) {
-        return CTL_USAGE;
-    }
-    return verb_queue_shards(v, "queue stop", stop_shard, &reason);
+    return verb_queue_shards(v, stop_shard, NULL);
 }
 
 VERB(queue_stop) = {
     .name = "queue stop",
-    .old_args = "[--reason TEXT]",
     .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
-    .old_run = queue_stop_run,
+    .params = params,
+    .run = queue_stop_run,
 };

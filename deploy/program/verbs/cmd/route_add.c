@@ -1,33 +1,46 @@
+#include <inttypes.h>
+
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/sending/route.h"
 #include "deploy/program/verbs/directory/setting.h"
-#include "deploy/program/ctl/ctl_text.h"
+#include "deploy/program/verbs/sending/route.h"
+#include "deploy/program/verbs/verb.h"
 #include "frontend/route/route_rule.h"
 #include "frontend/route/smarthost.h"
-#include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 #define NAME_BYTES_MAX 63
 
-struct addition {
-    int argc; /* the arguments that are not read yet */
-    char **argv;
-    struct arena *arena;
-    struct buf *why;
-    bool replace;
-    Pb__Route route;
-};
+#define WHY_BYTES_MAX 4096
 
-static const char *option_or(struct addition *a, const char *option, const char *otherwise)
+static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    const char *value = ctl_option(&a->argc, a->argv, option);
-    if (value == NULL) {
-        return otherwise;
+    if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
+        return verb_fail(v, ERR_INVAL, p->name, "%s takes a number from 1 to %" PRIu64,
+                         strcmp(p->name, "connections") == 0 ? "--connections" : "--messages-minute", p->max);
     }
-    return value;
+    return OK;
 }
+
+static const struct verb_param params[] = {
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "routes are looked at in the order of their names"},
+    {"from", PARAM_TEXT, PARAM_OPTION, "it is for these senders and their domains", .otherwise = ""},
+    {"to", PARAM_TEXT, PARAM_OPTION, "for these domains of recipients", .otherwise = ""},
+    {"site", PARAM_TEXT, PARAM_OPTION, "for these MX hosts", .otherwise = ""},
+    {"direct", PARAM_FLAG, PARAM_OPTION, "the mail goes to the MX hosts"},
+    {"smarthost", PARAM_TEXT, PARAM_OPTION, "it goes to these servers", .otherwise = ""},
+    {"tls", PARAM_TEXT, PARAM_OPTION, "with them: verify, require, may or off", .otherwise = "verify"},
+    {"user", PARAM_TEXT, PARAM_OPTION, "the login there", .otherwise = ""},
+    {"password_file", PARAM_INPUT, PARAM_OPTION, "its password", .otherwise = ""},
+    {"source", PARAM_TEXT, PARAM_OPTION, "it leaves from these IP addresses", .otherwise = ""},
+    {"helo", PARAM_TEXT, PARAM_OPTION, "the name in EHLO", .otherwise = ""},
+    {"connections", PARAM_NUMBER, PARAM_OPTION, "the concurrency limit", .min = 1, .max = 1000, .check = limit_check},
+    {"messages_minute", PARAM_NUMBER, PARAM_OPTION, "the rate limit", .min = 1, .max = 10000000, .check = limit_check},
+    {"dkim", PARAM_TEXT, PARAM_OPTION, "the signatures that it gets: both, rsa or none", .otherwise = ""},
+    {"replace", PARAM_FLAG, PARAM_OPTION, "a route of this name"},
+    {NULL},
+};
 
 /* --- lists --- */
 
@@ -76,98 +89,91 @@ static enum err address_item(struct slice item, struct arena *arena, struct buf 
     return buf_append_slice(out, item);
 }
 
-struct list_option {
+struct list_param {
     const char *name, *takes;
     item_fn item;
     char ***items;
     size_t *n_items;
 };
 
-static enum err read_item(struct addition *a, const struct list_option *o, struct slice item)
+static enum err item_read(struct verb *v, const struct list_param *p, struct slice item)
 {
     SCOPED_BUF(text, 512);
-    enum err e = o->item(item, a->arena, &text);
+    enum err e = p->item(item, &v->arena, &text);
     if (e != OK) {
-        return EXPLAIN(a->why, e, "%s takes %s, not '%.*s'", o->name, o->takes, (int)item.n, (const char *)item.p);
+        return verb_fail(v, e, p->name, "--%s takes %s, not '%.*s'", p->name, p->takes, (int)item.n,
+                         (const char *)item.p);
     }
-    char *copy = arena_slice_str(a->arena, buf_slice(&text));
+    char *copy = arena_slice_str(&v->arena, buf_slice(&text));
     if (copy == NULL) {
         return ERR_NOMEM;
     }
-    (*o->items)[(*o->n_items)++] = copy;
+    (*p->items)[(*p->n_items)++] = copy;
     return OK;
 }
 
-static enum err read_list(struct addition *a, const struct list_option *o)
+static enum err list_read(struct verb *v, const struct list_param *p)
 {
-    struct slice rest = slice_str(option_or(a, o->name, ""));
-    *o->items = arena_calloc(a->arena, rest.n, sizeof(char *));
-    if (*o->items == NULL) {
+    struct slice rest = slice_str(verb_text(v, p->name));
+    *p->items = arena_calloc(&v->arena, rest.n, sizeof(char *));
+    if (*p->items == NULL) {
         return ERR_NOMEM;
     }
     while (rest.n > 0) {
-        TRY(read_item(a, o, piece_take(&rest, ',')));
+        TRY(item_read(v, p, piece_take(&rest, ',')));
     }
     return OK;
 }
 
-static enum err read_lists(struct addition *a)
+static enum err lists_read(struct verb *v, Pb__Route *r)
 {
-    Pb__Route *r = &a->route;
-    const struct list_option options[] = {
-        {"--from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
-        {"--to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
-        {"--site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
-        {"--source", "IP addresses", address_item, &r->sources, &r->n_sources},
+    const struct list_param lists[] = {
+        {"from", "USER@DOMAIN, DOMAIN or *.DOMAIN", sender_item, &r->from, &r->n_from},
+        {"to", "DOMAIN or *.DOMAIN", domain_item, &r->to, &r->n_to},
+        {"site", "an MX host or *.DOMAIN", host_item, &r->site, &r->n_site},
+        {"source", "IP addresses", address_item, &r->sources, &r->n_sources},
     };
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        TRY(read_list(a, &options[i]));
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        TRY(list_read(v, &lists[i]));
     }
     return OK;
 }
 
-/* --- the other options --- */
-
-static enum err read_limit(struct addition *a, const char *option, uint32_t max, uint32_t *out)
+static enum err password_read(void *verb, struct buf *out, struct buf *why)
 {
-    const char *text = option_or(a, option, NULL);
-    uint64_t value = 0;
-    if (text != NULL && (slice_u64(slice_str(text), &value) != OK || value == 0 || value > max)) {
-        return EXPLAIN(a->why, ERR_INVAL, "%s takes a number from 1 to %u", option, max);
-    }
-    *out = (uint32_t)value;
-    return OK;
+    return verb_read(verb, "password_file", out, why);
 }
 
-static enum err read_smarthosts(struct addition *a)
+static enum err smarthosts_read(struct verb *v, Pb__Route *r)
 {
-    struct smarthost_options o = {.list = option_or(a, "--smarthost", "")};
-    int before = a->argc;
-    o.tls = option_or(a, "--tls", "verify");
-    o.user = option_or(a, "--user", "");
-    o.password_file = option_or(a, "--password-file", "");
-    if (o.list[0] == '\0' && a->argc != before) {
-        return EXPLAIN(a->why, ERR_INVAL, "--tls, --user and --password-file need --smarthost");
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    const struct smarthost_options options = {verb_text(v, "smarthost"),     verb_text(v, "tls"), verb_text(v, "user"),
+                                              verb_text(v, "password_file"), password_read,       v};
+    if (!verb_given(v, "smarthost") &&
+        (verb_given(v, "tls") || verb_given(v, "user") || verb_given(v, "password_file"))) {
+        return verb_fail(v, ERR_INVAL, "smarthost", "--tls, --user and --password-file need --smarthost");
     }
-    return smarthosts_parse(&o, a->arena, &a->route, a->why);
+    return verb_fail_why(v, smarthosts_parse(&options, &v->arena, r, &why), &why);
 }
 
-static enum err read_options(struct addition *a)
+static enum err route_read(struct verb *v, Pb__Route *r)
 {
-    for (int i = 0; i < a->argc; i++) { /* a script's empty --to must not make a route for all mail */
-        if (a->argv[i][0] == '\0' || !verb_printable(a->argv[i])) {
-            return EXPLAIN(a->why, ERR_INVAL, "an argument is empty, or has control characters");
+    for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
+        /* A script's empty --to must not make a route for all mail. */
+        if (arg->text != NULL && (arg->text[0] == '\0' || !verb_printable(arg->text))) {
+            return verb_fail(v, ERR_INVAL, arg->name, "an argument is empty, or has control characters");
         }
     }
-    a->replace = ctl_flag(&a->argc, a->argv, "--replace");
-    a->route.direct = ctl_flag(&a->argc, a->argv, "--direct");
-    a->route.helo = (char *)option_or(a, "--helo", "");
-    a->route.dkim = (char *)option_or(a, "--dkim", "");
-    TRY(read_lists(a));
-    TRY(read_limit(a, "--connections", 1000, &a->route.connections_max));
-    TRY(read_limit(a, "--messages-minute", 10000000, &a->route.messages_minute));
-    return read_smarthosts(a);
+    r->direct = verb_given(v, "direct");
+    r->helo = (char *)(uintptr_t)verb_text(v, "helo");
+    r->dkim = (char *)(uintptr_t)verb_text(v, "dkim");
+    r->connections_max = (uint32_t)verb_number(v, "connections");
+    r->messages_minute = (uint32_t)verb_number(v, "messages_minute");
+    TRY(lists_read(v, r));
+    return smarthosts_read(v, r);
 }
+
+/* --- the route --- */
 
 /* NULL: there is none. */
 static const char *route_problem(const char *name, const Pb__Route *r)
@@ -197,61 +203,43 @@ static const char *route_problem(const char *name, const Pb__Route *r)
     return NULL;
 }
 
-static enum err put_route(struct verb *v, Pb__OpSettingSet *op, void *user)
+static enum err route_put(struct verb *v, Pb__OpSettingSet *op, void *route)
 {
-    struct addition *a = user;
-    if (op->setting->version != 0 && !a->replace) {
-        return EXPLAIN(a->why, ERR_EXISTS, "there is a route of this name; --replace changes it");
+    if (op->setting->version != 0 && !verb_given(v, "replace")) {
+        return verb_fail(v, ERR_EXISTS, "name", "there is a route of this name; --replace changes it");
     }
-    verb_audit(v, op->setting->name, verb_route_options(v, op->setting->route), verb_route_options(v, &a->route));
-    op->setting->route = &a->route;
+    verb_audit(v, op->setting->name, verb_route_options(v, op->setting->route), verb_route_options(v, route));
+    op->setting->route = route;
     return OK;
 }
 
-static enum err add_route(struct verb *v, const char *name, struct addition *a)
+static enum err route_add_run(struct verb *v)
 {
-    const char *problem = route_problem(name, &a->route);
+    Pb__Route route = PB__ROUTE__INIT;
+    const char *name = verb_text(v, "name");
+    TRY(route_read(v, &route));
+    if (name[0] == '-') {
+        return verb_misuse(v, "name", "it does not begin with a dash");
+    }
+    const char *problem = route_problem(name, &route);
     if (problem != NULL) {
-        return EXPLAIN(a->why, ERR_INVAL, "%s", problem);
+        return verb_fail(v, ERR_INVAL, NULL, "%s", problem);
     }
-    if (route_decides(&a->route, ROUTE_TOPIC_DKIM)) { /* an older leader would take the route, and overlook the field */
-        TRY(verb_require(v, FEATURE_ROUTE_DKIM));
-    }
-    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, put_route, a);
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
     if (e == ERR_LIMIT) {
-        return EXPLAIN(a->why, e, "there can be 1,000 routes, of 64 KiB each");
+        return verb_fail(v, e, NULL, "there can be 1,000 routes, of 64 KiB each");
     }
     return e;
 }
 
-static int route_add_run(struct verb *v, int argc, char **argv)
-{
-    SCOPED_BUF(why, 4096);
-    struct addition a = {.argc = argc, .argv = argv, .arena = &v->arena, .why = &why, .route = PB__ROUTE__INIT};
-    enum err e = read_options(&a);
-    if (e != OK) {
-        return old_fail_why("route add", buf_slice(&why), e);
-    }
-    if (a.argc != 1 || argv[0][0] == '-') {
-        return CTL_USAGE;
-    }
-    e = add_route(v, argv[0], &a);
-    if (why.len > 0) {
-        return old_fail_why("route add", buf_slice(&why), e);
-    }
-    if (e != OK) {
-        return old_setting_fail("route add", argv[0], e);
-    }
-    return 0;
-}
-
 VERB(route_add) = {
     .name = "route add",
-    .old_args = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
-                "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
-                "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .help = "say how mail leaves that fits --from, --to and --site; lists have commas, and *.DOMAIN stands for the "
             "names below it; way, source, limits and signatures each come from the first route, by name, that fits and "
             "has them",
-    .old_run = route_add_run,
+    .params = params,
+    .usage = "NAME [--from SENDERS] [--to DOMAINS] [--site MX_HOSTS] [--direct | --smarthost HOSTS [--tls MODE] "
+             "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
+             "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
+    .run = route_add_run,
 };

@@ -1,52 +1,61 @@
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/verbs/sending/route.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/sending/route.h"
+#include "deploy/program/verbs/verb.h"
 
-static void smarthosts_print(struct verb *v, const void *of)
+static const struct verb_cell smarthost_cells[] = {
+    {"server", CELL_TEXT, "as --smarthost takes it"},
+    {"tls", CELL_TEXT, "verify, require, may or off"},
+    {"user", CELL_TEXT, "the login; empty without one"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "the route's name"},
+    {"options", CELL_TEXT, "the other cells, as options of `route add`", .only = FORMS_TEXT, .before = " "},
+    {"from", CELL_TEXTS, "the senders that it is for", .only = FORM_JSON},
+    {"to", CELL_TEXTS, "the recipients' domains", .only = FORM_JSON},
+    {"site", CELL_TEXTS, "the MX hosts", .only = FORM_JSON},
+    {"smarthosts", CELL_LIST, "where the mail goes", smarthost_cells, .only = FORM_JSON},
+    {"sources", CELL_TEXTS, "the IP addresses that it leaves from", .only = FORM_JSON},
+    {"helo", CELL_TEXT, "the name in EHLO", .only = FORM_JSON},
+    {"direct", CELL_BOOL, "whether it goes to the MX hosts", .only = FORM_JSON},
+    {"connections", CELL_NUMBER, "the concurrency limit; 0: not set", .only = FORM_JSON},
+    {"messages_minute", CELL_NUMBER, "the rate limit; 0: not set", .only = FORM_JSON},
+    {"dkim", CELL_TEXT, "both, rsa or none", .only = FORM_JSON, .optional = true},
+    {NULL},
+};
+
+static void smarthost_rows(struct verb *v, const void *of)
 {
     const Pb__Route *r = of;
     for (size_t i = 0; i < r->n_smarthosts; i++) {
         const Pb__Smarthost *s = r->smarthosts[i];
-        CTL_ROW(v, {CTL_TEXT("server", verb_route_server(v, s))}, {CTL_TEXT("tls", s->tls)},
-                {CTL_TEXT("user", s->user)});
+        VERB_ROW(v, {"server", .text = verb_route_server(v, s)}, {"tls", .text = s->tls}, {"user", .text = s->user});
     }
 }
 
-static enum err list_route(struct verb *v, const Pb__Setting *setting, void *user)
+static enum err route_row(struct verb *v, const Pb__Setting *setting, void *user)
 {
     const Pb__Route *r = setting->route;
     (void)user;
-    if (ctl_out_form(v) != CTL_JSON) {
-        CTL_ROW(v, {CTL_TEXT("name", setting->name)}, {CTL_TEXT("options", verb_route_options(v, r)), .before = " "});
-        return OK;
-    }
-    CTL_ROW(v, {CTL_TEXT("name", setting->name)}, {CTL_TEXTS("from", r->from, r->n_from)},
-            {CTL_TEXTS("to", r->to, r->n_to)}, {CTL_TEXTS("site", r->site, r->n_site)},
-            {CTL_ROWS("smarthosts", smarthosts_print, r)}, {CTL_TEXTS("sources", r->sources, r->n_sources)},
-            {CTL_TEXT("helo", r->helo)}, {CTL_BOOL("direct", r->direct)},
-            {CTL_NUMBER("connections", r->connections_max)}, {CTL_NUMBER("messages_minute", r->messages_minute)},
-            {CTL_TEXT("dkim", r->dkim), .optional = true});
+    VERB_ROW(v, {"name", .text = setting->name}, {"options", .text = verb_route_options(v, r)},
+             {"from", .texts = r->from, .n = r->n_from}, {"to", .texts = r->to, .n = r->n_to},
+             {"site", .texts = r->site, .n = r->n_site}, {"smarthosts", .rows = smarthost_rows, .of = r},
+             {"sources", .texts = r->sources, .n = r->n_sources}, {"helo", .text = r->helo},
+             {"direct", .flag = r->direct}, {"connections", .number = r->connections_max},
+             {"messages_minute", .number = r->messages_minute}, {"dkim", .text = r->dkim});
     return OK;
 }
 
-static int route_list_run(struct verb *v, int argc, char **argv)
+static enum err route_list_run(struct verb *v)
 {
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
-    }
-    ctl_out_list(v, NULL);
-    enum err e = verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, list_route, NULL);
-    if (e != OK) {
-        return old_setting_fail("route", "list", e);
-    }
-    ctl_out_end(v);
-    return 0;
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, route_row, NULL);
 }
 
 VERB(route_list) = {
     .name = "route list",
-    .old_args = "[--json]",
     .help = "list the routes in the order in which they are looked at, without passwords",
-    .old_run = route_list_run,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = route_list_run,
 };

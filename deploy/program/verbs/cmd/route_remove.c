@@ -1,7 +1,12 @@
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/sending/route.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/sending/route.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"name", PARAM_WORD, PARAM_SUBJECT, "the route"},
+    {NULL},
+};
 
 static enum err mark_removed(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
@@ -11,24 +16,15 @@ static enum err mark_removed(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-static int route_remove_run(struct verb *v, int argc, char **argv)
+static enum err route_remove_run(struct verb *v)
 {
-    if (argc != 1 || argv[0][0] == '\0') {
-        return CTL_USAGE;
-    }
-    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, argv[0], mark_removed, NULL);
-    if (e == ERR_NOTFOUND) {
-        return old_missing("route remove", argv[0], e, "there is no such route (see `pillarbox ctl route list`)");
-    }
-    if (e != OK) {
-        return old_setting_fail("route remove", argv[0], e);
-    }
-    return 0;
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, verb_text(v, "name"), mark_removed, NULL);
 }
 
 VERB(route_remove) = {
     .name = "route remove",
-    .old_args = "NAME",
     .help = "remove a route; queued mail follows the other routes from its next attempt on",
-    .old_run = route_remove_run,
+    .params = params,
+    .missing = "there is no such route (see `pillarbox ctl route list`)",
+    .run = route_remove_run,
 };

@@ -1,14 +1,16 @@
 #include "deploy/program/verbs/directory/senders.h"
+#include "deploy/program/verbs/verb.h"
 
-static int sender_allow_run(struct verb *v, int argc, char **argv)
+static enum err sender_allow_run(struct verb *v)
 {
-    static const struct verb_senders_kind command = {.what = "sender allow", .edit = verb_senders_put, .allows = true};
-    return verb_senders_run(v, &command, argc, argv);
+    return verb_senders_run(v, &(struct verb_senders_kind){.edit = verb_senders_put, .allows = true});
 }
 
 VERB(sender_allow) = {
     .name = "sender allow",
-    .old_args = VERB_SENDERS_ARGS,
     .help = "keep these senders' authenticated mail out of a user's Junk; --file: those of a file (-: stdin)",
-    .old_run = sender_allow_run,
+    .params = verb_senders_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SENDERS_TOO_LARGE},
+    .run = sender_allow_run,
 };

@@ -1,14 +1,16 @@
 #include "deploy/program/verbs/directory/senders.h"
+#include "deploy/program/verbs/verb.h"
 
-static int sender_block_run(struct verb *v, int argc, char **argv)
+static enum err sender_block_run(struct verb *v)
 {
-    static const struct verb_senders_kind command = {.what = "sender block", .edit = verb_senders_put};
-    return verb_senders_run(v, &command, argc, argv);
+    return verb_senders_run(v, &(struct verb_senders_kind){.edit = verb_senders_put});
 }
 
 VERB(sender_block) = {
     .name = "sender block",
-    .old_args = VERB_SENDERS_ARGS,
     .help = "refuse these senders' mail for a user, or put it into Junk; --file: those of a file (-: stdin)",
-    .old_run = sender_block_run,
+    .params = verb_senders_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SENDERS_TOO_LARGE},
+    .run = sender_block_run,
 };

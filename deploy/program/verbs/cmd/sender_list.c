@@ -1,56 +1,54 @@
-#include "deploy/program/verbs/directory/identity.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/verb.h"
 
-static void print_entries(struct verb *v, const char *user, char *const *entries, size_t n, const char *list)
+static const struct verb_param params[] = {
+    {"user", PARAM_ADDRESS, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only this user's lists"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"user", CELL_TEXT, "whose list it is on"},
+    {"sender", CELL_TEXT, "an address, or @DOMAIN"},
+    {"list", CELL_TEXT, "blocked or allowed"},
+    {NULL},
+};
+
+static void entry_rows(struct verb *v, const char *user, char *const *entries, size_t n, const char *list)
 {
     for (size_t i = 0; i < n; i++) {
-        CTL_ROW(v, {CTL_TEXT("user", user)}, {CTL_TEXT("sender", entries[i])}, {CTL_TEXT("list", list)});
+        VERB_ROW(v, {"user", .text = user}, {"sender", .text = entries[i]}, {"list", .text = list});
     }
 }
 
-static enum err print_lists(struct verb *v, const Pb__Setting *setting, void *user)
+static enum err lists_give(struct verb *v, const Pb__Setting *setting, void *user)
 {
     (void)user;
     if (setting != NULL) {
-        print_entries(v, setting->name, setting->senders->blocked, setting->senders->n_blocked, "blocked");
-        print_entries(v, setting->name, setting->senders->allowed, setting->senders->n_allowed, "allowed");
+        entry_rows(v, setting->name, setting->senders->blocked, setting->senders->n_blocked, "blocked");
+        entry_rows(v, setting->name, setting->senders->allowed, setting->senders->n_allowed, "allowed");
     }
     return OK;
 }
 
-static enum err print_user(struct verb *v, const char *address)
+static enum err sender_list_run(struct verb *v)
 {
     const Pb__ResolvedTarget *account;
     Pb__Setting *setting;
-    if (address[0] == '\0') {
-        return verb_setting_list(v, PB__SETTING_KIND__SETTING_SENDERS, print_lists, NULL);
+    if (!verb_given(v, "user")) {
+        return verb_setting_list(v, PB__SETTING_KIND__SETTING_SENDERS, lists_give, NULL);
     }
-    TRY(verb_account_find(v, address, &account));
+    TRY(verb_account_find(v, verb_text(v, "user"), &account));
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SENDERS, account->name, &setting));
-    return print_lists(v, setting, NULL);
-}
-
-static int sender_list_run(struct verb *v, int argc, char **argv)
-{
-    if (argc > 1 || (argc == 1 && !old_address_check("sender list", argv[0], false))) {
-        return CTL_USAGE;
-    }
-    const char *user = argc == 1 ? argv[0] : "";
-    ctl_out_list(v, NULL);
-    enum err e = print_user(v, user);
-    if (e != OK) {
-        return old_identity_fail("sender list", user, e);
-    }
-    ctl_out_end(v);
-    return 0;
+    return lists_give(v, setting, NULL);
 }
 
 VERB(sender_list) = {
     .name = "sender list",
-    .old_args = "[USER] [--json]",
     .help = "list the senders that a user, or each user, has blocked and allowed",
-    .old_run = sender_list_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .run = sender_list_run,
 };

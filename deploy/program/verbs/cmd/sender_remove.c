@@ -1,30 +1,28 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/senders.h"
+#include "deploy/program/verbs/verb.h"
 
 static enum err remove_edit(struct verb *v, const struct verb_senders *given, struct verb_senders *io)
 {
     const struct verb_set *entries = &given->blocked;
     for (size_t i = 0; i < entries->n; i++) {
         if (!verb_set_has(&io->blocked, entries->list[i]) && !verb_set_has(&io->allowed, entries->list[i])) {
-            fprintf(stderr, "pillarbox ctl: sender remove: %s is on neither list; nothing was changed\n",
-                    entries->list[i]);
-            return ERR_PERM;
+            return verb_fail(v, ERR_NOTFOUND, "sender", "%s is on neither list; nothing was changed", entries->list[i]);
         }
     }
     TRY(verb_set_remove(v, &io->blocked, entries));
     return verb_set_remove(v, &io->allowed, entries);
 }
 
-static int sender_remove_run(struct verb *v, int argc, char **argv)
+static enum err sender_remove_run(struct verb *v)
 {
-    static const struct verb_senders_kind command = {.what = "sender remove", .edit = remove_edit, .removes = true};
-    return verb_senders_run(v, &command, argc, argv);
+    return verb_senders_run(v, &(struct verb_senders_kind){.edit = remove_edit, .removes = true});
 }
 
 VERB(sender_remove) = {
     .name = "sender remove",
-    .old_args = VERB_SENDERS_ARGS,
     .help = "take senders off a user's lists of blocked and allowed ones",
-    .old_run = sender_remove_run,
+    .params = verb_senders_params,
+    .missing = VERB_NO_USER,
+    .errors = {VERB_SENDERS_TOO_LARGE},
+    .run = sender_remove_run,
 };

@@ -1,14 +1,16 @@
-#include <stdio.h>
-#include <time.h>
-
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/clock.h"
 
-#define REPORT_MS 2500 /* by then every frontend has reported the sessions that ran before */
+#define UPDATE_MS 2500 /* by then every frontend has sent its sessions of before */
 #define WAIT_MS 10000
 #define POLL_MS 250
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {NULL},
+};
 
 /* Ends the sessions that began before begun_ms. *out: how many of them still run. */
 static enum err session_kick_once(struct verb *v, struct shard_id shard, struct account_id account, uint64_t begun_ms,
@@ -23,45 +25,30 @@ static enum err session_kick_once(struct verb *v, struct shard_id shard, struct 
     return OK;
 }
 
-/* Until they have ended, or it takes too long. *out_left: how many still run. */
-static enum err session_kick_all(struct verb *v, const char *name, uint32_t *out_left)
+/* Asks until they have ended, or it takes too long. */
+static enum err session_kick_run(struct verb *v)
 {
     const Pb__ResolvedTarget *user;
-    uint64_t begun_ms = clock_mono_ms(clock_system());
-    uint64_t spent_ms = 0;
-    TRY(verb_account_find(v, name, &user));
-    struct shard_id shard = {user->shard};
-    struct account_id account = {user->account};
+    const uint64_t begun_ms = clock_mono_ms(clock_system());
+    uint64_t spent_ms;
+    uint32_t left;
+    TRY(verb_account_find(v, verb_text(v, "address"), &user));
     verb_audit(v, user->name, "", "sessions=ended");
     do {
-        TRY(session_kick_once(v, shard, account, begun_ms, out_left));
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        TRY(session_kick_once(v, (struct shard_id){user->shard}, (struct account_id){user->account}, begun_ms, &left));
+        backend_pause(POLL_MS);
         spent_ms = clock_mono_ms(clock_system()) - begun_ms;
-    } while ((*out_left > 0 || spent_ms < REPORT_MS) && spent_ms < WAIT_MS);
-    return OK;
-}
-
-static int session_kick_run(struct verb *v, int argc, char **argv)
-{
-    uint32_t left = 0;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    enum err e = session_kick_all(v, argv[0], &left);
-    if (e != OK) {
-        return old_level_fail("session kick", argv[0], e);
-    }
+    } while ((left > 0 || spent_ms < UPDATE_MS) && spent_ms < WAIT_MS);
     if (left > 0) {
-        fprintf(stderr, "pillarbox ctl: session kick: %s: %u sessions still run; does their frontend answer?\n",
-                argv[0], left);
-        return 1;
+        return verb_fail(v, ERR_TIMEOUT, NULL, "%s: %u sessions still run; does their frontend answer?",
+                         verb_text(v, "address"), left);
     }
-    return 0;
+    return OK;
 }
 
 VERB(session_kick) = {
     .name = "session kick",
-    .old_args = "ADDRESS",
     .help = "end a user's sessions on all frontends; the user may log in again",
-    .old_run = session_kick_run,
+    .params = params,
+    .run = session_kick_run,
 };

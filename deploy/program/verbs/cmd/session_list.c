@@ -1,6 +1,11 @@
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/session.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_OPTIONAL_SUBJECT, "only this user's sessions"},
+    {NULL},
+};
 
 static enum err all_list(struct verb *v, bool *io_partial)
 {
@@ -20,34 +25,22 @@ static enum err user_list(struct verb *v, const char *name, bool *io_partial)
     return verb_session_rows(v, shard, account, io_partial);
 }
 
-static int session_list_run(struct verb *v, int argc, char **argv)
+static enum err session_list_run(struct verb *v)
 {
-    const char *user = "";
     bool partial = false;
-    enum err e;
-    if (argc > 1) {
-        return CTL_USAGE;
-    }
-    ctl_out_list(v, NULL);
-    if (argc == 1) {
-        user = argv[0];
-        e = user_list(v, user, &partial);
+    if (verb_given(v, "address")) {
+        TRY(user_list(v, verb_text(v, "address"), &partial));
     } else {
-        e = all_list(v, &partial);
+        TRY(all_list(v, &partial));
     }
-    if (e != OK) {
-        return old_level_fail("session list", user, e);
-    }
-    ctl_out_end(v);
-    if (partial) {
-        return verb_session_partial("session list");
-    }
-    return 0;
+    return verb_sessions_end(v, partial);
 }
 
 VERB(session_list) = {
     .name = "session list",
-    .old_args = "[ADDRESS] [--json]",
     .help = "show who is logged in on all frontends: protocol, client, TLS, since when, which frontend",
-    .old_run = session_list_run,
+    .params = params,
+    .rows = verb_session_cells,
+    .forms = FORMS_ALL,
+    .run = session_list_run,
 };

@@ -1,43 +1,31 @@
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 
-#define WHAT "sieve activate"
+static const struct verb_param params[] = {
+    VERB_SIEVE_USER_PARAM,
+    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION, "the script; without it, the only one"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
+    {NULL},
+};
 
-static int sieve_activate_run(struct verb *v, int argc, char **argv)
+static enum err sieve_activate_run(struct verb *v)
 {
     struct verb_scripts all;
+    const char *name;
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
-    enum err (*activate)(struct backend *, struct account_ref *, const char *) = script_store_activate;
-    const char *name = ctl_option(&argc, argv, "--name");
-    if (ctl_flag(&argc, argv, "--no-wait")) {
-        activate = script_store_activate_soon;
-    }
-    if (argc == 2 && name == NULL) {
-        name = argv[--argc];
-    }
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_sieve_open(v, WHAT, argv[0], &s)) {
-        return 1;
-    }
+    TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     if (s.global) {
-        return verb_sieve_refuse(&s,
-                                 "global scripts are not activated: those named before and after run by themselves");
+        return verb_sieve_fail(&s, ERR_INVAL,
+                               "global scripts are not activated: those named before and after run by themselves");
     }
-    if (!verb_sieve_choose(&s, name, &all, &name)) {
-        return 1;
-    }
-    enum err e = verb_scripts_activate(&s, &all, name, activate);
-    if (e != OK) {
-        return verb_sieve_fail(&s, name, e);
-    }
-    return 0;
+    TRY(verb_sieve_choose(&s, verb_text(v, "name"), &all, &name));
+    return verb_sieve_report(&s, name, verb_scripts_activate(&s, &all, name, !verb_given(v, "no_wait")));
 }
 
 VERB(sieve_activate) = {
-    .name = WHAT,
-    .old_args = "ADDRESS [NAME | --name NAME] [--no-wait]",
+    .name = "sieve activate",
     .help = "choose the Sieve script that runs for a user's mail; for a user's first script that takes up to 5 s",
-    .old_run = sieve_activate_run,
+    .params = params,
+    .run = sieve_activate_run,
 };

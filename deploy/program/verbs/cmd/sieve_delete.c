@@ -1,7 +1,13 @@
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 
-#define WHAT "sieve delete"
+static const struct verb_param params[] = {
+    VERB_SIEVE_OWNER_PARAM,
+    {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION, "the script"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have dropped a global script"},
+    {NULL},
+};
 
 static enum err named_script_delete(struct verb_sieve *s, const char *name)
 {
@@ -19,33 +25,21 @@ static enum err named_script_delete(struct verb_sieve *s, const char *name)
     return script_store_delete(s->backend, &s->account, name);
 }
 
-static int sieve_delete_run(struct verb *v, int argc, char **argv)
+static enum err sieve_delete_run(struct verb *v)
 {
+    const char *name = verb_text(v, "name");
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
-    const char *name = ctl_option(&argc, argv, "--name");
-    bool waits = !ctl_flag(&argc, argv, "--no-wait");
-    if (argc == 2 && name == NULL) {
-        name = argv[--argc];
-    }
-    if (argc != 1 || name == NULL) {
-        return CTL_USAGE;
-    }
-    if (!verb_sieve_open(v, WHAT, argv[0], &s)) {
-        return 1;
-    }
-    enum err e = named_script_delete(&s, name);
-    if (e != OK) {
-        return verb_sieve_fail(&s, name, e);
-    }
-    if (s.global && waits) {
+    TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
+    TRY(verb_sieve_report(&s, name, named_script_delete(&s, name)));
+    if (s.global && !verb_given(v, "no_wait")) {
         verb_sieve_global_await();
     }
-    return 0;
+    return OK;
 }
 
 VERB(sieve_delete) = {
-    .name = WHAT,
-    .old_args = VERB_SIEVE_SUBJECT " (NAME | --name NAME) [--no-wait]",
+    .name = "sieve delete",
     .help = "delete a Sieve script: a global one, or one of a user that is not active",
-    .old_run = sieve_delete_run,
+    .params = params,
+    .run = sieve_delete_run,
 };

@@ -1,37 +1,38 @@
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 
-#define WHAT "sieve list"
+static const struct verb_param params[] = {
+    VERB_SIEVE_OWNER_PARAM,
+    {NULL},
+};
 
-static int sieve_list_run(struct verb *v, int argc, char **argv)
+static const struct verb_cell rows[] = {
+    {"name", CELL_TEXT, "the script's name"},
+    {"bytes", CELL_BYTES, "the size of its text"},
+    {"active", CELL_BOOL, "whether it runs at each delivery", .title = "state"},
+    {NULL},
+};
+
+static enum err sieve_list_run(struct verb *v)
 {
     struct verb_scripts all;
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_sieve_open(v, WHAT, argv[0], &s)) {
-        return 1;
-    }
-    enum err e = verb_scripts_list(&s, &all);
-    if (e != OK) {
-        return old_fail(WHAT, s.owner, e);
-    }
-    ctl_out_list(v, NULL);
+    TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
+    TRY(verb_scripts_list(&s, &all));
     for (size_t i = 0; i < all.n; i++) {
-        static const char *const states[] = {"-", "active"};
         const struct script_info *script = &all.list[i];
-        CTL_ROW(v, {CTL_TEXT("name", script->name)}, {CTL_BYTES("bytes", script->bytes)},
-                {CTL_BOOL("active", script->active), .title = "state", .shown = states[script->active]});
+        VERB_ROW(v, {"name", .text = script->name}, {"bytes", .number = script->bytes},
+                 {"active", .flag = script->active, .shown = script->active ? "active" : "-"});
     }
-    ctl_out_end(v);
-    return 0;
+    return OK;
 }
 
 VERB(sieve_list) = {
-    .name = WHAT,
-    .old_args = VERB_SIEVE_SUBJECT " [--json]",
+    .name = "sieve list",
     .help = "list a user's Sieve scripts, or the global ones of a domain or of the cluster",
-    .old_run = sieve_list_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = sieve_list_run,
 };

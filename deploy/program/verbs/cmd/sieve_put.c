@@ -1,121 +1,103 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 
-#define WHAT "sieve put"
 #define NAME_DEFAULT "main"
 
-struct putting {
-    const char *path;
-    const char *name;
-    bool activates;
-    bool waits;
-    struct verb_script_file file;
-    struct verb_scripts all;
+static const struct verb_param params[] = {
+    VERB_SIEVE_OWNER_PARAM,
+    {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-"},
+    {"name", PARAM_TEXT, PARAM_OPTION, "its name; without it the file's, else the active script's, else main"},
+    {"activate", PARAM_FLAG, PARAM_OPTION, "let it run for the user's mail"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
+    {NULL},
 };
 
-static void putting_fini(struct putting *p)
-{
-    verb_script_file_fini(&p->file);
-}
+static const struct verb_cell fields[] = {
+    {"name", CELL_TEXT, "under which it is stored"},
+    {"active", CELL_BOOL, "whether it runs at each delivery"},
+    {NULL},
+};
 
-static const char *put_name_default(struct verb_sieve *s, const struct putting *p)
+/* NULL without memory. */
+static const char *name_choose(struct verb_sieve *s, const struct verb_scripts *all)
 {
-    const char *name = verb_script_file_name(&s->verb->arena, p->path);
+    if (verb_given(s->verb, "name")) {
+        return verb_text(s->verb, "name");
+    }
+    const char *name = verb_script_file_name(&s->verb->arena, verb_text(s->verb, "file"));
     if (name == NULL || name[0] != '\0' || s->global) {
         return name;
     }
-    if (verb_scripts_active(&p->all) != NULL) {
-        return verb_scripts_active(&p->all)->name;
+    if (verb_scripts_active(all) != NULL) {
+        return verb_scripts_active(all)->name;
     }
     return NAME_DEFAULT;
 }
 
-static enum err put_global(struct verb_sieve *s, const struct putting *p)
+static void stored_give(struct verb *v, const char *name, bool active, const char *sentence)
 {
-    struct slice text = buf_slice(&p->file.text);
-    TRY(verb_sieve_global_set(s, p->name, &text));
-    if (p->waits) {
+    VERB_FIELDS(v, {"name", .text = name}, {"active", .flag = active});
+    verb_say(v, "\"%s\" is stored%s", name, sentence);
+}
+
+static enum err global_put(struct verb_sieve *s, const char *name, struct slice text)
+{
+    const bool runs = verb_sieve_global_runs(name);
+    if (verb_given(s->verb, "activate") && !runs) {
+        return verb_sieve_fail(s, ERR_INVAL,
+                               "a global script runs by its name: give it --name before, or --name after");
+    }
+    TRY(verb_sieve_global_set(s, name, &text));
+    if (!verb_given(s->verb, "no_wait")) {
         verb_sieve_global_await();
     }
-    if (verb_sieve_global_runs(p->name)) {
-        printf("\"%s\" is stored, and runs at each delivery\n", p->name);
-    } else {
-        printf("\"%s\" is stored for `include :global`; only \"before\" and \"after\" run by themselves\n", p->name);
-    }
+    stored_give(s->verb, name, runs,
+                runs ? ", and runs at each delivery"
+                     : " for `include :global`; only \"before\" and \"after\" run by themselves");
     return OK;
 }
 
-static enum err put_personal(struct verb_sieve *s, const struct putting *p)
+static enum err personal_put(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
+                             const struct verb_script_file *file)
 {
-    const struct script_info *old = verb_scripts_named(&p->all, p->name);
+    const struct script_info *old = verb_scripts_named(all, name);
+    const bool active = verb_given(s->verb, "activate") || (old != NULL && old->active);
     s->before = verb_sieve_words(s, old);
-    s->after = verb_sieve_words(s, &(struct script_info){.name = p->name, .bytes = (uint32_t)p->file.text.len});
-    TRY(script_store_put(s->backend, &s->account, p->name, buf_slice(&p->file.text), buf_slice(&p->file.program)));
-    if (p->activates && p->waits) {
-        TRY(verb_scripts_activate(s, &p->all, p->name, script_store_activate));
-    } else if (p->activates) {
-        TRY(verb_scripts_activate(s, &p->all, p->name, script_store_activate_soon));
+    s->after = verb_sieve_words(s, &(struct script_info){.name = name, .bytes = (uint32_t)file->text.len});
+    TRY(script_store_put(s->backend, &s->account, name, buf_slice(&file->text), buf_slice(&file->program)));
+    if (verb_given(s->verb, "activate")) {
+        TRY(verb_scripts_activate(s, all, name, !verb_given(s->verb, "no_wait")));
     }
-    if (p->activates || (old != NULL && old->active)) {
-        printf("\"%s\" is stored, and active\n", p->name);
-    } else {
-        printf("\"%s\" is stored, and not active (see `pillarbox ctl sieve activate`)\n", p->name);
-    }
+    stored_give(s->verb, name, active,
+                active ? ", and active" : ", and not active (see `pillarbox ctl sieve activate`)");
     return OK;
 }
 
-static int put_named(struct verb_sieve *s, const struct putting *p)
+static enum err sieve_put_run(struct verb *v)
 {
-    if (!script_name_is_valid(slice_str(p->name))) {
-        return verb_sieve_refuse(s, "give the script a --name: up to 512 bytes of UTF-8, without control characters");
-    }
-    if (s->global && p->activates && !verb_sieve_global_runs(p->name)) {
-        return verb_sieve_refuse(s, "a global script runs by its name: give it --name before, or --name after");
-    }
-    enum err e = OK;
-    if (s->global) {
-        e = put_global(s, p);
-    } else {
-        e = put_personal(s, p);
-    }
-    if (e != OK) {
-        return verb_sieve_fail(s, p->name, e);
-    }
-    return 0;
-}
-
-static int sieve_put_run(struct verb *v, int argc, char **argv)
-{
+    struct verb_scripts all;
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
-    SCOPED(putting_fini) struct putting p = {.path = "-", .file = verb_script_file_make()};
-    p.name = ctl_option(&argc, argv, "--name");
-    p.activates = ctl_flag(&argc, argv, "--activate");
-    p.waits = !ctl_flag(&argc, argv, "--no-wait");
-    if (argc == 2) {
-        p.path = argv[--argc];
+    SCOPED(verb_script_file_fini) struct verb_script_file file = verb_script_file_make();
+    TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
+    TRY(verb_script_file_read(v, "file", &file));
+    TRY(verb_scripts_list(&s, &all));
+    const char *name = name_choose(&s, &all);
+    if (!script_name_is_valid(slice_str(name))) {
+        return verb_sieve_fail(&s, ERR_INVAL,
+                               "give the script a --name: up to 512 bytes of UTF-8, without control characters");
     }
-    if (argc != 1) {
-        return CTL_USAGE;
+    if (s.global) {
+        return verb_sieve_report(&s, name, global_put(&s, name, buf_slice(&file.text)));
     }
-    if (!verb_sieve_open(v, WHAT, argv[0], &s) || !verb_script_file_read(WHAT, p.path, &p.file)) {
-        return 1;
-    }
-    enum err e = verb_scripts_list(&s, &p.all);
-    if (e != OK) {
-        return old_fail(WHAT, s.owner, e);
-    }
-    if (p.name == NULL) {
-        p.name = put_name_default(&s, &p);
-    }
-    return put_named(&s, &p);
+    return verb_sieve_report(&s, name, personal_put(&s, &all, name, &file));
 }
 
 VERB(sieve_put) = {
-    .name = WHAT,
-    .old_args = VERB_SIEVE_SUBJECT " [FILE] [--name NAME] [--activate] [--no-wait]",
+    .name = "sieve put",
     .help = "check a Sieve script from FILE or stdin, and store it; global scripts named before and after run at each "
             "delivery",
-    .old_run = sieve_put_run,
+    .params = params,
+    .fields = fields,
+    .run = sieve_put_run,
 };

@@ -1,17 +1,42 @@
 /* Each shard gives its events in order. They are merged by time, with one page of each shard in memory. */
-#include <stdio.h>
-
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
-#include "deploy/program/local_time.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-#define ID_WIDTH 16
-#define KIND_WIDTH 12
 #define DETAILS_BYTES_MAX (1024 * 1024)
+
+static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (text[0] == '-') {
+        return verb_misuse(v, p->name, "it does not begin with a dash");
+    }
+    return verb_type_check(v, p, text, out);
+}
+
+static const struct verb_param params[] = {
+    {"subject", PARAM_WORD, PARAM_SUBJECT, "a message's id, or a sender or recipient", .label = "(ID | ADDRESS)",
+     .check = subject_check},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"time", CELL_TIME_MS, "when it happened"},
+    {"id", CELL_TEXT, "the message's id"},
+    {"event", CELL_TEXT, "accepted, delivered, deferred, failed and so on"},
+    {"details", CELL_TEXT, "the other cells, as a sentence", .only = FORM_TABLE},
+    {"shard", CELL_NUMBER, "whose history has it", .only = FORM_JSON},
+    {"from", CELL_TEXT, "the sender", .only = FORM_JSON},
+    {"user", CELL_TEXT, "whose account the message is in", .only = FORM_JSON},
+    {"to", CELL_TEXTS, "the recipients that it concerns", .only = FORM_JSON},
+    {"host", CELL_TEXT, "of an attempt", .only = FORM_JSON},
+    {"status", CELL_TEXT, "its enhanced status code", .only = FORM_JSON},
+    {"reply", CELL_TEXT, "its reply", .only = FORM_JSON},
+    {"tls", CELL_TEXT, "how it was encrypted", .only = FORM_JSON},
+    {"reason", CELL_TEXT, "of a hold or of an operator's change", .only = FORM_JSON},
+    {"due", CELL_TIME_MS, "the next attempt", .only = FORM_JSON},
+    {NULL},
+};
 
 struct source {
     struct shard_id shard;
@@ -27,7 +52,7 @@ struct merge {
     size_t n_events;
 };
 
-/* --- output --- */
+/* --- events --- */
 
 static const char *kind_name(Pb__TraceEvent__Kind kind)
 {
@@ -37,7 +62,7 @@ static const char *kind_name(Pb__TraceEvent__Kind kind)
     return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
 }
 
-static enum err part_append(struct buf *out, const char *before, const char *text)
+static enum err text_append(struct buf *out, const char *before, const char *text)
 {
     if (text[0] == '\0') {
         return OK;
@@ -52,50 +77,38 @@ static enum err event_describe(const void *of, struct buf *out)
     char reply[VERB_QUEUE_REPLY_BYTES];
     char due[32] = "";
     TRY(buf_append_str(out, verb_queue_sender(event->sender)));
-    TRY(part_append(out, " by ", event->tenant));
+    TRY(text_append(out, " by ", event->tenant));
     for (size_t i = 0; i < event->n_recipients; i++) {
-        TRY(part_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
+        TRY(text_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
     }
     if (event->due_ms != 0) {
-        local_time_format((int64_t)(event->due_ms / 1000), due);
+        verb_queue_time(event->due_ms, due);
     }
-    TRY(part_append(out, "; ", verb_queue_reply(event->reply, reply)));
-    TRY(part_append(out, "; ", event->reason));
-    TRY(part_append(out, "; tls: ", event->tls));
-    return part_append(out, "; next attempt ", due);
+    TRY(text_append(out, "; ", verb_queue_reply(event->reply, reply)));
+    TRY(text_append(out, "; ", event->reason));
+    TRY(text_append(out, "; tls: ", event->tls));
+    return text_append(out, "; next attempt ", due);
 }
 
-static void event_line(const Pb__TraceEvent *event, const char *details)
-{
-    verb_queue_time(event->ms);
-    fputs("  ", stdout);
-    ctl_text_padded(event->id, ID_WIDTH);
-    ctl_text_padded(kind_name(event->kind), KIND_WIDTH);
-    ctl_text(details);
-    putchar('\n');
-}
-
-static enum err event_print(struct verb *v, const Pb__TraceEvent *event, struct shard_id shard)
+static enum err event_give(struct verb *v, const Pb__TraceEvent *event, struct shard_id shard)
 {
     SCOPED_ARENA(arena, DETAILS_BYTES_MAX);
+    char time[32];
     const Pb__QueueReply *reply = verb_queue_reply_or_empty(event->reply);
     const char *user = event->tenant[0] != '\0' ? event->tenant : event->sender;
     const char *details = verb_text_of(&arena, event_describe, event);
     if (details == NULL) {
         return ERR_NOMEM;
     }
-    if (ctl_out_form(v) == CTL_LINES) {
-        event_line(event, details);
-        return OK;
+    if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(event->ms, time), verb_safe(&arena, event->id),
+                 kind_name(event->kind), verb_safe(&arena, details));
     }
-    CTL_ROW(
-        v, {CTL_TIME_MS("time", event->ms)}, {CTL_TEXT("id", event->id)}, {CTL_TEXT("event", kind_name(event->kind))},
-        {CTL_TEXT("details", details), .only = CTL_TABLE}, {CTL_NUMBER("shard", shard.v), .only = CTL_JSON},
-        {CTL_TEXT("from", event->sender), .only = CTL_JSON}, {CTL_TEXT("user", user), .only = CTL_JSON},
-        {CTL_TEXTS("to", event->recipients, event->n_recipients), .only = CTL_JSON},
-        {CTL_TEXT("host", reply->host), .only = CTL_JSON}, {CTL_TEXT("status", reply->status), .only = CTL_JSON},
-        {CTL_TEXT("reply", reply->text), .only = CTL_JSON}, {CTL_TEXT("tls", event->tls), .only = CTL_JSON},
-        {CTL_TEXT("reason", event->reason), .only = CTL_JSON}, {CTL_TIME_MS("due", event->due_ms), .only = CTL_JSON});
+    VERB_ROW(v, {"time", .number = event->ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
+             {"details", .text = details}, {"shard", .number = shard.v}, {"from", .text = event->sender},
+             {"user", .text = user}, {"to", .texts = event->recipients, .n = event->n_recipients},
+             {"host", .text = reply->host}, {"status", .text = reply->status}, {"reply", .text = reply->text},
+             {"tls", .text = event->tls}, {"reason", .text = event->reason}, {"due", .number = event->due_ms});
     return OK;
 }
 
@@ -158,48 +171,43 @@ static struct source *earliest_source(const struct merge *m)
     return first;
 }
 
-static enum err merge_print(struct verb *v, struct merge *m)
+static void merge_fini(struct merge *m)
 {
-    ctl_out_list(v, NULL);
-    for (struct source *s = earliest_source(m); s != NULL; s = earliest_source(m)) {
-        TRY(event_print(v, s->page->events[s->at++], s->shard));
-        m->n_events++;
-        TRY(source_refill(v, m, s));
+    for (size_t i = 0; i < m->n_sources; i++) {
+        arena_fini(&m->sources[i].arena);
     }
-    ctl_out_end(v);
-    return OK;
 }
 
-static int trace_run(struct verb *v, int argc, char **argv)
+/* The events of the shards that answer are given in any case. */
+static enum err trace_run(struct verb *v)
 {
-    struct merge m = {.req = PB__READ_TRACE__INIT};
-    if (argc != 1 || argv[0][0] == '\0' || argv[0][0] == '-') {
-        return CTL_USAGE;
-    }
-    if (mail_address_has_at(slice_str(argv[0]))) {
-        m.req.address = argv[0];
+    SCOPED(merge_fini) struct merge m = {.req = PB__READ_TRACE__INIT};
+    char *subject = verb_texts(v, "subject").list[0];
+    if (mail_address_has_at(slice_str(subject))) {
+        m.req.address = subject;
     } else {
-        m.req.id = argv[0];
+        m.req.id = subject;
     }
-    int status = verb_queue_shards(v, "trace", source_open, &m);
-    enum err e = merge_print(v, &m);
-    for (size_t i = 0; i < m.n_sources; i++) {
-        arena_fini(&m.sources[i].arena);
+    const enum err opened = verb_queue_shards(v, source_open, &m);
+    for (struct source *s = earliest_source(&m); s != NULL; s = earliest_source(&m)) {
+        TRY(event_give(v, s->page->events[s->at++], s->shard));
+        m.n_events++;
+        TRY(source_refill(v, &m, s));
     }
-    if (e != OK) {
-        return old_fail("trace", argv[0], e);
+    verb_end(v);
+    if (opened == OK && m.n_events == 0) {
+        return verb_missing(v, ERR_NOTFOUND, subject,
+                            "the history has mail for other servers only, within relay.history and relay.history_size; "
+                            "the log has all mail");
     }
-    if (status == 0 && m.n_events == 0) {
-        return old_missing("trace", argv[0], ERR_NOTFOUND,
-                           "the history has mail for other servers only, within relay.history and relay.history_size; "
-                           "the log has all mail");
-    }
-    return status;
+    return opened;
 }
 
 VERB(trace) = {
     .name = "trace",
-    .old_args = "(ID | ADDRESS) [--json]",
     .help = "follow a message, or all mail from and to an address, from its acceptance to each remote reply and DSN",
-    .old_run = trace_run,
+    .params = params,
+    .rows = rows,
+    .forms = FORM_TABLE | FORM_JSON,
+    .run = trace_run,
 };

@@ -1,18 +1,18 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/directory/aliases_of.h"
-#include "deploy/program/verbs/sending/limit_use.h"
-#include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/directory/senders.h"
-#include "deploy/program/verbs/users/session.h"
+#include "deploy/program/verbs/sending/limit_use.h"
+#include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/users/mailboxes.h"
+#include "deploy/program/verbs/users/session.h"
 #include "deploy/program/verbs/users/usage.h"
+#include "deploy/program/verbs/verb.h"
 #include "frontend/auth/auth.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
-#include "deploy/program/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -33,14 +33,6 @@ static const struct verb_cell alias_cells[] = {
     {NULL},
 };
 
-static const struct verb_cell session_cells[] = {
-    {NULL},
-};
-
-static const struct verb_cell limit_cells[] = {
-    {NULL},
-};
-
 static const struct verb_cell fields[] = {
     VERB_USAGE_CELLS,
     {"account", CELL_NUMBER, "the account's id"},
@@ -57,10 +49,10 @@ static const struct verb_cell fields[] = {
     {"queued_recipients", CELL_NUMBER, "of mail that has not left yet"},
     {"queued_since", CELL_TIME_MS, "when the oldest of it was accepted"},
     {"held", CELL_TEXT, "why the account is held; empty if it is not"},
-    {"limits", CELL_LIST, "as `limit show` has them", limit_cells},
+    {"limits", CELL_LIST, "as `limit show` has them", verb_limit_cells},
     {"mailboxes", CELL_LIST, "those that can hold mail", mailbox_cells},
     {"aliases", CELL_LIST, "that lead to the user, by however many steps", alias_cells},
-    {"sessions", CELL_LIST, "as `session list` has them", session_cells},
+    {"sessions", CELL_LIST, "as `session list` has them", verb_session_cells},
     {NULL},
 };
 
@@ -129,6 +121,7 @@ static enum err senders_show(struct verb *v, const struct showing *s)
 static enum err sending_show(struct verb *v, const struct showing *s)
 {
     Pb__Setting *setting;
+    struct verb_limit_use use;
     Pb__Identities identities = PB__IDENTITIES__INIT;
     struct verb_queue_counts queued = {.oldest_ms = 0};
     const Pb__ResolvedTarget user = {.account = s->account.v, .shard = s->shard.v};
@@ -140,7 +133,9 @@ static enum err sending_show(struct verb *v, const struct showing *s)
     VERB_FIELDS(v, {"identities", .texts = identities.grants, .n = identities.n_grants},
                 {"queued_recipients", .number = queued.recipients[PB__QUEUE_ITEM__STATE__ANY]},
                 {"queued_since", .number = queued.oldest_ms});
-    return verb_limit_print(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user});
+    TRY(verb_limit_use_read(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user}, &use));
+    verb_limit_use_give(v, &use);
+    return OK;
 }
 
 static enum err mailbox_row(struct verb *v, const Pb__MailboxInfo *m, void *user)
@@ -179,12 +174,7 @@ static enum err user_show_run(struct verb *v)
     TRY(senders_show(v, &s));
     TRY(sending_show(v, &s));
     TRY(lists_show(v, &s));
-    verb_end(v);
-    if (s.partial) {
-        verb_session_partial(v->name);
-        return verb_fail_quietly(v, ERR_LIMIT);
-    }
-    return OK;
+    return verb_sessions_end(v, s.partial);
 }
 
 VERB(user_show) = {

@@ -1,11 +1,7 @@
 #include "deploy/program/verbs/directory/senders.h"
 
-#include <stdio.h>
-
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/items.h"
-#include "deploy/program/verbs/directory/identity.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/base/scope.h"
@@ -103,7 +99,6 @@ static enum err setting_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit, const struct verb_senders *given)
 {
     struct change ch = {.edit = edit, .given = given};
-    TRY(verb_require(v, FEATURE_RECIPIENTS));
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_SENDERS, user, setting_edit, &ch);
     if (e == ERR_EXISTS) {
         return OK;
@@ -111,43 +106,22 @@ enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit
     return e;
 }
 
-/* --- the commands --- */
+/* --- the verbs --- */
 
-static enum err verb_change(struct verb *v, const struct verb_senders_kind *command, const char *address,
-                            const struct verb_senders *given)
+const struct verb_param verb_senders_params[] = {
+    {"user", PARAM_ADDRESS, PARAM_SUBJECT, "whose lists they are", .needs = "sender|file"},
+    {"sender", PARAM_TEXT, PARAM_POSITION | PARAM_REPEATED, "an address or a domain", .label = "ADDRESS|@DOMAIN"},
+    {"file", PARAM_INPUT, PARAM_OPTION, "more senders, one a line"},
+    {NULL},
+};
+
+enum err verb_senders_run(struct verb *v, const struct verb_senders_kind *kind)
 {
     const Pb__ResolvedTarget *account;
-    TRY(verb_account_find(v, address, &account));
-    return verb_senders_change(v, account->name, command->edit, given);
-}
-
-static int old_senders_fail(const char *what, const char *user, enum err e)
-{
-    if (e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: %s %s: a user's lists have 64 KiB at most; nothing was changed\n", what, user);
-    } else if (e != ERR_PERM) {
-        return old_identity_fail(what, user, e);
-    }
-    return 1;
-}
-
-int verb_senders_run(struct verb *v, const struct verb_senders_kind *command, int argc, char **argv)
-{
-    const char *path = ctl_option(&argc, argv, "--file");
-    if (argc == 0 || (argc == 1 && path == NULL)) {
-        return CTL_USAGE;
-    }
-    const struct old_items items = {command->what, import_item_sender, argv + 1, (size_t)argc - 1, path};
     struct verb_senders given = {.blocked.n = 0};
     SCOPED(import_set_fini) struct import_set set = {.n_bad = 0};
-    import_set_init(&set, &(struct import_options){.stored = command->removes});
-    if (!old_address_check(command->what, argv[0], false) ||
-        !old_items_read(&items, &set, command->allows ? &given.allowed : &given.blocked)) {
-        return 1;
-    }
-    enum err e = verb_change(v, command, argv[0], &given);
-    if (e != OK) {
-        return old_senders_fail(command->what, argv[0], e);
-    }
-    return 0;
+    import_set_init(&set, &(struct import_options){.stored = kind->removes});
+    TRY(verb_items_read(v, "sender", import_item_sender, &set, kind->allows ? &given.allowed : &given.blocked));
+    TRY(verb_account_find(v, verb_text(v, "user"), &account));
+    return verb_senders_change(v, account->name, kind->edit, &given);
 }

@@ -4,8 +4,6 @@
 
 #include "deploy/program/verbs/directory/set.h"
 
-#define VERB_SENDERS_ARGS "USER [ADDRESS|@DOMAIN...] [--file FILE]"
-
 struct verb_senders {
     struct verb_set blocked, allowed;
 };
@@ -13,7 +11,7 @@ struct verb_senders {
 /* user: as it is stored. Both lists are empty if there are none. */
 MUST_CHECK enum err verb_senders_get(struct verb *v, const char *user, struct verb_senders *out);
 
-/* Changes the lists by what a command was given. ERR_PERM: it has printed why not. */
+/* Changes the lists by what a verb was given. */
 typedef enum err (*verb_senders_edit)(struct verb *v, const struct verb_senders *given, struct verb_senders *io);
 /* Puts the given entries on their lists, and takes them off the other ones. */
 MUST_CHECK enum err verb_senders_put(struct verb *v, const struct verb_senders *given, struct verb_senders *io);
@@ -23,12 +21,20 @@ MUST_CHECK enum err verb_senders_add_new(struct verb *v, const struct verb_sende
 MUST_CHECK enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit,
                                         const struct verb_senders *given);
 
+/* --- for `sender allow`, `block` and `remove` --- */
+
+extern const struct verb_param verb_senders_params[];
+#define VERB_SENDERS_TOO_LARGE                                                                                         \
+    {                                                                                                                  \
+        ERR_LIMIT, "a user's lists have 64 KiB at most; nothing was changed"                                           \
+    }
+
 struct verb_senders_kind {
-    const char *what;
     verb_senders_edit edit;
     bool allows; /* the entries are given as allowed ones, not as blocked ones */
     bool removes;
 };
-int verb_senders_run(struct verb *v, const struct verb_senders_kind *command, int argc, char **argv);
+
+MUST_CHECK enum err verb_senders_run(struct verb *v, const struct verb_senders_kind *kind);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SENDERS_H */

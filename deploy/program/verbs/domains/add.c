@@ -38,8 +38,8 @@ static enum err first_keys(struct verb *v, struct verb_dkim *d, void *user)
 static enum err keys_add(struct verb *v, const char *domain)
 {
     struct verb_dkim d;
-    enum err e = ERR_UNAVAILABLE;
-    if (verb_dkim_open(v, v->name, domain, &d)) {
+    enum err e = verb_dkim_open(v, domain, &d);
+    if (e == OK) {
         e = verb_dkim_change(v, &d, first_keys, NULL);
     }
     if (e == ERR_UNSUPPORTED) {

@@ -1,18 +1,25 @@
 #include "deploy/program/verbs/domains/dkim.h"
 
-#include <stdio.h>
-
-#include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/domains/zone.h"
 #include "proto/base/calendar.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 #include "proto/message/domain_name.h"
+
+const struct verb_cell verb_dkim_key_cells[] = {
+    {"domain", CELL_TEXT, "whose key it is"},
+    {"selector", CELL_TEXT, "its name in DNS"},
+    {"algorithm", CELL_TEXT, "rsa or ed25519"},
+    {"state", CELL_TEXT, "pending, signing, retired or expired"},
+    {"note", CELL_TEXT, "what to do next, or since when it signs", .only = FORMS_TEXT},
+    {"sign_from", CELL_TIME, "when it began to sign; 0: not yet", .only = FORM_JSON},
+    {"sign_until", CELL_TIME, "when it stopped; 0: not yet", .only = FORM_JSON},
+    {"publish_until", CELL_TIME, "until when DNS must have it after that", .only = FORM_JSON},
+    {NULL},
+};
 
 enum err verb_dns_name(struct verb *v, const char *name, const char **out)
 {
@@ -38,7 +45,7 @@ static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim
     Pb__Setting *setting = NULL;
     TRY(verb_domain_find(v, domain, &d->stored));
     if (verb_dns_name(v, d->stored, &d->domain) != OK) {
-        return verb_dkim_refuse(d, "DNS can have no such name");
+        return verb_fail_on(v, ERR_INVAL, "domain", d->stored, "DNS can have no such name");
     }
     enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, &setting);
     if (e != ERR_UNSUPPORTED) { /* an older node has no keys */
@@ -48,17 +55,11 @@ static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim
     return OK;
 }
 
-bool verb_dkim_open(struct verb *v, const char *what, const char *domain, struct verb_dkim *out)
+enum err verb_dkim_open(struct verb *v, const char *domain, struct verb_dkim *out)
 {
-    *out = (struct verb_dkim){.what = what, .stored = domain, .now_s = clock_wall_s(clock_system())};
-    if (!old_domain_check(what, domain)) {
-        return false;
-    }
+    *out = (struct verb_dkim){.stored = domain, .now_s = clock_wall_s(clock_system())};
     enum err e = domain_read(v, domain, out);
-    if (e != OK) {
-        verb_dkim_fail(out, e);
-    }
-    return e == OK;
+    return verb_report(v, e, out->stored);
 }
 
 struct ring_change {
@@ -95,34 +96,12 @@ enum err verb_dkim_change(struct verb *v, struct verb_dkim *d, verb_dkim_edit ed
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, ring_edit, &change);
 }
 
-int verb_dkim_fail(const struct verb_dkim *d, enum err e)
-{
-    const char *why = d->refusal;
-    if (e == ERR_NOTFOUND) {
-        why = VERB_NO_SUCH_DOMAIN;
-    } else if (e == ERR_EXISTS) {
-        why = "another key has this selector (see `pillarbox ctl dkim list`)";
-    } else if (e == ERR_LIMIT) {
-        why = "the domain has too many keys, more than 64 KiB of them (see `pillarbox ctl dkim remove`)";
-    }
-    if (why == NULL) {
-        return old_setting_fail(d->what, d->stored, e);
-    }
-    fprintf(stderr, "pillarbox ctl: %s %s: %s\n", d->what, d->stored, why);
-    return 1;
-}
-
-enum err verb_dkim_refuse(struct verb_dkim *d, const char *why)
-{
-    d->refusal = why;
-    return ERR_PERM;
-}
-
-enum err verb_dkim_find(struct verb_dkim *d, const char *selector, Pb__DkimKey **out)
+enum err verb_dkim_find(struct verb *v, struct verb_dkim *d, const char *selector, Pb__DkimKey **out)
 {
     *out = dkim_ring_find(&d->ring, selector);
     if (*out == NULL) {
-        return verb_dkim_refuse(d, "no key has this selector (see `pillarbox ctl dkim list`)");
+        return verb_fail_on(v, ERR_NOTFOUND, "selector", d->stored,
+                            "no key has this selector (see `pillarbox ctl dkim list`)");
     }
     return OK;
 }
@@ -163,23 +142,20 @@ enum err verb_dkim_generate(struct verb *v, struct verb_dkim *d)
     return generate_one(v, d, PB__DKIM_KEY__ALGORITHM__ED25519);
 }
 
-int verb_dkim_print_pending(struct verb *v, const struct verb_dkim *d)
+enum err verb_dkim_pending_rows(struct verb *v, const struct verb_dkim *d)
 {
     if (dkim_ring_count(&d->ring, DKIM_PENDING, d->now_s) > 0) {
-        printf("; When DNS has these records, `pillarbox ctl dkim activate %s` lets the keys sign.\n", d->domain);
+        verb_say(v, "; When DNS has these records, `pillarbox ctl dkim activate %s` lets the keys sign.", d->domain);
     }
     for (size_t i = 0; i < d->ring.n_keys; i++) {
         struct zone_record r;
-        if (dkim_state_of(d->ring.keys[i], d->now_s) != DKIM_PENDING) {
-            continue;
+        if (dkim_state_of(d->ring.keys[i], d->now_s) == DKIM_PENDING) {
+            TRY(zone_dkim_record(d->domain, d->ring.keys[i], &v->arena, &r));
+            TRY(verb_zone_say(v, &r));
+            verb_zone_row(v, &r, NULL);
         }
-        enum err e = zone_dkim_record(d->domain, d->ring.keys[i], &v->arena, &r);
-        if (e != OK) {
-            return verb_dkim_fail(d, e);
-        }
-        verb_zone_print_record(&r);
     }
-    return 0;
+    return OK;
 }
 
 static const char *key_note(struct verb *v, const Pb__DkimKey *key, enum dkim_state state)
@@ -200,16 +176,14 @@ static const char *key_note(struct verb *v, const Pb__DkimKey *key, enum dkim_st
     return "delete its record, then `dkim remove`";
 }
 
-void verb_dkim_print_keys(struct verb *v, const char *domain, const Pb__DkimKeys *ring, int64_t now_s)
+void verb_dkim_key_rows(struct verb *v, const char *domain, const Pb__DkimKeys *ring, int64_t now_s)
 {
     for (size_t i = 0; i < ring->n_keys; i++) {
         const Pb__DkimKey *key = ring->keys[i];
         enum dkim_state state = dkim_state_of(key, now_s);
-        CTL_ROW(v, {CTL_TEXT("domain", domain)}, {CTL_TEXT("selector", key->selector)},
-                {CTL_TEXT("algorithm", dkim_key_type(key))}, {CTL_TEXT("state", dkim_state_name(state))},
-                {CTL_TEXT("note", key_note(v, key, state)), .only = CTL_LINES | CTL_TABLE},
-                {CTL_TIME("sign_from", key->sign_from_s), .only = CTL_JSON},
-                {CTL_TIME("sign_until", key->sign_until_s), .only = CTL_JSON},
-                {CTL_TIME("publish_until", key->publish_until_s), .only = CTL_JSON});
+        VERB_ROW(v, {"domain", .text = domain}, {"selector", .text = key->selector},
+                 {"algorithm", .text = dkim_key_type(key)}, {"state", .text = dkim_state_name(state)},
+                 {"note", .text = key_note(v, key, state)}, {"sign_from", .seconds = key->sign_from_s},
+                 {"sign_until", .seconds = key->sign_until_s}, {"publish_until", .seconds = key->publish_until_s});
     }
 }

@@ -1,5 +1,5 @@
-/* The public host name, ports and SPF terms for commands. Each is the first that is not empty of: what the operator has
- * set, what the frontends have written, and the key of the configuration that ctl has. For
+/* The public host name, ports and SPF terms. Each is the first that is not empty of: what the operator has
+ * set, what the frontends have written, and the key of the caller's configuration. For
  * relay.smarthost, which has no verb, that key is first. */
 #ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_PUBLIC_H
 #define DEPLOY_PROGRAM_VERBS_DOMAINS_PUBLIC_H

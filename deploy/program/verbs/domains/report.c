@@ -1,6 +1,6 @@
 #include "deploy/program/verbs/domains/report.h"
 
-/* verb_call puts replies into ctl's own arena, so the reader's takes its place for the call. */
+/* verb_call puts replies into the verb's arena, so the reader's takes its place for the call. */
 static enum err call_directory(void *user, enum method method, const ProtobufCMessage *request, struct arena *arena,
                                ProtobufCMessage **out_reply)
 {

@@ -1,4 +1,4 @@
-/* How the commands for reports read the directory. */
+/* How the `report` verbs read the directory. */
 #ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_REPORT_H
 #define DEPLOY_PROGRAM_VERBS_DOMAINS_REPORT_H
 

@@ -2,21 +2,22 @@
 
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/routing.h"
 #include "proto/base/scope.h"
 
 #define STRING_BYTES_MAX 255 /* of each string of a TXT record */
 #define TARGET_BYTES 300     /* two numbers and a name */
 
-/* Our texts have no quotes or backslashes. */
-static void print_strings(struct slice text)
-{
-    for (size_t at = 0; at < text.n; at += STRING_BYTES_MAX) {
-        struct slice part = slice_sub(text, at, at + STRING_BYTES_MAX);
-        printf(" \"%.*s\"", (int)part.n, (const char *)part.p);
-    }
-}
+const struct verb_cell verb_zone_cells[] = {
+    {"purpose", CELL_TEXT, "MX, SPF, DKIM and so on"},
+    {"name", CELL_TEXT, "the record's owner"},
+    {"type", CELL_TEXT, "its type"},
+    {"value", CELL_TEXT, "its data; no value if it is left out"},
+    {"note", CELL_TEXT, "advice, or why it is left out"},
+    {"status", CELL_TEXT, "of a check: how it compares with DNS"},
+    {"reason", CELL_TEXT, "of a check: what is wrong"},
+    {NULL},
+};
 
 /* Of an MX or SRV record. */
 static const char *target_text(const struct zone_record *r, char out[TARGET_BYTES])
@@ -29,44 +30,30 @@ static const char *target_text(const struct zone_record *r, char out[TARGET_BYTE
     return out;
 }
 
-void verb_zone_print_record(const struct zone_record *r)
+/* Our texts have no quotes or backslashes. */
+static enum err data_describe(const void *of, struct buf *out)
 {
+    const struct zone_record *r = of;
+    const struct slice text = slice_str(r->value);
     char target[TARGET_BYTES];
-    printf("%s. IN %s", r->name, zone_type_name(r->type));
-    if (r->type == DNS_TXT) {
-        print_strings(slice_str(r->value));
-    } else {
-        printf(" %s", target_text(r, target));
+    if (r->type != DNS_TXT) {
+        return buf_append_str(out, target_text(r, target));
     }
-    putchar('\n');
+    for (size_t at = 0; at < text.n; at += STRING_BYTES_MAX) {
+        const struct slice string = slice_sub(text, at, at + STRING_BYTES_MAX);
+        TRY(buf_printf(out, " \"%.*s\"", (int)string.n, (const char *)string.p));
+    }
+    return OK;
 }
 
-static void print_note(const struct zone_record *r)
+enum err verb_zone_say(struct verb *v, const struct zone_record *r)
 {
-    printf("; %s", zone_purpose_name(r->purpose));
-    if (r->value == NULL) {
-        fputs(", left out", stdout);
+    const char *data = verb_text_of(&v->arena, data_describe, r);
+    if (data == NULL) {
+        return ERR_NOMEM;
     }
-    if (r->note != NULL) {
-        printf(": %s", r->note);
-    }
-    putchar('\n');
-}
-
-void verb_zone_print(const struct zone *z)
-{
-    for (size_t i = 0; i < z->n; i++) {
-        const struct zone_record *r = &z->records[i];
-        if (i > 0 && r->purpose != r[-1].purpose) {
-            putchar('\n');
-        }
-        if (i == 0 || r->purpose != r[-1].purpose || !slice_eq_str(slice_str(r->note), r[-1].note)) {
-            print_note(r);
-        }
-        if (r->value != NULL) {
-            verb_zone_print_record(r);
-        }
-    }
+    verb_say(v, "%s. IN %s %s", r->name, zone_type_name(r->type), data);
+    return OK;
 }
 
 static const char *or_empty(const char *text)
@@ -77,53 +64,44 @@ static const char *or_empty(const char *text)
     return text;
 }
 
-static void record_row(struct verb *v, const struct zone_record *r, const struct zone_verdict *verdict)
+void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zone_verdict *verdict)
 {
     char target[TARGET_BYTES];
     const char *value = r->value;
     if (value != NULL && r->type != DNS_TXT) {
         value = target_text(r, target);
     }
-    struct ctl_cell cells[7] = {{CTL_TEXT("purpose", zone_purpose_name(r->purpose))},
-                                {CTL_TEXT("name", or_empty(r->name))},
-                                {CTL_TEXT("type", zone_type_name(r->type))},
-                                {CTL_TEXT("value", value)},
-                                {CTL_TEXT("note", or_empty(r->note))}};
+    struct verb_value row[7] = {{"purpose", .text = zone_purpose_name(r->purpose)},
+                                {"name", .text = or_empty(r->name)},
+                                {"type", .text = zone_type_name(r->type)},
+                                {"value", .text = value},
+                                {"note", .text = or_empty(r->note)}};
     size_t n = 5;
     if (verdict != NULL) {
-        cells[n++] = (struct ctl_cell){CTL_TEXT("status", zone_status_name(verdict->status))};
-        cells[n++] = (struct ctl_cell){CTL_TEXT("reason", or_empty(verdict->why))};
+        row[n++] = (struct verb_value){"status", .text = zone_status_name(verdict->status)};
+        row[n++] = (struct verb_value){"reason", .text = or_empty(verdict->why)};
     }
-    ctl_out_row(v, cells, n);
+    verb_row(v, row, n);
 }
 
-void verb_zone_print_json(struct verb *v, const struct zone *z, const struct zone_verdict *verdicts)
-{
-    ctl_out_list(v, NULL);
-    for (size_t i = 0; i < z->n; i++) {
-        record_row(v, &z->records[i], verdicts != NULL ? &verdicts[i] : NULL);
-    }
-    ctl_out_end(v);
-}
-
-static enum err ask_resolver(void *user, const char *name, enum dns_type type, struct arena *arena,
-                             struct dns_answer *out)
+static enum err resolver_lookup(void *user, const char *name, enum dns_type type, struct arena *arena,
+                                struct dns_answer *out)
 {
     return dns_lookup(user, name, type, arena, out);
 }
 
-bool verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out)
+enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out)
 {
     struct dns_config cfg = routing_dns_config(config);
     struct dns *client;
     SCOPED_BUF(why, 4096);
     enum err e = dns_open(&cfg, &client, &why);
     if (e != OK) {
-        old_fail_why("DNS", buf_slice(&why), e);
-        return false;
+        const struct slice text = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
+        return verb_fail_plain(v, e, NULL, "DNS: %.*s", (int)text.n, (const char *)text.p);
     }
-    *out = (struct zone_dns){.lookup = ask_resolver, .user = client, .arena = &v->arena};
-    return true;
+    *out = (struct zone_dns){.lookup = resolver_lookup, .user = client, .arena = &v->arena};
+    return OK;
 }
 
 void verb_zone_dns_close(struct zone_dns *dns)

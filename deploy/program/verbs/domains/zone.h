@@ -1,4 +1,4 @@
-/* A domain's DNS records for commands: printed, and looked up. */
+/* A domain's DNS records as results, and their lookup. */
 #ifndef DEPLOY_PROGRAM_VERBS_DOMAINS_ZONE_H
 #define DEPLOY_PROGRAM_VERBS_DOMAINS_ZONE_H
 
@@ -6,14 +6,15 @@
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_check.h"
 
-/* As a zone file has them (RFC 1035, 5.1). Names are absolute, and notes are comments. */
-void verb_zone_print_record(const struct zone_record *r);
-void verb_zone_print(const struct zone *z);
-/* verdicts: one for each record, or NULL. */
-void verb_zone_print_json(struct verb *v, const struct zone *z, const struct zone_verdict *verdicts);
+extern const struct verb_cell verb_zone_cells[];
 
-/* A client of the configuration's resolvers. False: the reason was printed. */
-MUST_CHECK bool verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out);
+/* verdict may be NULL. */
+void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zone_verdict *verdict);
+/* Says the record as a line of a zone file (RFC 1035, 5.1), with an absolute name. */
+MUST_CHECK enum err verb_zone_say(struct verb *v, const struct zone_record *r);
+
+/* A client of the configuration's resolvers. Reports its failure. */
+MUST_CHECK enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out);
 /* Also of a zeroed one. */
 void verb_zone_dns_close(struct zone_dns *dns);
 

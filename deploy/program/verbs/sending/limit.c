@@ -1,19 +1,15 @@
 #include "deploy/program/verbs/sending/limit.h"
 
-#include <stdio.h>
-
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/message/mail_address.h"
 
 const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {
-    [LIMIT_MESSAGES_HOUR] = {"--messages-hour", "messages_hour"},
-    [LIMIT_MESSAGES_DAY] = {"--messages-day", "messages_day"},
-    [LIMIT_RECIPIENTS_HOUR] = {"--recipients-hour", "recipients_hour"},
-    [LIMIT_RECIPIENTS_DAY] = {"--recipients-day", "recipients_day"},
-    [LIMIT_FAILED_PERCENT] = {"--failed-percent", "failed_percent"},
+    [LIMIT_MESSAGES_HOUR] = {"messages_hour", "--messages-hour", "limits.user_messages_hour"},
+    [LIMIT_MESSAGES_DAY] = {"messages_day", "--messages-day", "limits.user_messages_day"},
+    [LIMIT_RECIPIENTS_HOUR] = {"recipients_hour", "--recipients-hour", "limits.user_recipients_hour"},
+    [LIMIT_RECIPIENTS_DAY] = {"recipients_day", "--recipients-day", "limits.user_recipients_day"},
+    [LIMIT_FAILED_PERCENT] = {"failed_percent", "--failed-percent", "limits.user_failed_percent"},
 };
 
 static enum err subject_find(struct verb *v, const char *name, struct verb_limit_subject *out)
@@ -23,23 +19,20 @@ static enum err subject_find(struct verb *v, const char *name, struct verb_limit
         TRY(verb_account_find(v, name, &out->user));
         out->name = out->user->name;
         out->domain = mail_address_domain(out->name);
-    } else if (strcmp(name, "--all") != 0 && strcmp(name, LIMIT_CLUSTER) != 0) {
+    } else if (strcmp(name, LIMIT_CLUSTER) != 0) {
         TRY(verb_domain_find(v, name, &out->domain));
         out->name = out->domain;
     }
     return OK;
 }
 
-int verb_limit_subject(struct verb *v, const char *what, int argc, char **argv, struct verb_limit_subject *out)
+enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out)
 {
-    if (argc != 1 || (argv[0][0] == '-' && strcmp(argv[0], "--all") != 0)) {
-        return CTL_USAGE;
+    const char *name = verb_given(v, "all") ? LIMIT_CLUSTER : verb_text(v, "name");
+    if (name[0] == '-') {
+        return verb_misuse(v, "name", "it does not begin with a dash");
     }
-    enum err e = subject_find(v, argv[0], out);
-    if (e != OK) {
-        return old_missing(what, argv[0], e, "there is no such user or domain");
-    }
-    return 0;
+    return verb_missing(v, subject_find(v, name, out), name, "there is no such user or domain");
 }
 
 /* What a change is made of. The setting that is written points into it. */
@@ -77,13 +70,13 @@ static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         op->setting->limits = &e->limits;
     }
     const char *before = verb_text_of(&v->arena, limits_describe, op->setting->limits);
-    Pb__LimitValues **part = e->total ? &op->setting->limits->total : &op->setting->limits->each;
-    if (*part == NULL) {
-        *part = &e->values;
+    Pb__LimitValues **values = e->total ? &op->setting->limits->total : &op->setting->limits->each;
+    if (*values == NULL) {
+        *values = &e->values;
     }
     bool changed = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        Pb__LimitValue **value = limit_value(*part, kind);
+        Pb__LimitValue **value = limit_value(*values, kind);
         if (e->edit.named[kind] && *value != e->edit.values[kind]) {
             *value = e->edit.values[kind];
             changed = true;
@@ -92,32 +85,22 @@ static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     if (!changed) {
         return ERR_NOTFOUND;
     }
-    if (pb__limit_values__get_packed_size(*part) == 0) {
-        *part = NULL;
+    if (pb__limit_values__get_packed_size(*values) == 0) {
+        *values = NULL;
     }
     op->remove = op->setting->limits->each == NULL && op->setting->limits->total == NULL;
     verb_audit(v, op->setting->name, before, verb_text_of(&v->arena, limits_describe, op->setting->limits));
     return OK;
 }
 
-int verb_limit_change(struct verb *v, const char *what, int argc, char **argv, const struct verb_limit_edit *edit)
+enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit)
 {
-    struct editing editing = {.edit = *edit, .total = ctl_flag(&argc, argv, "--total")};
-    struct verb_limit_subject subject;
-    int status = verb_limit_subject(v, what, argc, argv, &subject);
-    if (status != 0) {
-        return status;
-    }
+    struct editing editing = {.edit = *edit, .total = verb_given(v, "total")};
+    struct verb_limit_subject subject = {.name = NULL};
+    TRY(verb_limit_subject(v, &subject));
     if (editing.total && subject.user != NULL) {
-        fprintf(stderr, "pillarbox ctl: %s: --total is for a domain or --all\n", what);
-        return CTL_USAGE;
+        return verb_refuse(v, "total", "--total is for a domain or --all");
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_LIMITS, subject.name, limits_edit, &editing);
-    if (e == ERR_NOTFOUND) {
-        return old_missing(what, subject.name, e, "no such limit is set (see `pillarbox ctl limit list`)");
-    }
-    if (e != OK) {
-        return old_setting_fail(what, subject.name, e);
-    }
-    return 0;
+    return verb_missing(v, e, subject.name, "no such limit is set (see `pillarbox ctl limit list`)");
 }

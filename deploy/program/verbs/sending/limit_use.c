@@ -2,13 +2,19 @@
 
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/clock.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define LAYERS_MAX 3
-#define ROW_FORMAT "%-5s  %-15s  %10s  %10s  "
+
+const struct verb_cell verb_limit_cells[] = {
+    {"scope", CELL_TEXT, "each: for one user; total: for all users of the domain or cluster together"},
+    {"limit", CELL_TEXT, "what is counted"},
+    {"used", CELL_NUMBER, "how much of it is used"},
+    {"max", CELL_NUMBER, "0: no limit; no value: as the frontends are configured"},
+    {"set_by", CELL_TEXT, "the user, the domain, * or the configuration's key"},
+    {NULL},
+};
 
 /* The cluster, the domain or the user. */
 struct layer {
@@ -17,26 +23,14 @@ struct layer {
     const Pb__ReadSendCountsResult *counts;
 };
 
-struct showing {
-    struct verb *verb;
-    bool padded;                     /* the rows are printed in the columns of ROW_FORMAT */
-    struct layer layers[LAYERS_MAX]; /* from the cluster down to the subject */
-    size_t n_layers;
-    const Pb__ReadSendCountsResult *user; /* NULL when the subject is none */
-};
-
-struct row {
-    const char *scope;
-    enum limit_kind kind;
-    const uint32_t *used; /* NULL: not counted */
-    const uint32_t *most; /* NULL: as the frontends are configured */
-    const char *set_by;
+struct layers {
+    struct layer list[LAYERS_MAX]; /* from the cluster down to the subject */
+    size_t n;
 };
 
 /* user: NULL for a domain and the cluster. */
-static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedTarget *user, struct showing *s)
+static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedTarget *user, struct layer *layer)
 {
-    struct layer *layer = &s->layers[s->n_layers++];
     Pb__ReadSendCounts req = PB__READ_SEND_COUNTS__INIT;
     ProtobufCMessage *reply = NULL;
     Pb__Setting *setting;
@@ -58,50 +52,16 @@ static enum err layer_load(struct verb *v, const char *name, const Pb__ResolvedT
     return OK;
 }
 
-static enum err layers_load(struct verb *v, const struct verb_limit_subject *subject, struct showing *s)
+static enum err layers_load(struct verb *v, const struct verb_limit_subject *subject, struct layers *all)
 {
-    TRY(layer_load(v, LIMIT_CLUSTER, NULL, s));
+    TRY(layer_load(v, LIMIT_CLUSTER, NULL, &all->list[all->n++]));
     if (subject->domain != NULL) {
-        TRY(layer_load(v, subject->domain, NULL, s));
+        TRY(layer_load(v, subject->domain, NULL, &all->list[all->n++]));
     }
     if (subject->user != NULL) {
-        TRY(layer_load(v, subject->name, subject->user, s));
-        s->user = s->layers[LAYERS_MAX - 1].counts;
+        TRY(layer_load(v, subject->name, subject->user, &all->list[all->n++]));
     }
     return OK;
-}
-
-static const char *number_text(const uint32_t *number, const char *absent, char out[16])
-{
-    if (number == NULL) {
-        return absent;
-    }
-    snprintf(out, 16, "%u", *number);
-    return out;
-}
-
-static struct ctl_cell number_cell(const char *name, const uint32_t *number, const char *shown)
-{
-    if (number == NULL) {
-        return (struct ctl_cell){CTL_NUMBER(name, 0), .none = true, .shown = shown};
-    }
-    return (struct ctl_cell){CTL_NUMBER(name, *number), .shown = shown};
-}
-
-static void row_print(struct showing *s, const struct row *r)
-{
-    const char *name = verb_limit_names[r->kind].field;
-    char texts[2][16];
-    const char *used = number_text(r->used, "-", texts[0]);
-    const char *most = r->most != NULL && *r->most == 0 ? "none" : number_text(r->most, "default", texts[1]);
-    if (s->padded) {
-        printf(ROW_FORMAT, r->scope, name, used, most);
-        ctl_text(r->set_by);
-        putchar('\n');
-        return;
-    }
-    CTL_ROW(s->verb, {CTL_TEXT("scope", r->scope)}, {CTL_TEXT("limit", name)}, number_cell("used", r->used, used),
-            number_cell("max", r->most, most), {CTL_TEXT("set_by", r->set_by)});
 }
 
 static const uint32_t *value_of(Pb__LimitValues *values, enum limit_kind kind)
@@ -112,75 +72,76 @@ static const uint32_t *value_of(Pb__LimitValues *values, enum limit_kind kind)
     return &(*limit_value(values, kind))->value;
 }
 
-static void each_row(struct showing *s, enum limit_kind kind)
+/* The lowest layer that has a limit counts. */
+static struct verb_limit_row each_row(const struct layers *all, enum limit_kind kind)
 {
-    char key[64];
-    snprintf(key, sizeof(key), "limits.user_%s", verb_limit_names[kind].field);
-    struct row r = {.scope = "each", .kind = kind, .set_by = key};
-    for (size_t i = 0; i < s->n_layers; i++) {
-        const uint32_t *most = value_of(s->layers[i].limits.each, kind);
-        if (most != NULL) {
-            r.most = most;
-            r.set_by = s->layers[i].name;
+    struct verb_limit_row row = {.scope = "each", .kind = kind, .set_by = verb_limit_names[kind].key};
+    for (size_t i = 0; i < all->n; i++) {
+        const uint32_t *max = value_of(all->list[i].limits.each, kind);
+        if (max != NULL) {
+            row.max = max;
+            row.set_by = all->list[i].name;
         }
     }
-    if (s->user != NULL) {
-        r.used = limit_number(s->user->used, kind);
+    if (all->n == LAYERS_MAX) {
+        row.used = limit_number(all->list[LAYERS_MAX - 1].counts->used, kind);
     }
-    row_print(s, &r);
+    return row;
 }
 
-static void total_rows(struct showing *s, const struct layer *layer)
+static void total_rows_add(const struct layer *layer, struct verb_limit_use *use)
 {
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const uint32_t *most = value_of(layer->limits.total, kind);
-        if (most != NULL && *most != 0) {
-            row_print(s, &(struct row){"total", kind, limit_number(layer->counts->used, kind), most, layer->name});
+        const uint32_t *max = value_of(layer->limits.total, kind);
+        if (max != NULL && *max != 0) {
+            use->rows[use->n_rows++] =
+                (struct verb_limit_row){"total", kind, limit_number(layer->counts->used, kind), max, layer->name};
         }
     }
 }
 
-static void rows_print(struct showing *s)
+enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject, struct verb_limit_use *out)
 {
+    struct layers all = {.n = 0};
+    TRY(layers_load(v, subject, &all));
+    *out = (struct verb_limit_use){.held = subject->user != NULL ? all.list[all.n - 1].counts->held : ""};
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        each_row(s, kind);
+        out->rows[out->n_rows++] = each_row(&all, kind);
     }
-    for (size_t i = s->n_layers; i > 0; i--) {
-        total_rows(s, &s->layers[i - 1]);
+    for (size_t i = all.n; i > 0; i--) {
+        total_rows_add(&all.list[i - 1], out);
     }
-}
-
-static const char *held_why(const struct showing *s)
-{
-    if (s->user == NULL) {
-        return "";
-    }
-    return s->user->held;
-}
-
-enum err verb_limit_print(struct verb *v, const struct verb_limit_subject *subject)
-{
-    struct showing s = {.verb = v};
-    TRY(layers_load(v, subject, &s));
-    const char *held = held_why(&s);
-    CTL_FIELDS(v, {CTL_TEXT("held", held), .only = CTL_LINES | CTL_JSON},
-               {CTL_TEXT("held", held), .only = CTL_TABLE, .optional = true});
-    ctl_out_list(v, "limits");
-    rows_print(&s);
-    ctl_out_end(v);
     return OK;
 }
 
-enum err verb_limit_print_padded(struct verb *v, const struct verb_limit_subject *subject)
+const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16])
 {
-    struct showing s = {.verb = v, .padded = true};
-    TRY(layers_load(v, subject, &s));
-    printf(ROW_FORMAT "SET BY\n", "SCOPE", "LIMIT", "USED", "MAX");
-    rows_print(&s);
-    if (held_why(&s)[0] != '\0') {
-        fputs("the account is held: ", stdout);
-        ctl_text(held_why(&s));
-        putchar('\n');
+    if (row->used == NULL) {
+        return "-";
     }
-    return OK;
+    snprintf(out, 16, "%u", *row->used);
+    return out;
+}
+
+const char *verb_limit_max_text(const struct verb_limit_row *row, char out[16])
+{
+    if (row->max == NULL) {
+        return "default";
+    }
+    snprintf(out, 16, "%u", *row->max);
+    return *row->max == 0 ? "none" : out;
+}
+
+void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use)
+{
+    VERB_FIELDS(v, {"held", .text = use->held, .hidden = use->held[0] == '\0' ? FORM_TABLE : 0});
+    verb_list(v, "limits");
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
+        char max[16];
+        VERB_ROW(v, {"scope", .text = r->scope}, {"limit", .text = verb_limit_names[r->kind].field},
+                 {"used", .number = r->used != NULL ? *r->used : 0, .none = r->used == NULL},
+                 {"max", .number = r->max != NULL ? *r->max : 0, .none = r->max == NULL,
+                  .shown = verb_limit_max_text(r, max)},
+                 {"set_by", .text = r->set_by});
+    }
 }

@@ -4,9 +4,29 @@
 
 #include "deploy/program/verbs/sending/limit.h"
 
-/* Prints the members `held` and `limits` of an object (ctl_out.h). */
-MUST_CHECK enum err verb_limit_print(struct verb *v, const struct verb_limit_subject *subject);
-/* Prints the lines of `limit show`, whose columns have fixed widths. */
-MUST_CHECK enum err verb_limit_print_padded(struct verb *v, const struct verb_limit_subject *subject);
+struct verb_limit_row {
+    const char *scope; /* "each" or "total" */
+    enum limit_kind kind;
+    const uint32_t *used; /* NULL: not counted */
+    const uint32_t *max;  /* NULL: as the frontends are configured */
+    const char *set_by;
+};
+
+/* It points into the arena. */
+struct verb_limit_use {
+    const char *held;                            /* why the user's account is held, or "" */
+    struct verb_limit_row rows[4 * LIMIT_KINDS]; /* each user's, and the totals of the three layers */
+    size_t n_rows;
+};
+
+extern const struct verb_cell verb_limit_cells[];
+
+MUST_CHECK enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *subject,
+                                        struct verb_limit_use *out);
+/* Gives the field "held" and the list "limits". */
+void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use);
+/* A row's numbers for people: "-", "none" and "default" where there is none. */
+const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16]);
+const char *verb_limit_max_text(const struct verb_limit_row *row, char out[16]);
 
 #endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_USE_H */

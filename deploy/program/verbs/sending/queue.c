@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 
@@ -16,27 +15,24 @@ static bool node_is_gone(struct verb *v)
     return v->unanswered && verb_map(v, &map) != OK;
 }
 
-int verb_queue_shards(struct verb *v, const char *what, verb_shard_visit visit, void *user)
+enum err verb_queue_shards(struct verb *v, verb_shard_visit visit, void *user)
 {
     uint32_t shards;
-    enum err e = verb_shards(v, &shards);
-    if (e != OK) {
-        return old_fail(what, "", e);
-    }
-    int status = 0;
+    enum err first = OK;
+    TRY(verb_report(v, verb_shards(v, &shards), NULL));
     for (struct shard_id shard = {1}; shard.v <= shards; shard.v++) {
-        e = visit(v, shard, user);
-        if (e == OK) {
-            continue;
-        }
         char where[32];
         snprintf(where, sizeof(where), "in shard %u", shard.v);
-        status = old_level_fail(what, where, e);
-        if (e == ERR_UNSUPPORTED || node_is_gone(v) || ferror(stdout)) { /* the other shards would fare no better */
-            break;
+        v->reported = OK; /* two shards may fail alike */
+        enum err e = verb_report(v, visit(v, shard, user), where);
+        if (first == OK) {
+            first = e;
+        }
+        if (e == ERR_UNSUPPORTED || (e != OK && (node_is_gone(v) || verb_flush(v) != OK))) {
+            break; /* the other shards would fare no better */
         }
     }
-    return status;
+    return verb_fail_quietly(v, first);
 }
 
 /* --- pages --- */

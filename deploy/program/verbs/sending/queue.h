@@ -1,4 +1,4 @@
-/* What the `queue` commands share: the mail that their options select, and walks over it. A walk needs the memory of
+/* What the `queue` verbs share: the mail that their parameters select, and walks over it. A walk needs the memory of
  * one page: what its visitor gets, and what that allocates in the arena, lasts for the visit. */
 #ifndef DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H
 #define DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H
@@ -7,26 +7,43 @@
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define VERB_QUEUE_STATES (PB__QUEUE_ITEM__STATE__NOTICE + 1)
-#define VERB_QUEUE_FILTERS                                                                                             \
-    "[--from ADDRESS|DOMAIN] [--to ADDRESS] [--domain DOMAIN] [--site SITE] [--state STATE] [--older AGE] "            \
-    "[--accepted-before TIME]"
 #define VERB_QUEUE_NO_MESSAGE "no such mail is in the queue (`pillarbox ctl trace ID` says what became of it)"
 
-/* --- options (queue_filter.c) --- */
+/* --- parameters (queue_filter.c) --- */
 
-/* Reads an id and filters, which must be all arguments that are left. Prints what is wrong, and returns the exit
- * status. */
-int verb_queue_filter(struct verb *v, const char *what, int argc, char **argv, Pb__QueueFilter *out);
+typedef enum err verb_queue_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
+verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check, verb_queue_site_check,
+    verb_queue_state_check, verb_queue_reason_check;
+
+// clang-format off
+#define VERB_QUEUE_FILTER_PARAMS \
+    {"id", PARAM_WORD, PARAM_POSITION, "one message", .check = verb_queue_id_check}, \
+    {"from", PARAM_TEXT, PARAM_OPTION, "its sender", .label = "ADDRESS|DOMAIN", .check = verb_queue_from_check}, \
+    {"to", PARAM_TEXT, PARAM_OPTION, "a recipient", .label = "ADDRESS", .check = verb_queue_to_check}, \
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "the recipients' domain"}, \
+    {"site", PARAM_WORD, PARAM_OPTION, "the site's name or number", .check = verb_queue_site_check}, \
+    {"state", PARAM_CHOICE, PARAM_OPTION, "the parcel's state", .label = "STATE", \
+     .choices = "ready|waiting|sending|held|notice", .check = verb_queue_state_check}, \
+    {"older", PARAM_TIME, PARAM_OPTION, "accepted at least this long ago", .label = "AGE"}, \
+    {"accepted_before", PARAM_TIME, PARAM_OPTION, "accepted before this time", .label = "TIME"}
+#define VERB_QUEUE_REASON_PARAM \
+    {"reason", PARAM_WORD, PARAM_OPTION, "one line for the history", .label = "TEXT", .check = verb_queue_reason_check}
+#define VERB_QUEUE_CHANGE_PARAMS \
+    VERB_QUEUE_FILTER_PARAMS, {"all", PARAM_FLAG, PARAM_OPTION, "all queued mail"}, VERB_QUEUE_REASON_PARAM
+// clang-format on
+
+extern const struct verb_param verb_queue_filter_params[];
+
+/* The mail that VERB_QUEUE_FILTER_PARAMS select. */
+MUST_CHECK enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out);
 bool verb_queue_filter_is_empty(const Pb__QueueFilter *f);
 const char *verb_queue_state_name(Pb__QueueItem__State state);
-/* Takes --reason from the arguments, if it is there. Prints what is wrong with it. */
-MUST_CHECK bool verb_queue_reason(const char *what, int *argc, char **argv, const char **io_reason);
 
 /* --- walks (queue.c) --- */
 
-/* Visits each shard of accounts, also after one has failed. Prints the failures, and returns the exit status. */
+/* Visits each shard of accounts, also after one has failed. Reports each failure, and returns the first. */
 typedef enum err (*verb_shard_visit)(struct verb *v, struct shard_id shard, void *user);
-int verb_queue_shards(struct verb *v, const char *what, verb_shard_visit visit, void *user);
+MUST_CHECK enum err verb_queue_shards(struct verb *v, verb_shard_visit visit, void *user);
 
 /* `page` is the method's result: ReadQueueListResult and ReadQueueStatusResult. */
 typedef enum err (*verb_page_visit)(struct verb *v, struct shard_id shard, const void *page, void *user);
@@ -38,22 +55,25 @@ struct verb_queue_counts {
     uint64_t recipients[VERB_QUEUE_STATES]; /* by state; under ANY all that have still to leave, so without notices */
     uint64_t oldest_ms;                     /* 0: there is nothing */
 };
-
 /* Adds the mail of an account, or with account 0 that of the shard. */
 MUST_CHECK enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_id account,
                                      struct verb_queue_counts *io);
+
 /* Hold an account, and stop a shard's queue. Without a reason (NULL) they release and start. The second resets the
  * arena. */
 MUST_CHECK enum err verb_queue_hold_account(struct verb *v, struct shard_id shard, struct account_id account,
                                             const char *user, const char *reason);
 MUST_CHECK enum err verb_queue_stop_shard(struct verb *v, struct shard_id shard, const char *reason);
 
-/* --- output (queue_print.c) --- */
+/* --- parcels as results (queue_items.c) --- */
 
-/* Prints the parcels that fit, by `print` or, if that is NULL, as a list (ctl_out.h). *out_n: how many. Returns the
- * exit status; the shards that answer are printed in any case. */
-typedef void (*verb_item_print)(const Pb__QueueItem *item, size_t n_before);
-int verb_queue_print(struct verb *v, const char *what, Pb__QueueFilter *filter, verb_item_print print, size_t *out_n);
+extern const struct verb_cell verb_queue_item_cells[];
+
+/* Gives the parcels that the parameters select: by `say` or, if that is NULL, as rows. Those of the shards that answer
+ * are given in any case. *out_n: how many. */
+typedef void (*verb_item_say)(struct verb *v, const Pb__QueueItem *item, size_t n_before);
+MUST_CHECK enum err verb_queue_items(struct verb *v, verb_item_say say, size_t *out_n);
+
 /* "<>" for the null reverse-path. */
 const char *verb_queue_sender(const char *sender);
 /* "mx.example said: 550 5.1.1 ..."; empty for NULL. */
@@ -62,16 +82,22 @@ const char *verb_queue_reply(const Pb__QueueReply *reply, char out[VERB_QUEUE_RE
 const Pb__QueueReply *verb_queue_reply_or_empty(const Pb__QueueReply *reply);
 /* Why it has not left: the reason of its hold, its last reply, or "-". */
 const char *verb_queue_why(const Pb__QueueItem *item, char out[VERB_QUEUE_REPLY_BYTES]);
-void verb_queue_time(uint64_t ms);
+/* In local time. */
+const char *verb_queue_time(uint64_t ms, char out[32]);
 
 /* --- changes (queue_change.c) --- */
 
-/* All of hold, release, retry, drop or bounce. Returns the exit status. */
-int verb_queue_change(struct verb *v, Pb__OpQueueChange__How how, int argc, char **argv);
+#define VERB_QUEUE_CHANGE_USAGE "(ID | FILTER... | --all) [--reason TEXT] [--json]"
+extern const struct verb_param verb_queue_change_params[];
+extern const struct verb_cell verb_queue_change_fields[];
+
+/* All of hold, release, retry, drop or bounce. */
+MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how);
 
 /* --- held accounts (queue_release.c) --- */
 
-/* Releases the held accounts that `from` names: a user, a domain or, when empty, all. Returns the exit status. */
-int verb_queue_release_accounts(struct verb *v, const char *from, uint64_t *out_n);
+/* Releases the held accounts that `from` names: a user, a domain or, when empty, all. Gives the list "released", and
+ * reports its failures. */
+MUST_CHECK enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t *out_n);
 
 #endif /* DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_H */

@@ -1,26 +1,41 @@
-/* The commands that change queued mail: each page of the selection becomes one OpQueueChange. */
+/* The verbs that change queued mail: each page of the selection becomes one OpQueueChange. */
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))
 
+const struct verb_param verb_queue_change_params[] = {
+    VERB_QUEUE_CHANGE_PARAMS,
+    {NULL},
+};
+
+static const struct verb_cell released_cells[] = {
+    {"user", CELL_TEXT, "whose account was held"},
+    {"recipients", CELL_NUMBER, "of its queued mail"},
+    {NULL},
+};
+
+const struct verb_cell verb_queue_change_fields[] = {
+    {"released", CELL_LIST, "the accounts that were released", released_cells, .only = FORM_DATA},
+    {"recipients", CELL_NUMBER, "how many were changed"},
+    {"accounts", CELL_NUMBER, "how many were released"},
+    {"pending", CELL_NUMBER, "parcels that are being sent, and are changed if that attempt fails"},
+    {"busy", CELL_NUMBER, "parcels that are being sent or moved, and were not changed"},
+    {NULL},
+};
+
 static const struct action {
-    const char *command;
     const char *done;
     unsigned states; /* of the parcels that it can change */
 } actions[] = {
-    [PB__OP_QUEUE_CHANGE__HOW__HOLD] = {"queue hold", "held", STATES_OF_MAIL},
-    [PB__OP_QUEUE_CHANGE__HOW__RELEASE] = {"queue release", "released", STATE(HELD) | STATE(SENDING)},
-    [PB__OP_QUEUE_CHANGE__HOW__RETRY] = {"queue retry", "due now", STATE(WAITING) | STATE(NOTICE)},
-    [PB__OP_QUEUE_CHANGE__HOW__DROP] = {"queue drop", "dropped", STATES_OF_MAIL | STATE(NOTICE)},
-    [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {"queue bounce", "bounced", STATES_OF_MAIL},
+    [PB__OP_QUEUE_CHANGE__HOW__HOLD] = {"held", STATES_OF_MAIL},
+    [PB__OP_QUEUE_CHANGE__HOW__RELEASE] = {"released", STATE(HELD) | STATE(SENDING)},
+    [PB__OP_QUEUE_CHANGE__HOW__RETRY] = {"due now", STATE(WAITING) | STATE(NOTICE)},
+    [PB__OP_QUEUE_CHANGE__HOW__DROP] = {"dropped", STATES_OF_MAIL | STATE(NOTICE)},
+    [PB__OP_QUEUE_CHANGE__HOW__BOUNCE] = {"bounced", STATES_OF_MAIL},
 };
 
 struct change {
@@ -120,92 +135,76 @@ static bool releases_accounts(const struct change *ch)
     return ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE && verb_queue_filter_is_empty(&rest);
 }
 
-static void change_print(struct verb *v, const struct change *ch)
+static void change_give(struct verb *v, const struct change *ch)
 {
-    if (ctl_out_form(v) == CTL_JSON) {
-        ctl_out_object(v);
-        CTL_FIELDS(v, {CTL_NUMBER("recipients", ch->recipients)}, {CTL_NUMBER("accounts", ch->accounts)},
-                   {CTL_NUMBER("pending", ch->pending)}, {CTL_NUMBER("busy", ch->busy)});
-        ctl_out_end(v);
-        return;
-    }
+    VERB_FIELDS(v, {"recipients", .number = ch->recipients}, {"accounts", .number = ch->accounts},
+                {"pending", .number = ch->pending}, {"busy", .number = ch->busy});
+    verb_end(v);
     if (ch->recipients > 0 || ch->accounts == 0) {
-        printf("recipients %s: %" PRIu64 "\n", ch->action->done, ch->recipients);
+        verb_say(v, "recipients %s: %" PRIu64, ch->action->done, ch->recipients);
     }
     if (ch->pending > 0) {
-        printf("parcels that are being sent, and are %s if that attempt fails: %" PRIu64 "\n", ch->action->done,
-               ch->pending);
+        verb_say(v, "parcels that are being sent, and are %s if that attempt fails: %" PRIu64, ch->action->done,
+                 ch->pending);
     }
 }
 
-/* Says what is left to do, and returns the exit status. */
-static int change_advise(const struct change *ch)
+/* Says what is left to do. */
+static enum err change_advise(struct verb *v, const struct change *ch)
 {
-    const char *what = ch->action->command;
-    bool wants_sending = ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
-    bool by_id = ch->filter.id[0] != '\0';
-    if (by_id && !ch->found) {
-        return old_missing(what, ch->filter.id, ERR_NOTFOUND, VERB_QUEUE_NO_MESSAGE);
+    const bool wants_sending =
+        ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
+    if (verb_given(v, "id") && !ch->found) {
+        return verb_missing(v, ERR_NOTFOUND, ch->filter.id, VERB_QUEUE_NO_MESSAGE);
     }
     if (ch->met_held_account) {
-        fprintf(stderr,
-                "pillarbox ctl: %s: a held account stays held, and sends nothing until `pillarbox ctl queue release "
-                "--from USER` (`pillarbox ctl queue status` names it)\n",
-                what);
+        verb_warn(v, "a held account stays held, and sends nothing until `pillarbox ctl queue release --from USER` "
+                     "(`pillarbox ctl queue status` names it)");
     }
     if (ch->busy > 0) {
-        fprintf(stderr,
-                "pillarbox ctl: %s: %" PRIu64
-                " parcels are being sent or moved, and were not changed: repeat the command\n",
-                what, ch->busy);
+        return verb_fail(v, ERR_LOCKED, NULL,
+                         "%" PRIu64 " parcels are being sent or moved, and were not changed: repeat the command",
+                         ch->busy);
     }
-    return ch->busy > 0 || (ch->met_held_account && wants_sending);
-}
-
-struct words {
-    int argc;
-    char **argv;
-};
-
-static enum err words_describe(const void *of, struct buf *out)
-{
-    const struct words *w = of;
-    for (int i = 0; i < w->argc; i++) {
-        TRY(buf_printf(out, " %s", w->argv[i]));
+    if (ch->met_held_account && wants_sending) {
+        return verb_fail_quietly(v, ERR_LOCKED);
     }
     return OK;
 }
 
-static int change_read(struct verb *v, int argc, char **argv, struct change *ch)
+/* The audit log has the selection as ctl takes it: "--to a@example.org --older 1h". */
+static enum err selection_describe(const void *of, struct buf *out)
 {
-    const char *what = ch->action->command;
-    if (!verb_queue_reason(what, &argc, argv, &ch->reason)) {
-        return CTL_USAGE;
+    const struct verb *v = of;
+    for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
+        if (strcmp(arg->name, "reason") == 0) {
+            continue;
+        }
+        if (strcmp(arg->name, "id") != 0) {
+            TRY(buf_printf(out, " --%s", strcmp(arg->name, "accepted_before") == 0 ? "accepted-before" : arg->name));
+        }
+        if (arg->text != NULL) {
+            TRY(buf_printf(out, " %s", arg->text));
+        }
     }
-    ch->selection = verb_text_of(&v->arena, words_describe, &(struct words){argc, argv});
-    bool all = ctl_flag(&argc, argv, "--all");
-    int status = verb_queue_filter(v, what, argc, argv, &ch->filter);
-    if (status == 0 && all != verb_queue_filter_is_empty(&ch->filter)) {
-        fprintf(stderr, "pillarbox ctl: %s: say which mail: by an id or filters, or else by --all\n", what);
-        return CTL_USAGE;
-    }
-    return status;
+    return OK;
 }
 
-int verb_queue_change(struct verb *v, Pb__OpQueueChange__How how, int argc, char **argv)
+enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
 {
-    struct change ch = {.how = how, .action = &actions[how]};
-    int status = change_read(v, argc, argv, &ch);
-    if (status != 0) {
-        return status;
+    struct change ch = {.how = how, .action = &actions[how], .reason = verb_text(v, "reason")};
+    enum err released = OK;
+    ch.selection = verb_text_of(&v->arena, selection_describe, v);
+    TRY(verb_queue_filter(v, &ch.filter));
+    if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
+        return verb_refuse(v, "all", "say which mail: by an id or filters, or else by --all");
     }
     if (releases_accounts(&ch)) {
-        status = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);
+        released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);
     }
-    status |= verb_queue_shards(v, ch.action->command, change_shard, &ch);
-    change_print(v, &ch);
-    if (status != 0) {
-        return status;
-    }
-    return change_advise(&ch);
+    const enum err changed = verb_queue_shards(v, change_shard, &ch);
+    change_give(v, &ch);
+    TRY(changed);
+    TRY(verb_fail_quietly(v, released));
+    return change_advise(v, &ch);
 }

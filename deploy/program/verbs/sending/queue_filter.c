@@ -1,13 +1,9 @@
-/* The options that select queued mail. A value that cannot be read is refused, since a filter that is left out selects
- * more. */
-#include <stdio.h>
+/* The parameters that select queued mail. A value that cannot be read is refused, since a filter that is left out
+ * selects more. */
 #include <stdlib.h>
 
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
-#include "deploy/program/local_time.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
@@ -21,94 +17,89 @@ const char *verb_queue_state_name(Pb__QueueItem__State state)
     return names[(unsigned)state < VERB_QUEUE_STATES ? state : 0];
 }
 
-static bool refuse_option(const char *what, const char *problem)
+enum err verb_queue_id_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    fprintf(stderr, "pillarbox ctl: %s: %s\n", what, problem);
-    return false;
-}
-
-static bool from_option(const char *what, char *value, Pb__QueueFilter *f)
-{
-    f->from = value + mail_address_is_whole_domain(value);
-    if (mail_address_has_at(slice_str(f->from))) {
-        return old_address_check(what, value, false);
+    (void)out;
+    if (text[0] == '\0' || text[0] == '-') {
+        return verb_misuse(v, p->name, "it is a message's id");
     }
-    return old_domain_check(what, f->from);
-}
-
-static bool to_option(const char *what, char *value, Pb__QueueFilter *f)
-{
-    f->to = value;
-    return (mail_address_has_at(slice_str(value)) && !mail_address_is_whole_domain(value)) ||
-           refuse_option(what, "--to takes an address, and --domain a domain");
-}
-
-static bool domain_option(const char *what, char *value, Pb__QueueFilter *f)
-{
-    f->domain = value;
-    return old_domain_check(what, value);
-}
-
-static bool site_option(const char *what, char *value, Pb__QueueFilter *f)
-{
-    if (strlen(value) == SITE_DIGITS && strspn(value, "0123456789abcdef") == SITE_DIGITS) {
-        f->site = strtoull(value, NULL, 16);
-    } else if (value[0] != '\0') {
-        f->site = queue_site_of(slice_str(value));
+    if (mail_address_has_at(slice_str(text))) {
+        return verb_refuse(v, p->name, "an address needs --from or --to before it");
     }
-    return f->site != 0 || refuse_option(what, "--site takes a site's name, or its number as `queue show` prints it");
+    return OK;
 }
 
-static bool state_option(const char *what, char *value, Pb__QueueFilter *f)
+/* A domain may have "@" before it. */
+enum err verb_queue_from_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    for (f->state = PB__QUEUE_ITEM__STATE__READY; f->state < VERB_QUEUE_STATES; f->state++) {
-        if (slice_ieq_str(slice_str(value), verb_queue_state_name(f->state))) {
-            return true;
+    const char *bare = text + mail_address_is_whole_domain(text);
+    if (mail_address_has_at(slice_str(bare))) {
+        return verb_type_check(v, &(struct verb_param){p->name, PARAM_ADDRESS, PARAM_STRICT}, text, out);
+    }
+    return verb_type_check(v, &(struct verb_param){p->name, PARAM_DOMAIN, PARAM_STRICT}, bare, out);
+}
+
+enum err verb_queue_to_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!mail_address_has_at(slice_str(text)) || mail_address_is_whole_domain(text)) {
+        return verb_refuse(v, p->name, "--to takes an address, and --domain a domain");
+    }
+    return OK;
+}
+
+enum err verb_queue_site_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_site)
+{
+    if (strlen(text) == SITE_DIGITS && strspn(text, "0123456789abcdef") == SITE_DIGITS) {
+        *out_site = strtoull(text, NULL, 16);
+    } else if (text[0] != '\0') {
+        *out_site = queue_site_of(slice_str(text));
+    }
+    if (*out_site == 0) {
+        return verb_refuse(v, p->name, "--site takes a site's name, or its number as `queue show` prints it");
+    }
+    return OK;
+}
+
+enum err verb_queue_state_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_state)
+{
+    for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < VERB_QUEUE_STATES; state++) {
+        if (slice_ieq_str(slice_str(text), verb_queue_state_name(state))) {
+            *out_state = state;
+            return OK;
         }
     }
-    return refuse_option(what, "--state takes ready, waiting, sending, held or notice");
+    return verb_refuse(v, p->name, "--state takes ready, waiting, sending, held or notice");
 }
 
-static bool before_option(const char *what, char *value, Pb__QueueFilter *f)
+enum err verb_queue_reason_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    uint64_t ms;
-    if (!old_time_option(what, value, &ms)) {
-        return false;
+    enum utf8_stop stop;
+    const size_t bytes = utf8_valid_bytes(slice_str(text), &stop);
+    (void)out;
+    if (stop != UTF8_END || bytes == 0 || text[0] == '-' || bytes > QUEUE_REPLY_BYTES_MAX || !verb_printable(text)) {
+        return verb_refuse(v, p->name, "--reason takes one line of up to 500 bytes of UTF-8");
     }
-    if (f->accepted_before_ms == 0 || ms < f->accepted_before_ms) {
-        f->accepted_before_ms = u64_max(ms, 1); /* 0 would mean any time */
-    }
-    return true;
+    return OK;
 }
 
-static bool options_read(const char *what, int argc, char **argv, Pb__QueueFilter *f)
+const struct verb_param verb_queue_filter_params[] = {
+    VERB_QUEUE_FILTER_PARAMS,
+    {NULL},
+};
+
+static char *text_or_empty(const struct verb *v, const char *name)
 {
-    static const struct {
-        const char *name;
-        bool (*read)(const char *what, char *value, Pb__QueueFilter *f);
-    } options[] = {
-        {"--from", from_option},
-        {"--to", to_option},
-        {"--domain", domain_option},
-        {"--site", site_option},
-        {"--state", state_option},
-        {"--older", before_option},
-        {"--accepted-before", before_option},
-    };
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        const char *value = ctl_option(&argc, argv, options[i].name);
-        if (value != NULL && !options[i].read(what, (char *)(uintptr_t)value, f)) {
-            return false;
-        }
+    return (char *)(uintptr_t)(verb_given(v, name) ? verb_text(v, name) : "");
+}
+
+/* The earlier time counts. */
+static void time_take(const struct verb *v, const char *name, Pb__QueueFilter *f)
+{
+    const uint64_t ms = u64_max(verb_number(v, name), 1); /* 0 would mean any time */
+    if (verb_given(v, name) && (f->accepted_before_ms == 0 || ms < f->accepted_before_ms)) {
+        f->accepted_before_ms = ms;
     }
-    if (argc == 0) {
-        return true;
-    }
-    f->id = argv[0];
-    if (argc > 1 || f->id[0] == '\0' || f->id[0] == '-') {
-        return false;
-    }
-    return !mail_address_has_at(slice_str(f->id)) || refuse_option(what, "an address needs --from or --to before it");
 }
 
 /* Our domains as the directory spells them, and other domains as DNS does. */
@@ -133,36 +124,22 @@ static enum err domains_spell(struct verb *v, Pb__QueueFilter *f)
     return OK;
 }
 
-int verb_queue_filter(struct verb *v, const char *what, int argc, char **argv, Pb__QueueFilter *out)
+enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
 {
     pb__queue_filter__init(out);
-    if (!options_read(what, argc, argv, out)) {
-        return CTL_USAGE;
-    }
-    enum err e = domains_spell(v, out);
-    if (e != OK) {
-        return old_fail(what, "", e);
-    }
-    return 0;
+    out->id = text_or_empty(v, "id");
+    out->from = text_or_empty(v, "from");
+    out->from += mail_address_is_whole_domain(out->from);
+    out->to = text_or_empty(v, "to");
+    out->domain = text_or_empty(v, "domain");
+    out->site = verb_number(v, "site");
+    out->state = (Pb__QueueItem__State)verb_number(v, "state");
+    time_take(v, "older", out);
+    time_take(v, "accepted_before", out);
+    return domains_spell(v, out);
 }
 
 bool verb_queue_filter_is_empty(const Pb__QueueFilter *f)
 {
     return pb__queue_filter__get_packed_size(f) == 0;
-}
-
-bool verb_queue_reason(const char *what, int *argc, char **argv, const char **io_reason)
-{
-    const char *reason = ctl_option(argc, argv, "--reason");
-    if (reason == NULL) {
-        return true;
-    }
-    enum utf8_stop stop;
-    size_t bytes = utf8_valid_bytes(slice_str(reason), &stop);
-    if (stop != UTF8_END || bytes == 0 || reason[0] == '-' || bytes > QUEUE_REPLY_BYTES_MAX ||
-        !verb_printable(reason)) {
-        return refuse_option(what, "--reason takes one line of up to 500 bytes of UTF-8");
-    }
-    *io_reason = reason;
-    return true;
 }

@@ -1,21 +1,41 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/sending/queue.h"
 #include "storage/queue/queue_filter.h"
+
+const struct verb_cell verb_queue_item_cells[] = {
+    {"id", CELL_TEXT, "the message's id"},
+    {"accepted", CELL_TIME_MS, "when it was accepted"},
+    {"state", CELL_TEXT, "ready, waiting, sending, held or notice"},
+    {"size", CELL_BYTES, "of the message"},
+    {"from", CELL_TEXT, "the sender; empty for the null reverse-path"},
+    {"to", CELL_TEXTS, "the parcel's recipients"},
+    {"why", CELL_TEXT, "the reason of its hold, or its last reply", .only = FORM_TABLE},
+    {"user", CELL_TEXT, "whose account it is in", .only = FORM_JSON},
+    {"domain", CELL_TEXT, "of the recipients", .only = FORM_JSON},
+    {"site", CELL_TEXT, "the number of the site that it waits for", .only = FORM_JSON},
+    {"attempts", CELL_NUMBER, "so far", .only = FORM_JSON},
+    {"due", CELL_TIME_MS, "the next attempt", .only = FORM_JSON},
+    {"expires", CELL_TIME_MS, "when it is given up", .only = FORM_JSON},
+    {"host", CELL_TEXT, "of the last attempt", .only = FORM_JSON},
+    {"status", CELL_TEXT, "its enhanced status code", .only = FORM_JSON},
+    {"reply", CELL_TEXT, "its reply", .only = FORM_JSON},
+    {"held", CELL_TEXT, "why it is held; empty if it is not", .only = FORM_JSON},
+    {"account_held", CELL_BOOL, "whether the hold is that of the whole account", .only = FORM_JSON},
+    {NULL},
+};
 
 const char *verb_queue_sender(const char *sender)
 {
     return sender[0] != '\0' ? sender : "<>";
 }
 
-void verb_queue_time(uint64_t ms)
+const char *verb_queue_time(uint64_t ms, char out[32])
 {
-    char text[32];
-    local_time_format((int64_t)(ms / 1000), text);
-    fputs(text, stdout);
+    local_time_format((int64_t)(ms / 1000), out);
+    return out;
 }
 
 const char *verb_queue_reply(const Pb__QueueReply *reply, char out[VERB_QUEUE_REPLY_BYTES])
@@ -71,58 +91,50 @@ static enum err item_row(struct verb *v, const Pb__QueueItem *item)
         to[i] = parcel->rcpts[i]->address;
     }
     snprintf(site, sizeof(site), "%016" PRIx64, parcel->site);
-    CTL_ROW(v, {CTL_TEXT("id", item->message->id)}, {CTL_TIME_MS("accepted", item->accepted_ms)},
-            {CTL_TEXT("state", verb_queue_state_name(item->state))}, {CTL_BYTES("size", item->size)},
-            {CTL_TEXT("from", from), .shown = verb_queue_sender(from)}, {CTL_TEXTS("to", to, parcel->n_rcpts)},
-            {CTL_TEXT("why", verb_queue_why(item, why)), .only = CTL_TABLE},
-            {CTL_TEXT("user", item->message->tenant), .only = CTL_JSON},
-            {CTL_TEXT("domain", parcel->domain), .only = CTL_JSON}, {CTL_TEXT("site", site), .only = CTL_JSON},
-            {CTL_NUMBER("attempts", item->ref->attempt), .only = CTL_JSON},
-            {CTL_TIME_MS("due", item->due_ms), .only = CTL_JSON},
-            {CTL_TIME_MS("expires", item->expires_ms), .only = CTL_JSON},
-            {CTL_TEXT("host", reply->host), .only = CTL_JSON}, {CTL_TEXT("status", reply->status), .only = CTL_JSON},
-            {CTL_TEXT("reply", reply->text), .only = CTL_JSON}, {CTL_TEXT("held", item->held), .only = CTL_JSON},
-            {CTL_BOOL("account_held", item->account_held), .only = CTL_JSON});
+    VERB_ROW(v, {"id", .text = item->message->id}, {"accepted", .number = item->accepted_ms},
+             {"state", .text = verb_queue_state_name(item->state)}, {"size", .number = item->size},
+             {"from", .text = from, .shown = verb_queue_sender(from)}, {"to", .texts = to, .n = parcel->n_rcpts},
+             {"why", .text = verb_queue_why(item, why)}, {"user", .text = item->message->tenant},
+             {"domain", .text = parcel->domain}, {"site", .text = site}, {"attempts", .number = item->ref->attempt},
+             {"due", .number = item->due_ms}, {"expires", .number = item->expires_ms}, {"host", .text = reply->host},
+             {"status", .text = reply->status}, {"reply", .text = reply->text}, {"held", .text = item->held},
+             {"account_held", .flag = item->account_held});
     return OK;
 }
 
-struct printing {
-    Pb__QueueFilter *filter;
-    verb_item_print print;
+struct listing {
+    Pb__QueueFilter filter;
+    verb_item_say say;
     size_t n;
 };
 
-static enum err print_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+static enum err page_give(struct verb *v, struct shard_id shard, const void *page, void *user)
 {
     const Pb__ReadQueueListResult *r = page;
-    struct printing *p = user;
+    struct listing *l = user;
     (void)shard;
-    for (size_t i = 0; i < r->n_items; i++) {
-        if (p->print != NULL) {
-            p->print(r->items[i], p->n);
+    for (size_t i = 0; i < r->n_items; i++, l->n++) {
+        if (l->say != NULL) {
+            l->say(v, r->items[i], l->n);
         } else {
             TRY(item_row(v, r->items[i]));
         }
-        p->n++;
     }
-    if (fflush(stdout) != 0 || ferror(stdout)) {
-        return ERR_IO;
-    }
-    return OK;
+    return verb_flush(v);
 }
 
-static enum err print_shard(struct verb *v, struct shard_id shard, void *user)
+static enum err shard_give(struct verb *v, struct shard_id shard, void *user)
 {
-    struct printing *p = user;
-    return verb_queue_parcels(v, shard, p->filter, print_page, p);
+    struct listing *l = user;
+    return verb_queue_parcels(v, shard, &l->filter, page_give, l);
 }
 
-int verb_queue_print(struct verb *v, const char *what, Pb__QueueFilter *filter, verb_item_print print, size_t *out_n)
+enum err verb_queue_items(struct verb *v, verb_item_say say, size_t *out_n)
 {
-    struct printing p = {.filter = filter, .print = print};
-    ctl_out_list(v, NULL);
-    int status = verb_queue_shards(v, what, print_shard, &p);
-    ctl_out_end(v);
-    *out_n = p.n;
-    return status;
+    struct listing l = {.say = say};
+    TRY(verb_queue_filter(v, &l.filter));
+    enum err e = verb_queue_shards(v, shard_give, &l);
+    verb_end(v);
+    *out_n = l.n;
+    return e;
 }

@@ -1,12 +1,9 @@
 /* Releasing held accounts. Their shards reset their own counters. A total that has held one is reset from here, if the
  * release names all who count in it: the domain, or everybody. */
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/send_totals.h"
 #include "storage/queue/queue_filter.h"
@@ -50,11 +47,9 @@ static enum err release_account(struct verb *v, struct shard_id shard, const Pb_
     TRY(total_reset(v, held, r));
     TRY(verb_queue_hold_account(v, shard, account, held->name, NULL));
     r->accounts++;
-    if (ctl_out_form(v) != CTL_JSON) {
-        fputs("account released: ", stdout);
-        ctl_text(held->name);
-        printf(" (queued recipients: %" PRIu64 ")\n", counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
-    }
+    const uint64_t recipients = counts.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    VERB_ROW(v, {"user", .text = held->name}, {"recipients", .number = recipients});
+    verb_say(v, "account released: %s (queued recipients: %" PRIu64 ")", verb_safe(&v->arena, held->name), recipients);
     return OK;
 }
 
@@ -75,15 +70,15 @@ static enum err release_shard(struct verb *v, struct shard_id shard, void *user)
     return verb_queue_holds(v, shard, release_page, user);
 }
 
-int verb_queue_release_accounts(struct verb *v, const char *from, uint64_t *out_n)
+enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t *out_n)
 {
     struct release r = {.from = from};
-    int status = verb_queue_shards(v, "queue release", release_shard, &r);
+    verb_list(v, "released");
+    enum err e = verb_queue_shards(v, release_shard, &r);
     if (r.total_stays) {
-        fputs("pillarbox ctl: queue release: the total that caused the hold goes on counting, and may hold the next "
-              "message too (see `pillarbox ctl limit show`)\n",
-              stderr);
+        verb_warn(v, "the total that caused the hold goes on counting, and may hold the next message too (see "
+                     "`pillarbox ctl limit show`)");
     }
     *out_n = r.accounts;
-    return status;
+    return e;
 }

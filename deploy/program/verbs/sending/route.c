@@ -1,7 +1,5 @@
 #include "deploy/program/verbs/sending/route.h"
 
-#include "deploy/program/ctl/ctl_text.h"
-
 static enum err option_append(struct buf *out, const char *option, char *const *values, size_t n)
 {
     if (n == 0 || values[0][0] == '\0') {

@@ -3,16 +3,10 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_text.h"
-#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
-
-#define LINE_BYTES_MAX 4096
 
 /* --- the backend --- */
 
@@ -33,62 +27,46 @@ static void call_describe(void *user, const struct backend_request *req)
     }
 }
 
-static enum err sieve_backend_open(struct verb_sieve *s)
+/* --- the owner --- */
+
+enum err verb_sieve_owner_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    TRY(verb_backend(s->verb, &s->backend));
-    verb_audit_each(s->verb, call_describe, s);
-    return OK;
+    const struct verb_param typed = {p->name, mail_address_has_at(slice_str(text)) ? PARAM_ADDRESS : PARAM_DOMAIN};
+    if (strcmp(text, "*") == 0) {
+        return OK;
+    }
+    return verb_type_check(v, &typed, text, out);
 }
 
-/* --- the subject --- */
-
-static bool subject_is_user(struct verb_sieve *s)
+static enum err user_find(struct verb_sieve *s)
 {
     const Pb__ResolvedTarget *t;
-    if (!old_address_check(s->command, s->owner, false)) {
-        return false;
-    }
-    enum err e = verb_account_find(s->verb, s->owner, &t);
-    if (e != OK) {
-        old_user_missing(s->verb, s->command, s->owner, e);
-        return false;
-    }
+    TRY(verb_user_find(s->verb, s->owner, &t));
     s->account = (struct account_ref){.id = {t->account}, .shard = {t->shard}};
     snprintf(s->account.name, sizeof(s->account.name), "%s", t->name);
     s->owner = s->account.name;
-    return true;
+    return OK;
 }
 
-static bool subject_is_global(struct verb_sieve *s)
+static enum err postmaster_find(struct verb_sieve *s)
 {
-    if (strcmp(s->owner, "*") == 0) {
+    const char *typed = s->owner;
+    if (strcmp(typed, "*") == 0) {
         snprintf(s->account.name, sizeof(s->account.name), "postmaster");
-        return true;
+        return OK;
     }
-    if (!old_domain_check(s->command, s->owner)) {
-        return false;
-    }
-    enum err e = verb_domain_find(s->verb, s->owner, &s->owner);
-    if (e != OK) {
-        old_missing(s->command, s->owner, e, VERB_NO_SUCH_DOMAIN);
-        return false;
-    }
+    TRY(verb_missing(s->verb, verb_domain_find(s->verb, typed, &s->owner), typed, VERB_NO_SUCH_DOMAIN));
     snprintf(s->account.name, sizeof(s->account.name), "postmaster@%s", s->owner);
-    return true;
+    return OK;
 }
 
-bool verb_sieve_open(struct verb *v, const char *command, const char *subject, struct verb_sieve *out)
+enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *out)
 {
-    *out = (struct verb_sieve){
-        .verb = v, .command = command, .owner = subject, .global = !mail_address_has_at(slice_str(subject))};
-    if ((out->global && !subject_is_global(out)) || (!out->global && !subject_is_user(out))) {
-        return false;
-    }
-    enum err e = sieve_backend_open(out);
-    if (e != OK) {
-        old_fail(command, out->owner, e);
-    }
-    return e == OK;
+    *out = (struct verb_sieve){.verb = v, .owner = owner, .global = !mail_address_has_at(slice_str(owner))};
+    TRY(out->global ? postmaster_find(out) : user_find(out));
+    TRY(verb_report(v, verb_backend(v, &out->backend), out->owner));
+    verb_audit_each(v, call_describe, out);
+    return OK;
 }
 
 void verb_sieve_close(struct verb_sieve *s)
@@ -98,120 +76,33 @@ void verb_sieve_close(struct verb_sieve *s)
     }
 }
 
-/* --- refusals --- */
+/* --- texts --- */
 
-int verb_sieve_refuse(const struct verb_sieve *s, const char *why)
+enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const char *why)
 {
-    SCOPED_BUF(line, LINE_BYTES_MAX);
-    if (why == NULL || ctl_text_append(&line, why) != OK) {
-        return old_fail(s->command, s->owner, ERR_LIMIT);
-    }
-    fprintf(stderr, "pillarbox ctl: %s %s: %.*s\n", s->command, s->owner, (int)line.len,
-            (const char *)buf_slice(&line).p);
-    return 1;
+    return verb_fail_on(s->verb, e, NULL, s->owner, "%s", why);
 }
 
-int verb_sieve_fail(const struct verb_sieve *s, const char *name, enum err e)
+enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum err e)
 {
-    struct arena *arena = &s->verb->arena;
+    struct verb *v = s->verb;
     if (e == ERR_NOTFOUND) {
-        return verb_sieve_refuse(
-            s, arena_printf(arena, "there is no script \"%.600s\" (see `pillarbox ctl sieve list`)", name));
+        return verb_fail_on(v, e, NULL, s->owner, "there is no script \"%.600s\" (see `pillarbox ctl sieve list`)",
+                            verb_safe(&v->arena, name));
     }
     if (e == ERR_LOCKED) {
-        return verb_sieve_refuse(s,
-                                 "the script is active; activate another one, or run `pillarbox ctl sieve deactivate`");
+        return verb_sieve_fail(s, e,
+                               "the script is active; activate another one, or run `pillarbox ctl sieve deactivate`");
     }
     if (e == ERR_LIMIT && s->global) {
-        return verb_sieve_refuse(
-            s, arena_printf(arena, "its global scripts may have %d KiB together", SCRIPT_GLOBALS_BYTES_MAX / 1024));
+        return verb_fail_on(v, e, NULL, s->owner, "its global scripts may have %d KiB together",
+                            SCRIPT_GLOBALS_BYTES_MAX / 1024);
     }
     if (e == ERR_LIMIT || e == ERR_QUOTA) {
-        return verb_sieve_refuse(s, arena_printf(arena, "a user may have %d scripts, with %d MiB together", SCRIPTS_MAX,
-                                                 SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024)));
+        return verb_fail_on(v, e, NULL, s->owner, "a user may have %d scripts, with %d MiB together", SCRIPTS_MAX,
+                            SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024));
     }
-    return old_level_fail(s->command, s->owner, e);
-}
-
-/* --- scripts --- */
-
-enum err verb_scripts_list(struct verb_sieve *s, struct verb_scripts *out)
-{
-    if (s->global) {
-        return verb_sieve_global_list(s, out);
-    }
-    return script_store_list(s->backend, &s->account, &s->verb->arena, &out->list, &out->n);
-}
-
-const struct script_info *verb_scripts_named(const struct verb_scripts *all, const char *name)
-{
-    for (size_t i = 0; name != NULL && i < all->n; i++) {
-        if (strcmp(all->list[i].name, name) == 0) {
-            return &all->list[i];
-        }
-    }
-    return NULL;
-}
-
-const struct script_info *verb_scripts_active(const struct verb_scripts *all)
-{
-    for (size_t i = 0; i < all->n; i++) {
-        if (all->list[i].active) {
-            return &all->list[i];
-        }
-    }
-    return NULL;
-}
-
-enum err verb_sieve_active_name(struct verb *v, struct shard_id shard, struct account_id account, const char **out)
-{
-    struct verb_scripts all;
-    SCOPED(verb_sieve_close) struct verb_sieve s = {.verb = v, .account = {.id = account, .shard = shard}};
-    TRY(sieve_backend_open(&s));
-    TRY(verb_scripts_list(&s, &all));
-    const struct script_info *active = verb_scripts_active(&all);
-    *out = NULL;
-    if (active != NULL) {
-        *out = active->name;
-    }
-    return OK;
-}
-
-static const struct script_info *script_meant(struct verb_sieve *s, const struct verb_scripts *all, const char *word)
-{
-    if (word != NULL && verb_scripts_named(all, word) != NULL) {
-        return verb_scripts_named(all, word);
-    }
-    if (word != NULL) {
-        return verb_scripts_named(all, verb_script_file_name(&s->verb->arena, word));
-    }
-    if (all->n == 1) {
-        return &all->list[0];
-    }
-    if (s->global) {
-        return NULL;
-    }
-    return verb_scripts_active(all);
-}
-
-bool verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_scripts *out_all, const char **out)
-{
-    enum err e = verb_scripts_list(s, out_all);
-    if (e != OK) {
-        old_fail(s->command, s->owner, e);
-        return false;
-    }
-    const struct script_info *script = script_meant(s, out_all, word);
-    if (script != NULL) {
-        *out = script->name;
-    } else if (word != NULL) {
-        verb_sieve_fail(s, word, ERR_NOTFOUND);
-    } else if (out_all->n == 0) {
-        verb_sieve_refuse(s, "there are no scripts (see `pillarbox ctl sieve put`)");
-    } else {
-        verb_sieve_refuse(s, "name one of the scripts (see `pillarbox ctl sieve list`)");
-    }
-    return script != NULL;
+    return verb_report(v, e, s->owner);
 }
 
 const char *verb_sieve_words(const struct verb_sieve *s, const struct script_info *script)
@@ -220,19 +111,4 @@ const char *verb_sieve_words(const struct verb_sieve *s, const struct script_inf
         return "";
     }
     return arena_printf(&s->verb->arena, "bytes=%u script=%s", script->bytes, script->name);
-}
-
-enum err verb_scripts_activate(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
-                               enum err (*activate)(struct backend *, struct account_ref *, const char *))
-{
-    const struct script_info *active = verb_scripts_active(all);
-    s->before = "";
-    s->after = "";
-    if (active != NULL) {
-        s->before = arena_printf(&s->verb->arena, "active=%s", active->name);
-    }
-    if (name[0] != '\0') {
-        s->after = arena_printf(&s->verb->arena, "active=%s", name);
-    }
-    return activate(s->backend, &s->account, name);
 }

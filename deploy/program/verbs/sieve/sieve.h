@@ -1,16 +1,23 @@
-/* What the `sieve` commands share. Their subject is a user, or for global scripts a domain or "*". Users' scripts go
- * through the frontends' store of scripts, over ctl's client. Results lie in ctl's arena. */
+/* What the `sieve` verbs share. Their subject is a user, or for global scripts a domain or "*". Users' scripts go
+ * through the frontends' store of scripts, over the verb's client. Results lie in the arena. */
 #ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
 #define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_H
 
 #include "deploy/program/verbs/verb.h"
 #include "frontend/sieve_host/script_store.h"
 
-#define VERB_SIEVE_SUBJECT "(ADDRESS | DOMAIN | '*')"
+MUST_CHECK enum err verb_sieve_owner_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
+
+// clang-format off
+#define VERB_SIEVE_OWNER_PARAM \
+    {"owner", PARAM_TEXT, PARAM_SUBJECT, "a user, or for global scripts a domain or *", \
+     .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check}
+#define VERB_SIEVE_USER_PARAM \
+    {"owner", PARAM_TEXT, PARAM_SUBJECT, "the user", .label = "ADDRESS", .check = verb_sieve_owner_check}
+// clang-format on
 
 struct verb_sieve {
     struct verb *verb;
-    const char *command;
     const char *owner; /* the subject, as it is stored */
     bool global;
     struct account_ref account; /* for global scripts a postmaster without an account */
@@ -20,35 +27,38 @@ struct verb_sieve {
     const char *after;
 };
 
-/* False: the reason was printed. Close it in either case. */
-MUST_CHECK bool verb_sieve_open(struct verb *v, const char *command, const char *subject, struct verb_sieve *out);
+/* Reports its failure. Close it in either case. */
+MUST_CHECK enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *out);
 void verb_sieve_close(struct verb_sieve *s);
-/* Prints what an error of the store means for the script of this name, and returns the exit status. */
-int verb_sieve_fail(const struct verb_sieve *s, const char *name, enum err e);
-/* Prints a reason of the command's own, and returns the exit status. */
-int verb_sieve_refuse(const struct verb_sieve *s, const char *why);
+/* Says what an error of the store means for the script of this name. Returns e, which may be OK. */
+enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum err e);
+/* Fails with a reason of the verb's own. */
+enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const char *why);
+/* For the audit log: "bytes=12 script=main". A NULL script is "". */
+const char *verb_sieve_words(const struct verb_sieve *s, const struct script_info *script);
+
+/* --- sieve_scripts.c --- */
 
 struct verb_scripts {
     struct script_info *list; /* of global scripts, "before" and "after" count as active */
     size_t n;
 };
 
+/* Reports its failure. */
 MUST_CHECK enum err verb_scripts_list(struct verb_sieve *s, struct verb_scripts *out);
 /* NULL: there is none. */
 const struct script_info *verb_scripts_named(const struct verb_scripts *all, const char *name);
 const struct script_info *verb_scripts_active(const struct verb_scripts *all);
-/* Of an account, for a command that has no struct verb_sieve. NULL: none is active. */
+/* Of an account, for a verb that has no struct verb_sieve. NULL: none is active. */
 MUST_CHECK enum err verb_sieve_active_name(struct verb *v, struct shard_id shard, struct account_id account,
                                            const char **out);
 /* The script that an operator means by a name, or by the file that it was put from. With NULL it is the active script,
- * or else the only one. False: the reason was printed. */
-MUST_CHECK bool verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_scripts *out_all,
-                                  const char **out);
-/* For the audit log: "bytes=12 script=main". A NULL script is "". */
-const char *verb_sieve_words(const struct verb_sieve *s, const struct script_info *script);
-/* "": none is active. */
+ * or else the only one. Reports its failure. */
+MUST_CHECK enum err verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_scripts *out_all,
+                                      const char **out);
+/* "": none is active. Without `waits` it returns before all frontends have heard of a user's first script. */
 MUST_CHECK enum err verb_scripts_activate(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
-                                          enum err (*activate)(struct backend *, struct account_ref *, const char *));
+                                          bool waits);
 
 /* --- sieve_global.c --- */
 
@@ -70,8 +80,8 @@ struct verb_script_file {
 
 struct verb_script_file verb_script_file_make(void);
 void verb_script_file_fini(struct verb_script_file *f);
-/* Reads and compiles it; the path "-" is stdin. False: the reason was printed, a script's problem as compilers do. */
-MUST_CHECK bool verb_script_file_read(const char *command, const char *path, struct verb_script_file *out);
+/* Reads and compiles the input of this parameter. Reports its failure, and a script's problem as compilers do. */
+MUST_CHECK enum err verb_script_file_read(struct verb *v, const char *param, struct verb_script_file *out);
 /* "main" for "old/main.sieve"; "" where the path says nothing, as that of stdin does. NULL without memory. */
 const char *verb_script_file_name(struct arena *arena, const char *path);
 

@@ -1,13 +1,9 @@
 /* Scripts in operators' files. */
-#include <stdio.h>
-
-#include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/sieve/sieve.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 
-#define LINE_BYTES_MAX 8192
+#define WHY_BYTES_MAX 8192
 
 struct verb_script_file verb_script_file_make(void)
 {
@@ -23,21 +19,8 @@ void verb_script_file_fini(struct verb_script_file *f)
     buf_fini(&f->program);
 }
 
-static enum err script_problem_print(const char *path, const struct sieve_problem *problem)
-{
-    SCOPED_BUF(line, LINE_BYTES_MAX);
-    if (strcmp(path, "-") == 0) {
-        path = "stdin";
-    }
-    TRY(ctl_text_append(&line, path));
-    TRY(buf_printf(&line, ":%u:%u: ", problem->line, problem->column));
-    TRY(ctl_text_append(&line, problem->text));
-    fprintf(stderr, "%.*s\n", (int)line.len, (const char *)buf_slice(&line).p);
-    return OK;
-}
-
 /* Sieve takes any bytes in a string, but those of an editor's own code page match nothing and garble a reply. */
-static void encoding_warn(const char *command, struct slice text)
+static void encoding_warn(struct verb *v, struct slice text)
 {
     enum utf8_stop stop;
     size_t valid = utf8_valid_bytes(text, &stop);
@@ -46,31 +29,27 @@ static void encoding_warn(const char *command, struct slice text)
         line += text.p[i] == '\n';
     }
     if (valid < text.n) {
-        fprintf(stderr, "pillarbox ctl: %s: note: line %u is not UTF-8; save the script as UTF-8\n", command, line);
+        verb_warn(v, "note: line %u is not UTF-8; save the script as UTF-8", line);
     }
 }
 
-bool verb_script_file_read(const char *command, const char *path, struct verb_script_file *out)
+enum err verb_script_file_read(struct verb *v, const char *param, struct verb_script_file *out)
 {
     struct sieve_problem problem;
-    SCOPED_BUF(why, LINE_BYTES_MAX);
-    enum err e = old_file_read(path, &out->text, &why);
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    enum err e = verb_read(v, param, &out->text, &why);
     if (e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: %s: a script may have %d KiB at most\n", command,
-                SIEVE_SCRIPT_BYTES_MAX / 1024);
-        return false;
+        return verb_fail(v, e, param, "a script may have %d KiB at most", SIEVE_SCRIPT_BYTES_MAX / 1024);
     }
-    if (e == OK) {
-        encoding_warn(command, buf_slice(&out->text));
-        e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
-        if (e == ERR_INVAL && script_problem_print(path, &problem) == OK) {
-            return false;
-        }
+    TRY(verb_fail_why(v, e, &why));
+    encoding_warn(v, buf_slice(&out->text));
+    e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
+    if (e == ERR_INVAL) {
+        verb_advise(v, "%s:%u:%u: %s", verb_safe(&v->arena, verb_input_label(v, param)), problem.line, problem.column,
+                    verb_safe(&v->arena, problem.text));
+        return verb_fail_quietly(v, e);
     }
-    if (e != OK) {
-        old_fail_why(command, slice_trim(buf_slice(&why)), e);
-    }
-    return e == OK;
+    return verb_fail_why(v, e, &why);
 }
 
 static struct slice without_ending(struct slice name, const char *ending)

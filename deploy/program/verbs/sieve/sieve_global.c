@@ -116,7 +116,6 @@ enum err verb_sieve_global_set(struct verb_sieve *s, const char *name, const str
     if (ch.script.text.len > SCRIPT_GLOBALS_BYTES_MAX) {
         return ERR_LIMIT;
     }
-    TRY(verb_require(s->verb, FEATURE_SIEVE));
     return verb_setting_change(s->verb, KIND, s->owner, globals_edit, &ch);
 }
 

@@ -1,4 +1,3 @@
-#include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/sieve/sieve_test.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
@@ -10,7 +9,7 @@
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* In a file without any LF, lines end in CR alone. */
-static void line_ends_mend(struct buf *file)
+static void line_ends_fix(struct buf *file)
 {
     if (slice_find(buf_slice(file), '\n') < file->len) {
         return;
@@ -60,7 +59,7 @@ static bool begins_with_field(struct slice text)
     return has_colon && name.n > 0 && name.p == text.p;
 }
 
-static enum err message_hold(struct slice text, struct spooled_message *out)
+static enum err message_spool(struct slice text, struct spooled_message *out)
 {
     struct slice body;
     while (text.n > 0) {
@@ -106,12 +105,11 @@ static enum err return_path_set(struct spooled_message *mail, const char *from)
     return spooled_end_cut_header(mail);
 }
 
-enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from,
-                                 struct spooled_message *out, struct buf *why)
+enum err verb_sieve_message_read(struct verb *v, const char **io_from, struct spooled_message *out, struct buf *why)
 {
     SCOPED_BUF(file, MESSAGE_BYTES_MAX);
-    TRY(old_file_read(path, &file, why));
-    line_ends_mend(&file);
+    TRY(verb_read(v, "file", &file, why));
+    line_ends_fix(&file);
     struct slice text = buf_slice(&file);
     if (slice_istarts_with(text, BYTE_ORDER_MARK)) {
         text = slice_sub(text, strlen(BYTE_ORDER_MARK), text.n);
@@ -125,9 +123,9 @@ enum err verb_sieve_message_read(const char *path, struct arena *arena, const ch
                                 "behind --script)"));
         return ERR_INVAL;
     }
-    TRY(message_hold(text, out));
+    TRY(message_spool(text, out));
     if (*io_from == NULL) {
-        *io_from = sender_guess(arena, out, of_mbox);
+        *io_from = sender_guess(&v->arena, out, of_mbox);
     }
     if (*io_from == NULL) {
         return ERR_NOMEM;

@@ -1,11 +1,46 @@
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/verbs/sieve/sieve_test.h"
 
 #define TRACE_ROWS_MAX 50000
 #define TRACE_TEXT_BYTES 1024
 #define LABEL_BYTES (SIEVE_NAME_BYTES_MAX + 16)
+
+static const struct verb_cell trace_cells[] = {
+    {"script", CELL_TEXT, "its name; a global one has global/ before it"},
+    {"line", CELL_NUMBER, "in that script"},
+    {"text", CELL_TEXT, "what happened there"},
+    {NULL},
+};
+
+static const struct verb_cell action_cells[] = {
+    {"action", CELL_TEXT, "keep, fileinto, redirect, reject, discard, or the kind of a generated message",
+     .before = "action\t"},
+    {"target", CELL_TEXT, "a folder, addresses, or a reason"},
+    {"flags", CELL_TEXT, "of the stored message"},
+    {"script", CELL_TEXT, "the one that asks for it"},
+    {"line", CELL_NUMBER, "in that script"},
+    {"note", CELL_TEXT, "what else there is to know"},
+    {"header", CELL_TEXT, "the message's header, if a script has changed it", .only = FORM_JSON, .optional = true},
+    {"letter", CELL_TEXT, "the generated message", .only = FORM_JSON, .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell problem_cells[] = {
+    {"script", CELL_TEXT, "the one that has failed", .before = "problem\t"},
+    {"line", CELL_NUMBER, "in that script"},
+    {"problem", CELL_TEXT, "what is wrong"},
+    {NULL},
+};
+
+const struct verb_cell verb_sieve_test_fields[] = {
+    {"from", CELL_TEXT, "the envelope's sender"},
+    {"to", CELL_TEXT, "its recipient"},
+    {"trace", CELL_LIST, "the steps of the run", trace_cells},
+    {"actions", CELL_LIST, "what a delivery would do", action_cells},
+    {"problems", CELL_LIST, "none, or the one that has ended the run", problem_cells},
+    {NULL},
+};
 
 /* "main", or "global/before". NULL for no script. */
 static const char *script_label(const struct sieve_script *script, char room[LABEL_BYTES])
@@ -20,7 +55,7 @@ static const char *script_label(const struct sieve_script *script, char room[LAB
     return room;
 }
 
-void verb_sieve_trace_print(void *user, const struct sieve_script *script, uint32_t line, struct slice text)
+void verb_sieve_trace_row(void *user, const struct sieve_script *script, uint32_t line, struct slice text)
 {
     struct verb_sieve_trace *trace = ((struct script_host *)user)->user;
     char label[LABEL_BYTES];
@@ -31,14 +66,14 @@ void verb_sieve_trace_print(void *user, const struct sieve_script *script, uint3
     if (trace->rows < TRACE_ROWS_MAX) {
         snprintf(shown, sizeof(shown), "%.*s", (int)text.n, (const char *)text.p);
     }
-    CTL_ROW(trace->verb, {CTL_TEXT("script", script_label(script, label))}, {CTL_NUMBER("line", line)},
-            {CTL_TEXT("text", shown)});
+    VERB_ROW(trace->verb, {"script", .text = script_label(script, label)}, {"line", .number = line},
+             {"text", .text = shown});
 }
 
 /* --- actions --- */
 
 /* An action in words. */
-struct deed {
+struct description {
     const char *action;
     const char *target; /* a folder, addresses, or a reason */
     const char *flags;
@@ -46,7 +81,7 @@ struct deed {
     const char *generated;
 };
 
-static enum err store_describe(const struct sieve_job *job, const struct sieve_copy *copy, struct deed *d)
+static enum err store_describe(const struct sieve_job *job, const struct sieve_copy *copy, struct description *d)
 {
     struct sieve_mailbox found;
     d->flags = copy->flags;
@@ -70,7 +105,7 @@ static enum err store_describe(const struct sieve_job *job, const struct sieve_c
 }
 
 static enum err generated_describe(struct verb *v, const struct sieve_job *job, const struct sieve_generated *generated,
-                                   struct deed *d)
+                                   struct description *d)
 {
     static const char *const kinds[] = {[SIEVE_GENERATED_VACATION] = "vacation",
                                         [SIEVE_GENERATED_NOTIFY] = "notify",
@@ -101,7 +136,7 @@ static enum err generated_describe(struct verb *v, const struct sieve_job *job, 
 }
 
 static enum err action_describe(struct verb *v, const struct sieve_job *job, const struct sieve_action *a,
-                                struct deed *d)
+                                struct description *d)
 {
     switch (a->kind) {
     case SIEVE_ACTION_STORE:
@@ -123,19 +158,17 @@ static enum err action_describe(struct verb *v, const struct sieve_job *job, con
     return OK;
 }
 
-static void deed_print(struct verb *v, const struct sieve_action *a, const struct deed *d, const char *header)
+static void action_row(struct verb *v, const struct sieve_action *a, const struct description *d, const char *header)
 {
     char label[LABEL_BYTES];
-    CTL_ROW(v, {CTL_TEXT("action", d->action), .before = "action\t"}, {CTL_TEXT("target", d->target)},
-            {CTL_TEXT("flags", d->flags)}, {CTL_TEXT("script", script_label(a->script, label))},
-            {CTL_NUMBER("line", a->line), .none = a->script == NULL}, {CTL_TEXT("note", d->note)},
-            {CTL_TEXT("header", header), .only = CTL_JSON, .optional = true},
-            {CTL_TEXT("letter", d->generated), .only = CTL_JSON, .optional = true});
+    VERB_ROW(v, {"action", .text = d->action}, {"target", .text = d->target}, {"flags", .text = d->flags},
+             {"script", .text = script_label(a->script, label)}, {"line", .number = a->line, .none = a->script == NULL},
+             {"note", .text = d->note}, {"header", .text = header}, {"letter", .text = d->generated});
 }
 
-static enum err action_print(struct verb *v, const struct sieve_job *job, const struct sieve_action *a)
+static enum err action_give(struct verb *v, const struct sieve_job *job, const struct sieve_action *a)
 {
-    struct deed d = {.action = NULL};
+    struct description d = {.action = NULL};
     const char *header = NULL;
     TRY(action_describe(v, job, a, &d));
     bool passes_on = a->kind == SIEVE_ACTION_STORE || a->kind == SIEVE_ACTION_REDIRECT;
@@ -148,34 +181,28 @@ static enum err action_print(struct verb *v, const struct sieve_job *job, const 
     if (d.note == NULL && a->script == NULL) {
         d.note = "the implicit keep";
     }
-    deed_print(v, a, &d, header);
+    action_row(v, a, &d, header);
     return OK;
 }
 
-static void run_problem_print(struct verb *v, const struct sieve_result *result)
-{
-    char label[LABEL_BYTES];
-    ctl_out_list(v, "problems");
-    if (result->failed != NULL) {
-        CTL_ROW(v, {CTL_TEXT("script", script_label(result->failed, label)), .before = "problem\t"},
-                {CTL_NUMBER("line", result->problem.line)}, {CTL_TEXT("problem", result->problem.text)});
-    }
-    ctl_out_end(v);
-}
-
-enum err verb_sieve_result_print(struct verb *v, const struct sieve_job *job, const struct sieve_result *result)
+enum err verb_sieve_result_give(struct verb *v, const struct sieve_job *job, const struct sieve_result *result)
 {
     static const struct sieve_action of_no_script;
+    char label[LABEL_BYTES];
     bool discarded = true;
-    ctl_out_list(v, "actions");
+    verb_list(v, "actions");
     for (uint32_t i = 0; i < result->n_actions; i++) {
-        TRY(action_print(v, job, &result->actions[i]));
+        TRY(action_give(v, job, &result->actions[i]));
         discarded = discarded && result->actions[i].kind == SIEVE_ACTION_GENERATED;
     }
     if (discarded) {
-        deed_print(v, &of_no_script, &(struct deed){.action = "discard", .note = "nothing keeps the message"}, NULL);
+        action_row(v, &of_no_script, &(struct description){.action = "discard", .note = "nothing keeps the message"},
+                   NULL);
     }
-    ctl_out_end(v);
-    run_problem_print(v, result);
+    verb_list(v, "problems");
+    if (result->failed != NULL) {
+        VERB_ROW(v, {"script", .text = script_label(result->failed, label)}, {"line", .number = result->problem.line},
+                 {"problem", .text = result->problem.text});
+    }
     return OK;
 }

@@ -1,4 +1,4 @@
-/* The message that `sieve test` reads, and what it prints of a run. */
+/* The message that `sieve test` reads, and the result of a run. */
 #ifndef DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
 #define DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H
 
@@ -8,23 +8,25 @@
 
 /* --- sieve_message.c --- */
 
-/* Reads a message as people keep it: with LF or CRLF, and with or without the "From " line of an mbox. The path "-" is
- * stdin. *io_from is the envelope's sender. If it is NULL, it is taken from Return-Path, the mbox's line, or From. As
- * at a delivery the message then has it as its Return-Path. */
-MUST_CHECK enum err verb_sieve_message_read(const char *path, struct arena *arena, const char **io_from,
-                                            struct spooled_message *out, struct buf *why);
+/* Reads the input "file" as people keep messages: with LF or CRLF, and with or without the "From " line of an mbox.
+ * *io_from is the envelope's sender. If it is NULL, it is taken from Return-Path, the mbox's line, or From. As at a
+ * delivery the message then has it as its Return-Path. */
+MUST_CHECK enum err verb_sieve_message_read(struct verb *v, const char **io_from, struct spooled_message *out,
+                                            struct buf *why);
 
-/* --- sieve_print.c --- */
+/* --- sieve_result.c --- */
 
-/* The `user` of a host whose trace is verb_sieve_trace_print. */
+extern const struct verb_cell verb_sieve_test_fields[];
+
+/* The `user` of a host whose trace is verb_sieve_trace_row. */
 struct verb_sieve_trace {
     struct verb *verb;
     uint64_t rows;
 };
 
-void verb_sieve_trace_print(void *user, const struct sieve_script *script, uint32_t line, struct slice text);
-/* Prints the actions and the problem as members of an object. Fails as the host does. */
-MUST_CHECK enum err verb_sieve_result_print(struct verb *v, const struct sieve_job *job,
-                                            const struct sieve_result *result);
+void verb_sieve_trace_row(void *user, const struct sieve_script *script, uint32_t line, struct slice text);
+/* Gives the lists "actions" and "problems". Fails as the host does. */
+MUST_CHECK enum err verb_sieve_result_give(struct verb *v, const struct sieve_job *job,
+                                           const struct sieve_result *result);
 
 #endif /* DEPLOY_PROGRAM_VERBS_SIEVE_SIEVE_TEST_H */

@@ -1,15 +1,23 @@
 #include "deploy/program/verbs/users/session.h"
 
-#include "deploy/program/ctl/ctl_out.h"
 #include "proto/base/clock.h"
 
-static void session_print(struct verb *v, const Pb__SessionRow *row)
+const struct verb_cell verb_session_cells[] = {
+    {"user", CELL_TEXT, "who is logged in"},
+    {"protocol", CELL_TEXT, "by which protocol"},
+    {"address", CELL_TEXT, "the client's IP address"},
+    {"tls", CELL_TEXT, "the version of TLS; empty without it", .before = "\ttls="},
+    {"since", CELL_TIME, "the login", .before = "\tsince="},
+    {"frontend", CELL_TEXT, "the one that serves it", .before = "\tfrontend="},
+    {NULL},
+};
+
+static void session_row(struct verb *v, const Pb__SessionRow *row)
 {
-    uint64_t since_s = (clock_wall_ms(clock_system()) - row->age_ms) / 1000;
-    CTL_ROW(v, {CTL_TEXT("user", row->user)}, {CTL_TEXT("protocol", row->protocol)},
-            {CTL_TEXT("address", row->address)}, {CTL_TEXT("tls", row->tls), .before = "\ttls="},
-            {CTL_TIME("since", since_s), .before = "\tsince="},
-            {CTL_TEXT("frontend", row->frontend), .before = "\tfrontend="});
+    const uint64_t since_ms = clock_wall_ms(clock_system()) - row->age_ms;
+    VERB_ROW(v, {"user", .text = row->user}, {"protocol", .text = row->protocol}, {"address", .text = row->address},
+             {"tls", .text = row->tls}, {"since", .seconds = (int64_t)(since_ms / 1000)},
+             {"frontend", .text = row->frontend});
 }
 
 enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account_id account, bool *io_partial)
@@ -21,7 +29,7 @@ enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account
         TRY(verb_call(v, shard, account, METHOD_SESSION_LIST, &req.base, &reply));
         const Pb__ReadSessionListResult *r = (const Pb__ReadSessionListResult *)(const void *)reply;
         for (size_t i = 0; i < r->n_sessions; i++) {
-            session_print(v, r->sessions[i]);
+            session_row(v, r->sessions[i]);
         }
         more = r->more;
         req.frontend = r->frontend;
@@ -32,8 +40,12 @@ enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account
     return OK;
 }
 
-int verb_session_partial(const char *what)
+enum err verb_sessions_end(struct verb *v, bool partial)
 {
-    return old_fail_why(what, slice_str("there are more sessions than a node keeps in mind, which is 64 MiB of them"),
-                        ERR_LIMIT);
+    verb_end(v);
+    if (partial) {
+        return verb_fail(v, ERR_LIMIT, NULL,
+                         "there are more sessions than a node keeps in mind, which is 64 MiB of them");
+    }
+    return OK;
 }

@@ -4,11 +4,13 @@
 
 #include "deploy/program/verbs/verb.h"
 
-/* Prints a row (ctl_out.h) for each session of the account, or with account 0 of the shard. Resets the arena.
- * *io_partial is set if there are more sessions than the shard's leader keeps in mind. */
+extern const struct verb_cell verb_session_cells[];
+
+/* Gives a row for each session of the account, or with account 0 of the shard. Resets the arena. *io_partial is set if
+ * there are more sessions than the shard's leader keeps in memory. */
 MUST_CHECK enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account_id account,
                                       bool *io_partial);
-/* Says that sessions are missing, and returns the exit status. */
-int verb_session_partial(const char *what);
+/* Ends the result, and fails if sessions are missing from it. */
+MUST_CHECK enum err verb_sessions_end(struct verb *v, bool partial);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_SESSION_H */
