@@ -1,5 +1,7 @@
 #include "deploy/program/verbs/text.h"
 
+#include <stdio.h>
+
 #include "proto/base/scope.h"
 
 bool verb_text_is_control(struct slice text)
@@ -33,6 +35,15 @@ const char *verb_safe(struct arena *arena, const char *text)
         rest = slice_sub(rest, 1 + (size_t)(control && rest.p[0] == 0xc2), rest.n);
     }
     return safe;
+}
+
+const char *verb_option_name(const char *param, char out[64])
+{
+    snprintf(out, 64, "--%s", param);
+    for (char *p = strchr(out, '_'); p != NULL; p = strchr(p, '_')) {
+        *p = '-';
+    }
+    return out;
 }
 
 const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of)

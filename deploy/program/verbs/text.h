@@ -12,6 +12,9 @@ bool verb_printable(const char *text);
 /* Text that a user wrote, for a note: control characters become question marks, so that it stays within its line. It is
  * the text itself or lies in the arena; "?" without memory. */
 const char *verb_safe(struct arena *arena, const char *text);
+/* A parameter as messages and the audit log spell it: "--messages-hour". */
+const char *verb_option_name(const char *param, char out[64]);
+
 /* What `describe` appends, without spaces at its ends. NULL if that fails, or the arena is full. */
 const char *verb_text_of(struct arena *arena, enum err (*describe)(const void *of, struct buf *out), const void *of);
 

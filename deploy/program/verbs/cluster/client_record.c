@@ -40,8 +40,11 @@ enum err verb_client_allowlisted_until(struct verb *v, const struct network_addr
     TRY(verb_client_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
     const Pb__ReadGuardRecallResult *record = (const Pb__ReadGuardRecallResult *)(const void *)reply;
-    bool allowlisted = record->n_at_ms == 1 && record->n_withdrawn == 1 && !record->withdrawn[0];
-    uint64_t until_ms = allowlisted ? record->at_ms[0] + client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST) : 0;
-    *out_ms = until_ms > clock_wall_ms(clock_system()) ? until_ms : 0;
+    const uint64_t lifetime_ms = client_record_lifetime_ms(CLIENT_RECORD_ALLOWLIST);
+    *out_ms = 0;
+    if (record->n_at_ms == 1 && record->n_withdrawn == 1 && !record->withdrawn[0] &&
+        record->at_ms[0] + lifetime_ms > clock_wall_ms(clock_system())) {
+        *out_ms = record->at_ms[0] + lifetime_ms;
+    }
     return OK;
 }

@@ -3,6 +3,7 @@
 #include "deploy/program/verbs/verb.h"
 #include "frontend/acme/acme_plan.h"
 #include "proto/base/clock.h"
+#include "proto/base/minmax.h"
 
 static const struct verb_cell rows[] = {
     {"name", CELL_TEXT, "the host name"},
@@ -43,7 +44,7 @@ static enum err name_rows(struct verb *v, const Pb__Setting *setting, void *user
         VERB_ROW(v, {"name", .text = n->name}, {"domain", .text = setting->name, .none = setting->acme_domain == NULL},
                  {"certificate", .text = state_of(n, l->now_s)},
                  {"expires", .seconds = n->expires_s, .none = n->chain.len == 0},
-                 {"next_try", .seconds = n->next_try_s > l->earliest_s ? n->next_try_s : l->earliest_s},
+                 {"next_try", .seconds = (int64_t)u64_max((uint64_t)n->next_try_s, (uint64_t)l->earliest_s)},
                  {"failures", .number = n->failures}, {"error", .text = n->error, .none = n->error[0] == '\0'});
     }
     return OK;

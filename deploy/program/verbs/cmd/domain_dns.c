@@ -170,6 +170,16 @@ static enum err zone_gather(struct verb *v, const struct config *config, struct 
 
 /* --- the results --- */
 
+static void comment_say(struct verb *v, const struct zone_record *r)
+{
+    const char *left_out = r->value == NULL ? ", left out" : "";
+    if (r->note == NULL) {
+        verb_say(v, "; %s%s", zone_purpose_name(r->purpose), left_out);
+    } else {
+        verb_say(v, "; %s%s: %s", zone_purpose_name(r->purpose), left_out, r->note);
+    }
+}
+
 /* A zone file, whose notes are comments. */
 static enum err zone_give(struct verb *v, const struct zone *z)
 {
@@ -180,8 +190,7 @@ static enum err zone_give(struct verb *v, const struct zone *z)
             verb_say(v, "%s", "");
         }
         if (new_purpose || !slice_eq_str(slice_str(r->note), r[-1].note)) {
-            verb_say(v, "; %s%s%s%s", zone_purpose_name(r->purpose), r->value == NULL ? ", left out" : "",
-                     r->note != NULL ? ": " : "", r->note != NULL ? r->note : "");
+            comment_say(v, r);
         }
         if (r->value != NULL) {
             TRY(verb_zone_say(v, r));

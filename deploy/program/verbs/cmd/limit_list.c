@@ -22,8 +22,10 @@ static void values_row(struct verb *v, const char *name, const char *scope, Pb__
     }
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const Pb__LimitValue *value = *limit_value(values, kind);
-        row[2 + kind] = (struct verb_value){verb_limit_names[kind].field, .number = value != NULL ? value->value : 0,
-                                            .none = value == NULL};
+        row[2 + kind] = (struct verb_value){verb_limit_names[kind].field, .none = value == NULL};
+        if (value != NULL) {
+            row[2 + kind].number = value->value;
+        }
     }
     verb_row(v, row, 2 + LIMIT_KINDS);
 }

@@ -7,12 +7,10 @@
 /* "none" is 0. */
 static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    const struct verb_limit_name *name = verb_limit_names;
-    while (strcmp(name->field, p->name) != 0) {
-        name++;
-    }
+    char option[64];
     if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), out) != OK || *out > p->max)) {
-        return verb_refuse(v, p->name, "%s takes a number up to %" PRIu64 ", or none", name->option, p->max);
+        return verb_refuse(v, p->name, "%s takes a number up to %" PRIu64 ", or none",
+                           verb_option_name(p->name, option), p->max);
     }
     return OK;
 }

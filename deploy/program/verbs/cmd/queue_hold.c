@@ -19,12 +19,15 @@ static enum err account_hold(struct verb *v, const char *user, const char *reaso
 static enum err queue_hold_run(struct verb *v)
 {
     const char *user = verb_text(v, "account");
-    const char *reason = verb_given(v, "reason") ? verb_text(v, "reason") : "held by the operator";
+    const char *reason = verb_text(v, "reason");
     if (user == NULL) {
         return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__HOLD);
     }
     if (verb_form(v) == FORM_JSON) {
         return verb_misuse(v, "account", "the hold of an account has no result");
+    }
+    if (reason == NULL) {
+        reason = "held by the operator";
     }
     return verb_missing(v, account_hold(v, user, reason), user, VERB_NO_USER);
 }

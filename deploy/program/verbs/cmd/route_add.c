@@ -16,9 +16,10 @@
 
 static enum err limit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
+    char option[64];
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
         return verb_fail(v, ERR_INVAL, p->name, "%s takes a number from 1 to %" PRIu64,
-                         strcmp(p->name, "connections") == 0 ? "--connections" : "--messages-minute", p->max);
+                         verb_option_name(p->name, option), p->max);
     }
     return OK;
 }

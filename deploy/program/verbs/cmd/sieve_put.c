@@ -35,12 +35,6 @@ static const char *name_choose(struct verb_sieve *s, const struct verb_scripts *
     return NAME_DEFAULT;
 }
 
-static void stored_give(struct verb *v, const char *name, bool active, const char *sentence)
-{
-    VERB_FIELDS(v, {"name", .text = name}, {"active", .flag = active});
-    verb_say(v, "\"%s\" is stored%s", name, sentence);
-}
-
 static enum err global_put(struct verb_sieve *s, const char *name, struct slice text)
 {
     const bool runs = verb_sieve_global_runs(name);
@@ -52,9 +46,13 @@ static enum err global_put(struct verb_sieve *s, const char *name, struct slice 
     if (!verb_given(s->verb, "no_wait")) {
         verb_sieve_global_await();
     }
-    stored_give(s->verb, name, runs,
-                runs ? ", and runs at each delivery"
-                     : " for `include :global`; only \"before\" and \"after\" run by themselves");
+    VERB_FIELDS(s->verb, {"name", .text = name}, {"active", .flag = runs});
+    if (runs) {
+        verb_say(s->verb, "\"%s\" is stored, and runs at each delivery", name);
+    } else {
+        verb_say(s->verb, "\"%s\" is stored for `include :global`; only \"before\" and \"after\" run by themselves",
+                 name);
+    }
     return OK;
 }
 
@@ -69,8 +67,12 @@ static enum err personal_put(struct verb_sieve *s, const struct verb_scripts *al
     if (verb_given(s->verb, "activate")) {
         TRY(verb_scripts_activate(s, all, name, !verb_given(s->verb, "no_wait")));
     }
-    stored_give(s->verb, name, active,
-                active ? ", and active" : ", and not active (see `pillarbox ctl sieve activate`)");
+    VERB_FIELDS(s->verb, {"name", .text = name}, {"active", .flag = active});
+    if (active) {
+        verb_say(s->verb, "\"%s\" is stored, and active", name);
+    } else {
+        verb_say(s->verb, "\"%s\" is stored, and not active (see `pillarbox ctl sieve activate`)", name);
+    }
     return OK;
 }
 

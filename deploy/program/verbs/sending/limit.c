@@ -5,11 +5,11 @@
 #include "proto/message/mail_address.h"
 
 const struct verb_limit_name verb_limit_names[LIMIT_KINDS] = {
-    [LIMIT_MESSAGES_HOUR] = {"messages_hour", "--messages-hour", "limits.user_messages_hour"},
-    [LIMIT_MESSAGES_DAY] = {"messages_day", "--messages-day", "limits.user_messages_day"},
-    [LIMIT_RECIPIENTS_HOUR] = {"recipients_hour", "--recipients-hour", "limits.user_recipients_hour"},
-    [LIMIT_RECIPIENTS_DAY] = {"recipients_day", "--recipients-day", "limits.user_recipients_day"},
-    [LIMIT_FAILED_PERCENT] = {"failed_percent", "--failed-percent", "limits.user_failed_percent"},
+    [LIMIT_MESSAGES_HOUR] = {"messages_hour", "limits.user_messages_hour"},
+    [LIMIT_MESSAGES_DAY] = {"messages_day", "limits.user_messages_day"},
+    [LIMIT_RECIPIENTS_HOUR] = {"recipients_hour", "limits.user_recipients_hour"},
+    [LIMIT_RECIPIENTS_DAY] = {"recipients_day", "limits.user_recipients_day"},
+    [LIMIT_FAILED_PERCENT] = {"failed_percent", "limits.user_failed_percent"},
 };
 
 static enum err subject_find(struct verb *v, const char *name, struct verb_limit_subject *out)
@@ -28,7 +28,10 @@ static enum err subject_find(struct verb *v, const char *name, struct verb_limit
 
 enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out)
 {
-    const char *name = verb_given(v, "all") ? LIMIT_CLUSTER : verb_text(v, "name");
+    const char *name = verb_text(v, "name");
+    if (verb_given(v, "all")) {
+        name = LIMIT_CLUSTER;
+    }
     if (name[0] == '-') {
         return verb_misuse(v, "name", "it does not begin with a dash");
     }

@@ -6,9 +6,8 @@
 #include "frontend/mail/limit_values.h"
 
 struct verb_limit_name {
-    const char *field;  /* of parameters and cells */
-    const char *option; /* as messages spell the parameter */
-    const char *key;    /* of the configuration, which has the default */
+    const char *field; /* of parameters and cells */
+    const char *key;   /* of the configuration, which has the default */
 };
 
 extern const struct verb_limit_name verb_limit_names[LIMIT_KINDS];

@@ -104,7 +104,10 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *su
 {
     struct layers all = {.n = 0};
     TRY(layers_load(v, subject, &all));
-    *out = (struct verb_limit_use){.held = subject->user != NULL ? all.list[all.n - 1].counts->held : ""};
+    *out = (struct verb_limit_use){.held = ""};
+    if (subject->user != NULL) {
+        out->held = all.list[all.n - 1].counts->held;
+    }
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         out->rows[out->n_rows++] = each_row(&all, kind);
     }
@@ -128,8 +131,19 @@ const char *verb_limit_max_text(const struct verb_limit_row *row, char out[16])
     if (row->max == NULL) {
         return "default";
     }
+    if (*row->max == 0) {
+        return "none";
+    }
     snprintf(out, 16, "%u", *row->max);
-    return *row->max == 0 ? "none" : out;
+    return out;
+}
+
+static struct verb_value number_or_none(const char *cell, const uint32_t *number, const char *shown)
+{
+    if (number == NULL) {
+        return (struct verb_value){cell, .none = true, .shown = shown};
+    }
+    return (struct verb_value){cell, .number = *number, .shown = shown};
 }
 
 void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use)
@@ -139,9 +153,7 @@ void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use)
     for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
         char max[16];
         VERB_ROW(v, {"scope", .text = r->scope}, {"limit", .text = verb_limit_names[r->kind].field},
-                 {"used", .number = r->used != NULL ? *r->used : 0, .none = r->used == NULL},
-                 {"max", .number = r->max != NULL ? *r->max : 0, .none = r->max == NULL,
-                  .shown = verb_limit_max_text(r, max)},
+                 number_or_none("used", r->used, NULL), number_or_none("max", r->max, verb_limit_max_text(r, max)),
                  {"set_by", .text = r->set_by});
     }
 }

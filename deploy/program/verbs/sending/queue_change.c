@@ -176,12 +176,13 @@ static enum err change_advise(struct verb *v, const struct change *ch)
 static enum err selection_describe(const void *of, struct buf *out)
 {
     const struct verb *v = of;
+    char option[64];
     for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
         if (strcmp(arg->name, "reason") == 0) {
             continue;
         }
         if (strcmp(arg->name, "id") != 0) {
-            TRY(buf_printf(out, " --%s", strcmp(arg->name, "accepted_before") == 0 ? "accepted-before" : arg->name));
+            TRY(buf_printf(out, " %s", verb_option_name(arg->name, option)));
         }
         if (arg->text != NULL) {
             TRY(buf_printf(out, " %s", arg->text));

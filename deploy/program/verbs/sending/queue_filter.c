@@ -90,7 +90,10 @@ const struct verb_param verb_queue_filter_params[] = {
 
 static char *text_or_empty(const struct verb *v, const char *name)
 {
-    return (char *)(uintptr_t)(verb_given(v, name) ? verb_text(v, name) : "");
+    if (!verb_given(v, name)) {
+        return (char *)(uintptr_t)protobuf_c_empty_string;
+    }
+    return verb_texts(v, name).list[0];
 }
 
 /* The earlier time counts. */

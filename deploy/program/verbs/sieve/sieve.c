@@ -31,11 +31,13 @@ static void call_describe(void *user, const struct backend_request *req)
 
 enum err verb_sieve_owner_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    const struct verb_param typed = {p->name, mail_address_has_at(slice_str(text)) ? PARAM_ADDRESS : PARAM_DOMAIN};
     if (strcmp(text, "*") == 0) {
         return OK;
     }
-    return verb_type_check(v, &typed, text, out);
+    if (mail_address_has_at(slice_str(text))) {
+        return verb_type_check(v, &(struct verb_param){p->name, PARAM_ADDRESS}, text, out);
+    }
+    return verb_type_check(v, &(struct verb_param){p->name, PARAM_DOMAIN}, text, out);
 }
 
 static enum err user_find(struct verb_sieve *s)
@@ -63,7 +65,11 @@ static enum err postmaster_find(struct verb_sieve *s)
 enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *out)
 {
     *out = (struct verb_sieve){.verb = v, .owner = owner, .global = !mail_address_has_at(slice_str(owner))};
-    TRY(out->global ? postmaster_find(out) : user_find(out));
+    if (out->global) {
+        TRY(postmaster_find(out));
+    } else {
+        TRY(user_find(out));
+    }
     TRY(verb_report(v, verb_backend(v, &out->backend), out->owner));
     verb_audit_each(v, call_describe, out);
     return OK;
