@@ -171,7 +171,7 @@ def grows(count=18):
         sender = Sender(doors["lmtp"])
         spare = [a.ctl("node", "add", f"tcp://127.0.0.1:{port}").stdout.strip() for port in range(1, 14)]
         for n in a, b, c:
-            assert "at most 16 nodes below level 9" in a.ctl("node", "add", "tcp://127.0.0.1:14", check=False).stderr
+            assert "16 nodes while some node runs an older version" in a.ctl("node", "add", "tcp://127.0.0.1:14", check=False).stderr
             n.stop()
             n.start()
             s.whole(a, b, c)

@@ -32,3 +32,14 @@ enum err old_password(struct verb *v, const char *what, struct slice *out)
 {
     return ctl_password(&v->arena, what, out);
 }
+
+int old_level_fail(const char *what, const char *name, enum err e)
+{
+    if (e == ERR_UNSUPPORTED) {
+        fprintf(stderr,
+                "pillarbox ctl: %s: not yet: some node runs an older version (see `pillarbox ctl cluster status`)\n",
+                what);
+        return 1;
+    }
+    return old_fail(what, name, e);
+}

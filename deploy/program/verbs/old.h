@@ -9,6 +9,7 @@
 #define CTL_USAGE 2
 MUST_CHECK bool old_server_config(struct verb *v, struct config *out);
 int old_fail(const char *what, const char *name, enum err e);
+int old_level_fail(const char *what, const char *name, enum err e);
 int old_fail_why(const char *what, struct slice why, enum err e);
 MUST_CHECK enum err old_credentials(struct verb *v, Pb__Credentials *out);
 MUST_CHECK enum err old_password(struct verb *v, const char *what, struct slice *out);

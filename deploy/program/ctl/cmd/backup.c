@@ -41,7 +41,7 @@ static int backup_run(struct verb *v, int argc, char **argv)
     if (argc != 1 || !parse_shard(shard, &r) || (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
         return CTL_USAGE;
     }
-    if (node != NULL && !verb_node_id(node, &r.node)) {
+    if (node != NULL && verb_node_check(v, &(struct verb_param){"node_id"}, node, &r.node) != OK) {
         return 1;
     }
     r.dir = argv[0];

@@ -1,19 +1,15 @@
 #include "deploy/program/verbs/cluster/balance.h"
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/cluster/nodes.h"
 
 static const struct shard_id directory = {0};
 
 enum err verb_balance_read(struct verb *v, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out)
 {
-    ProtobufCMessage *reply = NULL;
-    enum err e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
-    if (e == ERR_UNSUPPORTED && verb_require(v, FEATURE_PLANS) == OK) {
-        e = verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply);
-    }
+    ProtobufCMessage *reply;
+    TRY(verb_call(v, directory, (struct account_id){0}, METHOD_BALANCE, &req->base, &reply));
     *out = (const Pb__ReadBalanceResult *)(const void *)reply;
-    return e;
+    return OK;
 }
 
 static const char *state_words(bool stopped)
@@ -24,7 +20,7 @@ static const char *state_words(bool stopped)
     return "balancing=on";
 }
 
-static enum err switch_write(struct verb *v, Pb__NodeMark stop)
+enum err verb_balance_switch(struct verb *v, Pb__NodeMark stop)
 {
     const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
     const Pb__ReadBalanceResult *before;
@@ -33,13 +29,4 @@ static enum err switch_write(struct verb *v, Pb__NodeMark stop)
     op.stop = stop;
     verb_audit(v, "cluster", state_words(before->stopped), state_words(stop == PB__NODE_MARK__MARK_ON));
     return verb_call(v, directory, (struct account_id){0}, METHOD_PLACEMENT_SET, &op.base, NULL);
-}
-
-int verb_balance_switch(struct verb *v, const char *what, Pb__NodeMark stop)
-{
-    enum err e = switch_write(v, stop);
-    if (e != OK) {
-        return old_level_fail(what, "", e);
-    }
-    return 0;
 }

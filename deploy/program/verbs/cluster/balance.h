@@ -7,7 +7,7 @@
 
 /* Asks the directory's leader; in the arena. */
 MUST_CHECK enum err verb_balance_read(struct verb *v, const Pb__ReadBalance *req, const Pb__ReadBalanceResult **out);
-/* Stops or starts balancing; explains a refusal and gives the exit status. */
-int verb_balance_switch(struct verb *v, const char *what, Pb__NodeMark stop);
+/* Stops or starts balancing. */
+MUST_CHECK enum err verb_balance_switch(struct verb *v, Pb__NodeMark stop);
 
 #endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_BALANCE_H */

@@ -1,12 +1,9 @@
 #include "deploy/program/verbs/cluster/growth.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <time.h>
 
 #include "deploy/program/verbs/audit.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
 #include "storage/mailbox/pb.h"
 
 #define POLL_MS 200
@@ -17,7 +14,7 @@
 static const struct shard_id directory = {0};
 static const struct account_id nobody = {0};
 
-static enum err growth_ask(struct verb *v, struct verb_growth *out)
+enum err verb_growth_read(struct verb *v, struct verb_growth *out)
 {
     const Pb__ReadGrowth req = PB__READ_GROWTH__INIT;
     ProtobufCMessage *reply;
@@ -28,12 +25,6 @@ static enum err growth_ask(struct verb *v, struct verb_growth *out)
     return dir_growth_unpack(pb_slice(out->read->growth), out->read->shards, &v->arena, &out->now);
 }
 
-enum err verb_growth_read(struct verb *v, struct verb_growth *out)
-{
-    TRY(verb_require(v, FEATURE_GROWTH));
-    return growth_ask(v, out);
-}
-
 /* Calls `look` until it says that all is done, with an arena that lasts for one call. */
 static enum err poll_until(struct verb *v, enum err (*look)(struct verb *v, void *user, bool *out_done), void *user)
 {
@@ -41,7 +32,7 @@ static enum err poll_until(struct verb *v, enum err (*look)(struct verb *v, void
     bool done = false;
     enum err e = OK;
     while (e == OK && !done) {
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        backend_pause(POLL_MS);
         arena_init(&v->arena, POLL_ARENA_BYTES);
         e = look(v, user, &done);
         arena_fini(&v->arena);
@@ -134,7 +125,7 @@ struct awaited {
     const struct dir_split *splits;
     size_t n;
     unsigned polls;
-    uint64_t left; /* as printed last */
+    uint64_t left; /* as said last */
 };
 
 static bool goes_on(const struct dir_growth *g, const struct awaited *w)
@@ -167,7 +158,7 @@ static enum err splits_look(struct verb *v, void *user, bool *out_done)
     struct awaited *w = user;
     struct verb_growth g;
     uint64_t left;
-    TRY(growth_ask(v, &g));
+    TRY(verb_growth_read(v, &g));
     *out_done = !goes_on(&g.now, w);
     if (!*out_done && w->polls++ % POLLS_A_LINE != 0) {
         return OK;
@@ -177,8 +168,8 @@ static enum err splits_look(struct verb *v, void *user, bool *out_done)
         return ERR_STALE;
     }
     if (!*out_done && left != w->left) {
-        printf("accounts left to move: %" PRIu64 "\n", left);
-        fflush(stdout);
+        verb_say(v, "accounts left to move: %" PRIu64, left);
+        verb_flush(v);
         w->left = left;
     }
     return OK;
@@ -188,34 +179,4 @@ enum err verb_splits_await(struct verb *v, const struct dir_split *splits, size_
 {
     struct awaited w = {.splits = splits, .n = n};
     return poll_until(v, splits_look, &w);
-}
-
-static const char *reason_of(enum err e)
-{
-    _Static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64 && LEVEL_GROWTH == 9, "the texts name them");
-    static const struct {
-        enum err e;
-        const char *text;
-    } reasons[] = {
-        {ERR_UNSUPPORTED, "not yet: the number of shards is fixed below level 9, and some node runs an older version "
-                          "(see `pillarbox ctl cluster status`)"},
-        {ERR_LIMIT, "a cluster has at most 16384 shards, and 64 splits at a time"},
-        {ERR_EXISTS, "a split is under way (see `pillarbox ctl shard split --status`)"},
-        {ERR_STALE, "it was stopped before all accounts had moved"},
-        {ERR_TIMEOUT, "timed out; what was begun goes on (see `pillarbox ctl shard split --status`)"},
-    };
-    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
-        if (reasons[i].e == e) {
-            return reasons[i].text;
-        }
-    }
-    return "";
-}
-
-int verb_growth_exit(const char *what, enum err e)
-{
-    if (e == OK) {
-        return 0;
-    }
-    return old_fail_why(what, slice_str(reason_of(e)), e);
 }

@@ -12,10 +12,9 @@ struct verb_growth {
     const Pb__ReadGrowthResult *read; /* in the arena */
 };
 
-/* As the directory's leader has it. verb_shards gives the new number from then on. ERR_UNSUPPORTED: below LEVEL_GROWTH.
- */
+/* As the directory's leader has it. verb_shards gives the new number from then on. */
 MUST_CHECK enum err verb_growth_read(struct verb *v, struct verb_growth *out);
-/* The cluster gets shards until it has `total`. Waits until they serve. ERR_LIMIT, ERR_UNSUPPORTED as above.
+/* The cluster gets shards until it has `total`. Waits until they serve. ERR_LIMIT.
  * ERR_TIMEOUT: none has come for a minute; the cluster goes on trying. Leaves the arena as it is. */
 MUST_CHECK enum err verb_shards_grow(struct verb *v, uint32_t total);
 /* The same with a request for more shards or a total. */
@@ -26,10 +25,20 @@ MUST_CHECK enum err verb_shard_size(struct verb *v, struct shard_id shard, const
                                     const Pb__ReadShardSizeResult **out);
 /* A `to` of 0 becomes the added shard. Errors of OpSplitStart. */
 MUST_CHECK enum err verb_split_start(struct verb *v, struct dir_split *io_split);
-/* Prints how many accounts of these splits are left, until all have ended. ERR_STALE: they were stopped before their
+/* Says how many accounts of these splits are left, until all have ended. ERR_STALE: they were stopped before their
  * end. Leaves the arena as it is. */
 MUST_CHECK enum err verb_splits_await(struct verb *v, const struct dir_split *splits, size_t n);
-/* The exit status. Prints what the errors above mean. */
-int verb_growth_exit(const char *what, enum err e);
+
+/* What the errors above mean, for a descriptor. */
+_Static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64, "the texts name them");
+#define VERB_GROWTH_ERRORS                                                                                             \
+    {                                                                                                                  \
+        {ERR_LIMIT, "a cluster has at most 16384 shards, and 64 splits at a time"},                                    \
+            {ERR_EXISTS, "a split is under way (see `pillarbox ctl shard split --status`)"},                           \
+            {ERR_STALE, "it was stopped before all accounts had moved"},                                               \
+        {                                                                                                              \
+            ERR_TIMEOUT, "timed out; what was begun goes on (see `pillarbox ctl shard split --status`)"                \
+        }                                                                                                              \
+    }
 
 #endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H */

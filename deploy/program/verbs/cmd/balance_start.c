@@ -1,17 +1,12 @@
 #include "deploy/program/verbs/cluster/balance.h"
 
-static int balance_start_run(struct verb *v, int argc, char **argv)
+static enum err balance_start_run(struct verb *v)
 {
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
-    }
-    return verb_balance_switch(v, "balance start", PB__NODE_MARK__MARK_OFF);
+    return verb_balance_switch(v, PB__NODE_MARK__MARK_OFF);
 }
 
 VERB(balance_start) = {
     .name = "balance start",
-    .old_args = "",
     .help = "let the cluster even out fill, replicas and leaders again, after `balance stop`",
-    .old_run = balance_start_run,
+    .run = balance_start_run,
 };

@@ -1,8 +1,47 @@
 #include "deploy/program/verbs/cluster/balance.h"
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/balance_words.h"
+
+static const struct verb_cell node_cells[] = {
+    {"node", CELL_NUMBER, "its id"},
+    {"fill_percent", CELL_NUMBER, "of its capacity", .before = "\tfill=", .title = "fill %"},
+    {"used_bytes", CELL_BYTES, "of its store", .before = "\tused=", .title = "used"},
+    {"capacity_bytes", CELL_BYTES, "what its store can grow to", .before = "\tcapacity=", .title = "capacity"},
+    {"replicas", CELL_NUMBER, "that it has", .before = "\treplicas="},
+    {"leaders", CELL_NUMBER, "shards that it leads", .before = "\tleaders="},
+    {"requests_per_minute", CELL_NUMBER, "to these shards", .before = "\trequests/min=", .title = "requests/min"},
+    {NULL},
+};
+
+static const struct verb_cell move_cells[] = {
+    {"shard", CELL_NUMBER, "0 is the directory"},
+    {"what", CELL_TEXT, "leader or replica"},
+    {"from", CELL_NUMBER, "the node that gives it up", .before = "\tfrom="},
+    {"to", CELL_NUMBER, "the node that gets it", .before = "\tto="},
+    {"bytes", CELL_BYTES, "the shard's size", .before = "\tbytes=", .title = "size"},
+    {"state", CELL_TEXT, "planned or begun"},
+    {"reason", CELL_TEXT, "in one word"},
+    {"why", CELL_TEXT, "in a sentence"},
+    {NULL},
+};
+
+static const struct verb_cell obstacle_cells[] = {
+    {"reason", CELL_TEXT, "in one word"},
+    {"node", CELL_NUMBER, "that it is about", .before = "\tnode="},
+    {"shard", CELL_NUMBER, "that it is about", .before = "\tshard="},
+    {"why", CELL_TEXT, "in a sentence"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"state", CELL_TEXT, "moving, stopped, blocked or even"},
+    {"stopped", CELL_BOOL, "by `balance stop`"},
+    {"pending", CELL_NUMBER, "moves that are planned or under way"},
+    {"nodes", CELL_LIST, "the members", .cells = node_cells},
+    {"moves", CELL_LIST, "the first of the pending moves", .cells = move_cells},
+    {"obstacles", CELL_LIST, "what keeps the cluster from being evened out", .cells = obstacle_cells},
+    {NULL},
+};
 
 static const char *state_of(const Pb__ReadBalanceResult *b)
 {
@@ -18,82 +57,59 @@ static const char *state_of(const Pb__ReadBalanceResult *b)
     return "even";
 }
 
-static void node_print(struct verb *v, const Pb__BalanceNode *n)
+static void node_row(struct verb *v, const Pb__BalanceNode *n)
 {
     const double fill = 100 * (double)n->used_bytes / (double)u64_max(n->capacity_bytes, 1);
-    CTL_ROW(v, {CTL_NUMBER("node", n->node)},
-            {CTL_NUMBER("fill_percent", (uint64_t)(fill + 0.5)), .before = "\tfill=", .title = "fill %",
-             .none = !n->reported},
-            {CTL_BYTES("used_bytes", n->used_bytes), .before = "\tused=", .title = "used", .none = !n->reported},
-            {CTL_BYTES("capacity_bytes", n->capacity_bytes), .before = "\tcapacity=", .title = "capacity",
-             .none = !n->reported},
-            {CTL_NUMBER("replicas", n->replicas), .before = "\treplicas="},
-            {CTL_NUMBER("leaders", n->leaders), .before = "\tleaders="},
-            {CTL_NUMBER("requests_per_minute", n->requests), .before = "\trequests/min=", .title = "requests/min"});
+    VERB_ROW(v, {"node", .number = n->node}, {"fill_percent", .number = (uint64_t)(fill + 0.5), .none = !n->reported},
+             {"used_bytes", .number = n->used_bytes, .none = !n->reported},
+             {"capacity_bytes", .number = n->capacity_bytes, .none = !n->reported}, {"replicas", .number = n->replicas},
+             {"leaders", .number = n->leaders}, {"requests_per_minute", .number = n->requests});
 }
 
-static void move_print(struct verb *v, const Pb__BalanceMove *m)
+static void move_row(struct verb *v, const Pb__BalanceMove *m)
 {
     const struct balance_words why = balance_reason_words(m->reason);
-    CTL_ROW(v, {CTL_NUMBER("shard", m->shard)}, {CTL_TEXT("what", m->leader ? "leader" : "replica")},
-            {CTL_NUMBER("from", m->from), .before = "\tfrom=", .none = m->from == 0},
-            {CTL_NUMBER("to", m->to), .before = "\tto=", .none = m->to == 0},
-            {CTL_BYTES("bytes", m->bytes), .before = "\tbytes=", .title = "size"},
-            {CTL_TEXT("state", m->waits ? "planned" : "begun")}, {CTL_TEXT("reason", why.name)},
-            {CTL_TEXT("why", why.text)});
+    VERB_ROW(v, {"shard", .number = m->shard}, {"what", .text = m->leader ? "leader" : "replica"},
+             {"from", .number = m->from, .none = m->from == 0}, {"to", .number = m->to, .none = m->to == 0},
+             {"bytes", .number = m->bytes}, {"state", .text = m->waits ? "planned" : "begun"},
+             {"reason", .text = why.name}, {"why", .text = why.text});
 }
 
-static void obstacle_print(struct verb *v, const Pb__BalanceObstacle *o)
+static void obstacle_row(struct verb *v, const Pb__BalanceObstacle *o)
 {
     const struct balance_words why = balance_obstacle_words(o->what);
     const bool of_shard = o->what == PB__OBSTACLE__OBSTACLE_SHARD_SILENT || o->what == PB__OBSTACLE__OBSTACLE_NO_ROOM;
-    CTL_ROW(v, {CTL_TEXT("reason", why.name)}, {CTL_NUMBER("node", o->node), .before = "\tnode=", .none = o->node == 0},
-            {CTL_NUMBER("shard", o->shard), .before = "\tshard=", .none = !of_shard}, {CTL_TEXT("why", why.text)});
+    VERB_ROW(v, {"reason", .text = why.name}, {"node", .number = o->node, .none = o->node == 0},
+             {"shard", .number = o->shard, .none = !of_shard}, {"why", .text = why.text});
 }
 
-static void balance_print(struct verb *v, const Pb__ReadBalanceResult *b)
-{
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_TEXT("state", state_of(b))}, {CTL_BOOL("stopped", b->stopped)},
-               {CTL_NUMBER("pending", b->all_moves)});
-    ctl_out_list(v, "nodes");
-    for (size_t i = 0; i < b->n_nodes; i++) {
-        node_print(v, b->nodes[i]);
-    }
-    ctl_out_end(v);
-    ctl_out_list(v, "moves");
-    for (size_t i = 0; i < b->n_moves; i++) {
-        move_print(v, b->moves[i]);
-    }
-    ctl_out_end(v);
-    ctl_out_list(v, "obstacles");
-    for (size_t i = 0; i < b->n_obstacles; i++) {
-        obstacle_print(v, b->obstacles[i]);
-    }
-    ctl_out_end(v);
-    ctl_out_end(v);
-}
-
-static int balance_status_run(struct verb *v, int argc, char **argv)
+static enum err balance_status_run(struct verb *v)
 {
     const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
     const Pb__ReadBalanceResult *b;
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
+    TRY(verb_balance_read(v, &req, &b));
+    VERB_FIELDS(v, {"state", .text = state_of(b)}, {"stopped", .flag = b->stopped},
+                {"pending", .number = b->all_moves});
+    verb_list(v, "nodes");
+    for (size_t i = 0; i < b->n_nodes; i++) {
+        node_row(v, b->nodes[i]);
     }
-    enum err e = verb_balance_read(v, &req, &b);
-    if (e != OK) {
-        return old_level_fail("balance status", "", e);
+    verb_list(v, "moves");
+    for (size_t i = 0; i < b->n_moves; i++) {
+        move_row(v, b->moves[i]);
     }
-    balance_print(v, b);
-    return 0;
+    verb_list(v, "obstacles");
+    for (size_t i = 0; i < b->n_obstacles; i++) {
+        obstacle_row(v, b->obstacles[i]);
+    }
+    return OK;
 }
 
 VERB(balance_status) = {
     .name = "balance status",
-    .old_args = "[--json]",
     .help = "show each node's fill, replicas, leaders and load, the moves that are planned or under way and why, and "
             "what keeps the cluster from being evened out",
-    .old_run = balance_status_run,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = balance_status_run,
 };

@@ -1,26 +1,63 @@
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/cluster/map_facts.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 
-static size_t cluster_status_leads(const Pb__ReadMapResult *map, uint64_t node)
+static const struct verb_param params[] = {
+    {"shards", PARAM_FLAG, PARAM_OPTION, "also each shard's leader"},
+    {NULL},
+};
+
+static const struct verb_cell node_cells[] = {
+    {"node", CELL_NUMBER, "its id", .before = "node "},
+    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
+    {"leads", CELL_NUMBER, "shards that it leads", .before = "\tleads="},
+    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
+    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
+    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell pin_cells[] = {
+    {"shard", CELL_NUMBER, "that is pinned", .before = "pin\tshard=", .title = "pinned shard"},
+    {"nodes", CELL_NUMBERS, "its voters", .before = "\tnodes=", .optional = true},
+    {"leader", CELL_NUMBER, "the node that should lead it", .before = "\tleader=", .optional = true},
+    {NULL},
+};
+
+static const struct verb_cell leader_cells[] = {
+    {"shard", CELL_NUMBER, "0 is the directory", .before = "shard "},
+    {"leader", CELL_NUMBER, "0: none is known", .before = "\tleader="},
+    {"term", CELL_NUMBER, "its Raft term", .before = "\tterm="},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"cluster", CELL_TEXT, "its id"},
+    {"node", CELL_NUMBER, "whose view this is", .title = "node that answers"},
+    {"shards", CELL_NUMBER, "with the directory"},
+    {"led", CELL_NUMBER, "shards that have a leader"},
+    {"level", CELL_NUMBER, "says which features all nodes have, during an upgrade"},
+    {"program_level", CELL_NUMBER, "the same for the program of the node that answers"},
+    {"replicas", CELL_NUMBER, "of each shard, where there are as many nodes"},
+    {"restoring", CELL_BOOL, "a restore has not ended, so the cluster serves nobody"},
+    {"nodes", CELL_LIST, "the node table", .cells = node_cells},
+    {"pins", CELL_LIST, "shards that an operator has placed", .cells = pin_cells},
+    {"leaders", CELL_LIST, "with `shards`", .cells = leader_cells},
+    {NULL},
+};
+
+static size_t shards_led_by(const Pb__ReadMapResult *map, uint64_t node)
 {
     size_t n = 0;
     for (size_t i = 0; i < map->n_leaders; i++) {
         n += map->leaders[i] == node;
     }
     return n;
-}
-
-static uint64_t term(const Pb__ReadMapResult *map, size_t shard)
-{
-    if (shard < map->n_terms) {
-        return map->terms[shard];
-    }
-    return 0;
 }
 
 static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
@@ -32,100 +69,82 @@ static void cluster_hex(const Pb__ReadMapResult *map, char out[33])
     u128_hex(&id, out);
 }
 
-static uint32_t level_of(const Pb__ReadMapResult *map)
-{
-    return u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
-}
-
-static void head_print(struct verb *v, const Pb__ReadMapResult *map)
+static void head_give(struct verb *v, const Pb__ReadMapResult *map)
 {
     char hex[33];
-    size_t led = map->n_leaders - cluster_status_leads(map, 0);
-    uint32_t known = u32_max(map->level, LEVEL_FIRST);
+    const size_t led = map->n_leaders - shards_led_by(map, 0);
+    const uint32_t level = u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
+    const uint32_t known = u32_max(map->level, LEVEL_FIRST);
     cluster_hex(map, hex);
-    if (ctl_out_form(v) == CTL_LINES) {
-        printf("cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu\n", hex, map->node,
-               cluster_status_leads(map, map->node), map->n_leaders, led);
-        printf("level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u\n", level_of(map), map->node, known,
-               verb_replicas(map));
-        if (verb_is_restoring(map)) {
-            printf("restore  not complete: the cluster serves nobody until `restore` has ended\n");
-        }
+    if (verb_form(v) != FORM_LINES) {
+        VERB_FIELDS(v, {"cluster", .text = hex}, {"node", .number = map->node}, {"shards", .number = map->n_leaders},
+                    {"led", .number = led}, {"level", .number = level}, {"program_level", .number = known},
+                    {"replicas", .number = verb_replicas(map)}, {"restoring", .flag = verb_is_restoring(map)});
         return;
     }
-    CTL_FIELDS(v, {CTL_TEXT("cluster", hex)}, {CTL_NUMBER("node", map->node), .title = "node that answers"},
-               {CTL_NUMBER("shards", map->n_leaders)}, {CTL_NUMBER("led", led)}, {CTL_NUMBER("level", level_of(map))},
-               {CTL_NUMBER("program_level", known)}, {CTL_NUMBER("replicas", verb_replicas(map))},
-               {CTL_BOOL("restoring", verb_is_restoring(map))});
+    verb_say(v, "cluster  %s\nanswers  node %" PRIu64 ", leads %zu\nshards   %zu, led %zu", hex, map->node,
+             shards_led_by(map, map->node), map->n_leaders, led);
+    verb_say(v, "level    %u (node %" PRIu64 "'s program knows %u)\nreplicas %u", level, map->node, known,
+             verb_replicas(map));
+    if (verb_is_restoring(map)) {
+        verb_say(v, "restore  not complete: the cluster serves nobody until `restore` has ended");
+    }
 }
 
-static void nodes_print(struct verb *v, const Pb__ReadMapResult *map)
+static void nodes_list(struct verb *v, const Pb__ReadMapResult *map)
 {
-    ctl_out_list(v, "nodes");
+    verb_list(v, "nodes");
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *r = map->nodes[i];
-        CTL_ROW(v, {CTL_NUMBER("node", r->node), .before = "node "}, {CTL_TEXT("state", verb_node_state(map, r))},
-                {CTL_NUMBER("leads", cluster_status_leads(map, r->node)), .before = "\tleads="},
-                {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
-                {CTL_TEXT("events", r->events), .before = "\tevents="},
-                {CTL_TEXT("disk", verb_node_disk(map, r)), .before = "\tdisk=", .optional = true},
-                {CTL_TEXT("clock", verb_node_clock(&v->arena, map, r)), .before = "\tclock=", .optional = true});
+        VERB_ROW(v, {"node", .number = r->node}, {"state", .text = verb_node_state(map, r)},
+                 {"leads", .number = shards_led_by(map, r->node)}, {"peer", .text = r->peer}, {"rpc", .text = r->rpc},
+                 {"events", .text = r->events}, {"disk", .text = verb_node_disk(map, r)},
+                 {"clock", .text = verb_node_clock(&v->arena, map, r)});
     }
-    ctl_out_end(v);
 }
 
-static void pins_print(struct verb *v, const Pb__ReadMapResult *map)
+static void pins_list(struct verb *v, const Pb__ReadMapResult *map)
 {
-    ctl_out_list(v, "pins");
+    verb_list(v, "pins");
     for (size_t i = 0; i < map->n_pins; i++) {
         const Pb__ShardRow *pin = map->pins[i];
-        CTL_ROW(v, {CTL_NUMBER("shard", pin->shard), .before = "pin\tshard=", .title = "pinned shard"},
-                {CTL_NUMBERS("nodes", pin->nodes, pin->n_nodes), .before = "\tnodes=", .optional = true},
-                {CTL_NUMBER("leader", pin->leader), .before = "\tleader=", .none = pin->leader == 0, .optional = true});
+        VERB_ROW(v, {"shard", .number = pin->shard}, {"nodes", .numbers = pin->nodes, .n = pin->n_nodes},
+                 {"leader", .number = pin->leader, .none = pin->leader == 0});
     }
-    ctl_out_end(v);
 }
 
-static void leaders_print(struct verb *v, const Pb__ReadMapResult *map)
+static void leaders_list(struct verb *v, const Pb__ReadMapResult *map)
 {
-    ctl_out_list(v, "leaders");
+    verb_list(v, "leaders");
     for (size_t i = 0; i < map->n_leaders; i++) {
-        CTL_ROW(v, {CTL_NUMBER("shard", i), .before = "shard "},
-                {CTL_NUMBER("leader", map->leaders[i]), .before = "\tleader="},
-                {CTL_NUMBER("term", term(map, i)), .before = "\tterm="});
+        VERB_ROW(v, {"shard", .number = i}, {"leader", .number = map->leaders[i]},
+                 {"term", .number = i < map->n_terms ? map->terms[i] : 0});
     }
-    ctl_out_end(v);
 }
 
-static int cluster_status_run(struct verb *v, int argc, char **argv)
+static enum err cluster_status_run(struct verb *v)
 {
     const Pb__ReadMapResult *map;
-    bool shards = ctl_flag(&argc, argv, "--shards");
-    if (argc != 0) {
-        return CTL_USAGE;
+    TRY(verb_map(v, &map));
+    head_give(v, map);
+    nodes_list(v, map);
+    pins_list(v, map);
+    if (verb_given(v, "shards")) {
+        leaders_list(v, map);
     }
-    enum err e = verb_map(v, &map);
-    if (e != OK) {
-        return old_fail("cluster status", "", e);
+    verb_end(v);
+    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map)) {
+        return verb_fail_quietly(v, ERR_UNAVAILABLE);
     }
-    ctl_out_object(v);
-    head_print(v, map);
-    nodes_print(v, map);
-    pins_print(v, map);
-    if (shards) {
-        leaders_print(v, map);
-    }
-    ctl_out_end(v);
-    if (cluster_status_leads(map, 0) == 0 && verb_nodes_down(map) == 0 && !verb_is_restoring(map)) {
-        return 0;
-    }
-    return 1;
+    return OK;
 }
 
 VERB(cluster_status) = {
     .name = "cluster status",
-    .old_args = "[--shards] [--json]",
     .help =
         "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader or a node is down)",
-    .old_run = cluster_status_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = cluster_status_run,
 };

@@ -1,56 +1,51 @@
-#include <stdio.h>
-#include <time.h>
+#include <inttypes.h>
 
 #include "deploy/program/verbs/cluster/nodes.h"
 
 #define POLL_MS 500
-#define LOOKS_MIN (VERB_DRAIN_HEARD_MS / POLL_MS) /* the first looks do not count */
+#define POLLS_MIN (VERB_DRAIN_HEARD_MS / POLL_MS) /* the first ones do not count */
 
-/* Prints what is left whenever that changes. */
-static int wait_drained(struct verb *v, uint64_t node)
+static const struct verb_param params[] = {
+    {"node", PARAM_NUMBER, PARAM_SUBJECT, "its id", .check = verb_node_check},
+    {"undo", PARAM_FLAG, PARAM_OPTION, "let it take replicas again"},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the drain"},
+    {NULL},
+};
+
+/* Says what is left whenever that changes. */
+static enum err drain_wait(struct verb *v, uint64_t node)
 {
     uint32_t before = 0;
-    for (unsigned looks = 0;; looks++) {
+    for (unsigned polls = 0;; polls++) {
         uint32_t left;
-        enum err e = verb_node_holds(v, node, &left);
-        if (e != OK) {
-            return old_fail("node drain", "", e);
-        }
-        if (left == 0 && looks >= LOOKS_MIN) {
-            return 0;
+        TRY(verb_node_holds(v, node, &left));
+        if (left == 0 && polls >= POLLS_MIN) {
+            return OK;
         }
         if (left != 0 && left != before) {
-            printf("node %llu still has %u shards\n", (unsigned long long)node, left);
-            fflush(stdout);
+            verb_say(v, "node %" PRIu64 " still has %u shards", node, left);
+            verb_flush(v);
         }
         before = left;
         arena_reset(&v->arena);
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        backend_pause(POLL_MS);
     }
 }
 
-static int node_drain_run(struct verb *v, int argc, char **argv)
+static enum err node_drain_run(struct verb *v)
 {
     Pb__OpNodeSet op = PB__OP_NODE_SET__INIT;
-    bool undo = ctl_flag(&argc, argv, "--undo");
-    bool no_wait = ctl_flag(&argc, argv, "--no-wait");
-    if (argc != 1) {
-        return CTL_USAGE;
+    op.drain = verb_given(v, "undo") ? PB__NODE_MARK__MARK_OFF : PB__NODE_MARK__MARK_ON;
+    TRY(verb_node_set(v, &op));
+    if (verb_given(v, "undo") || verb_given(v, "no_wait")) {
+        return OK;
     }
-    if (!verb_node_id(argv[0], &op.node)) {
-        return 1;
-    }
-    op.drain = undo ? PB__NODE_MARK__MARK_OFF : PB__NODE_MARK__MARK_ON;
-    int status = verb_node_set(v, "node drain", &op);
-    if (status != 0 || undo || no_wait) {
-        return status;
-    }
-    return wait_drained(v, op.node);
+    return verb_report(v, drain_wait(v, op.node), NULL);
 }
 
 VERB(node_drain) = {
     .name = "node drain",
-    .old_args = "NODE [--undo] [--no-wait]",
     .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
-    .old_run = node_drain_run,
+    .params = params,
+    .run = node_drain_run,
 };

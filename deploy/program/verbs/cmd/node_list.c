@@ -1,41 +1,38 @@
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/cluster/map_facts.h"
+#include "deploy/program/verbs/verb.h"
 #include "storage/directory/nodes.h"
 
-static void node_list_print(struct verb *v, const Pb__ReadMapResult *map, const Pb__NodeRow *r)
-{
-    const char *host = dir_node_host(r);
-    CTL_ROW(v, {CTL_NUMBER("node", r->node)}, {CTL_TEXT("state", verb_node_state(map, r))},
-            {CTL_TEXT("peer", r->peer), .before = "\tpeer="}, {CTL_TEXT("rpc", r->rpc), .before = "\trpc="},
-            {CTL_TEXT("events", r->events), .before = "\tevents="},
-            {CTL_TEXT("zone", dir_node_zone(r)), .before = "\tzone="},
-            {CTL_TEXT("disk", verb_node_disk(map, r)), .before = "\tdisk=", .optional = true},
-            {CTL_TEXT("clock", verb_node_clock(&v->arena, map, r)), .before = "\tclock=", .optional = true},
-            {CTL_TEXT("host", host[0] == '\0' ? NULL : host), .before = "\thost=", .optional = true});
-}
+static const struct verb_cell rows[] = {
+    {"node", CELL_NUMBER, "its id"},
+    {"state", CELL_TEXT, "member, draining, down, away, waiting or removed"},
+    {"peer", CELL_TEXT, "its address for other nodes", .before = "\tpeer="},
+    {"rpc", CELL_TEXT, "its address for requests", .before = "\trpc="},
+    {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
+    {"zone", CELL_TEXT, "its rack or building", .before = "\tzone="},
+    {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
+    {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
+    {"host", CELL_TEXT, "the machine that it runs on", .before = "\thost=", .optional = true},
+    {NULL},
+};
 
-static int node_list_run(struct verb *v, int argc, char **argv)
+static enum err node_list_run(struct verb *v)
 {
     const Pb__ReadMapResult *map;
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
-    }
-    enum err e = verb_map(v, &map);
-    if (e != OK) {
-        return old_fail("node list", "", e);
-    }
-    ctl_out_list(v, NULL);
+    TRY(verb_map(v, &map));
     for (size_t i = 0; i < map->n_nodes; i++) {
-        node_list_print(v, map, map->nodes[i]);
+        const Pb__NodeRow *r = map->nodes[i];
+        VERB_ROW(v, {"node", .number = r->node}, {"state", .text = verb_node_state(map, r)}, {"peer", .text = r->peer},
+                 {"rpc", .text = r->rpc}, {"events", .text = r->events}, {"zone", .text = dir_node_zone(r)},
+                 {"disk", .text = verb_node_disk(map, r)}, {"clock", .text = verb_node_clock(&v->arena, map, r)},
+                 {"host", .text = dir_node_host(r)});
     }
-    ctl_out_end(v);
-    return 0;
+    return OK;
 }
 
 VERB(node_list) = {
     .name = "node list",
-    .old_args = "[--json]",
     .help = "list the nodes of the cluster, as the asked node knows them",
-    .old_run = node_list_run,
+    .rows = rows,
+    .forms = FORMS_ALL,
+    .run = node_list_run,
 };

@@ -4,6 +4,18 @@
 #include "deploy/program/verbs/sending/queue.h"
 #include "proto/rpc/queue.h"
 
+static const struct verb_param params[] = {
+    {"count", PARAM_NUMBER, PARAM_POSITION, "how many are added", .otherwise = "1", .min = 1, .excludes = "total"},
+    {"total", PARAM_NUMBER, PARAM_OPTION, "how many the cluster is to have", .label = "COUNT", .min = 1},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"shards", CELL_NUMBER, "that the cluster has, without the directory"},
+    {"added", CELL_NUMBER, "those of them that are new"},
+    {NULL},
+};
+
 /* A queue that is stopped stays so for the accounts of the new shards. */
 static enum err queue_stop_follows(struct verb *v, uint32_t before, uint32_t total)
 {
@@ -18,49 +30,32 @@ static enum err queue_stop_follows(struct verb *v, uint32_t before, uint32_t tot
     return OK;
 }
 
-static int shards_add(struct verb *v, Pb__OpShardAdd op)
-{
-    uint32_t before;
-    uint32_t total;
-    enum err e = verb_shards_add(v, op, &before, &total);
-    if (e == OK) {
-        e = queue_stop_follows(v, before, total);
-    }
-    if (e != OK) {
-        return verb_growth_exit("shard add", e);
-    }
-    if (op.total != 0 && op.total < before) {
-        fprintf(stderr, "pillarbox ctl: shard add: the cluster has %u shards, and their number never falls\n", before);
-        return 1;
-    }
-    printf("%u shards, %u of them new\n", total, total - before);
-    return 0;
-}
-
-static int shard_add_run(struct verb *v, int argc, char **argv)
+static enum err shard_add_run(struct verb *v)
 {
     Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
-    const char *total = ctl_option(&argc, argv, "--total");
-    const char *text = total;
-    uint32_t *field = &op.total;
-    uint64_t n = 1;
-    if (total == NULL) {
-        text = argc == 1 ? argv[0] : "1";
-        field = &op.more;
-    }
-    if (argc > (total == NULL) || slice_u64(slice_str(text), &n) != OK || n == 0) {
-        return CTL_USAGE;
-    }
+    const bool is_total = verb_given(v, "total");
+    const uint64_t n = verb_number(v, is_total ? "total" : "count");
+    uint32_t before;
+    uint32_t total;
     if (n > SHARDS_MAX) {
-        return verb_growth_exit("shard add", ERR_LIMIT);
+        return ERR_LIMIT;
     }
-    *field = (uint32_t)n;
-    return shards_add(v, op);
+    *(is_total ? &op.total : &op.more) = (uint32_t)n;
+    TRY(verb_shards_add(v, op, &before, &total));
+    TRY(queue_stop_follows(v, before, total));
+    if (is_total && n < before) {
+        return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and their number never falls", before);
+    }
+    VERB_FIELDS(v, {"shards", .number = total}, {"added", .number = total - before});
+    verb_say(v, "%u shards, %u of them new", total, total - before);
+    return OK;
 }
 
 VERB(shard_add) = {
     .name = "shard add",
-    .old_args = "[COUNT | --total COUNT]",
     .help = "add one empty shard or several, and wait until they serve; `shard spread` moves accounts there",
-    .old_run = shard_add_run,
+    .params = params,
+    .fields = fields,
+    .errors = VERB_GROWTH_ERRORS,
+    .run = shard_add_run,
 };

@@ -1,6 +1,4 @@
 /* Evens out the shards' sizes: each one above the mean gives runs of its accounts to those below it. */
-#include <stdio.h>
-
 #include "deploy/program/verbs/cluster/growth.h"
 #include "proto/base/minmax.h"
 
@@ -8,13 +6,24 @@
 #define GOAL_ROUNDS 8
 #define PARTS_MAX 4096 /* of ReadShardSize */
 
+static const struct verb_param params[] = {
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the moves"},
+    {NULL},
+};
+
+static const struct verb_cell rows[] = {
+    {"from", CELL_NUMBER, "a shard that gives accounts"},
+    {"to", CELL_NUMBER, "the shard that gets them"},
+    {NULL},
+};
+
 struct spread {
     struct verb *verb;
     uint32_t shards;
     uint64_t *bytes;   /* by shard, as planned so far */
     uint64_t *largest; /* bytes of its largest account, which stays */
     uint64_t goal;
-    uint32_t taker; /* the shards before it take no more */
+    uint32_t receiver; /* the shards before it take no more */
     size_t n;
     struct dir_split *splits; /* each fills a shard or empties one, so there are fewer than shards */
 };
@@ -67,16 +76,16 @@ static size_t parts_plan(struct spread *s, struct shard_id from, uint64_t *out_p
     if (spare <= s->goal / SLACK_PARTS) {
         return 0;
     }
-    while (spare > 0 && s->taker <= s->shards && n < PARTS_MAX) {
-        const uint64_t room = u64_minus(s->goal, s->bytes[s->taker]);
+    while (spare > 0 && s->receiver <= s->shards && n < PARTS_MAX) {
+        const uint64_t room = u64_minus(s->goal, s->bytes[s->receiver]);
         if (room <= s->goal / SLACK_PARTS) {
-            s->taker++;
+            s->receiver++;
             continue;
         }
         out_parts[n] = u64_min(room, spare);
-        s->bytes[s->taker] += out_parts[n];
+        s->bytes[s->receiver] += out_parts[n];
         spare -= out_parts[n];
-        s->splits[s->n + n++] = (struct dir_split){.from = from, .to = {s->taker}};
+        s->splits[s->n + n++] = (struct dir_split){.from = from, .to = {s->receiver}};
     }
     return n;
 }
@@ -116,45 +125,38 @@ static enum err splits_run(struct spread *s, bool no_wait)
             ended = i;
         }
         TRY(verb_split_start(s->verb, &s->splits[i]));
-        printf("shard %u: accounts move to shard %u\n", s->splits[i].from.v, s->splits[i].to.v);
+        VERB_ROW(s->verb, {"from", .number = s->splits[i].from.v}, {"to", .number = s->splits[i].to.v});
+        verb_say(s->verb, "shard %u: accounts move to shard %u", s->splits[i].from.v, s->splits[i].to.v);
     }
     if (no_wait) {
         return OK;
     }
     TRY(verb_splits_await(s->verb, s->splits + ended, s->n - ended));
-    printf("the accounts are spread over %u shards\n", s->shards);
+    verb_say(s->verb, "the accounts are spread over %u shards", s->shards);
     return OK;
 }
 
-static enum err shards_spread(struct verb *v, bool no_wait)
+static enum err shard_spread_run(struct verb *v)
 {
     struct verb_growth g;
     TRY(verb_growth_read(v, &g));
     if (g.now.n_splits > 0) {
         return ERR_EXISTS;
     }
-    struct spread s = {.verb = v, .shards = g.shards, .taker = 1};
+    struct spread s = {.verb = v, .shards = g.shards, .receiver = 1};
     TRY(sizes_read(&s));
     goal_find(&s);
     for (struct shard_id shard = {1}; shard.v <= s.shards; shard.v++) {
         TRY(shard_plan(&s, shard));
     }
-    return splits_run(&s, no_wait);
-}
-
-static int shard_spread_run(struct verb *v, int argc, char **argv)
-{
-    const bool no_wait = ctl_flag(&argc, argv, "--no-wait");
-    if (argc != 0) {
-        return CTL_USAGE;
-    }
-    enum err e = shards_spread(v, no_wait);
-    return verb_growth_exit("shard spread", e);
+    return splits_run(&s, verb_given(v, "no_wait"));
 }
 
 VERB(shard_spread) = {
     .name = "shard spread",
-    .old_args = "[--no-wait]",
     .help = "move accounts until all shards are about equally large, as after `shard add`",
-    .old_run = shard_spread_run,
+    .params = params,
+    .rows = rows,
+    .errors = VERB_GROWTH_ERRORS,
+    .run = shard_spread_run,
 };

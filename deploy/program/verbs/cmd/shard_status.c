@@ -1,52 +1,41 @@
-#include "deploy/program/verbs/cluster/nodes.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/cluster/shards.h"
 
-static enum err shards_print(struct verb *v, uint32_t first, uint32_t last, bool *out_whole)
+static enum err shard_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    *out_whole = true;
-    ctl_out_list(v, NULL);
+    uint32_t last;
+    TRY(verb_shards(v, &last)); /* this failure is the verb's, not the shard's */
+    return verb_shard_check(v, p, text, out);
+}
+
+static const struct verb_param params[] = {
+    {"shard", PARAM_NUMBER, PARAM_POSITION, "only this one; 0 is the directory", .check = shard_check},
+    {NULL},
+};
+
+static enum err shard_status_run(struct verb *v)
+{
+    const uint32_t first = (uint32_t)verb_number(v, "shard");
+    uint32_t last = first;
+    bool whole = true;
+    if (!verb_given(v, "shard")) {
+        TRY(verb_shards(v, &last));
+    }
     for (uint32_t i = first; i <= last; i++) {
         const Pb__ReadShardResult *s;
         TRY(verb_shard(v, i, &s));
-        verb_shard_print(v, s);
-        *out_whole = *out_whole && verb_shard_whole(s);
+        verb_shard_row(v, s);
+        whole = whole && verb_shard_whole(s);
     }
-    ctl_out_end(v);
-    return OK;
-}
-
-static int shard_status_run(struct verb *v, int argc, char **argv)
-{
-    uint32_t last = 0;
-    uint32_t first = 0;
-    bool whole = false;
-    if (argc > 1) {
-        return CTL_USAGE;
-    }
-    enum err e = verb_shards(v, &last);
-    if (e != OK) {
-        return old_fail("shard status", "", e);
-    }
-    if (argc == 1) {
-        if (!verb_shard_number(v, argv[0], &first)) {
-            return 1;
-        }
-        last = first;
-    }
-    e = shards_print(v, first, last, &whole);
-    if (e != OK) {
-        return old_fail("shard status", "", e);
-    }
-    if (whole) {
-        return 0;
-    }
-    return 1;
+    verb_end(v);
+    return verb_fail_quietly(v, whole ? OK : ERR_UNAVAILABLE);
 }
 
 VERB(shard_status) = {
     .name = "shard status",
-    .old_args = "[SHARD] [--json]",
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
             "status 1 unless all are settled and up)",
-    .old_run = shard_status_run,
+    .params = params,
+    .rows = verb_shard_cells,
+    .forms = FORMS_ALL,
+    .run = shard_status_run,
 };

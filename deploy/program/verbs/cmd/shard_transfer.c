@@ -1,48 +1,42 @@
 #include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/cluster/shards.h"
 
-static bool shard_transfer_leads(const Pb__ReadShardResult *s, uint64_t node)
+static const struct verb_param params[] = {
+    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {"node", PARAM_NUMBER, PARAM_ARG, "a voter of the shard", .check = verb_node_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the transfer"},
+    {NULL},
+};
+
+static bool is_led_by(const Pb__ReadShardResult *s, uint64_t node)
 {
     return s->leader == node;
 }
 
-static bool votes(struct verb *v, uint32_t shard, uint64_t node)
-{
-    const Pb__ReadShardResult *s;
-    if (verb_shard(v, shard, &s) != OK) {
-        return false;
-    }
-    for (size_t i = 0; i < s->n_servers; i++) {
-        if (s->servers[i]->node == node && s->servers[i]->voter) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static int shard_transfer_run(struct verb *v, int argc, char **argv)
+static enum err shard_transfer_run(struct verb *v)
 {
     Pb__OpShardSet op = PB__OP_SHARD_SET__INIT;
-    bool no_wait = ctl_flag(&argc, argv, "--no-wait");
-    if (argc != 2) {
-        return CTL_USAGE;
+    const Pb__ReadShardResult *s;
+    op.shard = (uint32_t)verb_number(v, "shard");
+    op.leader = verb_number(v, "node");
+    TRY(verb_shard(v, op.shard, &s));
+    if (!verb_shard_has_voter(s, op.leader)) {
+        return verb_fail(v, ERR_INVAL, "node",
+                         "the node is no voter of the shard (see `pillarbox ctl shard status`) %s: %s",
+                         verb_text(v, "node"), err_text(ERR_INVAL));
     }
-    if (!verb_shard_number(v, argv[0], &op.shard) || !verb_node_id(argv[1], &op.leader)) {
-        return 1;
+    TRY(verb_shard_set(v, &op));
+    if (verb_given(v, "no_wait")) {
+        return OK;
     }
-    if (!votes(v, op.shard, op.leader)) {
-        return old_fail("shard transfer: the node is no voter of the shard (see `pillarbox ctl shard status`)", argv[1],
-                        ERR_INVAL);
-    }
-    int status = verb_shard_set(v, "shard transfer", &op);
-    if (status != 0 || no_wait) {
-        return status;
-    }
-    return verb_shard_wait(v, "shard transfer", op.shard, shard_transfer_leads, op.leader);
+    return verb_shard_wait(v, op.shard, is_led_by, op.leader);
 }
 
 VERB(shard_transfer) = {
     .name = "shard transfer",
-    .old_args = "SHARD NODE [--no-wait]",
     .help = "let a voter lead a shard, now and whenever it is up",
-    .old_run = shard_transfer_run,
+    .params = params,
+    .rows = verb_shard_cells,
+    .forms = FORM_LINES,
+    .run = shard_transfer_run,
 };

@@ -1,21 +1,21 @@
-#include "deploy/program/verbs/cluster/nodes.h"
+#include "deploy/program/verbs/cluster/shards.h"
 
-static int shard_unpin_run(struct verb *v, int argc, char **argv)
+static const struct verb_param params[] = {
+    {"shard", PARAM_NUMBER, PARAM_ARG, "0 is the directory", .check = verb_shard_check},
+    {NULL},
+};
+
+static enum err shard_unpin_run(struct verb *v)
 {
     Pb__OpShardSet op = PB__OP_SHARD_SET__INIT;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
-    if (!verb_shard_number(v, argv[0], &op.shard)) {
-        return 1;
-    }
+    op.shard = (uint32_t)verb_number(v, "shard");
     op.unpin = true;
-    return verb_shard_set(v, "shard unpin", &op);
+    return verb_shard_set(v, &op);
 }
 
 VERB(shard_unpin) = {
     .name = "shard unpin",
-    .old_args = "SHARD",
     .help = "return a moved or transferred shard to automatic placement",
-    .old_run = shard_unpin_run,
+    .params = params,
+    .run = shard_unpin_run,
 };

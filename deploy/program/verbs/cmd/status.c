@@ -1,7 +1,22 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
+
+static const struct verb_cell fields[] = {
+    {"version", CELL_TEXT, "of the node's program"},
+    {"node", CELL_NUMBER, "its id"},
+    {"uptime_seconds", CELL_NUMBER, "since its start", .title = "uptime"},
+    {"shards", CELL_NUMBER, "that it has a replica of"},
+    {"leads", CELL_NUMBER, "shards that it leads"},
+    {"accounts", CELL_NUMBER, "in its replicas"},
+    {"messages", CELL_NUMBER, "in its replicas"},
+    {"used_bytes", CELL_BYTES, "of its store", .title = "store used"},
+    {"map_bytes", CELL_BYTES, "what the store may grow to", .title = "store limit"},
+    {"file_bytes", CELL_BYTES, "the size of the store's file", .title = "store file"},
+    {"full", CELL_BOOL, "it refuses mail"},
+    {NULL},
+};
 
 struct totals {
     uint64_t accounts;
@@ -20,66 +35,55 @@ static struct totals totals_of(const Pb__ReadStatusResult *r)
     return t;
 }
 
-static void status_lines(const Pb__ReadStatusResult *r, const struct totals *t)
+static void status_lines(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
 {
-    printf("version   %s\nnode      %" PRIu64 "\nuptime    %" PRIu64 " s\nshards    %zu, leads %zu\n", r->version,
-           r->node, r->uptime_ms / 1000, r->n_shards, t->leads);
-    printf("accounts  %" PRIu64 "\nmessages  %" PRIu64 "\n", t->accounts, t->messages);
-    printf("store     %" PRIu64 " MiB used of %" PRIu64 " MiB, file %" PRIu64 " MiB%s\n", r->used_bytes >> 20,
-           r->map_bytes >> 20, r->file_bytes >> 20, r->read_only ? ", FULL: mail is refused" : "");
+    verb_say(v, "version   %s\nnode      %" PRIu64 "\nuptime    %" PRIu64 " s\nshards    %zu, leads %zu", r->version,
+             r->node, r->uptime_ms / 1000, r->n_shards, t->leads);
+    verb_say(v, "accounts  %" PRIu64 "\nmessages  %" PRIu64, t->accounts, t->messages);
+    verb_say(v, "store     %" PRIu64 " MiB used of %" PRIu64 " MiB, file %" PRIu64 " MiB%s", r->used_bytes >> 20,
+             r->map_bytes >> 20, r->file_bytes >> 20, r->read_only ? ", FULL: mail is refused" : "");
 }
 
-static void status_print(struct verb *v, const Pb__ReadStatusResult *r)
+static void status_fields(struct verb *v, const Pb__ReadStatusResult *r, const struct totals *t)
 {
-    struct totals t = totals_of(r);
-    if (ctl_out_form(v) == CTL_LINES) {
-        status_lines(r, &t);
-        return;
-    }
-    uint64_t s = r->uptime_ms / 1000;
+    const uint64_t s = r->uptime_ms / 1000;
     char uptime[48];
     snprintf(uptime, sizeof(uptime), "%" PRIu64 " d %" PRIu64 " h %" PRIu64 " min", s / 86400, s / 3600 % 24,
              s / 60 % 60);
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_TEXT("version", r->version)}, {CTL_NUMBER("node", r->node)},
-               {CTL_NUMBER("uptime_seconds", s), .title = "uptime", .shown = uptime},
-               {CTL_NUMBER("shards", r->n_shards)}, {CTL_NUMBER("leads", t.leads)},
-               {CTL_NUMBER("accounts", t.accounts)}, {CTL_NUMBER("messages", t.messages)},
-               {CTL_BYTES("used_bytes", r->used_bytes), .title = "store used"},
-               {CTL_BYTES("map_bytes", r->map_bytes), .title = "store limit"},
-               {CTL_BYTES("file_bytes", r->file_bytes), .title = "store file"}, {CTL_BOOL("full", r->read_only)});
-    ctl_out_end(v);
+    VERB_FIELDS(v, {"version", .text = r->version}, {"node", .number = r->node},
+                {"uptime_seconds", .number = s, .shown = uptime}, {"shards", .number = r->n_shards},
+                {"leads", .number = t->leads}, {"accounts", .number = t->accounts}, {"messages", .number = t->messages},
+                {"used_bytes", .number = r->used_bytes}, {"map_bytes", .number = r->map_bytes},
+                {"file_bytes", .number = r->file_bytes}, {"full", .flag = r->read_only});
 }
 
-static int status_run(struct verb *v, int argc, char **argv)
+static enum err status_run(struct verb *v)
 {
-    (void)argv;
-    Pb__ReadStatus req = PB__READ_STATUS__INIT;
-    ProtobufCMessage *reply = NULL;
+    const Pb__ReadStatus req = PB__READ_STATUS__INIT;
+    ProtobufCMessage *reply;
     const Pb__ReadMapResult *map;
-    if (argc != 0) {
-        return CTL_USAGE;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &req.base, &reply));
+    const Pb__ReadStatusResult *r = (const Pb__ReadStatusResult *)(const void *)reply;
+    const struct totals t = totals_of(r);
+    if (verb_form(v) == FORM_LINES) {
+        status_lines(v, r, &t);
+    } else {
+        status_fields(v, r, &t);
     }
-    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_STATUS, &req.base, &reply);
-    if (e != OK) {
-        return old_fail("status", "", e);
-    }
-    status_print(v, (const Pb__ReadStatusResult *)(const void *)reply);
-    e = verb_map(v, &map);
-    if (e != OK) {
-        return old_fail("status", "", e);
-    }
+    verb_end(v);
+    TRY(verb_map(v, &map));
     for (size_t i = 0; i < map->n_leaders; i++) {
         if (map->leaders[i] == 0) {
-            return 1;
+            return verb_fail_quietly(v, ERR_UNAVAILABLE);
         }
     }
-    return 0;
+    return OK;
 }
 
 VERB(status) = {
     .name = "status",
-    .old_args = "[--json]",
     .help = "show what the node holds (exit status 1 if it knows of no leader for some shard)",
-    .old_run = status_run,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = status_run,
 };
