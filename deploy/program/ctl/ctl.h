@@ -41,6 +41,13 @@ static inline struct ctl *ctl_of(const struct verb *v)
  * verb, but it may use ctl_of, paths and stdio. */
 #define CTL_CMD(name) const struct verb_def ctl_##name
 
+/* As verb_fail_why, but the error's text follows the reason. */
+static inline enum err ctl_fail_with_error(struct verb *v, enum err e, const struct buf *why)
+{
+    return verb_fail(v, e, NULL, "%.*s%s%s", (int)why->len, (const char *)buf_slice(why).p, why->len > 0 ? ": " : "",
+                     err_text(e));
+}
+
 /* The verbs and ctl's own commands, in the order of their names: the one behind `after` (NULL: the first), or NULL. */
 const struct verb_def *ctl_command_next(const struct verb_def *after);
 

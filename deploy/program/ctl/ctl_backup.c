@@ -1,14 +1,22 @@
 #include "deploy/program/ctl/ctl_backup.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_link.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
+
+enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+{
+    if (config_bytes_parse(text, out_bytes) != OK) {
+        return verb_misuse(v, p->name, VERB_BAD_SIZE);
+    }
+    return OK;
+}
 
 /* The shards that are asked for, by the map at the start. */
 struct choice {
@@ -25,17 +33,18 @@ static bool shard_is_wanted(void *ctx, struct shard_id shard)
 
 static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
 {
-    (void)ctx;
-    fprintf(stderr, "shard %u: %s: a new base is taken\n", shard.v, reason);
+    const struct choice *c = ctx;
+    verb_advise(c->asked->verb, "shard %u: %s: a new base is taken", shard.v, reason);
 }
 
 void ctl_backup_report(const struct ctl_backup *b)
 {
     double s = (double)(clock_perf_us() - b->began_us) / 1e6;
     double mib = (double)b->taken.raw_bytes / 1048576.0;
-    fprintf(b->stream ? stderr : stdout, "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)\n",
-            (unsigned long long)b->taken.bases, (unsigned long long)b->taken.logs, mib,
-            (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
+    (b->stream ? verb_advise : verb_say)(b->verb,
+                                         "%llu bases, %llu logs: %.1f MiB, %.1f MiB stored, in %.1f s (%.1f MiB/s)",
+                                         (unsigned long long)b->taken.bases, (unsigned long long)b->taken.logs, mib,
+                                         (double)b->taken.stored_bytes / 1048576.0, s, s > 0 ? mib / s : 0);
 }
 
 /* A backup holds all mail, hashes and keys. */
@@ -83,7 +92,7 @@ static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, 
     TRY(set_open(b, map, why));
     const size_t n_before = b->set->n;
     TRY(backup_audit(b));
-    TRY(ctl_link_open(&link, b->verb, "backup", b->bytes_per_s));
+    TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
     TRY(backup_take(&link.link, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);

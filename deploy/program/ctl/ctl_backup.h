@@ -21,11 +21,20 @@ struct ctl_backup {
     struct backup_taken taken;
 };
 
+/* The option --rate. */
+MUST_CHECK enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const char *text,
+                                          uint64_t *out_bytes);
+#define CTL_BACKUP_RATE_PARAM                                                                                          \
+    {                                                                                                                  \
+        "rate", PARAM_BYTES, PARAM_OPTION, "at most so many bytes a second", .label = "BYTES",                         \
+                                                                             .check = ctl_backup_rate_check            \
+    }
+
 /* The whole of a backup, up to its manifest. */
 MUST_CHECK enum err ctl_backup_take(struct ctl_backup *b, struct buf *why);
-/* Prints what was done. */
+/* Says what was done. */
 void ctl_backup_report(const struct ctl_backup *b);
-/* Warns on stderr if the directory lies in a container's own file system, as far as that can be told. */
-void ctl_backup_warn_ephemeral(const char *dir);
+/* Warns if the directory lies in a container's own file system, as far as that can be told. */
+void ctl_backup_warn_ephemeral(struct verb *v, const char *dir);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_BACKUP_H */

@@ -1,6 +1,5 @@
 /* Tells whether a backup's directory ends with the container. */
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -51,10 +50,9 @@ static bool dir_is_ephemeral(const char *dir)
     return false;
 }
 
-void ctl_backup_warn_ephemeral(const char *dir)
+void ctl_backup_warn_ephemeral(struct verb *v, const char *dir)
 {
     if (in_container() && dir_is_ephemeral(dir)) {
-        fprintf(stderr, "pillarbox ctl: warning: %s is on no lasting volume: the backup ends with this container\n",
-                dir);
+        verb_warn_plain(v, "warning: %s is on no lasting volume: the backup ends with this container", dir);
     }
 }

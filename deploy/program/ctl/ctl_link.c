@@ -206,7 +206,7 @@ static enum err link_each(const struct backup_link *link, uint32_t first, uint32
     if (s->bytes_per_s > 0) {
         threads = u64_min(threads, s->bytes_per_s / THREAD_BYTES_PER_S_MIN + 1);
     }
-    enum err e = verb_parallel(&l->verb, s->command, (uint32_t)threads, n, turn_run, &r);
+    enum err e = verb_parallel(&l->verb, (uint32_t)threads, n, turn_run, &r);
     enum err failed = __atomic_exchange_n(&s->failed, OK, __ATOMIC_RELAXED);
     TRY(failed);
     return e;
@@ -243,7 +243,7 @@ static enum err leaders_connect(struct ctl_link *l)
     return backend_gateway_bypass(l->verb.backend, tls_find(l));
 }
 
-enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, uint64_t bytes_per_s)
+enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s)
 {
     uint32_t shards;
     TRY(verb_shards(v, &shards)); /* the copies of v then need not ask for them */
@@ -251,7 +251,7 @@ enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, 
         .link = {.ctx = l, .call = link_call, .each = link_each, .shards = link_shards, .pause = link_pause},
         .verb = *v,
         .shared = &l->own,
-        .own = {.command = command, .bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
+        .own = {.bytes_per_s = bytes_per_s, .began_us = clock_perf_us()}};
     arena_init(&l->verb.arena, v->arena.limit_bytes);
     l->verb.backend = NULL;
     return leaders_connect(l);

@@ -8,8 +8,7 @@
 
 /* What all threads of a command share. */
 struct ctl_link_shared {
-    struct rpc_tls *tls; /* for the leaders, if the command has none */
-    const char *command;
+    struct rpc_tls *tls;  /* for the leaders, if the command has none */
     uint64_t bytes_per_s; /* of attachments; 0: as fast as they come */
     uint64_t began_us;
     uint64_t bytes;  /* atomic */
@@ -24,7 +23,7 @@ struct ctl_link {
 };
 
 /* It must stay where it is. All zero, it may be closed. */
-MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct verb *v, const char *command, uint64_t bytes_per_s);
+MUST_CHECK enum err ctl_link_open(struct ctl_link *l, struct verb *v, uint64_t bytes_per_s);
 void ctl_link_close(struct ctl_link *l);
 /* As verb_map, from any node that is up; valid until the link's next call. */
 MUST_CHECK enum err ctl_link_map(struct ctl_link *l, const Pb__ReadMapResult **out);

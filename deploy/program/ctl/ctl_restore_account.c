@@ -7,17 +7,13 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_restore.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
-#include "storage/mailbox/pb.h"
-#include "storage/method/method.h"
 #include "deploy/program/ctl/ctl.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
-#define REPLY_BYTES_MAX ((size_t)1 << 20)
 
 struct account_run {
     struct verb *verb;
@@ -39,46 +35,6 @@ static enum err restore_account_explain(struct account_run *r, enum err e, const
         (void)ignored; /* the error is enough */
     }
     return e;
-}
-
-/* --- either side --- */
-
-static enum err ask_saved(const struct mail_side *s, enum method method, struct slice packed,
-                          ProtobufCMessage **out_reply, struct buf *attach)
-{
-    struct read_context rc = {.txn = s->saved, .shard = s->shard, .deadline_ms = UINT64_MAX, .arena = s->arena};
-    memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
-    SCOPED_BUF(meta, REPLY_BYTES_MAX);
-    SCOPED_BUF(ignored, REPLY_BYTES_MAX);
-    TRY(storage_method_run(&rc, method, packed, &meta, attach == NULL ? &ignored : attach));
-    return pb_unpack(method_info(method)->reply, buf_slice(&meta), s->arena, out_reply);
-}
-
-enum err mail_ask(const struct mail_side *s, enum method method, const ProtobufCMessage *message, struct slice body,
-                  ProtobufCMessage **out_reply, struct buf *attach)
-{
-    if (attach != NULL) {
-        buf_reset(attach);
-    }
-    if (s->saved == NULL) {
-        const struct verb_exchange x = {.shard = s->shard,
-                                        .account = s->account,
-                                        .method = method,
-                                        .message = message,
-                                        .attach = body,
-                                        .out_reply = out_reply,
-                                        .out_attach = attach,
-                                        .needs = s->encoder != NULL ? FEATURE_PACKED : FEATURE_NONE};
-        arena_reset(&s->verb->arena);
-        return verb_exchange(s->verb, &x);
-    }
-    size_t n = protobuf_c_message_get_packed_size(message);
-    uint8_t *packed = arena_alloc(s->arena, n + 1);
-    if (packed == NULL) {
-        return ERR_NOMEM;
-    }
-    protobuf_c_message_pack(message, packed);
-    return ask_saved(s, method, slice_make(packed, n), out_reply, attach);
 }
 
 /* --- the backup's side --- */
@@ -168,7 +124,7 @@ static enum err folders_page(struct account_run *r, Pb__ReadMailboxes *req, stru
 {
     ProtobufCMessage *reply = NULL;
     arena_reset(&r->arena);
-    TRY(mail_ask(&r->from, METHOD_MAILBOXES, &req->base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(&r->from, METHOD_MAILBOXES, &req->base, slice_str(""), &reply, NULL));
     const Pb__ReadMailboxesResult *page = (const Pb__ReadMailboxesResult *)(const void *)reply;
     for (size_t i = 0; i < page->n_mailboxes; i++) {
         TRY(folder_add(r, all, page->mailboxes[i]));
@@ -209,7 +165,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
     create.account = r->to.account.v;
     create.name = (char *)(uintptr_t)name;
     verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
-    enum err e = mail_ask(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
+    enum err e = mail_side_call(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
     if (e == ERR_EXISTS) {
         e = OK;
     }
@@ -220,7 +176,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
         subscribe.account = r->to.account.v;
         subscribe.name = create.name;
         subscribe.subscribed = true;
-        e = mail_ask(&r->to, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, slice_str(""), NULL, NULL);
+        e = mail_side_call(&r->to, METHOD_MAILBOX_SUBSCRIBE, &subscribe.base, slice_str(""), NULL, NULL);
     }
     return e;
 }
@@ -247,10 +203,9 @@ static enum err folder_restore(struct account_run *r, const struct folder *f)
         return restore_account_explain(r, e, "the folder cannot be made:", name);
     }
     e = ctl_restore_mail(&r->from, f->mailbox, &r->to, name, &counts, &r->why);
-    ctl_text(name);
-    printf("\t%llu restored\t%llu already there\t%llu bytes\n", (unsigned long long)counts.messages,
-           (unsigned long long)counts.there, (unsigned long long)counts.bytes);
-    fflush(stdout);
+    verb_say(r->verb, "%s\t%llu restored\t%llu already there\t%llu bytes", verb_safe(&r->names, name),
+             (unsigned long long)counts.messages, (unsigned long long)counts.there, (unsigned long long)counts.bytes);
+    verb_flush(r->verb);
     if (e != OK) {
         return restore_account_explain(r, e, "in", name);
     }
@@ -318,7 +273,7 @@ static enum err restore_account_run(struct account_run *r)
     return OK;
 }
 
-int ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct account_run r = {.verb = v, .set = set, .asked = a};
     r.from.verb = r.to.verb = v;
@@ -330,18 +285,12 @@ int ctl_restore_account(struct verb *v, const struct backup_set *set, const stru
     arena_init(&r.names, ARENA_BYTES);
     enum err e = restore_account_run(&r);
     if (e != OK) {
-        struct slice w = buf_slice(&r.why);
-        fputs("pillarbox ctl: restore: ", stderr);
-        ctl_text_lines(stderr, w); /* it may name a user's folder */
-        fprintf(stderr, "%s%s\n", w.n > 0 ? ": " : "", err_text(e));
+        ctl_fail_with_error(v, e, &r.why);
     }
     store_remove(&r);
     pack_encoder_free(r.to.encoder);
     arena_fini(&r.arena);
     arena_fini(&r.names);
     buf_fini(&r.why);
-    if (e != OK) {
-        return 1;
-    }
-    return 0;
+    return e;
 }

@@ -6,7 +6,6 @@
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
@@ -127,18 +126,16 @@ static bool unfinished_settle(const char *dir)
 static enum err others_check(struct verb *v, struct buf *why)
 {
     SCOPED(config_fini) struct config cfg = {0};
-    if (!old_server_config(v, &cfg)) {
-        return ERR_INVAL;
-    }
+    TRY(verb_config(v, &cfg));
     if (!join_is_automatic(&cfg)) {
         return OK;
     }
     TRY(join_no_cluster_check(&cfg, why));
     if (strcmp(cfg.cluster_start, "auto") == 0) {
-        fprintf(stderr,
-                "pillarbox ctl: restore: the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
-                "command waits for their cluster, and gives each node its share\n",
-                ctl_of(v)->data_dir);
+        verb_warn(v,
+                  "the nodes have no cluster yet, so all shards go into %s. With --nodes N the "
+                  "command waits for their cluster, and gives each node its share",
+                  ctl_of(v)->data_dir);
     }
     return OK;
 }
@@ -162,69 +159,66 @@ static enum err restore_cluster_make(struct verb *v, const struct backup_set *se
     return e;
 }
 
-void ctl_restore_tell_queue(const struct backup_restored *totals)
+void ctl_restore_say_queue(struct verb *v, const struct backup_restored *totals)
 {
     if (totals->queue_stopped) {
-        printf("The queue is stopped: no mail leaves until `pillarbox ctl queue start`.\n");
+        verb_say(v, "The queue is stopped: no mail leaves until `pillarbox ctl queue start`.");
     }
     if (totals->queued > 0) {
-        printf("Queued messages, which may have been sent since: %llu. `pillarbox ctl queue list` shows them, and "
-               "`queue drop` removes them.\n",
-               (unsigned long long)totals->queued);
+        verb_say(v,
+                 "Queued messages, which may have been sent since: %llu. `pillarbox ctl queue list` shows them, and "
+                 "`queue drop` removes them.",
+                 (unsigned long long)totals->queued);
     }
 }
 
-void ctl_restore_tell(const struct backup_restored *totals, uint64_t began_us)
+void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us)
 {
     double s = (double)(clock_perf_us() - began_us) / 1e6;
     double mib = (double)totals->bytes / 1048576.0;
-    printf("%llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)\n", (unsigned long long)totals->rows,
-           (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
-    ctl_restore_tell_queue(totals);
+    verb_say(v, "%s: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)", what,
+             (unsigned long long)totals->rows, (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
+    ctl_restore_say_queue(v, totals);
     if (totals->lost > 0) {
-        fprintf(stderr,
-                "pillarbox ctl: restore: accounts that were moving, and that no shard has at this time: %llu, such as ",
-                (unsigned long long)totals->lost);
-        ctl_text_lines(stderr, slice_str(totals->lost_name));
-        fputs(". Make them anew, and restore each with --account and another --until\n", stderr);
+        verb_warn(v,
+                  "accounts that were moving, and that no shard has at this time: %llu, such as %s. Make them anew, "
+                  "and restore each with --account and another --until",
+                  (unsigned long long)totals->lost, totals->lost_name);
     }
 }
 
-static int restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+static enum err restore_cluster_locked(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
+                                       struct buf *why)
 {
+    const char *dir = ctl_of(v)->data_dir;
     struct node_identity id = {.cluster = rng_u128(rng_system()), .node = {1}, .shards = set->shards, .made = true};
     struct backup_restored totals = {0};
     char hex[33];
+    char what[BACKUP_PATH_BYTES_MAX + 100];
     uint64_t began_us = clock_perf_us();
-    SCOPED_BUF(why, 8192);
-    if (unfinished_settle(ctl_of(v)->data_dir)) {
-        printf("%s: the restore before this one was complete\n", ctl_of(v)->data_dir);
-        return 0;
+    if (unfinished_settle(dir)) {
+        verb_say(v, "%s: the restore before this one was complete", dir);
+        return OK;
     }
-    enum err e = restore_cluster_make(v, set, a, &id, &totals, &why);
-    ctl_owner_keep(ctl_of(v)->data_dir);
-    if (e != OK) {
-        return old_fail_why("restore", buf_slice(&why), e);
-    }
+    enum err e = restore_cluster_make(v, set, a, &id, &totals, why);
+    ctl_owner_keep(dir);
+    TRY(e);
     u128_hex(&id.cluster, hex);
-    printf("%s: cluster %s, node 1, %u shards: ", ctl_of(v)->data_dir, hex, id.shards);
-    ctl_restore_tell(&totals, began_us);
-    return 0;
+    snprintf(what, sizeof(what), "%s: cluster %s, node 1, %u shards", dir, hex, id.shards);
+    ctl_restore_say(v, what, &totals, began_us);
+    return OK;
 }
 
-int ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
+    const char *dir = ctl_of(v)->data_dir;
     int lock = -1;
     SCOPED_BUF(why, 8192);
-    if (mkdir(ctl_of(v)->data_dir, 0700) != 0 && errno != EEXIST) {
-        fprintf(stderr, "pillarbox ctl: restore: %s: %s\n", ctl_of(v)->data_dir, strerror(errno));
-        return 1;
+    if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
+        return verb_fail(v, ERR_IO, NULL, "%s: %s", dir, strerror(errno));
     }
-    enum err e = backup_dir_lock(ctl_of(v)->data_dir, &lock, &why);
-    if (e != OK) {
-        return old_fail_why("restore", buf_slice(&why), e);
-    }
-    int rc = restore_cluster_locked(v, set, a);
+    TRY(verb_fail_why(v, backup_dir_lock(dir, &lock, &why), &why));
+    enum err e = restore_cluster_locked(v, set, a, &why);
     (void)close(lock);
-    return rc;
+    return verb_fail_why(v, e, &why);
 }

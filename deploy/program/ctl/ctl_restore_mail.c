@@ -106,7 +106,7 @@ static enum err restore_mail_fetch(const struct mail_side *side, uint64_t mailbo
     req.columns = columns;
     req.from_uid = from_uid;
     req.uids = (ProtobufCBinaryData){.len = uids.len, .data = (uint8_t *)(uintptr_t)buf_slice(&uids).p};
-    TRY(mail_ask(side, METHOD_FETCH, &req.base, slice_str(""), &reply, attach));
+    TRY(mail_side_call(side, METHOD_FETCH, &req.base, slice_str(""), &reply, attach));
     const Pb__ReadFetchResult *page = (const Pb__ReadFetchResult *)(const void *)reply;
     if (!fetch_columns_complete(page, columns)) {
         return ERR_PROTOCOL;
@@ -122,7 +122,7 @@ static enum err load_have(struct mail_run *r)
     select.account = r->to->account.v;
     select.name = (char *)(uintptr_t)r->to_name;
     select.pages = true; /* the mailbox's UIDs are not needed */
-    TRY(mail_ask(r->to, METHOD_SELECT, &select.base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(r->to, METHOD_SELECT, &select.base, slice_str(""), &reply, NULL));
     r->to_mailbox = ((const Pb__ReadSelectResult *)(const void *)reply)->info->mailbox;
     for (uint32_t from_uid = 1; from_uid != 0;) {
         const Pb__ReadFetchResult *page;
@@ -146,7 +146,7 @@ static enum err body_read(const struct mail_side *side, uint64_t mailbox, uint32
     req.uid = uid;
     req.offset = offset;
     req.length = n;
-    TRY(mail_ask(side, METHOD_BODY, &req.base, slice_str(""), &reply, out));
+    TRY(mail_side_call(side, METHOD_BODY, &req.base, slice_str(""), &reply, out));
     if (out->len != n) {
         return ERR_CORRUPT;
     }

@@ -15,7 +15,7 @@ static enum err entry_is_due(const struct mail_side *from, const struct mail_sid
         return OK;
     }
     req.account = to->account.v;
-    TRY(mail_ask(to, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(to, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
     *out = ((const Pb__ReadScriptListResult *)(const void *)reply)->n_scripts == 0;
     return OK;
 }
@@ -37,7 +37,7 @@ static enum err entry_restore(const struct mail_side *from, const struct mail_si
     ask.mailbox = set.mailbox = mailbox;
     ask.names = &entry->name;
     ask.n_names = 1;
-    TRY(mail_ask(to, METHOD_METADATA, &ask.base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(to, METHOD_METADATA, &ask.base, slice_str(""), &reply, NULL));
     if (((const Pb__ReadMetadataResult *)(const void *)reply)->n_entries > 0) {
         return OK;
     }
@@ -45,7 +45,7 @@ static enum err entry_restore(const struct mail_side *from, const struct mail_si
     change.value = entry->value;
     set.changes = changes;
     set.n_changes = 1;
-    return mail_ask(to, METHOD_METADATA_SET, &set.base, slice_str(""), NULL, NULL);
+    return mail_side_call(to, METHOD_METADATA_SET, &set.base, slice_str(""), NULL, NULL);
 }
 
 enum err ctl_restore_metadata(const struct mail_side *from, const char *from_name, const struct mail_side *to,
@@ -63,7 +63,7 @@ enum err ctl_restore_metadata(const struct mail_side *from, const char *from_nam
     arena_reset(from->arena); /* all pages of a folder fit in it */
     for (bool more = true; more;) {
         ProtobufCMessage *reply = NULL;
-        TRY(mail_ask(from, METHOD_METADATA, &req.base, slice_str(""), &reply, NULL));
+        TRY(mail_side_call(from, METHOD_METADATA, &req.base, slice_str(""), &reply, NULL));
         const Pb__ReadMetadataResult *page = (const Pb__ReadMetadataResult *)(const void *)reply;
         for (size_t i = 0; i < page->n_entries; i++) {
             TRY(entry_restore(from, to, (char *)(uintptr_t)to_name, page->entries[i]));

@@ -1,7 +1,6 @@
 /* Restores a backup into a running, empty cluster (storage/backup/backup_load.h). */
 #include <errno.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
@@ -18,6 +17,7 @@
 
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
+#define MEMBERS_POLL_MS 1000
 
 struct running {
     struct verb *verb;
@@ -72,9 +72,8 @@ static void on_progress(void *ctx, uint64_t bytes)
 
 static void on_waits(void *ctx, struct shard_id shard, struct node_id node)
 {
-    (void)ctx;
-    fprintf(stderr, "pillarbox ctl: restore: shard %u waits for node %llu to catch up\n", shard.v,
-            (unsigned long long)node.v);
+    const struct running *r = ctx;
+    verb_warn(r->verb, "shard %u waits for node %llu to catch up", shard.v, (unsigned long long)node.v);
 }
 
 /* A node opens its socket when it has a cluster. */
@@ -91,8 +90,7 @@ static enum err members_await(struct running *r, struct buf *why)
     const uint64_t until_ms = clock_mono_ms(clock_system()) + MEMBERS_MS;
     size_t members = 0;
     if (r->asked->nodes > 0 && socket_is_missing(r->verb)) {
-        fprintf(stderr, "pillarbox ctl: restore: waits for a node in %s to start and have a cluster\n",
-                ctl_of(r->verb)->data_dir);
+        verb_warn(r->verb, "waits for a node in %s to start and have a cluster", ctl_of(r->verb)->data_dir);
     }
     while (members < r->asked->nodes) {
         const Pb__ReadMapResult *map;
@@ -104,7 +102,7 @@ static enum err members_await(struct running *r, struct buf *why)
             members = verb_members(map);
         }
         if (members < r->asked->nodes) {
-            nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+            backend_pause(MEMBERS_POLL_MS);
         }
     }
     return OK;
@@ -125,11 +123,11 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     TRY(members_await(r, why));
     TRY(verb_require(r->verb, FEATURE_RESTORE));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
-    TRY(ctl_link_open(&r->link, r->verb, "restore", 0));
+    TRY(ctl_link_open(&r->link, r->verb, 0));
     return backup_load(&r->link.link, &cfg, out, why);
 }
 
-int ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
 {
     struct running r = {.verb = v, .set = set, .asked = a, .progress = verb_progress_begin(v, "MiB restored", 0)};
     struct backup_loaded loaded = {.before = false};
@@ -138,14 +136,13 @@ int ctl_restore_running(struct verb *v, const struct backup_set *set, const stru
     enum err e = running_restore(&r, &loaded, &why);
     verb_progress_end(&r.progress);
     ctl_link_close(&r.link);
-    if (e != OK) {
-        return old_fail_why("restore", buf_slice(&why), e);
-    }
+    TRY(verb_fail_why(v, e, &why));
     if (loaded.before) {
-        printf("the restore before this one was complete\n");
-        return 0;
+        verb_say(v, "the restore before this one was complete");
+        return OK;
     }
-    printf("the cluster is restored and serves, %u shards: ", loaded.shards);
-    ctl_restore_tell(&loaded.totals, began_us);
-    return 0;
+    char what[64];
+    snprintf(what, sizeof(what), "the cluster is restored and serves, %u shards", loaded.shards);
+    ctl_restore_say(v, what, &loaded.totals, began_us);
+    return OK;
 }

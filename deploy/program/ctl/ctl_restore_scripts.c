@@ -1,10 +1,7 @@
 /* Brings an account's Sieve scripts back from a backup. Scripts that the account has now stay as they are. */
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/verbs/sieve/sieve.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/script.h"
 #include "proto/schema/script.pb-c.h"
@@ -19,7 +16,7 @@ static enum err saved_text_read(const struct mail_side *from, const Pb__ScriptIn
     do {
         ProtobufCMessage *reply;
         req.offset = (uint32_t)out->len;
-        TRY(mail_ask(from, METHOD_SCRIPT, &req.base, slice_str(""), &reply, &piece));
+        TRY(mail_side_call(from, METHOD_SCRIPT, &req.base, slice_str(""), &reply, &piece));
         TRY(buf_append_slice(out, buf_slice(&piece)));
     } while (piece.len == SCRIPT_PIECE_BYTES);
     return OK;
@@ -40,11 +37,9 @@ static enum err script_restore(const struct mail_side *from, struct verb_sieve *
     return script_store_put(to->backend, &to->account, script->name, buf_slice(&text), buf_slice(&program));
 }
 
-static void script_result_print(const char *name, const char *result)
+static void script_result_say(struct verb *v, const char *name, const char *result)
 {
-    fputs("Sieve script ", stdout);
-    ctl_text(name);
-    printf("\t%s\n", result);
+    verb_say(v, "Sieve script %s\t%s", verb_safe(&v->arena, name), result);
 }
 
 /* Only a user who has lost all scripts gets one activated: nobody else expects its forwards and replies. */
@@ -56,15 +51,15 @@ static enum err scripts_restore(const struct mail_side *from, const Pb__ReadScri
     for (size_t i = 0; i < saved->n_scripts; i++) {
         const Pb__ScriptInfo *script = saved->scripts[i];
         if (verb_scripts_named(&now, script->name) != NULL) {
-            script_result_print(script->name, "already there");
+            script_result_say(to->verb, script->name, "already there");
             continue;
         }
         TRY(script_restore(from, to, script));
         if (script->active && now.n == 0 && verb_name_same(to->verb, from->user, to->owner)) {
             TRY(verb_scripts_activate(to, &now, script->name, false));
-            script_result_print(script->name, "restored and active");
+            script_result_say(to->verb, script->name, "restored and active");
         } else {
-            script_result_print(script->name, "restored");
+            script_result_say(to->verb, script->name, "restored");
         }
     }
     return OK;
@@ -76,7 +71,7 @@ enum err ctl_restore_scripts(const struct mail_side *from, const struct mail_sid
     ProtobufCMessage *reply;
     SCOPED(verb_sieve_close) struct verb_sieve target = {.backend = NULL};
     req.account = from->account.v;
-    TRY(mail_ask(from, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(from, METHOD_SCRIPT_LIST, &req.base, slice_str(""), &reply, NULL));
     const Pb__ReadScriptListResult *saved = (const Pb__ReadScriptListResult *)(const void *)reply;
     if (saved->n_scripts == 0) {
         return OK;

@@ -12,7 +12,7 @@ static enum err restore_upload_reserve(struct restore_upload *u)
     ProtobufCMessage *reply = NULL;
     begin.account = u->to->account.v;
     begin.size = begin.expected = u->source.size;
-    TRY(mail_ask(u->to, METHOD_STAGE_BEGIN, &begin.base, slice_str(""), &reply, NULL));
+    TRY(mail_side_call(u->to, METHOD_STAGE_BEGIN, &begin.base, slice_str(""), &reply, NULL));
     u->source.staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply)->staged_index;
     return OK;
 }
@@ -42,7 +42,7 @@ static enum err restore_upload_stage(struct restore_upload *u, uint32_t octets)
     chunk.staged_index = u->source.staged_index;
     chunk.offset = u->at;
     chunk.raw_bytes = u->to->encoder != NULL ? octets : 0;
-    return mail_ask(u->to, METHOD_STAGE_CHUNK, &chunk.base, u->piece, NULL, NULL);
+    return mail_side_call(u->to, METHOD_STAGE_CHUNK, &chunk.base, u->piece, NULL, NULL);
 }
 
 enum err restore_upload_write(struct restore_upload *u, struct slice octets)
@@ -86,5 +86,5 @@ enum err restore_upload_append(struct restore_upload *u, Pb__OpAppend op)
         op.threading = restore_field(&threading);
         op.packed = PB__PACKED__PACKED_RECORD | (u->piece.n > 0 ? PB__PACKED__PACKED_BODY : 0);
     }
-    return mail_ask(u->to, METHOD_APPEND, &op.base, u->piece, NULL, NULL);
+    return mail_side_call(u->to, METHOD_APPEND, &op.base, u->piece, NULL, NULL);
 }

@@ -154,11 +154,8 @@ enum err verb_report(struct verb *v, enum err e, const char *subject)
 enum err verb_fail_why(struct verb *v, enum err e, const struct buf *why)
 {
     struct slice text = slice_trim(buf_slice(why));
-    if (!needs_report(v, e)) {
-        return e;
-    }
-    if (text.n == 0) {
-        text = slice_str(err_text(e));
+    if (!needs_report(v, e) || text.n == 0) {
+        return verb_missing(v, e, NULL, NULL);
     }
     return verb_fail(v, e, NULL, "%.*s", (int)text.n, (const char *)text.p);
 }

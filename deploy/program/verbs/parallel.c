@@ -69,7 +69,7 @@ static void step_run(void *owner, void *memory, void *work)
     arena_reset(&v->arena);
 }
 
-enum err verb_parallel(struct verb *v, const char *command, uint32_t threads, size_t n, verb_step step, void *user)
+enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user)
 {
     struct steps s = {.verb = v, .step = step, .user = user, .n = n};
     const struct pool_config cfg = {.threads = (uint32_t)size_min(threads, n),
@@ -81,7 +81,6 @@ enum err verb_parallel(struct verb *v, const char *command, uint32_t threads, si
                                     .end = caller_end};
     struct pool *pool;
     uint32_t shards;
-    (void)command;
     TRY(verb_shards(v, &shards)); /* connects, before the threads copy the connection */
     TRY(pool_open(&cfg, &pool));
     pool_close(pool);

@@ -11,9 +11,7 @@ uint32_t verb_cores(void);
 
 /* v is the thread's own, and its arena lasts for the step. A step gives no result, and reports no failure. */
 typedef enum err (*verb_step)(struct verb *v, size_t i, void *user);
-/* Runs the steps 0 to n - 1 in any order. The first error is returned, and no step begins after it. verb: the
- * command's, for the audit log. */
-MUST_CHECK enum err verb_parallel(struct verb *v, const char *command, uint32_t threads, size_t n, verb_step step,
-                                  void *user);
+/* Runs the steps 0 to n - 1 in any order. The first error is returned, and no step begins after it. */
+MUST_CHECK enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user);
 
 #endif /* DEPLOY_PROGRAM_VERBS_PARALLEL_H */

@@ -1,72 +1,51 @@
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "deploy/program/config.h"
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_backup.h"
 #include "deploy/program/verbs/cluster/nodes.h"
 #include "proto/base/scope.h"
-#include "deploy/program/ctl/ctl.h"
 
-static int backup_complain(const struct ctl_backup *r, struct slice why, enum err e)
-{
-    if (why.n == 0) {
-        return old_fail("backup", r->dir, e);
-    }
-    fprintf(stderr, "pillarbox ctl: backup: %.*s\n", (int)why.n, (const char *)why.p);
-    return 1;
-}
+static const struct verb_param params[] = {
+    {"dir", PARAM_TEXT, PARAM_SUBJECT, "that gets the backup; - is stdout", .label = "DIR|-"},
+    {"incremental", PARAM_FLAG, PARAM_OPTION, "add the changes to the backup that is there"},
+    {"shard", PARAM_NUMBER, PARAM_OPTION, "only this one", .label = "N", .max = UINT16_MAX},
+    {"node_id", PARAM_NUMBER, PARAM_OPTION, "only the shards that it leads", .label = "ID", .check = verb_node_check},
+    CTL_BACKUP_RATE_PARAM,
+    {NULL},
+};
 
-static bool parse_shard(const char *text, struct ctl_backup *a)
-{
-    uint64_t n;
-    if (text == NULL) {
-        return true;
-    }
-    a->one_shard = slice_u64(slice_str(text), &n) == OK && n <= UINT16_MAX;
-    if (a->one_shard) {
-        a->shard = (uint32_t)n;
-    }
-    return a->one_shard;
-}
-
-static int backup_run(struct verb *v, int argc, char **argv)
+static enum err backup_run(struct verb *v)
 {
     SCOPED(backup_set_fini) struct backup_set set = {0};
     SCOPED_BUF(why, 8192);
-    struct ctl_backup r = {.verb = v, .set = &set, .incremental = ctl_flag(&argc, argv, "--incremental")};
-    const char *rate = ctl_option(&argc, argv, "--rate");
-    const char *shard = ctl_option(&argc, argv, "--shard");
-    const char *node = ctl_option(&argc, argv, "--node-id");
-    if (argc != 1 || !parse_shard(shard, &r) || (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
-        return CTL_USAGE;
+    struct ctl_backup b = {.verb = v,
+                           .dir = verb_text(v, "dir"),
+                           .stream = strcmp(verb_text(v, "dir"), "-") == 0,
+                           .set = &set,
+                           .bytes_per_s = verb_number(v, "rate"),
+                           .incremental = verb_given(v, "incremental"),
+                           .one_shard = verb_given(v, "shard"),
+                           .shard = (uint32_t)verb_number(v, "shard"),
+                           .node = verb_number(v, "node_id")};
+    if (b.stream && (b.incremental || isatty(STDOUT_FILENO))) {
+        return verb_fail(v, ERR_INVAL, "dir",
+                         "a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup receive DIR`)");
     }
-    if (node != NULL && verb_node_check(v, &(struct verb_param){"node_id"}, node, &r.node) != OK) {
-        return 1;
-    }
-    r.dir = argv[0];
-    r.stream = strcmp(argv[0], "-") == 0;
-    if (r.stream && (r.incremental || isatty(STDOUT_FILENO))) {
-        fputs("pillarbox ctl: backup: a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup "
-              "receive DIR`)\n",
-              stderr);
-        return 1;
-    }
-    enum err e = ctl_backup_take(&r, &why);
+    enum err e = ctl_backup_take(&b, &why);
     if (e != OK) {
-        return backup_complain(&r, buf_slice(&why), e);
+        return why.len > 0 ? verb_fail_why(v, e, &why) : e;
     }
-    ctl_backup_report(&r);
-    if (!r.stream) {
-        ctl_backup_warn_ephemeral(r.dir);
+    ctl_backup_report(&b);
+    if (!b.stream) {
+        ctl_backup_warn_ephemeral(v, b.dir);
     }
-    return 0;
+    return OK;
 }
 
 CTL_CMD(backup) = {
     .name = "backup",
-    .old_args = "DIR|- [--incremental] [--shard N] [--node-id ID] [--rate BYTES]",
     .help = "back up the cluster, one shard, or the shards that a node leads, while mail goes on; see `backup verify`, "
             "`restore`",
-    .old_run = backup_run,
+    .params = params,
+    .run = backup_run,
 };

@@ -1,11 +1,15 @@
-#include <stdio.h>
 #include <unistd.h>
 
+#include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_backup.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
-#include "deploy/program/ctl/ctl.h"
+
+static const struct verb_param params[] = {
+    {"dir", PARAM_TEXT, PARAM_ARG, "that gets the backup"},
+    {NULL},
+};
 
 static enum err backup_receive_locked(const char *dir, struct backup_set *set, struct buf *why)
 {
@@ -18,30 +22,24 @@ static enum err backup_receive_locked(const char *dir, struct backup_set *set, s
     return e;
 }
 
-static int backup_receive_run(struct verb *v, int argc, char **argv)
+static enum err backup_receive_run(struct verb *v)
 {
+    const char *dir = verb_text(v, "dir");
     struct backup_set set;
-    (void)v;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
     SCOPED_BUF(why, 8192);
-    enum err e = backup_receive_locked(argv[0], &set, &why);
+    enum err e = backup_receive_locked(dir, &set, &why);
     if (e != OK) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox ctl: backup receive: %.*s%s%s\n", (int)w.n, (const char *)w.p, w.n > 0 ? ": " : "",
-                err_text(e));
-        return 1;
+        return ctl_fail_with_error(v, e, &why);
     }
-    printf("%s: %zu files\n", argv[0], set.n);
-    ctl_backup_warn_ephemeral(argv[0]);
+    verb_say(v, "%s: %zu files", dir, set.n);
+    ctl_backup_warn_ephemeral(v, dir);
     backup_set_fini(&set);
-    return 0;
+    return OK;
 }
 
 CTL_CMD(backup_receive) = {
     .name = "backup receive",
-    .old_args = "DIR",
     .help = "write what `backup -` sends, from stdin, to a directory that is new or empty",
-    .old_run = backup_receive_run,
+    .params = params,
+    .run = backup_receive_run,
 };

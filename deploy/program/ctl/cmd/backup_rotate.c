@@ -1,11 +1,9 @@
 /* One run of a schedule, on a folder of chains (storage/backup/backup_chains.h). Only chains of the cluster that is
  * asked are continued or removed: after a disaster the others are what is left. */
 #include <errno.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_backup.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/setting.h"
@@ -16,10 +14,19 @@
 #include "storage/backup/backup_chains.h"
 #include "deploy/program/ctl/ctl.h"
 
-#define FULL_EVERY_MS ((uint64_t)7 * 24 * 3600 * 1000)
-#define KEEP 2
 #define KEEP_MAX (BACKUP_CHAINS_MAX / 2)
 #define WHY_BYTES_MAX 8192
+
+static const struct verb_param params[] = {
+    {"folder", PARAM_TEXT, PARAM_ARG, "with the chains"},
+    {"full_every", PARAM_DURATION, PARAM_OPTION, "how old the newest full backup may get", .label = "TIME",
+     .otherwise = "7d"},
+    {"keep", PARAM_NUMBER, PARAM_OPTION, "how many chains stay", .label = "N", .otherwise = "2", .min = 1,
+     .max = KEEP_MAX},
+    {"quick", PARAM_FLAG, PARAM_OPTION, "do not verify a chain again before it is continued"},
+    CTL_BACKUP_RATE_PARAM,
+    {NULL},
+};
 
 struct rotation {
     struct verb *verb;
@@ -41,8 +48,7 @@ struct rotation {
 
 static void rotation_warn(struct rotation *r, const char *consequence)
 {
-    fprintf(stderr, "pillarbox ctl: backup rotate: %.*s; %s\n", (int)r->why.len, (const char *)buf_slice(&r->why).p,
-            consequence);
+    verb_warn(r->verb, "%.*s; %s", (int)r->why.len, (const char *)buf_slice(&r->why).p, consequence);
     buf_reset(&r->why);
 }
 
@@ -58,7 +64,7 @@ static void chain_sort(struct rotation *r, uint64_t began_s, struct slice cluste
         r->newest_is_long = r->newest_is_long || (r->own.n == 0 && set.n > BACKUP_FILES_MAX / 4 * 3);
         r->own.began_s[r->own.n++] = began_s;
     } else {
-        printf("%s: of another cluster; it stays until you delete it\n", path);
+        verb_say(r->verb, "%s: of another cluster; it stays until you delete it", path);
         r->has_others = true;
     }
 }
@@ -127,7 +133,7 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
     char path[BACKUP_PATH_BYTES_MAX];
     const uint64_t began_s = r->own.began_s[--r->own.n];
     TRY(backup_chain_remove(r->folder, began_s, &r->why));
-    printf("%s: removed, %s\n", backup_chain_path(r->folder, began_s, path), reason);
+    verb_say(r->verb, "%s: removed, %s", backup_chain_path(r->folder, began_s, path), reason);
     return OK;
 }
 
@@ -176,7 +182,7 @@ static enum err full_take(struct rotation *r)
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
     r->own.began_s[0] = r->verified_s = r->next_s;
-    printf("%s: full backup, verified\n", backup_chain_path(r->folder, r->next_s, path));
+    verb_say(r->verb, "%s: full backup, verified", backup_chain_path(r->folder, r->next_s, path));
     return OK;
 }
 
@@ -188,7 +194,7 @@ static enum err increment_take(struct rotation *r)
         TRY(backup_chain_clean(r->folder, r->own.began_s[0], &r->why));
         return e;
     }
-    printf("%s: increment, verified\n", path);
+    verb_say(r->verb, "%s: increment, verified", path);
     return OK;
 }
 
@@ -241,8 +247,7 @@ static enum err time_record(struct rotation *r)
         r->verb,
         &(struct verb_exchange){.method = METHOD_SETTING_SET, .message = &op.base, .needs = FEATURE_BACKUP_TIME});
     if (e == ERR_UNSUPPORTED || e == ERR_INVAL) { /* an older leader does not know the kind */
-        fputs("pillarbox ctl: backup rotate: the backup is good, but the cluster's level is too low to keep its time\n",
-              stderr);
+        verb_warn(r->verb, "the backup is good, but its time is not recorded while some node runs an older version");
         return OK;
     }
     if (e != OK) {
@@ -271,39 +276,33 @@ static enum err rotate(struct rotation *r)
     if (mkdir(r->folder, 0700) != 0 && errno != EEXIST) {
         return EXPLAIN(&r->why, ERR_IO, "%s: %s", r->folder, strerror(errno));
     }
-    ctl_backup_warn_ephemeral(r->folder);
+    ctl_backup_warn_ephemeral(r->verb, r->folder);
     TRY(backup_dir_lock(r->folder, &lock, &r->why));
     enum err e = rotate_locked(r, slice_make(map->cluster_id.data, map->cluster_id.len));
     (void)close(lock);
     return e;
 }
 
-static int backup_rotate_run(struct verb *v, int argc, char **argv)
+static enum err backup_rotate_run(struct verb *v)
 {
-    struct rotation r = {
-        .verb = v, .full_every_ms = FULL_EVERY_MS, .keep = KEEP, .quick = ctl_flag(&argc, argv, "--quick")};
-    const char *every = ctl_option(&argc, argv, "--full-every");
-    const char *keep = ctl_option(&argc, argv, "--keep");
-    const char *rate = ctl_option(&argc, argv, "--rate");
-    if (argc != 1 || strcmp(argv[0], "-") == 0 || (every != NULL && config_ms_parse(every, &r.full_every_ms) != OK) ||
-        (keep != NULL && slice_u64(slice_str(keep), &r.keep) != OK) || r.keep == 0 || r.keep > KEEP_MAX ||
-        (rate != NULL && config_bytes_parse(rate, &r.bytes_per_s) != OK)) {
-        return CTL_USAGE;
+    struct rotation r = {.verb = v,
+                         .folder = verb_text(v, "folder"),
+                         .full_every_ms = verb_number(v, "full_every"),
+                         .keep = verb_number(v, "keep"),
+                         .bytes_per_s = verb_number(v, "rate"),
+                         .quick = verb_given(v, "quick")};
+    if (strcmp(r.folder, "-") == 0) {
+        return verb_misuse(v, "folder", "chains cannot go to stdout");
     }
-    r.folder = argv[0];
     buf_init(&r.why, WHY_BYTES_MAX);
-    enum err e = rotate(&r);
-    int rc = 0;
-    if (e != OK) {
-        rc = old_fail_why("backup rotate", buf_slice(&r.why), e);
-    }
+    enum err e = verb_fail_why(v, rotate(&r), &r.why);
     buf_fini(&r.why);
-    return rc;
+    return e;
 }
 
 CTL_CMD(backup_rotate) = {
     .name = "backup rotate",
-    .old_args = "FOLDER [--full-every TIME] [--keep N] [--quick] [--rate BYTES]",
     .help = "one run of a schedule: a full backup every 7d, else an increment; verifies, and keeps the 2 newest chains",
-    .old_run = backup_rotate_run,
+    .params = params,
+    .run = backup_rotate_run,
 };

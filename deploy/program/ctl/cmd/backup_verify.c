@@ -1,11 +1,14 @@
-#include <stdio.h>
-
+#include "deploy/program/ctl/ctl.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
-#include "deploy/program/ctl/ctl.h"
+
+static const struct verb_param params[] = {
+    {"dir", PARAM_TEXT, PARAM_ARG, "with the backup"},
+    {NULL},
+};
 
 /* Reads all files, also after a damaged one. */
-static int backup_verify_files(const char *dir, const struct backup_set *set, struct buf *why)
+static enum err backup_verify_files(struct verb *v, const char *dir, const struct backup_set *set, struct buf *why)
 {
     uint64_t bytes = 0;
     uint64_t records = 0;
@@ -16,41 +19,30 @@ static int backup_verify_files(const char *dir, const struct backup_set *set, st
         enum err e = backup_verify_file(dir, set, &set->files[i], &n, why);
         if (e != OK) {
             struct slice w = buf_slice(why);
-            printf("%.*s\n", (int)w.n, (const char *)w.p);
+            verb_say(v, "%.*s", (int)w.n, (const char *)w.p);
             bad++;
         }
         records += n;
         bytes += set->files[i].bytes;
     }
-    printf("%zu files, %llu bytes, %llu rows and entries, %zu damaged\n", set->n, (unsigned long long)bytes,
-           (unsigned long long)records, bad);
-    if (bad == 0) {
-        return 0;
-    }
-    return 1;
+    verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
+             (unsigned long long)records, bad);
+    return verb_fail_quietly(v, bad > 0 ? ERR_CORRUPT : OK);
 }
 
-static int backup_verify_run(struct verb *v, int argc, char **argv)
+static enum err backup_verify_run(struct verb *v)
 {
     struct backup_set set;
-    (void)v;
-    if (argc != 1) {
-        return CTL_USAGE;
-    }
     SCOPED_BUF(why, 8192);
-    if (backup_dir_load(argv[0], &set, &why) != OK) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox ctl: backup verify: %.*s\n", (int)w.n, (const char *)w.p);
-        return 1;
-    }
-    int rc = backup_verify_files(argv[0], &set, &why);
+    TRY(verb_fail_why(v, backup_dir_load(verb_text(v, "dir"), &set, &why), &why));
+    enum err e = backup_verify_files(v, verb_text(v, "dir"), &set, &why);
     backup_set_fini(&set);
-    return rc;
+    return e;
 }
 
 CTL_CMD(backup_verify) = {
     .name = "backup verify",
-    .old_args = "DIR",
     .help = "read a whole backup and check it, without restoring",
-    .old_run = backup_verify_run,
+    .params = params,
+    .run = backup_verify_run,
 };

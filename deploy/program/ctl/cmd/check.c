@@ -83,7 +83,8 @@ static void on_body(void *ctx, const uint8_t prefix[5], uint64_t index, uint16_t
     (void)dead;
 }
 
-static int check_print(const struct checking *c, const struct repl_check_totals *log)
+/* True: nothing is wrong. */
+static bool check_print(const struct checking *c, const struct repl_check_totals *log)
 {
     uint64_t wrong = c->totals.findings + log->problems;
     printf("%llu replicas, %llu log entries, %llu bodies (%llu bytes, %llu waiting to be deleted)\n"
@@ -92,10 +93,7 @@ static int check_print(const struct checking *c, const struct repl_check_totals 
            (unsigned long long)log->body_bytes, (unsigned long long)log->dead_bodies,
            (unsigned long long)c->totals.accounts, (unsigned long long)c->totals.mailboxes,
            (unsigned long long)c->totals.messages, (unsigned long long)c->totals.emails, (unsigned long long)wrong);
-    if (wrong == 0 && c->err == OK) {
-        return 0;
-    }
-    return 1;
+    return wrong == 0 && c->err == OK;
 }
 
 /* repl_check_run reports a row that cannot be read. Older stores have none. */
@@ -125,15 +123,12 @@ static enum err store_read(struct kv *kv, const struct node_identity *id, struct
     return e;
 }
 
-static int check_store(struct kv *kv, const char *dir, const struct node_identity *id)
+static enum err check_store(struct verb *v, struct kv *kv, const struct node_identity *id)
 {
     struct checking c = {0};
     struct repl_check_totals log = {0};
-    enum err e = store_read(kv, id, &c, &log);
-    if (e != OK) {
-        return old_fail("check", dir, e);
-    }
-    return check_print(&c, &log);
+    TRY(verb_report(v, store_read(kv, id, &c, &log), ctl_of(v)->data_dir));
+    return verb_fail_quietly(v, check_print(&c, &log) ? OK : ERR_CORRUPT);
 }
 
 static void on_page(void *ctx, uint64_t page, const char *what)
@@ -155,56 +150,43 @@ static enum err pages_check(const char *path, uint64_t *out_damaged, struct buf 
     return e;
 }
 
-static enum err rows_check(struct verb *verb, const char *path, const struct node_identity *id, struct buf *why,
-                           int *out_rc)
+static enum err rows_check(struct verb *v, const char *path, const struct node_identity *id, struct buf *why)
 {
     struct kv *kv = NULL;
     struct kv_lmdb_config cfg = {.path = path};
     TRY(kv_lmdb_open(&cfg, &kv, why));
-    *out_rc = check_store(kv, ctl_of(verb)->data_dir, id);
+    enum err e = check_store(v, kv, id);
     kv_close(kv);
-    return OK;
+    return e;
 }
 
-/* *out_rc: the exit status. */
-static enum err dir_check(struct verb *verb, struct buf *why, int *out_rc)
+static enum err dir_check(struct verb *v, const char *dir, struct buf *why)
 {
     char path[1200];
     struct node_identity id;
     uint64_t damaged = 0;
-    TRY(node_dir_read(ctl_of(verb)->data_dir, &id, why));
-    snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(verb)->data_dir);
+    TRY(node_dir_read(dir, &id, why));
+    snprintf(path, sizeof(path), "%s/volume.mdb", dir);
     TRY(kv_lmdb_settle(path, why));
     TRY(pages_check(path, &damaged, why));
     if (damaged > 0) {
         printf("%llu findings in the pages of the store: its rows were not read; restore the directory from a copy\n",
                (unsigned long long)damaged);
-        *out_rc = 1;
-        return OK;
+        return verb_fail_quietly(v, ERR_CORRUPT);
     }
-    return rows_check(verb, path, &id, why, out_rc);
+    return rows_check(v, path, &id, why);
 }
 
-static int ctl_check_run(struct verb *verb, int argc, char **argv)
+static enum err check_run(struct verb *v)
 {
-    int rc = 1;
-    (void)argv;
-    if (argc != 0) {
-        return CTL_USAGE;
-    }
     SCOPED_BUF(why, 4096);
-    enum err e = dir_check(verb, &why, &rc);
-    ctl_owner_keep(ctl_of(verb)->data_dir);
-    if (e != OK) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox ctl: check: %.*s\n", (int)w.n, (const char *)w.p);
-    }
-    return rc;
+    enum err e = dir_check(v, ctl_of(v)->data_dir, &why);
+    ctl_owner_keep(ctl_of(v)->data_dir);
+    return verb_fail_why(v, e, &why);
 }
 
 CTL_CMD(check) = {
     .name = "check",
-    .old_args = "",
     .help = "verify a stopped node's data directory: checksums, references, counters, indexes",
-    .old_run = ctl_check_run,
+    .run = check_run,
 };

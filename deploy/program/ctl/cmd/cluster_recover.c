@@ -19,6 +19,11 @@
 
 #define ARENA_BYTES ((size_t)4 << 20)
 
+static const struct verb_param params[] = {
+    {"lost", PARAM_WORD, PARAM_OPTION | PARAM_REQUIRED, "all other members", .label = "NODE[,NODE]..."},
+    {NULL},
+};
+
 struct recovery {
     struct verb *verb;
     struct kv *kv;
@@ -28,13 +33,6 @@ struct recovery {
     size_t n_lost;
     struct buf why;
 };
-
-static enum err cluster_recover_say(struct recovery *r, enum err e, const char *text)
-{
-    enum err ignored = buf_append_str(&r->why, text);
-    (void)ignored; /* a courtesy */
-    return e;
-}
 
 /* "2,3" */
 static bool lost_parse(struct recovery *r, const char *text)
@@ -71,19 +69,17 @@ static bool is_lost(const struct recovery *r, uint64_t node)
 static enum err members_compare(struct recovery *r, const struct dir_nodes *nodes)
 {
     if (is_lost(r, r->id.node.v)) {
-        return cluster_recover_say(r, ERR_INVAL, "this very node is named as lost");
+        return EXPLAIN(&r->why, ERR_INVAL, "this very node is named as lost");
     }
     for (size_t i = 0; i < nodes->n; i++) {
         const Pb__NodeRow *row = nodes->rows[i];
         if (row->removed || row->claim.len == 0 || row->node == r->id.node.v || is_lost(r, row->node)) {
             continue;
         }
-        enum err ignored = buf_printf(&r->why,
-                                      "node %llu (%s) is a member too: start it if it has its data, since a majority "
-                                      "goes on by itself; name it with --lost only if it is gone for good",
-                                      (unsigned long long)row->node, row->peer);
-        (void)ignored; /* a courtesy */
-        return ERR_PERM;
+        return EXPLAIN(&r->why, ERR_PERM,
+                       "node %llu (%s) is a member too: start it if it has its data, since a majority "
+                       "goes on by itself; name it with --lost only if it is gone for good",
+                       (unsigned long long)row->node, row->peer);
     }
     return OK;
 }
@@ -108,7 +104,7 @@ static enum err replica_adopt(struct recovery *r, struct shard_id shard, struct 
     const struct repl_fsm none = {0};
     enum err e = restore_adopt(&cfg, &none, out);
     if (e == ERR_NOTFOUND && shard.v == 0) {
-        return cluster_recover_say(r, e, "this node has no directory: only a backup can bring the cluster back");
+        return EXPLAIN(&r->why, e, "this node has no directory: only a backup can bring the cluster back");
     }
     if (e == ERR_NOTFOUND) {
         return EXPLAIN(&r->why, e, "this node has nothing of shard %u: only a backup can bring it back", shard.v);
@@ -187,35 +183,31 @@ static enum err open_and_recover(struct recovery *r, struct backup_restored *tot
     return node_dir_recovered(ctl_of(r->verb)->data_dir, &id, &r->why);
 }
 
-static int cluster_recover_run(struct verb *v, int argc, char **argv)
+static enum err cluster_recover_run(struct verb *v)
 {
-    const char *lost = ctl_option(&argc, argv, "--lost");
     struct recovery r = {.verb = v};
     struct backup_restored totals = {0};
     char hex[33];
-    if (argc != 0 || lost == NULL || !lost_parse(&r, lost)) {
-        return CTL_USAGE;
+    if (!lost_parse(&r, verb_text(v, "lost"))) {
+        return verb_misuse(v, "lost", "it is the ids of nodes, with commas between them");
     }
     buf_init(&r.why, 4096);
-    enum err e = open_and_recover(&r, &totals);
-    if (e != OK) {
-        (void)old_fail_why("cluster recover", buf_slice(&r.why), e);
-        buf_fini(&r.why);
-        return 1;
-    }
-    u128_hex(&r.owner.cluster, hex);
-    printf("%s: node 1 of the new cluster %s; %llu log entries were not applied yet, and are now.\n"
-           "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
-           "come back into this cluster.\n",
-           ctl_of(v)->data_dir, hex, (unsigned long long)totals.entries);
-    ctl_restore_tell_queue(&totals);
+    enum err e = verb_fail_why(v, open_and_recover(&r, &totals), &r.why);
     buf_fini(&r.why);
-    return 0;
+    TRY(e);
+    u128_hex(&r.owner.cluster, hex);
+    verb_say(v,
+             "%s: node 1 of the new cluster %s; %llu log entries were not applied yet, and are now.\n"
+             "Start it, then add nodes with empty data directories (`pillarbox ctl node add`). The lost nodes cannot "
+             "come back into this cluster.",
+             ctl_of(v)->data_dir, hex, (unsigned long long)totals.entries);
+    ctl_restore_say_queue(v, &totals);
+    return OK;
 }
 
 CTL_CMD(cluster_recover) = {
     .name = "cluster recover",
-    .old_args = "--lost NODE[,NODE]...",
     .help = "make a new cluster from a stopped node's data directory (--data) when all other nodes are lost for good",
-    .old_run = cluster_recover_run,
+    .params = params,
+    .run = cluster_recover_run,
 };

@@ -1,18 +1,80 @@
-#include <stdio.h>
-
 #include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/users/import.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/ctl/ctl_out.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 
-#define LINE_BYTES_MAX 8192
+#define WHY_BYTES_MAX 8192
 
-struct request {
-    const char *path;
-    bool dry_run, skip_bad;
+static enum err format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    enum import_format format;
+    if (import_format_find(text, &format) != OK) {
+        return verb_refuse(v, p->name, "--format '%s': expected csv, tsv, jsonl, passwd, virtual or aliases", text);
+    }
+    *out = format;
+    return OK;
+}
+
+static enum err scheme_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!hash_scheme_known(text)) {
+        return verb_refuse(
+            v, p->name, "--scheme '%s': expected PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5", text);
+    }
+    return OK;
+}
+
+static enum err unit_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
+{
+    *out_bytes = import_unit(slice_str(text));
+    if (*out_bytes == 0) {
+        return verb_refuse(v, p->name, "--quota-unit '%s': expected B, KiB, MiB, GiB or TiB", text);
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"file", PARAM_INPUT, PARAM_ARG, "with the users and aliases"},
+    {"dry_run", PARAM_FLAG, PARAM_OPTION, "only say what would be done"},
+    {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
+    {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet"},
+    {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
+    {"format", PARAM_WORD, PARAM_OPTION, "otherwise it is guessed", .label = "NAME", .check = format_check},
+    {"encoding", PARAM_TEXT, PARAM_OPTION, "of the file", .label = "NAME"},
+    {"columns", PARAM_TEXT, PARAM_OPTION, "what a table's columns are, with commas between them", .label = "NAMES"},
+    {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT, "for names that have none"},
+    {"scheme", PARAM_WORD, PARAM_OPTION, "for passwords that name none", .label = "NAME", .check = scheme_check},
+    {"quota_unit", PARAM_WORD, PARAM_OPTION, "for quotas that name none", .label = "UNIT", .check = unit_check},
+    {NULL},
 };
+
+static const struct verb_cell message_cells[] = {
+    {"line", CELL_NUMBER, "of the file"},
+    {"message", CELL_TEXT, "what was found there"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"format", CELL_TEXT, "in which the file was read"},
+    {"written", CELL_BOOL, "otherwise the numbers say what would be done"},
+    {"domains_added", CELL_NUMBER, "by `create_domains`"},
+    {"users_added", CELL_NUMBER, "that are new"},
+    {"users_updated", CELL_NUMBER, "by `update`"},
+    {"users_differing", CELL_NUMBER, "from the file, and left so"},
+    {"users_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"aliases_added", CELL_NUMBER, "these four likewise, for aliases and forwards"},
+    {"aliases_updated", CELL_NUMBER, "by `update`"},
+    {"aliases_differing", CELL_NUMBER, "from the file, and left so"},
+    {"aliases_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"weak_hashes", CELL_NUMBER, "imported hashes that are quick to guess"},
+    {"addresses_left_out", CELL_NUMBER, "for their problems"},
+    {"problems", CELL_LIST, "what keeps an address from being imported", .cells = message_cells, .only = FORM_JSON},
+    {"notes", CELL_LIST, "what does not", .cells = message_cells, .only = FORM_JSON},
+    {NULL},
+};
+
+/* --- the result --- */
 
 /* Of users, or of aliases and forwards. */
 struct totals {
@@ -24,47 +86,15 @@ struct summary {
     uint64_t domains, weak, left_out;
 };
 
-/* --- options --- */
-
-static bool option_refuse(const char *option, const char *value, const char *expected)
-{
-    fprintf(stderr, "pillarbox ctl: " VERB_IMPORT_VERB ": %s '%s': expected %s\n", option, value, expected);
-    return false;
-}
-
-static bool options_take(int *argc, char **argv, struct import_options *out)
-{
-    const char *format = ctl_option(argc, argv, "--format");
-    const char *unit = ctl_option(argc, argv, "--quota-unit");
-    *out = (struct import_options){.quota_unit = import_unit(slice_str(unit))};
-    out->encoding = ctl_option(argc, argv, "--encoding");
-    out->columns = ctl_option(argc, argv, "--columns");
-    out->domain = ctl_option(argc, argv, "--domain");
-    out->scheme = ctl_option(argc, argv, "--scheme");
-    if (format != NULL && import_format_find(format, &out->format) != OK) {
-        return option_refuse("--format", format, "csv, tsv, jsonl, passwd, virtual or aliases");
-    }
-    if (unit != NULL && out->quota_unit == 0) {
-        return option_refuse("--quota-unit", unit, "B, KiB, MiB, GiB or TiB");
-    }
-    if (out->scheme != NULL && !hash_scheme_known(out->scheme)) {
-        return option_refuse("--scheme", out->scheme, "PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5");
-    }
-    return out->domain == NULL || old_new_domain_check(VERB_IMPORT_VERB, out->domain);
-}
-
-/* --- the report --- */
-
 static void messages_list(struct verb *v, const struct import_set *s, const char *name, bool bad)
 {
-    ctl_out_list(v, name);
+    verb_list(v, name);
     for (size_t i = 0; i < s->n_messages; i++) {
         const struct import_message *m = import_message_at(s, i);
         if (m->bad == bad) {
-            CTL_ROW(v, {CTL_NUMBER("line", m->line), .none = m->line == 0}, {CTL_TEXT("message", m->text)});
+            VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0}, {"message", .text = m->text});
         }
     }
-    ctl_out_end(v);
 }
 
 static void totals_count(struct totals *t, bool added, bool updated, bool differs)
@@ -112,87 +142,61 @@ static struct summary summary_make(const struct verb_import *job)
     return s;
 }
 
-static void summary_print(struct verb *v, const struct verb_import *job, bool written)
+static void summary_give(struct verb *v, const struct verb_import *job, bool written)
 {
     const struct summary s = summary_make(job);
-    ctl_out_object(v);
-    CTL_FIELDS(v, {CTL_TEXT("format", import_format_name(job->set.options.format))}, {CTL_BOOL("written", written)},
-               {CTL_NUMBER("domains_added", s.domains)}, {CTL_NUMBER("users_added", s.users.added)},
-               {CTL_NUMBER("users_updated", s.users.updated)}, {CTL_NUMBER("users_differing", s.users.differing)},
-               {CTL_NUMBER("users_unchanged", s.users.unchanged)}, {CTL_NUMBER("aliases_added", s.aliases.added)},
-               {CTL_NUMBER("aliases_updated", s.aliases.updated)},
-               {CTL_NUMBER("aliases_differing", s.aliases.differing)},
-               {CTL_NUMBER("aliases_unchanged", s.aliases.unchanged)}, {CTL_NUMBER("weak_hashes", s.weak)},
-               {CTL_NUMBER("addresses_left_out", s.left_out)});
-    if (ctl_out_form(v) == CTL_JSON) {
-        messages_list(v, &job->set, "problems", true);
-        messages_list(v, &job->set, "notes", false);
-    }
-    ctl_out_end(v);
+    VERB_FIELDS(v, {"format", .text = import_format_name(job->set.options.format)}, {"written", .flag = written},
+                {"domains_added", .number = s.domains}, {"users_added", .number = s.users.added},
+                {"users_updated", .number = s.users.updated}, {"users_differing", .number = s.users.differing},
+                {"users_unchanged", .number = s.users.unchanged}, {"aliases_added", .number = s.aliases.added},
+                {"aliases_updated", .number = s.aliases.updated}, {"aliases_differing", .number = s.aliases.differing},
+                {"aliases_unchanged", .number = s.aliases.unchanged}, {"weak_hashes", .number = s.weak},
+                {"addresses_left_out", .number = s.left_out});
+    messages_list(v, &job->set, "problems", true);
+    messages_list(v, &job->set, "notes", false);
+    verb_end(v);
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
-/* False: the reason was printed. */
-static bool file_take(const struct request *r, struct import_set *set)
+/* Otherwise the result has the messages. */
+static bool messages_are_text(const struct verb *v)
+{
+    return (verb_form(v) & FORMS_TEXT) != 0;
+}
+
+static enum err file_take(struct verb *v, struct import_set *set)
 {
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
-    SCOPED_BUF(why, LINE_BYTES_MAX);
-    enum err e = old_file_read(r->path, &file, &why);
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    enum err e = verb_read(v, "file", &file, &why);
     if (e == OK) {
         e = import_read(set, &file);
     }
     if (e == ERR_LIMIT) {
-        old_fail_why(VERB_IMPORT_VERB, slice_str("the file has more than 1 GiB: split it"), e);
-    } else if (e != OK) {
-        old_fail_why(VERB_IMPORT_VERB, slice_trim(buf_slice(&why)), e);
+        return verb_fail(v, e, "file", "the file has more than 1 GiB: split it");
     }
-    return e == OK;
+    return verb_fail_why(v, e, &why);
 }
 
-static enum err plan_tell(struct verb *v, const struct request *r, struct verb_import *job)
+static enum err import_plan(struct verb *v, struct verb_import *job)
 {
-    enum err planned = OK;
-    if (!job->set.unreadable) {
-        planned = verb_import_plan(v, job);
-    }
+    enum err e = job->set.unreadable ? OK : verb_import_plan(v, job);
     import_messages_sort(&job->set);
-    if (ctl_out_form(v) != CTL_JSON || planned != OK) {
-        TRY(old_file_messages_print(r->path, &job->set));
-    }
-    return planned;
-}
-
-static int import_refuse(struct verb *v, const struct request *r, const struct verb_import *job)
-{
-    if (ctl_out_form(v) == CTL_JSON || (r->dry_run && !job->set.unreadable)) {
-        summary_print(v, job, false);
-    }
-    fprintf(stderr, "pillarbox ctl: " VERB_IMPORT_VERB ": nothing was written; problems: %zu%s\n", job->set.n_bad,
-            job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
-    return 1;
-}
-
-static int import_do(struct verb *v, const struct request *r, struct verb_import *job)
-{
-    enum err e = plan_tell(v, r, job);
-    if (e != OK) {
-        return old_fail(VERB_IMPORT_VERB ": nothing was written", "", e);
-    }
-    if (job->set.unreadable || (job->set.n_bad > 0 && !r->skip_bad)) {
-        return import_refuse(v, r, job);
-    }
-    if (!r->dry_run) {
-        e = verb_import_apply(v, job);
+    if (messages_are_text(v) || e != OK) {
+        verb_file_messages(v, verb_input_label(v, "file"), &job->set);
     }
     if (e != OK) {
-        fprintf(stderr,
-                "pillarbox ctl: " VERB_IMPORT_VERB ": stopped at about %zu %s: %s; the same command adds the rest\n",
-                job->progress.done, job->progress.what, err_text(e));
-        return 1;
+        return verb_fail(v, e, NULL, "nothing was written: %s", err_text(e));
     }
-    summary_print(v, job, !r->dry_run);
-    return 0;
+    if (!job->set.unreadable && (job->set.n_bad == 0 || verb_given(v, "skip_bad"))) {
+        return OK;
+    }
+    if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
+        summary_give(v, job, false);
+    }
+    return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
+                     job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
 }
 
 static void job_fini(struct verb_import *job)
@@ -200,29 +204,33 @@ static void job_fini(struct verb_import *job)
     import_set_fini(&job->set);
 }
 
-static int account_import_run(struct verb *v, int argc, char **argv)
+static enum err account_import_run(struct verb *v)
 {
-    struct import_options options;
-    struct request r = {.dry_run = ctl_flag(&argc, argv, "--dry-run")};
-    r.skip_bad = ctl_flag(&argc, argv, "--skip-bad");
-    bool update = ctl_flag(&argc, argv, "--update");
-    bool create_domains = ctl_flag(&argc, argv, "--create-domains");
-    if (!options_take(&argc, argv, &options) || argc != 1) {
-        return CTL_USAGE;
-    }
-    r.path = argv[0];
-    SCOPED(job_fini) struct verb_import job = {.update = update, .create_domains = create_domains};
+    const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
+                                           .encoding = verb_text(v, "encoding"),
+                                           .columns = verb_text(v, "columns"),
+                                           .domain = verb_text(v, "domain"),
+                                           .scheme = verb_text(v, "scheme"),
+                                           .quota_unit = verb_number(v, "quota_unit")};
+    SCOPED(job_fini)
+    struct verb_import job = {.update = verb_given(v, "update"), .create_domains = verb_given(v, "create_domains")};
     import_set_init(&job.set, &options);
-    if (!file_take(&r, &job.set)) {
-        return 1;
+    TRY(file_take(v, &job.set));
+    TRY(import_plan(v, &job));
+    enum err e = verb_given(v, "dry_run") ? OK : verb_import_apply(v, &job);
+    if (e != OK) {
+        return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
+                         job.progress.what, err_text(e));
     }
-    return import_do(v, &r, &job);
+    summary_give(v, &job, !verb_given(v, "dry_run"));
+    return OK;
 }
 
 VERB(account_import) = {
-    .name = VERB_IMPORT_VERB,
-    .old_args = "FILE [--dry-run] [--update] [--create-domains] [--skip-bad] [--format NAME] [--encoding NAME] "
-                "[--columns NAMES] [--domain DOMAIN] [--scheme NAME] [--quota-unit UNIT] [--json]",
+    .name = "account import",
     .help = "add the users and aliases of a CSV, TSV, JSON lines, passwd, virtual or aliases file (-: stdin)",
-    .old_run = account_import_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = account_import_run,
 };

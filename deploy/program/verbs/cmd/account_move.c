@@ -1,13 +1,39 @@
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <time.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/cluster/shards.h"
+#include "deploy/program/verbs/users/account.h"
 
 #define POLL_MS 200
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user", .needs = "to_shard", .excludes = "status"},
+    {"to_shard", PARAM_NUMBER, PARAM_OPTION, "where the account is to live", .label = "SHARD", .needs = "address",
+     .check = verb_account_shard_check},
+    {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the move"},
+    {"status", PARAM_FLAG, PARAM_OPTION, "list the moves that are under way"},
+    {NULL},
+};
+
+/* Of `status`. Each move has a row of the shard that it leaves, and one of the shard that it arrives in. */
+static const struct verb_cell rows[] = {
+    {"account", CELL_NUMBER, "its id"},
+    {"user", CELL_TEXT, "its address"},
+    {"way", CELL_TEXT, "`from` and `to` in words", .only = FORM_LINES},
+    {"from", CELL_NUMBER, "the shard that it leaves", .only = FORM_TABLE | FORM_JSON},
+    {"to", CELL_NUMBER, "the shard that it arrives in", .only = FORM_TABLE | FORM_JSON},
+    {"state", CELL_TEXT, "how far it is"},
+    {"copied", CELL_TEXT, "`emails` and `rows` in words", .optional = true, .only = FORMS_TEXT},
+    {"arriving", CELL_BOOL, "the row is of the shard `to`", .only = FORM_JSON},
+    {"emails", CELL_NUMBER, "that have arrived", .only = FORM_JSON},
+    {"rows", CELL_NUMBER, "that have arrived", .only = FORM_JSON},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"shard", CELL_NUMBER, "where the account lives, once it has moved", .only = FORM_DATA},
+    {NULL},
+};
 
 static const char *state_text(const Pb__MoveInfo *m)
 {
@@ -45,56 +71,33 @@ static const Pb__MoveInfo *account_move_find(const Pb__ReadMovesResult *list, ui
 
 /* --- all that is under way --- */
 
-static void print_move(struct verb *v, const Pb__MoveInfo *m, uint32_t shard)
+static void move_row(struct verb *v, const Pb__MoveInfo *m, uint32_t shard)
 {
-    uint32_t from = shard;
-    uint32_t to = m->shard;
-    const char *way = arena_printf(&v->arena, "shard %u to %u", from, to);
+    const char *way = arena_printf(&v->arena, "shard %u %s %u", shard, m->arriving ? "from" : "to", m->shard);
     const char *copied = NULL;
     if (m->arriving) {
-        from = m->shard;
-        to = shard;
-        way = arena_printf(&v->arena, "shard %u from %u", to, from);
         copied = arena_printf(&v->arena, "%" PRIu64 " emails, %" PRIu64 " rows", m->emails, m->rows);
     }
-    CTL_ROW(v, {CTL_NUMBER("account", m->account)}, {CTL_TEXT("user", m->name)},
-            {CTL_TEXT("way", way), .only = CTL_LINES}, {CTL_NUMBER("from", from), .only = CTL_TABLE | CTL_JSON},
-            {CTL_NUMBER("to", to), .only = CTL_TABLE | CTL_JSON}, {CTL_TEXT("state", state_text(m))},
-            {CTL_TEXT("copied", copied), .optional = true, .only = CTL_LINES | CTL_TABLE},
-            {CTL_BOOL("arriving", m->arriving), .only = CTL_JSON}, {CTL_NUMBER("emails", m->emails), .only = CTL_JSON},
-            {CTL_NUMBER("rows", m->rows), .only = CTL_JSON});
+    VERB_ROW(v, {"account", .number = m->account}, {"user", .text = m->name}, {"way", .text = way},
+             {"from", .number = m->arriving ? m->shard : shard}, {"to", .number = m->arriving ? shard : m->shard},
+             {"state", .text = state_text(m)}, {"copied", .text = copied}, {"arriving", .flag = m->arriving},
+             {"emails", .number = m->emails}, {"rows", .number = m->rows});
 }
 
-static enum err moves_print(struct verb *v, uint32_t shard)
-{
-    const Pb__ReadMovesResult *list;
-    TRY(account_moves_read(v, shard, &list));
-    for (size_t i = 0; i < list->n_moves; i++) {
-        print_move(v, list->moves[i], shard);
-    }
-    arena_reset(&v->arena);
-    return OK;
-}
-
-static enum err moves_print_all(struct verb *v)
+static enum err moves_list(struct verb *v)
 {
     uint32_t last = 0;
     TRY(verb_shards(v, &last));
-    ctl_out_list(v, NULL);
-    for (uint32_t i = 1; i <= last; i++) {
-        TRY(moves_print(v, i));
+    verb_list(v, NULL);
+    for (uint32_t shard = 1; shard <= last; shard++) {
+        const Pb__ReadMovesResult *list;
+        TRY(account_moves_read(v, shard, &list));
+        for (size_t i = 0; i < list->n_moves; i++) {
+            move_row(v, list->moves[i], shard);
+        }
+        arena_reset(&v->arena);
     }
-    ctl_out_end(v);
     return OK;
-}
-
-static int account_move_status(struct verb *v)
-{
-    enum err e = moves_print_all(v);
-    if (e != OK) {
-        return old_fail("account move", "--status", e);
-    }
-    return 0;
 }
 
 /* --- one --- */
@@ -104,12 +107,12 @@ struct watched {
     struct account_id account;
     uint32_t from;
     uint32_t to;
-    uint32_t state; /* printed last */
+    uint32_t state; /* said last */
     uint64_t emails;
 };
 
-/* Prints what has changed since the last look. */
-static enum err account_move_look(struct verb *v, struct watched *w, bool *out_over)
+/* Says what has changed since the last call. */
+static enum err move_poll(struct verb *v, struct watched *w, bool *out_over)
 {
     const Pb__ReadMovesResult *here;
     const Pb__ReadMovesResult *there;
@@ -120,8 +123,8 @@ static enum err account_move_look(struct verb *v, struct watched *w, bool *out_o
     *out_over = leaving == NULL;
     uint64_t emails = arriving == NULL ? w->emails : arriving->emails;
     if (leaving != NULL && (leaving->state != w->state || emails != w->emails)) {
-        printf("%s: %s, %llu emails copied\n", w->name, state_text(leaving), (unsigned long long)emails);
-        fflush(stdout);
+        verb_say(v, "%s: %s, %" PRIu64 " emails copied", w->name, state_text(leaving), emails);
+        verb_flush(v);
         w->state = leaving->state;
         w->emails = emails;
     }
@@ -129,112 +132,70 @@ static enum err account_move_look(struct verb *v, struct watched *w, bool *out_o
 }
 
 /* *out_now: where the account is when the move has ended. */
-static enum err wait_end(struct verb *v, struct watched *w, struct shard_id *out_now)
+static enum err move_wait(struct verb *v, struct watched *w, struct shard_id *out_now)
 {
-    for (;;) {
+    for (;; backend_pause(POLL_MS)) {
         bool over = false;
         arena_reset(&v->arena);
-        TRY(account_move_look(v, w, &over));
+        TRY(move_poll(v, w, &over));
         if (over) {
             return verb_account(v, w->name, out_now, &w->account);
         }
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
     }
 }
 
-static int wait_over(struct verb *v, struct watched *w)
+static enum err move_start(struct verb *v, const struct watched *w)
 {
-    struct shard_id now = {0};
-    enum err e = wait_end(v, w, &now);
-    if (e != OK) {
-        return old_fail("account move", w->name, e);
-    }
-    if (now.v != w->to) {
-        fprintf(
-            stderr,
-            "pillarbox ctl: account move %s: given up; it lives on in shard %u (the log of the node that leads that "
-            "says more)\n",
-            w->name, now.v);
-        return 1;
-    }
-    printf("%s: in shard %u\n", w->name, now.v);
-    return 0;
-}
-
-/* Whether the text is the number of a shard of the cluster. Prints what is wrong. */
-static bool shard_number(struct verb *v, const char *text, uint32_t *out)
-{
-    uint32_t last = 0;
-    char *end;
-    unsigned long n = strtoul(text, &end, 10);
-    enum err e = verb_shards(v, &last);
-    if (e != OK) {
-        (void)old_fail("account move", "", e);
-        return false;
-    }
-    if (*end != '\0' || end == text || n == 0 || n > last) {
-        fprintf(stderr, "pillarbox ctl: account move: %s: accounts live in shards 1 to %u\n", text, last);
-        return false;
-    }
-    *out = (uint32_t)n;
-    return true;
-}
-
-static int account_move_start(struct verb *v, const char *name, const char *to, bool no_wait)
-{
-    struct watched w = {.name = name};
-    struct shard_id from;
     Pb__OpMoveStart op = PB__OP_MOVE_START__INIT;
-    if (!shard_number(v, to, &w.to)) {
-        return 1;
-    }
-    enum err e = verb_account(v, name, &from, &w.account);
-    if (e != OK) {
-        return old_missing("account move", name, e, VERB_NO_USER);
-    }
-    if (from.v == w.to) {
-        printf("%s: in shard %u\n", name, from.v);
-        return 0;
-    }
-    w.from = from.v;
-    op.account = w.account.v;
-    op.to = w.to;
-    verb_audit(v, name, arena_printf(&v->arena, "shard=%u", w.from), arena_printf(&v->arena, "shard=%u", w.to));
-    e = verb_call(v, from, w.account, METHOD_MOVE_START, &op.base, NULL);
-    if (e == ERR_EXISTS || e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: account move %s: %s\n", name,
-                e == ERR_LIMIT ? "too many accounts leave that shard now, 64; try again when some have"
-                               : "it is moving already (see `pillarbox ctl account move --status`)");
-        return 1;
-    }
-    if (e != OK) {
-        return old_missing("account move", name, e, VERB_NO_USER);
-    }
-    if (no_wait) {
-        return 0;
-    }
-    return wait_over(v, &w);
+    op.account = w->account.v;
+    op.to = w->to;
+    verb_audit(v, w->name, arena_printf(&v->arena, "shard=%u", w->from), arena_printf(&v->arena, "shard=%u", w->to));
+    return verb_call(v, (struct shard_id){w->from}, w->account, METHOD_MOVE_START, &op.base, NULL);
 }
 
-static int account_move_run(struct verb *v, int argc, char **argv)
+static enum err account_move(struct verb *v)
 {
-    const char *to = ctl_option(&argc, argv, "--to-shard");
-    bool no_wait = ctl_flag(&argc, argv, "--no-wait");
-    if (ctl_flag(&argc, argv, "--status")) {
-        if (argc == 0 && to == NULL) {
-            return account_move_status(v);
+    struct watched w = {.name = verb_text(v, "address"), .to = (uint32_t)verb_number(v, "to_shard")};
+    struct shard_id now;
+    TRY(verb_account(v, w.name, &now, &w.account));
+    w.from = now.v;
+    if (w.from != w.to) {
+        TRY(move_start(v, &w));
+        if (verb_given(v, "no_wait")) {
+            return OK;
         }
-        return CTL_USAGE;
+        TRY(move_wait(v, &w, &now));
     }
-    if (argc == 1 && to != NULL && ctl_out_form(v) != CTL_JSON) {
-        return account_move_start(v, argv[0], to, no_wait);
+    if (now.v != w.to) {
+        return verb_fail_on(v, ERR_UNAVAILABLE, NULL, w.name,
+                            "given up; it lives on in shard %u (the log of the node that leads that says more)", now.v);
     }
-    return CTL_USAGE;
+    VERB_FIELDS(v, {"shard", .number = now.v});
+    verb_say(v, "%s: in shard %u", w.name, now.v);
+    return OK;
+}
+
+static enum err account_move_run(struct verb *v)
+{
+    if (verb_given(v, "status")) {
+        return verb_report(v, moves_list(v), "--status");
+    }
+    if (verb_form(v) == FORM_JSON) {
+        return verb_misuse(v, "status", "only the status is given as JSON");
+    }
+    return account_move(v);
 }
 
 VERB(account_move) = {
     .name = "account move",
-    .old_args = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
     .help = "move an account to another shard while its devices work, and wait for it; or list what is moving",
-    .old_run = account_move_run,
+    .params = params,
+    .usage = "ADDRESS --to-shard SHARD [--no-wait] | --status [--json]",
+    .rows = rows,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .errors = {{ERR_LIMIT, "too many accounts leave that shard now, 64; try again when some have"},
+               {ERR_EXISTS, "it is moving already (see `pillarbox ctl account move --status`)"}},
+    .run = account_move_run,
 };

@@ -1,20 +1,56 @@
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "deploy/program/verbs/verb.h"
-#include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
-#include "deploy/program/ctl/ctl_out.h"
-#include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/verb.h"
 #include "proto/base/bytes.h"
+#include "proto/base/scope.h"
 #include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/name.h"
 
 #define ROW_BYTES 12 /* OpUndelete.rows: le64 ms, le32 UID */
 #define FOUND_BYTES_MAX ((size_t)1 << 30)
+
+static enum err folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    struct name_path path;
+    (void)out;
+    if (name_split(slice_str(text), &path) == ERR_INVAL) {
+        return verb_refuse(v, p->name, "a folder's name is UTF-8, without control characters or empty parts");
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages"},
+    {"mailbox", PARAM_TEXT, PARAM_OPTION, "only those that were in this one", .label = "NAME", .otherwise = ""},
+    {"since", PARAM_TIME, PARAM_OPTION, "only those that were expunged then or later", .label = "TIME"},
+    {"until", PARAM_TIME, PARAM_OPTION, "only those that were expunged until then", .label = "TIME"},
+    {"into", PARAM_TEXT, PARAM_OPTION, "put them there, not where they were", .label = "FOLDER", .otherwise = "",
+     .check = folder_check},
+    {NULL},
+};
+
+/* Of `list`. */
+static const struct verb_cell rows[] = {
+    {"expunged", CELL_TEXT, "when, in local time"},
+    {"mailbox", CELL_TEXT, "where it was"},
+    {"date", CELL_TEXT, "its internal date, in local time"},
+    {"size", CELL_BYTES, "of the message"},
+    {"from", CELL_TEXT, "its From field, decoded"},
+    {"subject", CELL_TEXT, "its Subject field, decoded"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"found", CELL_NUMBER, "expunged messages that were chosen", .only = FORM_DATA},
+    {"restored", CELL_NUMBER, "those of them that are back", .only = FORM_DATA},
+    {NULL},
+};
 
 /* A message that can come back. */
 struct found {
@@ -52,16 +88,16 @@ static enum err header_describe(const void *of, struct buf *out)
 }
 
 /* texts: the mailbox's name, From and Subject. */
-static void print_row(struct verb *v, const Pb__ReadKeptResult *r, size_t i, const struct slice texts[3])
+static void kept_row(struct verb *v, const Pb__ReadKeptResult *r, size_t i, const struct slice texts[3])
 {
     char gone[32];
     char date[32];
     local_time_format((int64_t)(get_le64(r->time_ms.data + 8 * i) / 1000), gone);
     local_time_format((int64_t)get_le64(r->internal_s.data + 8 * i), date);
-    CTL_ROW(v, {CTL_TEXT("expunged", gone)}, {CTL_TEXT("mailbox", arena_slice_str(&v->arena, texts[0]))},
-            {CTL_TEXT("date", date)}, {CTL_BYTES("size", get_le32(r->size.data + 4 * i))},
-            {CTL_TEXT("from", verb_text_of(&v->arena, header_describe, &texts[1]))},
-            {CTL_TEXT("subject", verb_text_of(&v->arena, header_describe, &texts[2]))});
+    VERB_ROW(v, {"expunged", .text = gone}, {"mailbox", .text = arena_slice_str(&v->arena, texts[0])},
+             {"date", .text = date}, {"size", .number = get_le32(r->size.data + 4 * i)},
+             {"from", .text = verb_text_of(&v->arena, header_describe, &texts[1])},
+             {"subject", .text = verb_text_of(&v->arena, header_describe, &texts[2])});
 }
 
 static bool page_sound(const Pb__ReadKeptResult *r)
@@ -87,7 +123,7 @@ static enum err take_page(struct undelete *u, const Pb__ReadKeptResult *r)
             at += n;
         }
         if (u->list) {
-            print_row(u->verb, r, i, texts);
+            kept_row(u->verb, r, i, texts);
         } else {
             TRY(buf_append(&u->found, &f, sizeof(f)));
         }
@@ -120,10 +156,8 @@ static enum err account_undelete_find(struct undelete *u)
 static enum err account_undelete_list(struct undelete *u)
 {
     TRY(verb_audit_access(u->verb, u->user, "read=expunged"));
-    ctl_out_list(u->verb, NULL);
-    TRY(account_undelete_find(u));
-    ctl_out_end(u->verb);
-    return OK;
+    verb_list(u->verb, NULL);
+    return account_undelete_find(u);
 }
 
 /* --- bringing it back --- */
@@ -141,16 +175,16 @@ static int by_mailbox_and_uid(const void *a, const void *b)
 /* Up to 1,000 of one mailbox. */
 static enum err bring_back(struct undelete *u, const struct found *list, size_t n, uint64_t *io_done)
 {
-    uint8_t rows[OP_UIDS_MAX * ROW_BYTES];
+    uint8_t packed[OP_UIDS_MAX * ROW_BYTES];
     Pb__OpUndelete op = PB__OP_UNDELETE__INIT;
     ProtobufCMessage *reply = NULL;
     for (size_t i = 0; i < n; i++) {
-        put_le64(rows + i * ROW_BYTES, list[i].ms);
-        put_le32(rows + i * ROW_BYTES + 8, list[i].uid);
+        put_le64(packed + i * ROW_BYTES, list[i].ms);
+        put_le32(packed + i * ROW_BYTES + 8, list[i].uid);
     }
     op.account = u->account.v;
     op.mailbox = list[0].mailbox;
-    op.rows.data = rows;
+    op.rows.data = packed;
     op.rows.len = n * ROW_BYTES;
     op.into = (char *)(uintptr_t)u->into;
     verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "expunged=%zu", n),
@@ -174,7 +208,7 @@ static enum err bring_back_groups(struct undelete *u, const struct found *all, s
     return OK;
 }
 
-static int bring_back_all(struct undelete *u)
+static enum err bring_back_all(struct undelete *u)
 {
     struct found *all = (struct found *)(void *)(uintptr_t)buf_slice(&u->found).p; /* allocated, so aligned */
     size_t n = u->found.len / sizeof(*all);
@@ -183,71 +217,49 @@ static int bring_back_all(struct undelete *u)
         qsort(all, n, sizeof(*all), by_mailbox_and_uid);
     }
     enum err e = bring_back_groups(u, all, n, &done);
-    printf("%llu of %zu messages are back\n", (unsigned long long)done, n);
-    if (e != OK) {
-        return old_fail("account undelete", u->user, e);
-    }
-    return done < n;
+    VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done});
+    verb_end(u->verb);
+    verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
+    TRY(e);
+    return verb_fail_quietly(u->verb, done < n ? ERR_STALE : OK);
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
-static bool time_option(const char *text, uint64_t *out_ms)
+static void undelete_fini(struct undelete *u)
 {
-    return text == NULL || old_time_option("account undelete", text, out_ms);
+    buf_fini(&u->found);
 }
 
-static int account_undelete_work(struct undelete *u)
+static enum err account_undelete_run(struct verb *v)
 {
-    enum err e = verb_account(u->verb, u->user, &u->shard, &u->account);
-    if (e != OK) {
-        return old_missing("account undelete", u->user, e, VERB_NO_USER);
-    }
-    if (u->list) {
-        e = account_undelete_list(u);
-    } else {
-        e = account_undelete_find(u);
-    }
-    if (e != OK) {
-        return old_fail("account undelete", u->user, e);
-    }
-    if (u->list) {
-        return 0;
-    }
-    return bring_back_all(u);
-}
-
-static int account_undelete_run(struct verb *v, int argc, char **argv)
-{
-    struct undelete u = {.verb = v, .list = ctl_flag(&argc, argv, "--list")};
-    const char *mailbox = ctl_option(&argc, argv, "--mailbox");
-    const char *into = ctl_option(&argc, argv, "--into");
-    const char *since = ctl_option(&argc, argv, "--since");
-    const char *until = ctl_option(&argc, argv, "--until");
-    if (argc != 1 || (!u.list && ctl_out_form(v) == CTL_JSON)) {
-        return CTL_USAGE;
-    }
-    if (!time_option(since, &u.since_ms) || !time_option(until, &u.until_ms)) {
-        return CTL_USAGE;
-    }
-    struct name_path path;
-    if (into != NULL && name_split(slice_str(into), &path) == ERR_INVAL) {
-        fputs("pillarbox ctl: account undelete: a folder's name is UTF-8, without control characters or empty parts\n",
-              stderr);
-        return CTL_USAGE;
-    }
-    u.user = argv[0];
-    u.mailbox = mailbox == NULL ? "" : mailbox;
-    u.into = into == NULL ? "" : into;
+    SCOPED(undelete_fini)
+    struct undelete u = {.verb = v,
+                         .user = verb_text(v, "address"),
+                         .mailbox = verb_text(v, "mailbox"),
+                         .into = verb_text(v, "into"),
+                         .since_ms = verb_number(v, "since"),
+                         .until_ms = verb_number(v, "until"),
+                         .list = verb_given(v, "list")};
     buf_init(&u.found, FOUND_BYTES_MAX);
-    int rc = account_undelete_work(&u);
-    buf_fini(&u.found);
-    return rc;
+    if (!u.list && verb_form(v) == FORM_JSON) {
+        return verb_misuse(v, "list", "only the list is given as JSON");
+    }
+    TRY(verb_missing(v, verb_account(v, u.user, &u.shard, &u.account), u.user, VERB_NO_USER));
+    if (u.list) {
+        return account_undelete_list(&u);
+    }
+    TRY(account_undelete_find(&u));
+    return bring_back_all(&u);
 }
 
 VERB(account_undelete) = {
     .name = "account undelete",
-    .old_args = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--into FOLDER]",
     .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
-    .old_run = account_undelete_run,
+    .params = params,
+    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--into FOLDER]",
+    .rows = rows,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .run = account_undelete_run,
 };

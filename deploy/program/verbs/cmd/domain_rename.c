@@ -150,7 +150,7 @@ static enum err batch_run(struct verb *v, struct renaming *r)
 {
     size_t n = r->batch.n;
     r->batch.n = 0;
-    TRY(verb_parallel(v, v->name, VERB_CALLERS, n, r->batch.step, r));
+    TRY(verb_parallel(v, VERB_CALLERS, n, r->batch.step, r));
     verb_progress_add(&r->batch.progress, n);
     return OK;
 }

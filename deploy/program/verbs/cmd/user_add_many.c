@@ -1,11 +1,22 @@
-#include <stdio.h>
+#include <inttypes.h>
 
-#include "deploy/program/verbs/users/batch.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/batch.h"
+#include "deploy/program/verbs/users/credentials.h"
 #include "deploy/program/verbs/users/quota.h"
 
-#define COUNT_MAX 1000000
+static const struct verb_param params[] = {
+    {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "of the users"},
+    {"count", PARAM_NUMBER, PARAM_ARG, "how many there are to be", .min = 1, .max = 1000000},
+    VERB_PASSWORD_PARAM,
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"first", CELL_TEXT, "the first user's address"},
+    {"last", CELL_TEXT, "the last one's"},
+    {NULL},
+};
 
 struct numbered {
     const char *domain;
@@ -35,36 +46,28 @@ static enum err numbered_row(struct verb *v, size_t i, void *user, Pb__OpAccount
 }
 
 /* On one thread, so that the same names get the same accounts and shards in each run of a load test. */
-static enum err all_make(struct verb *v, const char *domain, uint64_t count, Pb__Credentials *cred)
+static enum err user_add_many_run(struct verb *v)
 {
-    struct numbered all = {.credentials = cred};
-    const struct verb_batch_maker maker = {"user add-many", 1, &all, numbered_name, numbered_row};
+    const char *domain = verb_text(v, "domain");
+    const uint64_t count = verb_number(v, "count");
+    Pb__Credentials credentials = PB__CREDENTIALS__INIT;
+    struct numbered all = {.credentials = &credentials};
+    const struct verb_batch_maker maker = {1, &all, numbered_name, numbered_row};
+    TRY(verb_credentials(v, &credentials));
     TRY(verb_domain_find(v, domain, &all.domain));
     TRY(verb_quota_default(v, all.domain, &all.quota));
-    return verb_batch_make(v, &maker, count);
-}
-
-static int user_add_many_run(struct verb *v, int argc, char **argv)
-{
-    uint64_t count = 0;
-    if (argc != 2 || slice_u64(slice_str(argv[1]), &count) != OK || count < 1 || count > COUNT_MAX) {
-        return CTL_USAGE;
-    }
-    Pb__Credentials cred = PB__CREDENTIALS__INIT;
-    if (!old_new_domain_check("user add-many", argv[0]) || old_credentials(v, &cred) != OK) {
-        return 1;
-    }
-    enum err e = all_make(v, argv[0], count, &cred);
-    if (e != OK) {
-        return old_missing("user add-many", argv[0], e, VERB_NO_DOMAIN);
-    }
-    printf("u0001@%s to u%04llu@%s\n", argv[0], (unsigned long long)count, argv[0]);
-    return 0;
+    TRY(verb_batch_make(v, &maker, count));
+    VERB_FIELDS(v, {"first", .text = arena_printf(&v->arena, "u0001@%s", domain)},
+                {"last", .text = arena_printf(&v->arena, "u%04" PRIu64 "@%s", count, domain)});
+    verb_say(v, "u0001@%s to u%04" PRIu64 "@%s", domain, count, domain);
+    return OK;
 }
 
 VERB(user_add_many) = {
     .name = "user add-many",
-    .old_args = "DOMAIN COUNT",
     .help = "make u0001..uCOUNT with one password from stdin, for load tests",
-    .old_run = user_add_many_run,
+    .params = params,
+    .fields = fields,
+    .missing = VERB_NO_DOMAIN,
+    .run = user_add_many_run,
 };

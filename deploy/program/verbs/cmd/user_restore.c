@@ -1,18 +1,29 @@
 /* The name, the settings and the forward come first, and the account last. So an account that lives has all of them,
  * and until then the command can be repeated. */
 #include <inttypes.h>
-#include <stdio.h>
-#include <time.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "storage/directory/directory.h"
 
-#define WHAT "user restore"
 #define LOCKED_TRIES 600
 #define LOCKED_PAUSE_MS 100
+
+static const struct verb_param params[] = {
+    {"address", PARAM_ADDRESS, PARAM_SUBJECT, "that the user had"},
+    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION, "the address that the user is to have", .label = "NEW-ADDRESS"},
+    {"account", PARAM_NUMBER, PARAM_OPTION, "which one, as `user removed` lists it", .label = "ID", .min = 1},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the address that it has now"},
+    {"account", CELL_NUMBER, "its id"},
+    {"messages", CELL_NUMBER, "how many it has"},
+    {NULL},
+};
 
 struct restoring {
     uint64_t wanted; /* --account; 0: the one that was removed last */
@@ -94,7 +105,7 @@ static enum err account_revive(struct verb *v, const struct restoring *r)
         if (e != ERR_LOCKED) {
             return e;
         }
-        nanosleep(&(struct timespec){.tv_nsec = LOCKED_PAUSE_MS * 1000000L}, NULL);
+        backend_pause(LOCKED_PAUSE_MS);
     }
     return ERR_LOCKED;
 }
@@ -132,44 +143,29 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
     return e;
 }
 
-static int user_restore_fail(const struct restoring *r, const char *address, const char *as, enum err e)
+static enum err user_restore_run(struct verb *v)
 {
+    const char *as = verb_text(v, verb_given(v, "as") ? "as" : "address");
+    struct restoring r = {.wanted = verb_number(v, "account")};
+    enum err e = user_restore(v, verb_text(v, "address"), as, &r);
     if (e == ERR_EXISTS) {
-        fprintf(stderr, "pillarbox ctl: " WHAT ": %s is a user or an alias now; name another address with --as\n", as);
-        return 1;
+        return verb_fail(v, e, "as", "%s is a user or an alias now; name another address with --as", as);
     }
-    if (r->found != NULL && !r->named) {
-        return old_missing(WHAT, as, e, VERB_NO_DOMAIN);
+    if (r.found != NULL && !r.named) {
+        return verb_missing(v, e, as, VERB_NO_DOMAIN);
     }
-    return old_missing(WHAT, address, e,
-                       "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)");
-}
-
-static int user_restore_run(struct verb *v, int argc, char **argv)
-{
-    struct restoring r = {.wanted = 0};
-    const char *as = ctl_option(&argc, argv, "--as");
-    const char *id = ctl_option(&argc, argv, "--account");
-    if (argc != 1 || (id != NULL && (slice_u64(slice_str(id), &r.wanted) != OK || r.wanted == 0))) {
-        return CTL_USAGE;
-    }
-    if (!old_address_check(WHAT, argv[0], false) || (as != NULL && !old_new_address_check(WHAT, as, false))) {
-        return 1;
-    }
-    if (as == NULL) {
-        as = argv[0];
-    }
-    enum err e = user_restore(v, argv[0], as, &r);
-    if (e != OK) {
-        return user_restore_fail(&r, argv[0], as, e);
-    }
-    printf("%s is back, with its password, its quota and %" PRIu64 " messages\n", as, r.found->used_messages);
-    return 0;
+    TRY(e);
+    VERB_FIELDS(v, {"user", .text = as}, {"account", .number = r.found->account},
+                {"messages", .number = r.found->used_messages});
+    verb_say(v, "%s is back, with its password, its quota and %" PRIu64 " messages", as, r.found->used_messages);
+    return OK;
 }
 
 VERB(user_restore) = {
-    .name = WHAT,
-    .old_args = "ADDRESS [--as NEW-ADDRESS] [--account ID]",
+    .name = "user restore",
     .help = "bring back the account of this address that was removed last, within storage.undelete_retention",
-    .old_run = user_restore_run,
+    .params = params,
+    .fields = fields,
+    .missing = "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)",
+    .run = user_restore_run,
 };

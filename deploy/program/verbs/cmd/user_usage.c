@@ -1,17 +1,55 @@
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "deploy/program/config.h"
-#include "deploy/program/verbs/users/batch.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/usage.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-#define WHAT "user usage"
 #define USERS_BYTES_MAX ((size_t)1 << 31) /* 80 bytes a user */
+
+static enum err sort_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    if (verb_type_check(v, p, text, out) != OK) {
+        return verb_refuse(v, p->name, "--sort takes name, size, messages or percent");
+    }
+    return OK;
+}
+
+/* A bare number is refused: 90 bytes are hardly meant. */
+static enum err over_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    size_t digits = strspn(text, "0123456789");
+    if (strcmp(text + digits, "%") == 0 && slice_u64(slice_make(text, digits), out) == OK) {
+        return OK;
+    }
+    if (text[digits] != '\0' && config_bytes_parse(text, out) == OK) {
+        return OK;
+    }
+    return verb_refuse(v, p->name, "--over takes a share of the quota or a size: 90%%, 5GiB");
+}
+
+static const struct verb_param params[] = {
+    {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "only this domain or user", .label = "DOMAIN | ADDRESS"},
+    {"sort", PARAM_CHOICE, PARAM_OPTION, "the order; the largest come first", .choices = "name|size|messages|percent",
+     .check = sort_check},
+    {"over", PARAM_WORD, PARAM_OPTION, "only users who use this much or more", .label = "PERCENT%|BYTES",
+     .otherwise = "0B", .check = over_check},
+    {NULL},
+};
+
+static const struct verb_cell user_cells[] = {VERB_USAGE_CELLS, {NULL}};
+
+static const struct verb_cell fields[] = {
+    {"users", CELL_LIST, "those who were chosen", .cells = user_cells},
+    {"total_users", CELL_NUMBER, "their number"},
+    {"total_used_bytes", CELL_BYTES, "the size of their mail", .title = "total used"},
+    {"total_used_messages", CELL_NUMBER, "the number of their messages", .title = "total messages"},
+    {"total_kept_bytes", CELL_BYTES, "of their expunged mail that can be brought back", .title = "total kept"},
+    {NULL},
+};
 
 struct user {
     const char *name;
@@ -35,7 +73,7 @@ static void report_fini(struct report *r)
     arena_fini(&r->names);
 }
 
-/* --- options --- */
+/* --- order and choice --- */
 
 /* The larger one first. */
 static int descending(const struct user *a, uint64_t of_a, const struct user *b, uint64_t of_b)
@@ -65,37 +103,6 @@ static int by_percent(const void *a, const void *b)
     const struct user *x = a;
     const struct user *y = b;
     return descending(x, verb_usage_percent(&x->usage), y, verb_usage_percent(&y->usage));
-}
-
-static bool sort_read(const char *text, struct report *r)
-{
-    static const struct {
-        const char *name;
-        int (*order)(const void *a, const void *b);
-    } orders[] = {{"name", NULL}, {"size", by_size}, {"messages", by_messages}, {"percent", by_percent}};
-    for (size_t i = 0; i < sizeof(orders) / sizeof(orders[0]); i++) {
-        if (strcmp(text, orders[i].name) == 0) {
-            r->order = orders[i].order;
-            return true;
-        }
-    }
-    fputs("pillarbox ctl: " WHAT ": --sort takes name, size, messages or percent\n", stderr);
-    return false;
-}
-
-/* A bare number is refused: 90 bytes are hardly meant. */
-static bool over_read(const char *text, struct report *r)
-{
-    size_t digits = strspn(text, "0123456789");
-    r->by_percent = strcmp(text + digits, "%") == 0;
-    if (r->by_percent && slice_u64(slice_make(text, digits), &r->over) == OK) {
-        return true;
-    }
-    if (text[digits] != '\0' && config_bytes_parse(text, &r->over) == OK) {
-        return true;
-    }
-    fputs("pillarbox ctl: " WHAT ": --over takes a share of the quota or a size: 90%, 5GiB\n", stderr);
-    return false;
 }
 
 static bool is_wanted(const struct report *r, const struct verb_usage *u)
@@ -174,57 +181,47 @@ static enum err usage_read(struct verb *v, struct report *r)
     return OK;
 }
 
-/* --- the command --- */
+/* --- the verb --- */
 
-static void report_print(struct verb *v, const struct report *r)
+static void report_give(struct verb *v, const struct report *r)
 {
     size_t n;
     const struct user *all = users_of(r, &n);
     struct verb_usage total = {.used_bytes = 0};
-    ctl_out_object(v);
-    ctl_out_list(v, "users");
+    verb_list(v, "users");
     for (size_t i = 0; i < n; i++) {
-        verb_usage_print(v, all[i].name, &all[i].usage, ctl_out_row);
+        verb_usage_give(v, all[i].name, &all[i].usage, verb_row);
         total.used_bytes += all[i].usage.used_bytes;
         total.used_messages += all[i].usage.used_messages;
         total.kept_bytes += all[i].usage.kept_bytes;
     }
-    ctl_out_end(v);
-    CTL_FIELDS(v, {CTL_NUMBER("total_users", n)},
-               {CTL_BYTES("total_used_bytes", total.used_bytes), .title = "total used"},
-               {CTL_NUMBER("total_used_messages", total.used_messages), .title = "total messages"},
-               {CTL_BYTES("total_kept_bytes", total.kept_bytes), .title = "total kept"});
-    ctl_out_end(v);
+    VERB_FIELDS(v, {"total_users", .number = n}, {"total_used_bytes", .number = total.used_bytes},
+                {"total_used_messages", .number = total.used_messages},
+                {"total_kept_bytes", .number = total.kept_bytes});
 }
 
-static int user_usage_run(struct verb *v, int argc, char **argv)
+static enum err user_usage_run(struct verb *v)
 {
-    SCOPED(report_fini) struct report r = {.order = NULL};
-    const char *sort = ctl_option(&argc, argv, "--sort");
-    const char *over = ctl_option(&argc, argv, "--over");
-    const char *name = argc == 1 ? argv[0] : "";
+    static int (*const orders[])(const void *a, const void *b) = {NULL, by_size, by_messages, by_percent};
+    SCOPED(report_fini)
+    struct report r = {.order = orders[verb_number(v, "sort")],
+                       .by_percent = strchr(verb_text(v, "over"), '%') != NULL,
+                       .over = verb_number(v, "over")};
     buf_init(&r.users, USERS_BYTES_MAX);
     buf_init(&r.accounts, USERS_BYTES_MAX);
     arena_init(&r.names, USERS_BYTES_MAX);
-    if (argc > 1 || (argc == 1 && name[0] == '\0') || (sort != NULL && !sort_read(sort, &r)) ||
-        (over != NULL && !over_read(over, &r))) {
-        return CTL_USAGE;
-    }
-    enum err e = users_find(v, name, &r);
-    if (e != OK) {
-        return old_missing(WHAT, name, e, "there is no such user or domain");
-    }
-    e = usage_read(v, &r);
-    if (e != OK) {
-        return old_fail(WHAT, name, e);
-    }
-    report_print(v, &r);
-    return 0;
+    TRY(users_find(v, verb_given(v, "name") ? verb_text(v, "name") : "", &r));
+    TRY(usage_read(v, &r));
+    report_give(v, &r);
+    return OK;
 }
 
 VERB(user_usage) = {
-    .name = WHAT,
-    .old_args = "[DOMAIN | ADDRESS] [--sort name|size|messages|percent] [--over PERCENT%|BYTES] [--json]",
+    .name = "user usage",
     .help = "report what users store, with totals; --over 90% or 5GiB: only those who use that much or more",
-    .old_run = user_usage_run,
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = "there is no such user or domain",
+    .run = user_usage_run,
 };

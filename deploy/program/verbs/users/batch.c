@@ -41,8 +41,8 @@ static enum err batch_run(struct verb *v, size_t i, void *user)
     return b->step(v, b->items + b->starts[i], b->starts[i + 1] - b->starts[i], b->user);
 }
 
-static enum err batches_run(struct verb *v, const char *command, uint32_t threads, struct verb_batch_item *items,
-                            size_t n, batch_step step, const void *user)
+static enum err batches_run(struct verb *v, uint32_t threads, struct verb_batch_item *items, size_t n, batch_step step,
+                            const void *user)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
     struct batches b = {items, arena_calloc(&arena, n + 1, sizeof(*b.starts)), step, user};
@@ -59,7 +59,7 @@ static enum err batches_run(struct verb *v, const char *command, uint32_t thread
             b.starts[++count] = i;
         }
     }
-    return verb_parallel(v, command, threads, count, batch_run, &b);
+    return verb_parallel(v, threads, count, batch_run, &b);
 }
 
 /* --- making --- */
@@ -134,9 +134,8 @@ enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, s
     }
     for (; r.first < n; r.first += r.n) {
         r.n = size_min(n - r.first, most);
-        TRY(verb_parallel(v, maker->command, maker->threads, (r.n + VERB_BATCH_MAX - 1) / VERB_BATCH_MAX, names_reserve,
-                          &r));
-        TRY(batches_run(v, maker->command, maker->threads, r.items, r.n, accounts_make, maker));
+        TRY(verb_parallel(v, maker->threads, (r.n + VERB_BATCH_MAX - 1) / VERB_BATCH_MAX, names_reserve, &r));
+        TRY(batches_run(v, maker->threads, r.items, r.n, accounts_make, maker));
     }
     return OK;
 }
@@ -183,5 +182,5 @@ static enum err accounts_read(struct verb *v, const struct verb_batch_item *item
 enum err verb_batch_read(struct verb *v, const struct verb_batch_reader *reader, struct verb_batch_item *items,
                          size_t n)
 {
-    return batches_run(v, "", reader->threads, items, n, accounts_read, reader);
+    return batches_run(v, reader->threads, items, n, accounts_read, reader);
 }

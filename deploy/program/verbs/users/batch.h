@@ -14,7 +14,6 @@ struct verb_batch_item {
 };
 
 struct verb_batch_maker {
-    const char *command;
     uint32_t threads;
     void *user;
     enum err (*name)(struct verb *v, size_t i, void *user, char **out);

@@ -6,8 +6,6 @@
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/import/import.h"
 
-#define VERB_IMPORT_VERB "account import"
-
 enum verb_import_change {
     CHANGE_USER_NEW = 1 << 0,
     CHANGE_PASSWORD = 1 << 1,

@@ -140,9 +140,9 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
 
 static enum err round_run(struct verb *v, struct round *r)
 {
-    const struct verb_batch_maker maker = {VERB_IMPORT_VERB, VERB_CALLERS, r, user_name, user_row};
-    TRY(verb_parallel(v, VERB_IMPORT_VERB, verb_cores(), r->n_clear, clear_hash, r));
-    TRY(verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, r->n_reserved, reserved_make, r));
+    const struct verb_batch_maker maker = {VERB_CALLERS, r, user_name, user_row};
+    TRY(verb_parallel(v, verb_cores(), r->n_clear, clear_hash, r));
+    TRY(verb_parallel(v, VERB_CALLERS, r->n_reserved, reserved_make, r));
     TRY(verb_batch_make(v, &maker, r->n));
     r->n = r->n_reserved = r->n_clear = 0;
     return OK;
@@ -253,7 +253,7 @@ static enum err user_update(struct verb *v, size_t i, void *user)
 
 static enum err users_update(struct verb *v, struct verb_import *job)
 {
-    return verb_parallel(v, VERB_IMPORT_VERB, verb_import_threads(job), job->set.n_entries, user_update, job);
+    return verb_parallel(v, verb_import_threads(job), job->set.n_entries, user_update, job);
 }
 
 /* --- aliases --- */
@@ -283,7 +283,7 @@ static enum err alias_write(struct verb *v, size_t i, void *user)
 
 static enum err aliases_write(struct verb *v, struct verb_import *job)
 {
-    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, alias_write, job);
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, alias_write, job);
 }
 
 /* --- lists of senders --- */
@@ -306,7 +306,7 @@ static enum err lists_write(struct verb *v, size_t i, void *user)
 
 static enum err senders_write(struct verb *v, struct verb_import *job)
 {
-    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, lists_write, job);
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, lists_write, job);
 }
 
 enum err verb_import_apply(struct verb *v, struct verb_import *job)

@@ -260,7 +260,7 @@ static enum err targets_look_up(struct verb *v, size_t i, void *user)
 static enum err entries_compare(struct verb *v, struct verb_import *job)
 {
     TRY(accounts_compare(v, job));
-    return verb_parallel(v, VERB_IMPORT_VERB, VERB_CALLERS, job->set.n_entries, targets_look_up, job);
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, targets_look_up, job);
 }
 
 /* --- what follows --- */
