@@ -28,7 +28,7 @@ LAYERED = ("storage/node/", "frontend/relay/", "frontend/acme/")
 
 FUNCTION = re.compile(r"^(?!static\b)[A-Za-z_][^;=(){}#]*?\b(\w+)\([^;{}]*\)\n\{", re.M)
 MACRO = re.compile(r"^#define (\w+)((?:.*\\\n)*.*)", re.M)
-INLINE = re.compile(r"^static inline [^;(){}]*?\b(\w+)(\(.*?^\})", re.M | re.S)
+INLINE = re.compile(r"^(?:MUST_CHECK )?static inline [^;(){}]*?\b(\w+)(\(.*?^\})", re.M | re.S)
 NAME = re.compile(r"(?:\.|->|\bstruct |\benum )\w+|(\w+)")  # members and tags name no function
 
 

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "frontend/relay/relay_concurrency.h"
 #include "frontend/relay/relay_throttle.h"
 #include "tests/unit/frontend/relay/relay_wire.hh"
 
@@ -125,7 +126,7 @@ TEST_F(RelayThrottle, MemoryIsBoundedAndComesBack)
     EXPECT_EQ(t.entries.count, 0u);
 }
 
-TEST(RelayWindowAfterSlowDown, ItIsHalvedDownToOneConnection)
+TEST(RelayConcurrencyAfterSlowDown, ItIsHalvedDownToOneConnection)
 {
     relay_concurrency w;
     relay_concurrency_init(&w);
