@@ -105,7 +105,7 @@ class Colleagues(LocalCase):
             self.assertIn(len(self.stored(member)), range(1 + 4, 16))
 
     def test_a_colleague_gets_one_vacation_reply(self) -> None:
-        correspondent = self.user("writer")
+        correspondent = self.user("correspondent")
         away = self.user("away", 'vacation :subject "Grüße aus Köln" "Zurück am Montag.";')
         self.write(away, correspondent)
         self.write(away, correspondent)
