@@ -118,7 +118,7 @@ static enum err set_site(struct search *s, const char *servers_name)
 
 static enum err find_smarthosts(struct search *s)
 {
-    const struct route_rule *transport = s->rules[ROUTE_TOPIC_WAY];
+    const struct route_rule *transport = s->rules[ROUTE_TOPIC_TRANSPORT];
     s->route.site_limits = limits_of(transport);
     TRY(set_site(s, transport->name));
     return route_resolve_smarthosts(s->router, transport, &s->servers);
@@ -150,7 +150,7 @@ static enum err choose_hops(struct search *s)
     rng_seeded_init(&rng, __atomic_add_fetch(&s->router->shuffle_seed, 1, __ATOMIC_RELAXED));
     const struct route_attempt attempt = {.query = s->query,
                                           .domain = s->mail.to_domain,
-                                          .transport = s->rules[ROUTE_TOPIC_WAY],
+                                          .transport = s->rules[ROUTE_TOPIC_TRANSPORT],
                                           .source = s->rules[ROUTE_TOPIC_SOURCE],
                                           .hostname = s->router->cfg.hostname,
                                           .port = s->router->cfg.port,
@@ -175,13 +175,13 @@ static enum err search_run(struct search *s)
     if (route_table_get(s->router, &s->table) != OK) {
         return no_route(s, "4.3.0", "the routes cannot be read");
     }
-    s->rules[ROUTE_TOPIC_WAY] = &s->router->default_transport;
-    TRY(choose_rule(s, ROUTE_TOPIC_WAY));
+    s->rules[ROUTE_TOPIC_TRANSPORT] = &s->router->default_transport;
+    TRY(choose_rule(s, ROUTE_TOPIC_TRANSPORT));
     TRY(choose_rule(s, ROUTE_TOPIC_SOURCE));
     TRY(choose_rule(s, ROUTE_TOPIC_DOMAIN_LIMITS));
     TRY(choose_signatures(s));
     s->route.domain_limits = limits_of(s->rules[ROUTE_TOPIC_DOMAIN_LIMITS]);
-    if (s->rules[ROUTE_TOPIC_WAY]->route->n_smarthosts > 0) {
+    if (s->rules[ROUTE_TOPIC_TRANSPORT]->route->n_smarthosts > 0) {
         TRY(find_smarthosts(s));
     } else {
         TRY(find_mx_hosts(s));

@@ -55,7 +55,7 @@ bool route_decides(const Pb__Route *route, enum route_topic topic)
 {
     bool limits = (route->connections_max > 0 || route->messages_minute > 0) && route->n_smarthosts == 0;
     const bool decides[ROUTE_TOPICS] = {
-        [ROUTE_TOPIC_WAY] = route->n_smarthosts > 0 || route->direct,
+        [ROUTE_TOPIC_TRANSPORT] = route->n_smarthosts > 0 || route->direct,
         [ROUTE_TOPIC_SOURCE] = route->n_sources > 0 || route->helo[0] != '\0',
         [ROUTE_TOPIC_SITE_LIMITS] = limits && route->n_to == 0,
         [ROUTE_TOPIC_DOMAIN_LIMITS] = limits && route->n_to > 0,

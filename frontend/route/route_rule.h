@@ -13,8 +13,8 @@ extern "C" {
 
 /* Each is decided by the first rule that fits the mail and has something to say on it. */
 enum route_topic {
-    ROUTE_TOPIC_WAY,    /* smarthosts with their limits, or direct */
-    ROUTE_TOPIC_SOURCE, /* our addresses and name */
+    ROUTE_TOPIC_TRANSPORT, /* smarthosts with their limits, or direct */
+    ROUTE_TOPIC_SOURCE,    /* our addresses and name */
     ROUTE_TOPIC_SITE_LIMITS,
     ROUTE_TOPIC_DOMAIN_LIMITS,
     ROUTE_TOPIC_DKIM,

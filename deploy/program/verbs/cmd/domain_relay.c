@@ -102,7 +102,7 @@ static enum err route_visit(struct verb *v, const Pb__Setting *setting, void *us
     struct relaying *r = user;
     const Pb__Route *route = setting->route;
     (void)v;
-    for (size_t i = 0; i < route->n_to && route_decides(route, ROUTE_TOPIC_WAY); i++) {
+    for (size_t i = 0; i < route->n_to && route_decides(route, ROUTE_TOPIC_TRANSPORT); i++) {
         r->routed = r->routed || route_name_fits(route->to[i], r->dns_domain);
     }
     return OK;

@@ -197,7 +197,7 @@ static const char *route_problem(const char *name, const Pb__Route *r)
         return "senders share a site's limits unless they have their own --source or --smarthost (see `pillarbox ctl "
                "limit`)";
     }
-    if (!limits && !route_decides(r, ROUTE_TOPIC_WAY) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
+    if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
         !route_decides(r, ROUTE_TOPIC_DKIM)) {
         return "it needs --smarthost, --direct, --source, --helo, --dkim or a limit";
     }

@@ -14,7 +14,7 @@
 /* Routes are taken in the router's order, until one has decided for all of the domain's mail. */
 struct senders {
     const char *domain;
-    bool way_decided;
+    bool transport_decided;
     bool source_decided;
     bool from_here;      /* some mail goes from our machines straight to its recipients */
     struct buf *sources; /* terms, each with a space behind it */
@@ -75,9 +75,9 @@ static enum err take_route(struct verb *v, const Pb__Setting *setting, void *use
     if (!fits_some(route, s->domain)) {
         return OK;
     }
-    if (!s->way_decided && route_decides(route, ROUTE_TOPIC_WAY)) {
+    if (!s->transport_decided && route_decides(route, ROUTE_TOPIC_TRANSPORT)) {
         take_way(s, route);
-        s->way_decided = fits_all(route, s->domain);
+        s->transport_decided = fits_all(route, s->domain);
     }
     if (!s->source_decided && route_decides(route, ROUTE_TOPIC_SOURCE)) {
         for (size_t i = 0; i < route->n_sources; i++) {
@@ -98,7 +98,7 @@ static enum err find_senders(struct verb *v, const struct config *config, const 
     if (e != ERR_UNSUPPORTED) { /* an older node has no routes */
         TRY(e);
     }
-    if (!s->way_decided) {
+    if (!s->transport_decided) {
         TRY(smarthosts_parse(&options, &v->arena, &otherwise, why));
         take_way(s, &otherwise);
     }
