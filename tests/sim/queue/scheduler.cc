@@ -47,7 +47,7 @@ enum err Scheduler::propose(void *ctx, const struct scheduler_proposal *p)
 {
     auto *self = static_cast<Scheduler *>(ctx);
     post::CallRef c = self->world_->own_call(self->node_, p->shard.v, p->method, 0, string_of(p->op));
-    self->world_->happened[std::string("dispatcher's ") + mail::method_name(p->method)]++;
+    self->world_->happened[std::string("scheduler's ") + mail::method_name(p->method)]++;
     self->world_->propose(self->node_, c, [weak = self->weak_from_this(), ticket = p->ticket](const post::Answer &a) {
         if (auto alive = weak.lock()) {
             scheduler_done(alive->scheduler_, ticket, a.status, slice_make(a.meta.data(), a.meta.size()),
@@ -69,9 +69,9 @@ void Scheduler::answer(void *, void *call, enum err status, struct slice result)
 
 void Scheduler::failed(void *ctx, struct shard_id shard, enum err why)
 {
-    static_cast<Scheduler *>(ctx)->world_->happened[std::string("dispatcher failed: ") + err_name(why)]++;
+    static_cast<Scheduler *>(ctx)->world_->happened[std::string("scheduler failed: ") + err_name(why)]++;
     EXPECT_TRUE(why != ERR_CORRUPT && why != ERR_INVAL && why != ERR_NOTFOUND)
-        << "the dispatcher of shard " << shard.v << ": " << err_name(why);
+        << "the scheduler of shard " << shard.v << ": " << err_name(why);
 }
 
 void Scheduler::take(const std::string &request, Reply reply)

@@ -1,5 +1,5 @@
 /* The queue's workload, on the cluster of tests/sim/mail. Raft, apply, moves, the scheduler and the lease rules are
- * the real code. Senders, relays, remote servers and the operator are simulated, and checker.h judges what they see. */
+ * the real code. Senders, relays, remote servers and the operator are simulated, and checker.h checks what they see. */
 #ifndef TESTS_SIM_QUEUE_SENDING_H
 #define TESTS_SIM_QUEUE_SENDING_H
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "frontend/relay/client/relay_envelope.h"
+#include "frontend/relay/relay_parcel.h"
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
 
@@ -117,11 +118,20 @@ class RelayEnvelope : public testing::Test
     std::string with(uint32_t extensions)
     {
         Pb__QueueRcpt *rcpts[] = {&rcpt};
-        const relay_message sent = {&message, rcpts, 1, 100};
+        Pb__QueueParcel content = PB__QUEUE_PARCEL__INIT;
+        Pb__QueueWork work = PB__QUEUE_WORK__INIT;
+        relay_parcel parcel{};
         message.reverse_path = from.data();
         message.envid = envid.data();
         rcpt.address = to.data();
         rcpt.orcpt = orcpt.data();
+        content.rcpts = rcpts;
+        content.n_rcpts = 1;
+        work.message = &message;
+        work.parcel = &content;
+        work.size = 100;
+        parcel.work = &work;
+        const relay_message sent = relay_parcel_message(&parcel);
         capabilities.extensions = extensions;
         relay_envelope e = relay_envelope_make(&sent, &capabilities, NOW_MS);
         if (const relay_obstacle *obstacle = relay_envelope_obstacle(&e, &rcpt)) {

@@ -280,7 +280,7 @@ class Host : public ::testing::Test
             }
             ms -= wait_ms;
         }
-        FAIL() << "the dispatcher does not become idle";
+        FAIL() << "the scheduler does not become idle";
     }
 
     /* Returns how much the relay has got in all. */
