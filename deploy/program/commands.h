@@ -7,7 +7,7 @@
 
 struct command {
     const char *name;
-    const char *args; /* as in struct ctl_cmd */
+    const char *args; /* its usage line: "[--config FILE]" */
     const char *help; /* one line */
     const char *more; /* for --help and the manual; paragraphs end with "\n". May be NULL. */
     /* argv[0] is the first argument; the command's name and the program's stand before it. Returns the exit status, or

@@ -6,9 +6,7 @@
 
 #include "deploy/program/config.h"
 #include "proto/base/calendar.h"
-#include "proto/base/clock.h"
 #include "proto/base/explain.h"
-#include "proto/base/scope.h"
 #include "proto/base/slice.h"
 
 #define ZONE_CHANGE_S DAY_S /* no zone changes twice within two days */
@@ -136,17 +134,6 @@ enum err local_time_parse(const char *text, uint64_t now_ms, uint64_t *out_ms, s
     }
     *out_ms = now_ms - ago_ms;
     return OK;
-}
-
-bool old_time_option(const char *what, const char *text, uint64_t *out_ms)
-{
-    SCOPED_BUF(why, 4096);
-    bool good = local_time_parse(text, clock_wall_ms(clock_system()), out_ms, &why) == OK;
-    if (!good) {
-        struct slice w = buf_slice(&why);
-        fprintf(stderr, "pillarbox ctl: %s: %.*s\n", what, (int)w.n, (const char *)w.p);
-    }
-    return good;
 }
 
 void local_time_format(int64_t s, char out[32])

@@ -16,8 +16,6 @@ extern "C" {
  * is in Unix milliseconds. ERR_INVAL, with the reason: it is no time, or it is in an hour that comes twice or never
  * when clocks are set. */
 MUST_CHECK enum err local_time_parse(const char *text, uint64_t now_ms, uint64_t *out_ms, struct buf *why);
-/* Reads the value of a command's option. Prints what is wrong with it. */
-MUST_CHECK bool old_time_option(const char *what, const char *text, uint64_t *out_ms);
 /* "2026-11-30 14:05:09" in this machine's zone. */
 void local_time_format(int64_t s, char out[32]);
 

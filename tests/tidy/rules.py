@@ -121,6 +121,18 @@ AT_OWNERS = [r"proto/message/", r"storage/directory/dir_name\.c", r"storage/appl
 # The octets that a local part may have, or that need quotes, as a list of its own.
 LOCAL_PART_LIST = re.compile(r"""strchr\("[^"\n]*(?:<>\[\]:;@|\{\|\}~")""")
 
+# What ties code to a process and its terminal, so that a verb may not use it: pattern -> what it uses instead.
+VERBS = "deploy/program/verbs/"
+NOT_IN_VERBS = [
+    (r"\b(?:argc|argv)\b", "param.h"),
+    (r"\b(?:FILE|std(?:in|out|err)|STD(?:IN|OUT|ERR)_FILENO)\b", "result.h or note.h"),
+    (r"(?<![\w.>])(?:v?[fd]?printf|f?puts|f?putc|putchar|perror|f?getc|getchar|fgets|isatty) *\(", "result.h or note.h"),
+    (r"(?<![\w.>])(?:f?open|openat|opendir|creat|l?stat|access|mkdir|unlink|rename|file_read) *\(", "verb_read or verb_write"),
+    (r"(?<![\w.>])(?:(?:secure_)?getenv|getlogin|gethostname) *\(", "caller.h"),
+    (r"(?<![\w.>])(?:_?exit|signal|sigaction) *\(", "the error that it returns"),
+    (r"^ *static (?!const\b|inline\b)[^(=;{]*[=;]", "context.h, or a constant"),
+]
+
 # Spelled in two halves, so that this file passes its own rule.
 UNFINISHED = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]) + r")\b")
 MACHINE = re.compile("|".join([
@@ -196,6 +208,19 @@ def addresses(tree):
                 yield f"{path}:{line_of(text, m.start())}: takes an address apart by hand: proto/message/mail_address.h"
 
 
+def verbs(tree):
+    """A verb knows no command line, terminal, path or environment, and has no state outside of its run."""
+    for path in tree.program_code():
+        if path.startswith(VERBS):
+            code, text = tree.code(path), tree.text(path)
+            for pattern, instead in NOT_IN_VERBS:
+                for m in re.finditer(pattern, code, re.M):
+                    yield f"{path}:{line_of(code, m.start())}: {m.group(0).strip(' (=;')}: a verb uses {instead}"
+            for m in INCLUDE.finditer(text):
+                if (m.group(1) or "").startswith("deploy/program/ctl/"):
+                    yield f"{path}:{line_of(text, m.start())}: a verb does not know its caller"
+
+
 def guards(tree):
     """A header's guard is its path."""
     for path in tree.select((".h", ".hh")):
@@ -236,4 +261,4 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, owners, banned, addresses, queue_rows, guards, unfinished, machine, tables]
+ALL = [edges, owners, banned, addresses, queue_rows, verbs, guards, unfinished, machine, tables]

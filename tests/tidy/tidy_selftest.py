@@ -118,6 +118,16 @@ class Rules(Case):
             with self.subTest(name=name):
                 self.fails(rules.banned, "storage/a.c", f"int x = {name}(0);\n", name)
 
+    def test_a_verb_that_knows_the_process_or_its_caller_is_found(self):
+        path = "deploy/program/verbs/cmd/a.c"
+        for code in ["int f(char **argv);", "fflush(stdout);", 'printf("x");', 'fd = open(name, 0);', "file_read(name, b, why);",
+                     'getenv("HOME");', "exit(1);", "static int runs;", "    static char none[] = {0};", '#include "deploy/program/ctl/ctl.h"']:
+            with self.subTest(code=code):
+                self.fails(rules.verbs, path, code + "\n", "a verb")
+        self.put(path, 'static const int n = 1;\nstatic int f(void);\nsnprintf(b, n, "stdin"); sink->open(v); /* argv */\n')
+        self.put("deploy/program/ctl/a.c", 'printf("x");\n')
+        self.assertEqual(self.found(rules.verbs), [])
+
     def test_mail_that_is_signed_or_queued_outside_of_frontend_mail_is_found(self):
         for call in ["srs_forward", "dkim_message_sign", "send_limits_begin"]:
             with self.subTest(call=call):

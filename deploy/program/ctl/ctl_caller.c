@@ -26,11 +26,11 @@ static void remark_print(const struct verb_note *note)
         fputs(note->verb, stderr);
         if (note->subject != NULL) {
             fputc(' ', stderr);
-            ctl_text_lines(stderr, slice_str(note->subject));
+            ctl_text_lines(CTL_FOR_PEOPLE, stderr, slice_str(note->subject));
         }
         fputs(": ", stderr);
     }
-    ctl_text_lines(stderr, note->text);
+    ctl_text_lines(CTL_FOR_PEOPLE, stderr, note->text);
     fputc('\n', stderr);
     funlockfile(stderr);
 }
@@ -41,7 +41,7 @@ static void note_print(struct verb *v, const struct verb_note *note)
         return;
     }
     if (note->kind == NOTE_SENTENCE) {
-        ctl_text_lines_for(ctl_text_reader(), stdout, note->text);
+        ctl_text_lines(ctl_text_reader(), stdout, note->text);
         putchar('\n');
     } else {
         remark_print(note);
@@ -109,9 +109,9 @@ static enum err document_close(struct verb *v)
 }
 
 static const struct verb_sink sink = {
-    .begin = ctl_sink_begin,
-    .row = ctl_sink_row,
-    .fields = ctl_sink_fields,
+    .begin = ctl_out_begin,
+    .row = ctl_out_row,
+    .fields = ctl_out_fields,
     .end = ctl_out_end,
     .note = note_print,
     .progress = progress_show,

@@ -61,7 +61,7 @@ enum err ctl_document_write(struct verb *v, struct ctl_document *d, struct slice
 {
     FILE *to = d->file != NULL ? d->file : stdout;
     if (d->to_terminal || (to == stdout && ctl_text_reader() == CTL_FOR_PEOPLE)) {
-        ctl_text_lines(to, bytes);
+        ctl_text_lines(CTL_FOR_PEOPLE, to, bytes);
     } else if (bytes.n > 0 && fwrite(bytes.p, bytes.n, 1, to) != 1 && to != stdout) {
         return document_fail(v, d);
     }

@@ -6,9 +6,10 @@
 
 #include "deploy/program/cluster_tls.h"
 #include "deploy/program/ctl/ctl.h"
-#include "deploy/program/ctl/ctl_options.h"
 #include "deploy/program/roles.h"
 #include "proto/base/scope.h"
+#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/ctl/ctl_words.h"
 
 #define EXIT_USAGE 2
 
@@ -138,20 +139,6 @@ static int output_close(struct ctl_out *out, int rc)
     return rc;
 }
 
-static int old_command_run(struct verb *v, const struct verb_def *cmd, int argc, char **argv)
-{
-    struct ctl *c = ctl_of(v);
-    enum ctl_form form;
-    if (!ctl_options_check(cmd, &argc, argv, &form)) {
-        return EXIT_USAGE;
-    }
-    c->caller.form = (enum verb_form)form;
-    if (ctl_out_new(form, &c->out) != OK) {
-        return old_fail(cmd->name, "", ERR_NOMEM);
-    }
-    return output_close(c->out, cmd->old_run(v, argc, argv));
-}
-
 static enum verb_form form_choose(const struct verb_def *cmd, const struct ctl_words *words)
 {
     if (words->json) {
@@ -169,7 +156,7 @@ static int words_run(struct verb *v, const struct verb_def *cmd, const struct ct
         [VERB_DONE] = 0, [VERB_FAILED] = 1, [VERB_REFUSED] = EXIT_USAGE, [VERB_UNDECIDED] = 3};
     struct ctl *c = ctl_of(v);
     c->caller.form = form_choose(cmd, words);
-    if (verb_report(v, ctl_out_new((enum ctl_form)c->caller.form, &c->out), NULL) != OK) {
+    if (verb_report(v, ctl_out_new(c->caller.form, &c->out), NULL) != OK) {
         return 1;
     }
     const enum verb_outcome outcome = verb_run(v, cmd, words->args, words->n_args);
@@ -184,9 +171,6 @@ static int command_run(struct verb *v, struct ctl *c, const struct verb_def *cmd
     if (verb_open(v, &c->caller, cmd->name) != OK || words.args == NULL) {
         verb_report(v, ERR_NOMEM, NULL);
         return 1;
-    }
-    if (cmd->old_run != NULL) {
-        return old_command_run(v, cmd, argc, argv);
     }
     if (ctl_words_parse(cmd, argc, argv, &words)) {
         return words_run(v, cmd, &words);

@@ -10,7 +10,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
-#define DEPTH_MAX 4
+#define DEPTH_MAX (2 * VERB_DEPTH_MAX) /* in JSON a row is an object */
 #define CELL_BYTES_MAX (1024 * 1024)
 
 /* A list or an object that has been begun. */
@@ -21,7 +21,7 @@ struct part {
 };
 
 struct ctl_out {
-    enum ctl_form form;
+    enum verb_form form;
     struct part parts[DEPTH_MAX];
     size_t depth;
     struct buf cell; /* the text of one cell */
@@ -31,7 +31,7 @@ struct ctl_out {
     int error;   /* ENOMEM: something was not printed */
 };
 
-enum err ctl_out_new(enum ctl_form form, struct ctl_out **out)
+enum err ctl_out_new(enum verb_form form, struct ctl_out **out)
 {
     struct ctl_out *o = mem_zalloc(sizeof(*o));
     if (o == NULL) {
@@ -59,41 +59,22 @@ int ctl_out_close(struct ctl_out *o)
     return error;
 }
 
-enum ctl_form ctl_out_form(const struct verb *v)
-{
-    return ctl_of(v)->out->form;
-}
-
 /* --- cells --- */
 
-static bool is_none(const struct ctl_cell *cell)
+static bool is_empty(const struct verb_value *x)
 {
-    return cell->none || (cell->type == CTL_CELL_TEXT && cell->text == NULL) ||
-           (cell->type == CTL_CELL_TIME_MS && cell->number == 0);
+    const enum verb_cell_type type = x->cell->type;
+    return x->none || (type == CELL_TEXT && x->text[0] == '\0') ||
+           ((type == CELL_TEXTS || type == CELL_NUMBERS) && x->n == 0);
 }
 
-static bool is_empty(const struct ctl_cell *cell)
+static bool is_printed(const struct verb_value *x)
 {
-    return is_none(cell) || (cell->type == CTL_CELL_TEXT && cell->text[0] == '\0') ||
-           ((cell->type == CTL_CELL_TEXTS || cell->type == CTL_CELL_NUMBERS) && cell->number == 0);
+    return !(x->cell->optional && is_empty(x));
 }
 
-static bool in_form(const struct ctl_out *o, const struct ctl_cell *cell)
-{
-    return (cell->only == 0 || (cell->only & o->form) != 0) && (cell->type != CTL_CELL_ROWS || o->form == CTL_JSON);
-}
-
-static bool is_printed(const struct ctl_out *o, const struct ctl_cell *cell)
-{
-    return in_form(o, cell) && !(cell->optional && is_empty(cell));
-}
-
-const char *ctl_out_limit(uint64_t limit)
-{
-    return limit == 0 ? "none" : NULL;
-}
-
-const char *ctl_out_size(uint64_t bytes, char out[16])
+/* "512 B", "1.5 GiB" */
+static const char *size_text(uint64_t bytes, char out[16])
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
     double size = (double)bytes;
@@ -114,81 +95,84 @@ static enum err time_append(struct buf *out, uint64_t seconds)
     return buf_append_str(out, text);
 }
 
-static enum err text_append(struct buf *out, enum ctl_form form, const char *text)
+static enum err text_append(struct buf *out, enum verb_form form, const char *text)
 {
-    return ctl_text_append_for(form == CTL_TABLE ? CTL_FOR_PEOPLE : ctl_text_reader(), out, text);
+    return ctl_text_append(form == FORM_TABLE ? CTL_FOR_PEOPLE : ctl_text_reader(), out, text);
 }
 
-static enum err texts_append(struct buf *out, enum ctl_form form, const struct ctl_cell *cell)
+static enum err texts_append(struct buf *out, enum verb_form form, const struct verb_value *x)
 {
     const char *between = " ";
-    if (form == CTL_LINES && cell->between != NULL) {
-        between = cell->between;
+    if (form == FORM_LINES && x->cell->between != NULL) {
+        between = x->cell->between;
     }
-    for (size_t i = 0; i < cell->number; i++) {
+    for (size_t i = 0; i < x->n; i++) {
         if (i > 0) {
             TRY(buf_append_str(out, between));
         }
-        TRY(text_append(out, form, cell->texts[i]));
+        TRY(text_append(out, form, x->texts[i]));
     }
     return OK;
 }
 
-static enum err numbers_append(struct buf *out, const struct ctl_cell *cell)
+static enum err numbers_append(struct buf *out, const struct verb_value *x)
 {
     const char *before = "";
-    for (size_t i = 0; i < cell->number; i++) {
-        TRY(buf_printf(out, "%s%" PRIu64, before, cell->numbers[i]));
+    for (size_t i = 0; i < x->n; i++) {
+        TRY(buf_printf(out, "%s%" PRIu64, before, x->numbers[i]));
         before = ",";
     }
     return OK;
 }
 
-static enum err value_append(struct buf *out, enum ctl_form form, const struct ctl_cell *cell)
+static enum err value_append(struct buf *out, enum verb_form form, const struct verb_value *x)
 {
     char size[16];
-    switch (cell->type) {
-    case CTL_CELL_TEXT:
-        return text_append(out, form, cell->text);
-    case CTL_CELL_TEXTS:
-        return texts_append(out, form, cell);
-    case CTL_CELL_NUMBERS:
-        return numbers_append(out, cell);
-    case CTL_CELL_BOOL:
-        return buf_append_str(out, cell->number != 0 ? "yes" : "no");
-    case CTL_CELL_TIME:
-        return time_append(out, cell->number);
-    case CTL_CELL_TIME_MS:
-        return time_append(out, cell->number / 1000);
-    case CTL_CELL_BYTES:
-    case CTL_CELL_NUMBER:
-    case CTL_CELL_ROWS:
+    switch (x->cell->type) {
+    case CELL_TEXT:
+        return text_append(out, form, x->text);
+    case CELL_TEXTS:
+        return texts_append(out, form, x);
+    case CELL_NUMBERS:
+        return numbers_append(out, x);
+    case CELL_BOOL:
+        return buf_append_str(out, x->flag ? "yes" : "no");
+    case CELL_TIME:
+        return time_append(out, (uint64_t)x->seconds);
+    case CELL_TIME_MS:
+        return time_append(out, x->number / 1000);
+    case CELL_BYTES:
+    case CELL_NUMBER:
+    case CELL_LIST:
         break;
     }
-    if (cell->type == CTL_CELL_BYTES && form == CTL_TABLE) {
-        return buf_append_str(out, ctl_out_size(cell->number, size));
+    if (x->cell->type == CELL_BYTES && form == FORM_TABLE) {
+        return buf_append_str(out, size_text(x->number, size));
     }
-    return buf_append_u64_dec(out, cell->number);
+    return buf_append_u64_dec(out, x->number);
 }
 
 /* Leaves the value in o->cell, as a line or a table shows it. */
-static enum err cell_text(struct ctl_out *o, const struct ctl_cell *cell)
+static enum err cell_text(struct ctl_out *o, const struct verb_value *x)
 {
     buf_reset(&o->cell);
-    if (cell->shown != NULL) {
-        return text_append(&o->cell, o->form, cell->shown);
+    if (x->shown != NULL) {
+        return text_append(&o->cell, o->form, x->shown);
     }
-    if (is_none(cell) || (o->form == CTL_TABLE && is_empty(cell))) {
+    if (x->cell->zero != NULL && !x->none && x->number == 0) {
+        return buf_append_str(&o->cell, x->cell->zero);
+    }
+    if (x->none || (o->form == FORM_TABLE && is_empty(x))) {
         return buf_append_str(&o->cell, "-");
     }
-    return value_append(&o->cell, o->form, cell);
+    return value_append(&o->cell, o->form, x);
 }
 
 /* --- lines --- */
 
-static enum err line_cell(struct ctl_out *o, const char *before, const struct ctl_cell *cell)
+static enum err line_cell(struct ctl_out *o, const char *before, const struct verb_value *x)
 {
-    TRY(cell_text(o, cell));
+    TRY(cell_text(o, x));
     fputs(before, stdout);
     if (o->cell.len > 0) {
         fwrite(buf_slice(&o->cell).p, 1, o->cell.len, stdout);
@@ -196,16 +180,16 @@ static enum err line_cell(struct ctl_out *o, const char *before, const struct ct
     return OK;
 }
 
-static enum err line_row(struct ctl_out *o, const struct part *list, const struct ctl_cell *cells, size_t n)
+static enum err line_row(struct ctl_out *o, const struct part *list, const struct verb_value *values, size_t n)
 {
     const char *between = "";
-    if (list->name != NULL && cells[0].before == NULL) {
+    if (list->name != NULL && (n == 0 || values[0].cell->before == NULL)) {
         fputs(list->name, stdout);
         between = "\t";
     }
     for (size_t i = 0; i < n; i++) {
-        if (is_printed(o, &cells[i])) {
-            TRY(line_cell(o, cells[i].before != NULL ? cells[i].before : between, &cells[i]));
+        if (is_printed(&values[i])) {
+            TRY(line_cell(o, values[i].cell->before != NULL ? values[i].cell->before : between, &values[i]));
             between = "\t";
         }
     }
@@ -213,10 +197,10 @@ static enum err line_row(struct ctl_out *o, const struct part *list, const struc
     return OK;
 }
 
-static enum err line_field(struct ctl_out *o, const struct ctl_cell *cell)
+static enum err line_field(struct ctl_out *o, const struct verb_value *x)
 {
-    fputs(cell->name, stdout);
-    TRY(line_cell(o, "\t", cell));
+    fputs(x->cell->name, stdout);
+    TRY(line_cell(o, "\t", x));
     putchar('\n');
     return OK;
 }
@@ -233,15 +217,15 @@ static void table_begin(struct ctl_out *o, bool fields)
     o->fields = fields;
 }
 
-static bool is_right(const struct ctl_out *o, const struct ctl_cell *cell)
+static bool is_right(const struct ctl_out *o, const struct verb_value *x)
 {
-    return !o->fields && (cell->type == CTL_CELL_NUMBER || cell->type == CTL_CELL_BYTES);
+    return !o->fields && (x->cell->type == CELL_NUMBER || x->cell->type == CELL_BYTES);
 }
 
-static enum err table_title(struct ctl_out *o, const struct ctl_cell *cell)
+static enum err table_title(struct ctl_out *o, const struct verb_value *x)
 {
     buf_reset(&o->cell);
-    const char *title = cell->title != NULL ? cell->title : cell->name;
+    const char *title = x->cell->title != NULL ? x->cell->title : x->cell->name;
     for (const char *p = title; *p != '\0'; p++) {
         uint8_t letter = (uint8_t)*p;
         if (letter == '_') {
@@ -251,42 +235,40 @@ static enum err table_title(struct ctl_out *o, const struct ctl_cell *cell)
         }
         TRY(buf_append_u8(&o->cell, letter));
     }
-    return ctl_columns_cell(&o->table, buf_slice(&o->cell), is_right(o, cell));
+    return ctl_columns_cell(&o->table, buf_slice(&o->cell), is_right(o, x));
 }
 
-static enum err table_value(struct ctl_out *o, const struct ctl_cell *cell)
+static enum err table_value(struct ctl_out *o, const struct verb_value *x)
 {
-    TRY(cell_text(o, cell));
-    return ctl_columns_cell(&o->table, buf_slice(&o->cell), is_right(o, cell));
+    TRY(cell_text(o, x));
+    return ctl_columns_cell(&o->table, buf_slice(&o->cell), is_right(o, x));
 }
 
-static enum err table_line(struct ctl_out *o, const struct ctl_cell *cells, size_t n,
-                           enum err (*put)(struct ctl_out *o, const struct ctl_cell *cell))
+static enum err table_line(struct ctl_out *o, const struct verb_value *values, size_t n,
+                           enum err (*put)(struct ctl_out *o, const struct verb_value *x))
 {
     for (size_t i = 0; i < n; i++) {
-        if (in_form(o, &cells[i])) {
-            TRY(put(o, &cells[i]));
-        }
+        TRY(put(o, &values[i]));
     }
     return ctl_columns_end_row(&o->table);
 }
 
-static enum err table_row(struct ctl_out *o, const struct part *list, const struct ctl_cell *cells, size_t n)
+static enum err table_row(struct ctl_out *o, const struct part *list, const struct verb_value *values, size_t n)
 {
     if (list->n == 0) {
         table_begin(o, false);
-        TRY(table_line(o, cells, n, table_title));
+        TRY(table_line(o, values, n, table_title));
     }
-    return table_line(o, cells, n, table_value);
+    return table_line(o, values, n, table_value);
 }
 
-static enum err table_field(struct ctl_out *o, const struct ctl_cell *cell)
+static enum err table_field(struct ctl_out *o, const struct verb_value *x)
 {
     if (!o->fields) {
         table_begin(o, true);
     }
-    TRY(table_title(o, cell));
-    return table_line(o, cell, 1, table_value);
+    TRY(table_title(o, x));
+    return table_line(o, x, 1, table_value);
 }
 
 /* --- JSON --- */
@@ -310,69 +292,63 @@ static void json_key(struct ctl_out *o, const char *name)
     printf("%c\"%s\":", part_last(o, true)->n++ == 0 ? '{' : ',', name);
 }
 
-static void json_array(const struct ctl_cell *cell)
+static void json_array(const struct verb_value *x)
 {
     putchar('[');
-    for (size_t i = 0; i < cell->number; i++) {
+    for (size_t i = 0; i < x->n; i++) {
         if (i > 0) {
             putchar(',');
         }
-        if (cell->type == CTL_CELL_TEXTS) {
-            ctl_text_json(cell->texts[i]);
+        if (x->cell->type == CELL_TEXTS) {
+            ctl_text_json(x->texts[i]);
         } else {
-            printf("%" PRIu64, cell->numbers[i]);
+            printf("%" PRIu64, x->numbers[i]);
         }
     }
     putchar(']');
 }
 
-static void json_value(struct verb *v, const struct ctl_cell *cell)
+static void json_value(struct verb *v, const struct verb_value *x)
 {
-    switch (cell->type) {
-    case CTL_CELL_TEXT:
-        ctl_text_json(cell->text);
+    switch (x->cell->type) {
+    case CELL_TEXT:
+        ctl_text_json(x->text);
         break;
-    case CTL_CELL_TEXTS:
-    case CTL_CELL_NUMBERS:
-        json_array(cell);
+    case CELL_TEXTS:
+    case CELL_NUMBERS:
+        json_array(x);
         break;
-    case CTL_CELL_NUMBER:
-    case CTL_CELL_BYTES:
-        printf("%" PRIu64, cell->number);
+    case CELL_NUMBER:
+    case CELL_BYTES:
+        printf("%" PRIu64, x->number);
         break;
-    case CTL_CELL_BOOL:
-        fputs(cell->number != 0 ? "true" : "false", stdout);
+    case CELL_BOOL:
+        fputs(x->flag ? "true" : "false", stdout);
         break;
-    case CTL_CELL_TIME:
-        printf("%" PRId64, (int64_t)cell->number);
+    case CELL_TIME:
+        printf("%" PRId64, x->seconds);
         break;
-    case CTL_CELL_TIME_MS:
-        printf("%" PRIu64 ".%03" PRIu64, cell->number / 1000, cell->number % 1000);
+    case CELL_TIME_MS:
+        printf("%" PRIu64 ".%03" PRIu64, x->number / 1000, x->number % 1000);
         break;
-    case CTL_CELL_ROWS:
-        if (cell->list != NULL) {
-            verb_rows_of(v, cell->list);
-            break;
-        }
-        part_begin(ctl_of(v)->out, false, NULL);
-        cell->rows(v, cell->of);
-        ctl_out_end(v);
+    case CELL_LIST:
+        verb_rows_of(v, x);
         break;
     }
 }
 
-static void json_field(struct verb *v, const struct ctl_cell *cell)
+static void json_field(struct verb *v, const struct verb_value *x)
 {
-    json_key(ctl_of(v)->out, cell->name);
-    if (is_none(cell)) {
+    json_key(ctl_of(v)->out, x->cell->name);
+    if (x->none) {
         fputs("null", stdout);
     } else {
-        json_value(v, cell);
+        json_value(v, x);
     }
 }
 
 /* The rows of a document that is a list have a line each. */
-static void json_row(struct verb *v, const struct part *list, const struct ctl_cell *cells, size_t n)
+static void json_row(struct verb *v, const struct part *list, const struct verb_value *values, size_t n)
 {
     if (list->n == 0) {
         putchar('[');
@@ -381,8 +357,8 @@ static void json_row(struct verb *v, const struct part *list, const struct ctl_c
     } else {
         putchar(',');
     }
-    ctl_out_object(v);
-    ctl_out_fields(v, cells, n);
+    ctl_out_begin(v, SHAPE_OBJECT, NULL);
+    ctl_out_fields(v, values, n);
     ctl_out_end(v);
 }
 
@@ -407,46 +383,42 @@ static void note(struct ctl_out *o, enum err e)
     }
 }
 
-void ctl_out_list(struct verb *v, const char *name)
+void ctl_out_begin(struct verb *v, enum verb_shape shape, const char *name)
 {
-    if (name != NULL && ctl_of(v)->out->form == CTL_JSON) {
-        json_key(ctl_of(v)->out, name);
+    struct ctl_out *o = ctl_of(v)->out;
+    if (name != NULL && o->form == FORM_JSON) {
+        json_key(o, name);
     }
-    part_begin(ctl_of(v)->out, false, name);
+    part_begin(o, shape == SHAPE_OBJECT, name);
 }
 
-void ctl_out_row(struct verb *v, const struct ctl_cell *cells, size_t n)
+void ctl_out_row(struct verb *v, const struct verb_value *values, size_t n)
 {
     struct ctl_out *o = ctl_of(v)->out;
     struct part *list = part_last(o, false);
-    if (o->form == CTL_JSON) {
-        json_row(v, list, cells, n);
-    } else if (o->form == CTL_TABLE) {
-        note(o, table_row(o, list, cells, n));
+    if (o->form == FORM_JSON) {
+        json_row(v, list, values, n);
+    } else if (o->form == FORM_TABLE) {
+        note(o, table_row(o, list, values, n));
     } else {
-        note(o, line_row(o, list, cells, n));
+        note(o, line_row(o, list, values, n));
     }
     list->n++;
 }
 
-void ctl_out_object(struct verb *v)
-{
-    part_begin(ctl_of(v)->out, true, NULL);
-}
-
-void ctl_out_fields(struct verb *v, const struct ctl_cell *cells, size_t n)
+void ctl_out_fields(struct verb *v, const struct verb_value *values, size_t n)
 {
     struct ctl_out *o = ctl_of(v)->out;
     for (size_t i = 0; i < n; i++) {
-        if (!is_printed(o, &cells[i])) {
+        if (!is_printed(&values[i])) {
             continue;
         }
-        if (o->form == CTL_JSON) {
-            json_field(v, &cells[i]);
-        } else if (o->form == CTL_TABLE) {
-            note(o, table_field(o, &cells[i]));
+        if (o->form == FORM_JSON) {
+            json_field(v, &values[i]);
+        } else if (o->form == FORM_TABLE) {
+            note(o, table_field(o, &values[i]));
         } else {
-            note(o, line_field(o, &cells[i]));
+            note(o, line_field(o, &values[i]));
         }
     }
 }
@@ -456,54 +428,9 @@ void ctl_out_end(struct verb *v)
     struct ctl_out *o = ctl_of(v)->out;
     ASSERT(o->depth > 0);
     const struct part *part = &o->parts[--o->depth];
-    if (o->form == CTL_JSON) {
+    if (o->form == FORM_JSON) {
         json_end(part, o->depth);
     } else if (o->depth == 0) {
         ctl_columns_print(&o->table);
-    }
-}
-
-static struct ctl_cell cell_of(const struct verb_value *x)
-{
-    const struct verb_cell *c = x->cell;
-    return (struct ctl_cell){.name = c->name,
-                             .type = (enum ctl_cell_type)(c->type - CELL_TEXT),
-                             .text = x->text,
-                             .texts = x->texts,
-                             .numbers = x->numbers,
-                             .number = x->number + x->n + x->flag + (uint64_t)x->seconds,
-                             .list = x,
-                             .none = x->none,
-                             .optional = c->optional,
-                             .shown = x->shown == NULL && x->number == 0 && !x->none ? c->zero : x->shown,
-                             .title = c->title,
-                             .before = c->before,
-                             .between = c->between};
-}
-
-void ctl_sink_begin(struct verb *v, enum verb_shape shape, const char *name)
-{
-    if (shape == SHAPE_LIST) {
-        ctl_out_list(v, name);
-    } else {
-        ctl_out_object(v);
-    }
-}
-
-void ctl_sink_row(struct verb *v, const struct verb_value *values, size_t n)
-{
-    struct ctl_cell cells[CTL_COLUMNS_MAX];
-    ASSERT(n <= CTL_COLUMNS_MAX);
-    for (size_t i = 0; i < n; i++) {
-        cells[i] = cell_of(&values[i]);
-    }
-    ctl_out_row(v, cells, n);
-}
-
-void ctl_sink_fields(struct verb *v, const struct verb_value *values, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        const struct ctl_cell cell = cell_of(&values[i]);
-        ctl_out_fields(v, &cell, 1);
     }
 }

@@ -12,6 +12,7 @@
 #include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/verbs/users/account.h"
 
 #define ARENA_BYTES (64 * 1024 * 1024)
 

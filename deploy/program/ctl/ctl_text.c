@@ -38,20 +38,7 @@ static struct slice printable_take(struct slice *io, enum ctl_reader reader)
     return character;
 }
 
-void ctl_text(const char *text)
-{
-    for (struct slice rest = slice_str(text); rest.n > 0;) {
-        struct slice character = printable_take(&rest, ctl_text_reader());
-        fwrite(character.p, 1, character.n, stdout);
-    }
-}
-
-void ctl_text_lines(FILE *to, struct slice text)
-{
-    ctl_text_lines_for(CTL_FOR_PEOPLE, to, text);
-}
-
-void ctl_text_lines_for(enum ctl_reader reader, FILE *to, struct slice text)
+void ctl_text_lines(enum ctl_reader reader, FILE *to, struct slice text)
 {
     while (text.n > 0) {
         struct slice character = slice_sub(text, 0, 1);
@@ -64,23 +51,12 @@ void ctl_text_lines_for(enum ctl_reader reader, FILE *to, struct slice text)
     }
 }
 
-void ctl_text_padded(const char *text, int width)
-{
-    ctl_text(text);
-    printf("%*s  ", width - (int)strnlen(text, (size_t)width), "");
-}
-
-enum err ctl_text_append_for(enum ctl_reader reader, struct buf *out, const char *text)
+enum err ctl_text_append(enum ctl_reader reader, struct buf *out, const char *text)
 {
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         TRY(buf_append_slice(out, printable_take(&rest, reader)));
     }
     return OK;
-}
-
-enum err ctl_text_append(struct buf *out, const char *text)
-{
-    return ctl_text_append_for(CTL_FOR_PEOPLE, out, text);
 }
 
 void ctl_text_json(const char *text)

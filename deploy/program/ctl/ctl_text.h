@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 
-#include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "deploy/program/verbs/text.h"
 
@@ -14,16 +13,9 @@ enum ctl_reader { CTL_FOR_PEOPLE, CTL_FOR_SCRIPTS };
 
 /* Who reads stdout: people, if it is a terminal. */
 enum ctl_reader ctl_text_reader(void);
-/* Prints it for that reader. */
-void ctl_text(const char *text);
-/* The same, filled to a width in bytes, and with two spaces behind it. */
-void ctl_text_padded(const char *text, int width);
-/* Prints a text of several lines for people. It keeps its line ends and tabs. */
-void ctl_text_lines(FILE *to, struct slice text);
-void ctl_text_lines_for(enum ctl_reader reader, FILE *to, struct slice text);
-MUST_CHECK enum err ctl_text_append_for(enum ctl_reader reader, struct buf *out, const char *text);
-/* For people, as a message on stderr is. */
-MUST_CHECK enum err ctl_text_append(struct buf *out, const char *text);
+/* Prints a text of several lines. It keeps its line ends and tabs. */
+void ctl_text_lines(enum ctl_reader reader, FILE *to, struct slice text);
+MUST_CHECK enum err ctl_text_append(enum ctl_reader reader, struct buf *out, const char *text);
 /* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
 void ctl_text_json(const char *text);
 

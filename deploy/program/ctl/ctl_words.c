@@ -111,9 +111,6 @@ static const struct verb_param *group_add(char line[CTL_USAGE_BYTES], const stru
 
 const char *ctl_usage(const struct verb_def *def, char room[CTL_USAGE_BYTES])
 {
-    if (def->old_args != NULL) {
-        return def->old_args;
-    }
     if (def->usage != NULL) {
         return def->usage;
     }

@@ -19,6 +19,7 @@
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_words.h"
 
 #define TIMEOUT_MS (10 * 60 * 1000)
 #define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */
@@ -264,17 +265,16 @@ static int prestop_node(const struct config *c, uint64_t timeout_ms)
     if (e == ERR_NOTFOUND) {
         return 0;
     }
-    if (e != OK) {
-        return old_fail_why("prestop", buf_slice(&why), e);
-    }
-    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
-    struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms, .node = id.node.v, .held = UINT32_MAX};
+    struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms, .held = UINT32_MAX};
     struct ctl ctl = {.data_dir = c->data_dir};
+    int rc = 1;
+    snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
     ctl_caller_init(&ctl);
-    if (verb_open(&p.verb, &ctl.caller, "prestop") != OK) {
-        return old_fail("prestop", "", ERR_NOMEM);
+    const enum err opened = verb_open(&p.verb, &ctl.caller, "prestop");
+    if (verb_fail_why(&p.verb, e, &why) == OK && verb_report(&p.verb, opened, NULL) == OK) {
+        p.node = id.node.v;
+        rc = prestop_decide(&p);
     }
-    int rc = prestop_decide(&p);
     verb_close(&p.verb);
     return rc;
 }

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl_words.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "frontend/dns/endpoint.h"
@@ -12,6 +11,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/text.h"
 
 #define PASSWORD_BYTES_MAX 1024
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
@@ -87,6 +87,16 @@ static const char *hostname_default(struct setup *s, const char *domain)
     return arena_printf(&s->arena, "mail.%s", domain);
 }
 
+/* Says what `ctl user add` would say of it. */
+static bool address_is_good(const char *address)
+{
+    const char *problem = mail_address_problem(slice_str(address), MAIL_ADDRESS_HOSTED);
+    if (problem != NULL) {
+        fprintf(stderr, "pillarbox ctl: user add: '%s': %s\n", verb_printable(address) ? address : "ADDRESS", problem);
+    }
+    return problem == NULL;
+}
+
 static enum err user_complete(struct setup *s, const char *domain, struct setup_user *u)
 {
     const char *theirs = domain;
@@ -98,7 +108,7 @@ static enum err user_complete(struct setup *s, const char *domain, struct setup_
     if (u->address == NULL) {
         return ERR_NOMEM;
     }
-    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !old_new_address_check("user add", u->address, false)) {
+    if (u->address[0] == '-' || strcmp(theirs, domain) != 0 || !address_is_good(u->address)) {
         return EXPLAIN(&s->why, ERR_INVAL, "'%s' cannot be a user of %s", u->address, s->answers.domain);
     }
     return OK;

@@ -134,9 +134,6 @@ struct verb_def {
     struct verb_error errors[VERB_ERRORS_MAX];
 
     enum err (*run)(struct verb *v);
-
-    const char *old_args;
-    int (*old_run)(struct verb *v, int argc, char **argv);
 };
 
 /* Begins the descriptor of cmd/NAME.c. */

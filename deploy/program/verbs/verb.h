@@ -4,7 +4,6 @@
 
 #include "deploy/program/verbs/call.h"
 #include "deploy/program/verbs/note.h"
-#include "deploy/program/verbs/old.h"
 #include "deploy/program/verbs/param.h"
 #include "deploy/program/verbs/result.h"
 #include "deploy/program/verbs/text.h"

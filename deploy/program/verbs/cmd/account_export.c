@@ -6,7 +6,6 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/users/walk.h"
 #include "proto/base/scope.h"
-#include "deploy/program/ctl/ctl_text.h"
 
 #define LINE_BYTES_MAX (1024 * 1024)
 

@@ -7,6 +7,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "storage/directory/directory.h"
 #include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},

@@ -1,5 +1,4 @@
 #include "deploy/program/open_ports.h"
-#include "deploy/program/server_config.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/domains/dkim.h"
@@ -9,6 +8,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "deploy/program/config.h"
 
 #define TEXT_BYTES_MAX 4096
 

@@ -13,6 +13,7 @@
 #include "proto/rpc/fetch_columns.h"
 #include "storage/mailbox/pb.h"
 #include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/account.h"
 
 #define COLUMNS (FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
 #define UIDS_BYTES_MAX (16 * OP_UIDS_MAX)

@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

@@ -2,6 +2,7 @@
 #include "frontend/auth/auth.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/credentials.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

@@ -6,6 +6,7 @@
 #include "deploy/program/verbs/users/removed.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/account.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
 static const struct verb_param params[] = {

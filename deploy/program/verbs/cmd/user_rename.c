@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},

@@ -13,6 +13,7 @@
 #include "frontend/auth/auth.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},

@@ -1,7 +1,6 @@
 #include "deploy/program/verbs/directory/identity.h"
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/input.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -92,12 +91,4 @@ enum err verb_identity_change(struct verb *v, verb_identity_edit edit)
     }
     TRY(verb_account_find(v, verb_text(v, "user"), &account));
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, &change);
-}
-
-int old_identity_fail(const char *what, const char *user, enum err e)
-{
-    if (e == ERR_NOTFOUND) {
-        return old_missing(what, user, e, VERB_NO_USER);
-    }
-    return old_setting_fail(what, user, e);
 }

@@ -12,7 +12,5 @@ extern const struct verb_param verb_identity_params[];
 typedef enum err (*verb_identity_edit)(struct verb *v, Pb__Identities *identities, char *address, size_t at);
 /* Runs a verb that has these parameters: the edit for each address, and then stores the result. */
 MUST_CHECK enum err verb_identity_change(struct verb *v, verb_identity_edit edit);
-/* Prints what failed, and returns the exit status. */
-int old_identity_fail(const char *what, const char *user, enum err e);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H */

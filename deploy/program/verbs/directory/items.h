@@ -5,22 +5,6 @@
 #include "deploy/program/verbs/directory/set.h"
 #include "deploy/program/import/import.h"
 
-MUST_CHECK enum err old_file_read(const char *path, struct buf *out, struct buf *why);
-/* Prints the set's messages on stderr as compilers do, so that an editor finds the line. */
-MUST_CHECK enum err old_file_messages_print(const char *path, const struct import_set *set);
-
-/* The items of a list that a command is given. */
-struct old_items {
-    const char *what; /* the command */
-    import_item_kind kind;
-    char **words; /* of the command line */
-    size_t n_words;
-    const char *path; /* of a file with more of them; NULL: there is none */
-};
-
-/* They lie in the set's arena. False: one of them is bad, and the reasons were printed. */
-MUST_CHECK bool old_items_read(const struct old_items *items, struct import_set *set, struct verb_set *out);
-
 /* Gives the set's messages as advice, in the form that compilers use, so that an editor finds the line. label: of the
  * input (verb_input_label). */
 void verb_file_messages(struct verb *v, const char *label, const struct import_set *set);

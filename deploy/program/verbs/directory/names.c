@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "deploy/program/verbs/input.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -103,16 +102,6 @@ enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedT
         snprintf(why, sizeof(why), "it is no user's own address, but leads to %s", r->targets[0]->name);
     }
     return verb_missing(v, e, address, why);
-}
-
-int old_user_missing(struct verb *v, const char *command, const char *address, enum err e)
-{
-    const Pb__ReadResolveResult *r;
-    char why[600] = VERB_NO_USER;
-    if (e == ERR_NOTFOUND && verb_resolve(v, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0) {
-        snprintf(why, sizeof(why), "it is no user's own address, but leads to %s", r->targets[0]->name);
-    }
-    return old_missing(command, address, e, why);
 }
 
 bool verb_name_same(struct verb *v, const char *x, const char *y)

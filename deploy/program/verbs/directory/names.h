@@ -15,8 +15,6 @@ MUST_CHECK enum err verb_resolve(struct verb *v, const char *address, const Pb__
 MUST_CHECK enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
 /* The same, and it reports its failure. People often name an alias, so that is said. */
 MUST_CHECK enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
-/* Prints its error, and returns the exit status. People often name an alias, so that is said. */
-int old_user_missing(struct verb *v, const char *command, const char *address, enum err e);
 /* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */
 MUST_CHECK enum err verb_domain_new(struct verb *v, const char *domain, const char **out);
 /* Whether the directory takes the two addresses for the same name. */

@@ -8,6 +8,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/users/account.h"
 
 /* --- names --- */
 

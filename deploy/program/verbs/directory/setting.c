@@ -2,27 +2,26 @@
 
 #include <stdio.h>
 
-#include "deploy/program/verbs/cluster/nodes.h"
 #include "storage/directory/settings.h"
 
 #define CHANGE_TRIES 50
 
-static enum err settings_read(struct verb *v, const Pb__ReadSettings *req, Pb__ReadSettingsResult **out)
+static enum err settings_read(struct verb *v, const Pb__ReadSettings *req, const Pb__ReadSettingsResult **out)
 {
-    static Pb__ReadSettingsResult none = PB__READ_SETTINGS_RESULT__INIT;
-    ProtobufCMessage *reply = &none.base;
+    static const Pb__ReadSettingsResult none = PB__READ_SETTINGS_RESULT__INIT;
+    ProtobufCMessage *reply = NULL;
     enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SETTINGS, &req->base, &reply);
     if (e != ERR_INVAL) { /* an older node does not know the kind, and so has none of it */
         TRY(e);
     }
-    *out = (Pb__ReadSettingsResult *)(void *)reply;
+    *out = reply != NULL ? (const Pb__ReadSettingsResult *)(const void *)reply : &none;
     return OK;
 }
 
 enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name, Pb__Setting **out)
 {
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    Pb__ReadSettingsResult *r;
+    const Pb__ReadSettingsResult *r;
     if (name[0] == '\0') { /* would ask for a list */
         return ERR_INVAL;
     }
@@ -43,7 +42,7 @@ static enum err visit_pages(struct verb *v, Pb__SettingKind kind, verb_setting_v
     req.kind = kind;
     req.after = after;
     for (;;) {
-        Pb__ReadSettingsResult *r;
+        const Pb__ReadSettingsResult *r;
         TRY(settings_read(v, &req, &r));
         for (size_t i = 0; i < r->n_settings; i++) {
             TRY(visit(v, r->settings[i], user));
@@ -101,14 +100,4 @@ enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting, const cha
         return OK;
     }
     return e;
-}
-
-int old_setting_fail(const char *what, const char *name, enum err e)
-{
-    if (e == ERR_LIMIT) {
-        fprintf(stderr, "pillarbox ctl: %s %s: the setting would have more than %d KiB\n", what, name,
-                DIR_SETTING_BYTES_MAX / 1024);
-        return 1;
-    }
-    return old_level_fail(what, name, e);
 }

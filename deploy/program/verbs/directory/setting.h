@@ -1,5 +1,5 @@
 /* The directory's settings (proto/schema/setting.proto) for commands. Names of users and domains are as they are stored
- * (verb_name, verb_domain_find). Results lie in the arena. Only old_setting_fail prints. */
+ * (verb_name, verb_domain_find). Results lie in the arena. */
 #ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H
 
@@ -28,7 +28,5 @@ MUST_CHECK enum err verb_setting_copy(struct verb *v, const Pb__Setting *setting
     {                                                                                                                  \
         ERR_LIMIT, "the setting would have more than 64 KiB"                                                           \
     }
-/* As old_fail, and explains ERR_UNSUPPORTED and ERR_LIMIT. */
-int old_setting_fail(const char *what, const char *name, enum err e);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SETTING_H */

@@ -7,6 +7,7 @@
 #include "frontend/auth/auth.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "deploy/program/verbs/users/account.h"
 
 /* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
  * ended leaves the round's names reserved, and the next run makes those one by one. */

@@ -41,8 +41,10 @@ static bool has_fields(struct slice text)
     return text.n >= HASH_BYTES_MIN && text.p[0] == '$' && dollars >= 3;
 }
 
-static enum err credentials_of(struct verb *v, struct slice text, Pb__Credentials *out)
+enum err verb_credentials(struct verb *v, Pb__Credentials *out)
 {
+    struct slice text;
+    TRY(verb_secret(v, "password", &text));
     struct slice trimmed = slice_trim(text);
     enum err e = credentials_import(slice_sub(text, (size_t)(trimmed.p - text.p), text.n), NULL, &v->arena, out);
     if (e == ERR_NOMEM) {
@@ -58,18 +60,4 @@ static enum err credentials_of(struct verb *v, struct slice text, Pb__Credential
                                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
     }
     return credentials_make(text, rng_system(), &v->arena, out);
-}
-
-enum err verb_credentials(struct verb *v, Pb__Credentials *out)
-{
-    struct slice text;
-    TRY(verb_secret(v, "password", &text));
-    return credentials_of(v, text, out);
-}
-
-enum err old_credentials(struct verb *v, Pb__Credentials *out)
-{
-    struct slice text;
-    TRY(old_password(v, "Password", &text));
-    return credentials_of(v, text, out);
 }

@@ -12,6 +12,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/domains/add.h"
+#include "deploy/program/verbs/users/account.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
 

@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/account.h"
 
 static const char *login_state(bool disabled)
 {

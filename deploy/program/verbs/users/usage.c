@@ -36,20 +36,6 @@ static const char *quota_shown(const struct verb *v, uint64_t quota)
     return quota == 0 && verb_form(v) == FORM_TABLE ? "none" : NULL;
 }
 
-void verb_usage_print(struct verb *v, const char *user, const struct verb_usage *u,
-                      void (*print)(struct verb *v, const struct ctl_cell *cells, size_t n))
-{
-    print(v, CTL_CELLS(
-                 {CTL_TEXT("user", user)}, {CTL_BYTES("used_bytes", u->used_bytes), .title = "used"},
-                 {CTL_BYTES("quota_bytes", u->quota_bytes), .title = "quota", .shown = quota_shown(v, u->quota_bytes)},
-                 {CTL_NUMBER("used_messages", u->used_messages), .title = "messages"},
-                 {CTL_NUMBER("quota_messages", u->quota_messages), .title = "message quota",
-                  .shown = quota_shown(v, u->quota_messages)},
-                 {CTL_NUMBER("percent", verb_usage_percent(u)), .none = !verb_usage_has_quota(u)},
-                 {CTL_BYTES("kept_bytes", u->kept_bytes), .title = "kept"},
-                 {CTL_NUMBER("kept_messages", u->kept_messages)}));
-}
-
 void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,
                      void (*give)(struct verb *v, struct verb_value *values, size_t n))
 {

@@ -2,7 +2,7 @@
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
 #define DEPLOY_PROGRAM_VERBS_USERS_USAGE_H
 
-#include "deploy/program/ctl/ctl_out.h"
+#include "deploy/program/verbs/verb.h"
 
 struct verb_usage {
     uint64_t used_bytes;
@@ -17,9 +17,6 @@ struct verb_usage verb_usage_of(const Pb__ReadAccountResult *account);
 bool verb_usage_has_quota(const struct verb_usage *u);
 /* Of the quota that is nearer to its end, rounded down; 0 without one. */
 uint64_t verb_usage_percent(const struct verb_usage *u);
-/* print: ctl_out_row or ctl_out_fields. */
-void verb_usage_print(struct verb *v, const char *user, const struct verb_usage *u,
-                      void (*print)(struct verb *v, const struct ctl_cell *cells, size_t n));
 
 /* The cells that verb_usage_give fills. */
 /* clang-format off */
