@@ -38,6 +38,13 @@ static void line_add(char line[CTL_USAGE_BYTES], const char *text)
     snprintf(line + n, CTL_USAGE_BYTES - n, "%s", text);
 }
 
+static void line_add_if(char line[CTL_USAGE_BYTES], bool wanted, const char *text)
+{
+    if (wanted) {
+        line_add(line, text);
+    }
+}
+
 static const char *value_label(const struct verb_param *p, char room[NAME_BYTES])
 {
     if (p->label != NULL) {
@@ -55,8 +62,8 @@ static void param_add(char line[CTL_USAGE_BYTES], const struct verb_param *p)
     char room[NAME_BYTES];
     if (has(p, PARAM_POSITION)) {
         line_add(line, value_label(p, room));
-        line_add(line, has(p, PARAM_REPEATED) ? "..." : "");
-        line_add(line, has(p, PARAM_OPTION) ? " | " : "");
+        line_add_if(line, has(p, PARAM_REPEATED), "...");
+        line_add_if(line, has(p, PARAM_OPTION), " | ");
     }
     if (has(p, PARAM_OPTION)) {
         line_add(line, "--");
@@ -93,7 +100,7 @@ static const struct verb_param *group_add(char line[CTL_USAGE_BYTES], const stru
     const bool repeated_option = has(p, PARAM_OPTION) && has(p, PARAM_REPEATED);
     const char *const brackets[][2] = {{"", ""}, {"(", ")"}, {"[", "]"}};
     const char *const *around = brackets[optional ? 2 : several];
-    line_add(line, line[0] != '\0' ? " " : "");
+    line_add_if(line, line[0] != '\0', " ");
     line_add(line, around[0]);
     param_add(line, p);
     for (; excludes_next(p); p++) {
@@ -105,7 +112,7 @@ static const struct verb_param *group_add(char line[CTL_USAGE_BYTES], const stru
         next = group_add(line, next);
     }
     line_add(line, around[1]);
-    line_add(line, repeated_option ? "..." : "");
+    line_add_if(line, repeated_option, "...");
     return next;
 }
 
@@ -116,10 +123,15 @@ const char *ctl_usage(const struct verb_def *def, char room[CTL_USAGE_BYTES])
     }
     room[0] = '\0';
     for (const struct verb_param *p = def->params; p != NULL && p->name != NULL;) {
-        p = p->type == PARAM_SECRET ? p + 1 : group_add(room, p);
+        if (p->type == PARAM_SECRET) {
+            p++;
+        } else {
+            p = group_add(room, p);
+        }
     }
     if ((def->forms & FORM_JSON) != 0) {
-        line_add(room, room[0] != '\0' ? " [--json]" : "[--json]");
+        line_add_if(room, room[0] != '\0', " ");
+        line_add(room, "[--json]");
     }
     return room;
 }
@@ -194,12 +206,16 @@ static int option_take(const struct verb_def *def, int argc, char *const *argv, 
         return 0;
     }
     if (p == &json_option || p == &table_option) {
-        *(p == &json_option ? &io->json : &io->table) = true;
+        io->json |= p == &json_option;
+        io->table |= p == &table_option;
         return 1;
     }
-    const bool has_value = p->type != PARAM_FLAG;
-    io->args[io->n_args++] = (struct verb_arg){p->name, has_value ? argv[1] : NULL};
-    return 1 + has_value;
+    if (p->type == PARAM_FLAG) {
+        io->args[io->n_args++] = (struct verb_arg){p->name, NULL};
+        return 1;
+    }
+    io->args[io->n_args++] = (struct verb_arg){p->name, argv[1]};
+    return 2;
 }
 
 bool ctl_words_parse(const struct verb_def *def, int argc, char *const *argv, struct ctl_words *io)

@@ -100,7 +100,10 @@ enum err verb_config(struct verb *v, struct config *out)
     if (e == OK) {
         return OK;
     }
-    const struct slice reason = why.len > 0 ? slice_trim(buf_slice(&why)) : slice_str(err_text(e));
+    struct slice reason = slice_trim(buf_slice(&why));
+    if (reason.n == 0) {
+        reason = slice_str(err_text(e));
+    }
     return verb_fail_plain(v, e, NULL, "the server's configuration cannot be read; name it with --config: %.*s",
                            (int)reason.n, (const char *)reason.p);
 }
@@ -172,15 +175,24 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
 {
     switch (p->type) {
     case PARAM_WORD:
-        return text[0] != '\0' ? OK : verb_misuse(v, p->name, "it is empty");
+        if (text[0] == '\0') {
+            return verb_misuse(v, p->name, "it is empty");
+        }
+        break;
     case PARAM_CHOICE:
         return choice_check(v, p, text, out_number);
     case PARAM_NUMBER:
         return number_check(v, p, text, out_number);
     case PARAM_BYTES:
-        return config_bytes_parse(text, out_number) == OK ? OK : bad_value(v, p, text, VERB_BAD_SIZE);
+        if (config_bytes_parse(text, out_number) != OK) {
+            return bad_value(v, p, text, VERB_BAD_SIZE);
+        }
+        break;
     case PARAM_DURATION:
-        return config_ms_parse(text, out_number) == OK ? OK : verb_misuse(v, p->name, "it is a duration, such as 7d");
+        if (config_ms_parse(text, out_number) != OK) {
+            return verb_misuse(v, p->name, "it is a duration, such as 7d");
+        }
+        break;
     case PARAM_TIME:
         return time_check(v, p, text, out_number);
     case PARAM_ADDRESS:
@@ -258,7 +270,11 @@ static enum err values_check(struct verb *v, const struct verb_param *p, struct 
         return verb_type_check(v, p, p->otherwise, &given->number);
     }
     for (size_t i = 0; i < given->texts.n; i++) {
-        TRY((p->check != NULL ? p->check : verb_type_check)(v, p, given->texts.list[i], &given->number));
+        if (p->check != NULL) {
+            TRY(p->check(v, p, given->texts.list[i], &given->number));
+        } else {
+            TRY(verb_type_check(v, p, given->texts.list[i], &given->number));
+        }
     }
     return OK;
 }

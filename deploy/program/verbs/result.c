@@ -28,8 +28,7 @@ static const struct verb_cell *cell_find(const struct verb_cell *cells, const ch
 
 static bool is_in_form(const struct verb_cell *cell, enum verb_form form)
 {
-    const unsigned forms = form == FORM_DATA ? FORM_DATA | FORM_JSON : form;
-    return cell->only == 0 || (cell->only & forms) != 0;
+    return cell->only == 0 || (cell->only & form) != 0 || (form == FORM_DATA && (cell->only & FORM_JSON) != 0);
 }
 
 /* No member is set but the one that the type names. */

@@ -43,5 +43,8 @@ enum verb_outcome verb_run(struct verb *v, const struct verb_def *def, const str
     enum err e = checked_run(v, &arena);
     verb_report(v, e, verb_subject(v));
     v->given = NULL;
-    return e == OK ? VERB_DONE : v->outcome;
+    if (e == OK) {
+        return VERB_DONE;
+    }
+    return v->outcome;
 }

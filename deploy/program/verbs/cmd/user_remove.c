@@ -106,7 +106,11 @@ static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct removal r = {.erase = verb_given(v, "erase")};
-    TRY((r.erase ? user_erase : user_remove)(v, address, &r));
+    if (r.erase) {
+        TRY(user_erase(v, address, &r));
+    } else {
+        TRY(user_remove(v, address, &r));
+    }
     VERB_FIELDS(v, {"kept", .flag = r.kept}, {"dropped_recipients", .number = r.dropped});
     if (r.kept) {
         verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);

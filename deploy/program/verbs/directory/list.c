@@ -48,8 +48,10 @@ enum err verb_list_rows(struct verb *v, Pb__ReadDirectoryList__What what, const 
                         void (*row)(struct verb *v, const Pb__DirectoryItem *item))
 {
     const char *stored;
-    if (domain != NULL) {
+    if (domain == NULL) {
+        domain = "";
+    } else {
         TRY(verb_domain_find(v, domain, &stored));
     }
-    return verb_list_visit(v, what, domain != NULL ? domain : "", item_give, &(struct listing){row});
+    return verb_list_visit(v, what, domain, item_give, &(struct listing){row});
 }
