@@ -3,8 +3,8 @@
 #include <sys/stat.h>
 
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
 #include "proto/base/hash.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -19,7 +19,7 @@
 struct certificate_watch {
     const struct certificate_source *source;
     void *user;
-    pthread_t thread;
+    struct job job;
 
     pthread_mutex_t files_lock; /* for the calls of the source, and for this group */
     struct config config;
@@ -29,9 +29,7 @@ struct certificate_watch {
     struct expiry_warnings warnings;
     uint64_t reviewed_ms;
 
-    pthread_mutex_t lock; /* for this group */
-    pthread_cond_t woken;
-    bool review_asked, stopping;
+    bool review_asked; /* atomic */
 };
 
 void file_stamp_add(struct file_stamp *s, const char *path)
@@ -117,26 +115,12 @@ static uint64_t watch_look(struct certificate_watch *w)
 
 /* --- the thread --- */
 
-/* False: the watch ends. */
-static bool watch_wait(struct certificate_watch *w, uint64_t ms, bool *out_review_asked)
-{
-    pthread_mutex_lock(&w->lock);
-    if (!w->review_asked && !w->stopping) {
-        cond_wait_ms(&w->woken, &w->lock, ms);
-    }
-    *out_review_asked = w->review_asked;
-    w->review_asked = false;
-    bool goes_on = !w->stopping;
-    pthread_mutex_unlock(&w->lock);
-    return goes_on;
-}
-
-static void *watch_thread(void *arg)
+static void certificate_watch_run(void *arg)
 {
     struct certificate_watch *w = arg;
     uint64_t check_at_ms = clock_mono_ms(clock_system()) + LOOK_MS;
-    bool review_asked;
-    while (watch_wait(w, u64_minus(check_at_ms, clock_mono_ms(clock_system())), &review_asked)) {
+    while (job_sleep(&w->job, u64_minus(check_at_ms, clock_mono_ms(clock_system()))) == OK) {
+        const bool review_asked = __atomic_exchange_n(&w->review_asked, false, __ATOMIC_ACQ_REL);
         pthread_mutex_lock(&w->files_lock);
         if (clock_mono_ms(clock_system()) >= check_at_ms) {
             uint64_t pause_ms = watch_look(w);
@@ -147,7 +131,6 @@ static void *watch_thread(void *arg)
         }
         pthread_mutex_unlock(&w->files_lock);
     }
-    return NULL;
 }
 
 /* --- life --- */
@@ -155,11 +138,7 @@ static void *watch_thread(void *arg)
 static enum err watch_begin(struct certificate_watch *w, const struct config *c, struct buf *why)
 {
     TRY(watch_switch(w, c, why));
-    if (pthread_create(&w->thread, NULL, watch_thread, w) != 0) {
-        return ERR_LIMIT;
-    }
-    (void)pthread_setname_np(w->thread, "pb-certificates"); /* for operators' eyes only */
-    return OK;
+    return job_start(&w->job, "pb-certificates", certificate_watch_run, w);
 }
 
 static void watch_free(struct certificate_watch *w)
@@ -175,11 +154,7 @@ enum err certificate_watch_start(const struct certificate_source *source, void *
     if (w == NULL) {
         return ERR_NOMEM;
     }
-    *w = (struct certificate_watch){.source = source,
-                                    .user = user,
-                                    .files_lock = PTHREAD_MUTEX_INITIALIZER,
-                                    .lock = PTHREAD_MUTEX_INITIALIZER,
-                                    .woken = PTHREAD_COND_INITIALIZER};
+    *w = (struct certificate_watch){.source = source, .user = user, .files_lock = PTHREAD_MUTEX_INITIALIZER};
     enum err e = watch_begin(w, c, why);
     if (e != OK) {
         watch_free(w);
@@ -197,17 +172,10 @@ enum err certificate_watch_reload(struct certificate_watch *w, const struct conf
     return e;
 }
 
-static void watch_signal(struct certificate_watch *w, bool *flag)
-{
-    pthread_mutex_lock(&w->lock);
-    *flag = true;
-    pthread_cond_signal(&w->woken);
-    pthread_mutex_unlock(&w->lock);
-}
-
 void certificate_watch_wake(struct certificate_watch *w)
 {
-    watch_signal(w, &w->review_asked);
+    __atomic_store_n(&w->review_asked, true, __ATOMIC_RELEASE);
+    job_wake(&w->job);
 }
 
 void certificate_watch_stop(struct certificate_watch *w)
@@ -215,7 +183,6 @@ void certificate_watch_stop(struct certificate_watch *w)
     if (w == NULL) {
         return;
     }
-    watch_signal(w, &w->stopping);
-    (void)pthread_join(w->thread, NULL);
+    job_stop(&w->job);
     watch_free(w);
 }

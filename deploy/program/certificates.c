@@ -175,7 +175,7 @@ static void on_issued_change(void *user)
 }
 
 enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
-                                enum io_backend io, struct buf *why)
+                                struct buf *why)
 {
     struct acme_config cfg = acme_config_of(c);
     if (!acme_configured(c)) {
@@ -188,7 +188,6 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
         log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
     }
     cfg.backend = backend;
-    cfg.io = io;
     cfg.tls = all->tls;
     cfg.changed = on_issued_change;
     cfg.user = all->watch;

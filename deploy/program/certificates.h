@@ -25,7 +25,7 @@ void certificates_close(struct certificates *all);
 MUST_CHECK enum err certificates_acme_check(const struct config *c, struct buf *why);
 /* Before the listeners. c outlives `all`. Errors as acme_open. */
 MUST_CHECK enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
-                                           enum io_backend io, struct buf *why);
+                                           struct buf *why);
 /* The user of the listeners of acme_proto; NULL: ACME is off, and they stay closed. */
 struct acme *certificates_acme(const struct certificates *all);
 /* When the listeners are open. */

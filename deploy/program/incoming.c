@@ -117,14 +117,13 @@ struct local_dmarc_config incoming_local_dmarc(const struct config *c, const str
                                        .trusted_sealers = c->smtp_trusted_sealers};
 }
 
-enum err incoming_rspamd_learn_open(const struct config *c, enum io_backend io, struct incoming *in,
-                                    struct imap_server_config *imap, struct buf *why)
+enum err incoming_rspamd_learn_open(const struct config *c, struct incoming *in, struct imap_server_config *imap,
+                                    struct buf *why)
 {
     const struct rspamd_learn_config cfg = {.url = c->rspamd_controller_url,
                                             .password_file = c->rspamd_password_file,
                                             .timeout_ms = c->rspamd_timeout_ms,
-                                            .backend = imap->backend,
-                                            .io = io};
+                                            .backend = imap->backend};
     TRY(rspamd_learn_open(&cfg, &in->rspamd_learn, why));
     imap->on_junk = in->rspamd_learn != NULL ? rspamd_learn_add : NULL;
     imap->on_junk_user = in->rspamd_learn;

@@ -27,7 +27,7 @@ MUST_CHECK enum err incoming_check(const struct config *c, struct buf *why);
 MUST_CHECK enum err incoming_open(const struct config *c, struct incoming *in, struct smtp_server_config *smtp,
                                   struct buf *why);
 /* Lets Rspamd learn from what the users of `imap` move. */
-MUST_CHECK enum err incoming_rspamd_learn_open(const struct config *c, enum io_backend io, struct incoming *in,
+MUST_CHECK enum err incoming_rspamd_learn_open(const struct config *c, struct incoming *in,
                                                struct imap_server_config *imap, struct buf *why);
 /* The same checks for mail that scripts redirect to our own users. After incoming_open. */
 struct local_dmarc_config incoming_local_dmarc(const struct config *c, const struct incoming *in);

@@ -45,11 +45,11 @@ static enum err profile_write(struct public_profile *p)
 static enum err profile_publish(struct public_profile *p)
 {
     while (!backend_ready(p->backend) || !backend_has(p->backend, FEATURE_PUBLIC)) {
-        TRY(chore_sleep(&p->chore, WAIT_MS));
+        TRY(job_sleep(&p->job, WAIT_MS));
     }
     for (enum err e = profile_write(p); e != OK; e = profile_write(p)) {
         log_warn("public.not_written", "the keys public.* are not in the directory yet", LOG_ERR(e));
-        TRY(chore_sleep(&p->chore, RETRY_MS));
+        TRY(job_sleep(&p->job, RETRY_MS));
     }
     log_info("public.written", "the keys public.* are in the directory", LOG_STR("hostname", p->value.hostname));
     return OK;
@@ -57,11 +57,8 @@ static enum err profile_publish(struct public_profile *p)
 
 static void profile_run(void *arg)
 {
-    struct public_profile *p = arg;
-    enum err e = profile_publish(p);
-    while (e == OK) {
-        e = chore_sleep(&p->chore, UINT32_MAX);
-    }
+    enum err e = profile_publish(arg);
+    (void)e; /* only a stop ends it early */
 }
 
 static bool is_full_host_name(const char *text)
@@ -81,10 +78,10 @@ enum err public_profile_start(struct public_profile *p, const struct config *c, 
     if (c->public_hostname[0] == '\0' && is_full_host_name(c->hostname)) {
         p->value.hostname = field(c->hostname);
     }
-    return chore_start(&p->chore, "pb-public", profile_run, p);
+    return job_start(&p->job, "pb-public", profile_run, p);
 }
 
 void public_profile_stop(struct public_profile *p)
 {
-    chore_stop(&p->chore);
+    job_stop(&p->job);
 }

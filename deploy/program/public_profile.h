@@ -4,13 +4,13 @@
 
 #include "deploy/program/config.h"
 #include "frontend/backend/backend.h"
-#include "frontend/net/chore.h"
+#include "proto/base/job.h"
 #include "proto/schema/setting.pb-c.h"
 
 struct public_profile {
     struct backend *backend;
     Pb__PublicProfile value;
-    struct chore chore;
+    struct job job;
 };
 
 /* The keys as they stand. It points into c. */

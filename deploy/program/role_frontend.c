@@ -424,10 +424,10 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
     TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
-    TRY(incoming_rspamd_learn_open(f->config, io, &f->incoming, &f->imap, why));
+    TRY(incoming_rspamd_learn_open(f->config, &f->incoming, &f->imap, why));
     TRY(sending_start(f->config, &f->scripts, io, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));
-    TRY(certificates_acme_open(f->certificates, f->config, f->backend, io, why));
+    TRY(certificates_acme_open(f->certificates, f->config, f->backend, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);
     return public_profile_start(&f->public_profile, f->config, f->backend);

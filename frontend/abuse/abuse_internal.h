@@ -5,7 +5,7 @@
 #include "frontend/abuse/abuse.h"
 #include "frontend/abuse/client_records_sync.h"
 #include "frontend/limits/counters_share.h"
-#include "frontend/net/rounds.h"
+#include "proto/base/job.h"
 
 #define ABUSE_RECHECKS_MAX 256
 
@@ -17,7 +17,7 @@ struct abuse {
     struct client_records *records;
     struct client_records_sync *sync;
     struct dns *dns; /* NULL: nothing needs it */
-    struct rounds rechecker;
+    struct job rechecker;
     pthread_mutex_t lock; /* of what follows */
     struct network_address rechecks[ABUSE_RECHECKS_MAX];
     size_t n_rechecks;
@@ -28,7 +28,7 @@ uint32_t abuse_count_event(struct abuse *g, enum abuse_topic topic, struct slice
 uint32_t abuse_event_count(struct abuse *g, enum abuse_topic topic, struct slice name);
 /* Removes the address from the allowlist. */
 void abuse_allowlist_remove(struct abuse *g, const struct network_address *a, const char *why);
-/* A round of the rechecker; user: the struct abuse. */
-void abuse_recheck_round(void *user);
+/* A round of the rechecker. */
+void abuse_recheck_round(struct abuse *g);
 
 #endif /* FRONTEND_ABUSE_ABUSE_INTERNAL_H */

@@ -4,6 +4,14 @@
 
 #define RECHECK_PAUSE_MS 1000
 
+static void recheck_run(void *arg)
+{
+    struct abuse *g = arg;
+    do {
+        abuse_recheck_round(g);
+    } while (job_sleep(&g->rechecker, RECHECK_PAUSE_MS) == OK);
+}
+
 static enum err components_open(struct abuse *g, struct buf *why)
 {
     TRY(counters_new(&g->counters));
@@ -15,7 +23,7 @@ static enum err components_open(struct abuse *g, struct buf *why)
         TRY(dns_open(&g->cfg.dns, &g->dns, why));
     }
     if (g->cfg.lists.n > 0) {
-        TRY(rounds_start(&g->rechecker, abuse_recheck_round, g, RECHECK_PAUSE_MS));
+        TRY(job_start(&g->rechecker, "pb-dnsbl", recheck_run, g));
     }
     return OK;
 }
@@ -50,7 +58,7 @@ void abuse_free(struct abuse *g)
         return;
     }
     abuse_stop(g);
-    rounds_stop(&g->rechecker);
+    job_stop(&g->rechecker);
     dns_close(g->dns);
     client_records_sync_close(g->sync);
     client_records_free(g->records);

@@ -1,7 +1,7 @@
 #include "frontend/abuse/client_records_sync.h"
 
 #include "frontend/limits/abuse_calls.h"
-#include "frontend/net/rounds.h"
+#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
@@ -16,7 +16,7 @@ METRIC_GAUGE(metric_current, "pillarbox_guard_notes_current",
 struct client_records_sync {
     struct backend *backend;
     struct client_records *records;
-    struct rounds rounds;
+    struct job job;
     uint64_t read_ms[CLIENT_RECORD_KINDS][ABUSE_SHARDS_MAX + 1]; /* the time of the last record read, by shard */
 };
 
@@ -94,7 +94,7 @@ static enum err all_read(struct client_records_sync *s, uint32_t shards)
 {
     for (struct shard_id shard = {1}; shard.v <= shards; shard.v++) {
         for (enum client_record_kind kind = 0; kind < CLIENT_RECORD_KINDS; kind++) {
-            for (bool more = true; more && !rounds_stopping(&s->rounds);) {
+            for (bool more = true; more && !job_stopping(&s->job);) {
                 TRY(page_read(s, kind, shard, &more));
             }
         }
@@ -125,13 +125,20 @@ static bool exchange(struct client_records_sync *s)
     return all_read(s, shards) == OK && written == OK;
 }
 
-static void sync_round(void *user)
+static void sync_round(struct client_records_sync *s)
 {
-    struct client_records_sync *s = user;
     if (exchange(s)) {
         client_records_set_current(s->records, backend_wall_ms(s->backend));
     }
     metric_set(&metric_current, client_records_current(s->records, backend_wall_ms(s->backend)));
+}
+
+static void sync_run(void *arg)
+{
+    struct client_records_sync *s = arg;
+    do {
+        sync_round(s);
+    } while (job_sleep(&s->job, PAUSE_MS) == OK);
 }
 
 enum err client_records_sync_open(struct backend *b, struct client_records *records, struct client_records_sync **out)
@@ -142,7 +149,7 @@ enum err client_records_sync_open(struct backend *b, struct client_records *reco
     }
     s->backend = b;
     s->records = records;
-    if (rounds_start(&s->rounds, sync_round, s, PAUSE_MS) != OK) {
+    if (job_start(&s->job, "pb-abuse", sync_run, s) != OK) {
         mem_free(s);
         return ERR_NOMEM;
     }
@@ -155,7 +162,7 @@ void client_records_sync_close(struct client_records_sync *s)
     if (s == NULL) {
         return;
     }
-    rounds_stop(&s->rounds);
+    job_stop(&s->job);
     for (size_t i = 0; i < CLIENT_RECORDS_UNSENT_MAX / BATCH_RECORDS; i++) {
         if (all_write(s, abuse_calls_shards(s->backend)) != OK) {
             break;

@@ -131,9 +131,8 @@ void abuse_recheck(struct abuse *g, const struct network_address *a)
     pthread_mutex_unlock(&g->lock);
 }
 
-void abuse_recheck_round(void *user)
+void abuse_recheck_round(struct abuse *g)
 {
-    struct abuse *g = user;
     struct network_address due[ABUSE_RECHECKS_MAX];
     pthread_mutex_lock(&g->lock);
     size_t n = g->n_rechecks;
@@ -143,7 +142,7 @@ void abuse_recheck_round(void *user)
     for (size_t i = 0; i < n; i++) {
         lists_prefetch(g, &due[i]);
     }
-    for (size_t i = 0; i < n && !rounds_stopping(&g->rechecker); i++) {
+    for (size_t i = 0; i < n && !job_stopping(&g->rechecker); i++) {
         if (lists_weigh(g, &due[i]) >= g->cfg.refuse_weight) {
             abuse_allowlist_remove(g, &due[i], "DNS lists");
         }

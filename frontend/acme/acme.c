@@ -54,7 +54,7 @@ static enum err await_level(struct acme *a)
                      LOG_U64("cluster_level", backend_level(a->cfg.backend)), LOG_U64("needs", FEATURE_ACME));
             log_ms = acme_mono_ms() + WAITING_AGAIN_MS;
         }
-        TRY(acme_sleep(a, LEVEL_POLL_MS));
+        TRY(fiber_job_sleep(&a->job, LEVEL_POLL_MS));
     }
 }
 
@@ -82,45 +82,21 @@ static void lease_fiber(void *arg)
 
 static enum err acme_run(struct acme *a)
 {
+    TRY(fiber_job_await(&a->job)); /* acme_begin */
     TRY(await_level(a));
-    TRY(fiber_spawn(a->loop, lease_fiber, a));
+    TRY(fiber_spawn(a->job.loop, lease_fiber, a));
     for (;;) {
         acme_round(a);
-        TRY(acme_sleep(a, u64_min(a->cfg.lease_ms / ROUNDS_PER_LEASE, ROUND_MS_MAX)));
+        TRY(fiber_job_sleep(&a->job, u64_min(a->cfg.lease_ms / ROUNDS_PER_LEASE, ROUND_MS_MAX)));
     }
-}
-
-static void log_cannot_run(enum err e)
-{
-    log_error("acme.start", "ACME has no memory for its work, and does nothing", LOG_ERR(e));
 }
 
 static void acme_main(void *arg)
 {
-    struct acme *a = arg;
-    enum err e = acme_run(a);
+    enum err e = acme_run(arg);
     if (e != ERR_SHUTDOWN) {
-        log_cannot_run(e);
+        log_error("acme.start", "ACME has no memory for its work, and does nothing", LOG_ERR(e));
     }
-    while (loop_fibers(a->loop) > 1) {
-        fiber_sleep(10);
-    }
-    loop_stop(a->loop);
-}
-
-static void acme_on_begin(struct loop *l, struct loop_task *t)
-{
-    enum err e = fiber_spawn(l, acme_main, LIST_ENTRY(t, struct acme, begin_task));
-    if (e != OK) {
-        log_cannot_run(e);
-        loop_stop(l);
-    }
-}
-
-static void *acme_thread(void *arg)
-{
-    loop_run(arg);
-    return NULL;
 }
 
 /* --- life --- */
@@ -141,23 +117,16 @@ static void hostname_take(struct acme *a)
 
 static enum err acme_init(struct acme *a, struct buf *why)
 {
-    const struct loop_config loop = {.backend = a->cfg.io, .fibers_max = 2 * ACME_WORKERS};
     TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
     TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));
     TRY(dns_open(&a->cfg.dns, &a->dns, why));
-    TRY(loop_new(&loop, &a->loop));
     hostname_take(a);
     a->ready_ms = acme_mono_ms() + READY_MS_MAX;
     a->lease = lease_make(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_LEASE, a->cfg.lease_ms);
     a->hosts.kind = PB__SETTING_KIND__SETTING_ACME_HOST;
     a->domains.kind = PB__SETTING_KIND__SETTING_ACME_DOMAIN;
     acme_try_metrics_register();
-    if (pthread_create(&a->thread, NULL, acme_thread, a->loop) != 0) {
-        return ERR_LIMIT;
-    }
-    (void)pthread_setname_np(a->thread, "pb-acme"); /* for operators' eyes only */
-    a->running = true;
-    return OK;
+    return fiber_job_start(&a->job, "pb-acme", acme_main, a);
 }
 
 enum err acme_open(const struct acme_config *cfg, struct acme **out, struct buf *why)
@@ -180,18 +149,7 @@ enum err acme_open(const struct acme_config *cfg, struct acme **out, struct buf 
 
 void acme_begin(struct acme *a)
 {
-    a->begin_task.fn = acme_on_begin;
-    loop_post(a->loop, &a->begin_task);
-}
-
-static void thread_end(struct acme *a)
-{
-    __atomic_store_n(&a->stopped, true, __ATOMIC_RELEASE);
-    dns_stop(a->dns);
-    if (a->begin_task.fn == NULL) {
-        loop_stop(a->loop);
-    }
-    (void)pthread_join(a->thread, NULL);
+    fiber_job_wake(&a->job);
 }
 
 void acme_close(struct acme *a)
@@ -199,13 +157,12 @@ void acme_close(struct acme *a)
     if (a == NULL) {
         return;
     }
-    if (a->running) {
-        thread_end(a);
+    fiber_job_cancel(&a->job);
+    if (a->dns != NULL) {
+        dns_stop(a->dns);
     }
+    fiber_job_stop(&a->job);
     dns_close(a->dns);
-    if (a->loop != NULL) {
-        loop_free(a->loop);
-    }
     tls_client_free(a->tls_client);
     acme_mirror_fini(&a->hosts);
     acme_mirror_fini(&a->domains);

@@ -54,12 +54,12 @@ enum err acme_challenge_open(struct acme *a, const char *token, const char *answ
     challenge.answer = (char *)(uintptr_t)answer;
     challenge.expires_s = acme_wall_s(a) + OPEN_S;
     TRY(challenges_change(a, token, &challenge));
-    return acme_sleep(a, 2 * ACME_CHALLENGES_CACHE_MS);
+    return fiber_job_sleep(&a->job, 2 * ACME_CHALLENGES_CACHE_MS);
 }
 
 void acme_challenge_close(struct acme *a, const char *token)
 {
-    if (!acme_stopped(a)) {
+    if (!fiber_job_stopping(&a->job)) {
         acme_log_storage_error(a, "close a challenge", challenges_change(a, token, NULL));
     }
 }

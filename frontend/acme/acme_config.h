@@ -4,7 +4,6 @@
 
 #include "frontend/dns/dns.h"
 #include "frontend/net/conn.h"
-#include "frontend/net/loop.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -26,7 +25,6 @@ struct acme_config {
     uint64_t lease_ms;
 
     struct backend *backend;
-    enum io_backend io;
     struct tls_context *tls;     /* gets the certificates */
     void (*changed)(void *user); /* after it has got or lost some; on ACME's thread */
     void *user;

@@ -44,7 +44,7 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
                              .content_type = "application/jose+json",
                              .content = jose,
                              .timeout_ms = AUTHORITY_MS,
-                             .stopped = &a->stopped};
+                             .stopped = &a->job.job.stopping};
     TRY(authority_find(a, &r, why));
     return http_fetch(&r, response, why);
 }
@@ -85,7 +85,7 @@ enum err acme_http_name(struct acme *a, const char *name, const char *path, stru
                              .port = a->cfg.port,
                              .path = slice_str(path),
                              .timeout_ms = NAME_MS,
-                             .stopped = &a->stopped};
+                             .stopped = &a->job.job.stopping};
     TRY(name_find(a, &r, why));
     return http_fetch(&r, response, why);
 }

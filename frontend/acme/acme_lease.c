@@ -7,7 +7,7 @@ METRIC_GAUGE(metric_leader, "pillarbox_acme_leader", "1 on the frontend that ord
 
 bool acme_holds_lease(const struct acme *a)
 {
-    return lease_held(&a->lease) && !acme_stopped(a);
+    return lease_held(&a->lease) && !fiber_job_stopping(&a->job);
 }
 
 void acme_lease_run(struct acme *a)
@@ -20,6 +20,6 @@ void acme_lease_run(struct acme *a)
         }
         led = acme_holds_lease(a);
         metric_set(&metric_leader, led);
-    } while (acme_sleep(a, lease_renew_ms(&a->lease)) == OK);
+    } while (fiber_job_sleep(&a->job, lease_renew_ms(&a->lease)) == OK);
     lease_give_up(&a->lease);
 }

@@ -120,7 +120,7 @@ typedef enum err (*setting_visit)(struct acme *a, struct acme_mirror *m, const P
 static enum err visit_changes(struct acme *a, struct acme_mirror *m, Pb__SettingChanges *which, setting_visit visit,
                               uint32_t *out_count)
 {
-    while (!acme_stopped(a)) {
+    while (!fiber_job_stopping(&a->job)) {
         const Pb__ReadSettingsResult *page;
         SCOPED_ARENA(arena, ACME_ARENA_BYTES);
         TRY(acme_store_changes(a->cfg.backend, m->kind, which, &arena, &page));

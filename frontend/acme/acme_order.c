@@ -29,7 +29,7 @@ static enum err poll_while(struct acme_client *c, const char *url, const char *s
         if (acme_mono_ms() + wait_ms > deadline_ms) {
             return EXPLAIN(c->why, ERR_TIMEOUT, "the order stays %s for too long", status);
         }
-        TRY(acme_sleep(c->acme, wait_ms));
+        TRY(fiber_job_sleep(&c->acme->job, wait_ms));
         TRY(acme_client_post(c, url, ""));
         pause_ms = u64_min(2 * pause_ms, POLL_MS_MAX);
     } while (status_is(c, status));

@@ -151,7 +151,7 @@ static enum err mirror_query(struct inquiry *q, struct acme_mirror *m)
 {
     char names[BATCH_MAX][ACME_NAME_BYTES];
     size_t n = rows_due(q->acme, m, names, BATCH_MAX);
-    for (size_t i = 0; i < n && acme_holds_lease(q->acme) && !acme_stopped(q->acme); i++) {
+    for (size_t i = 0; i < n && acme_holds_lease(q->acme) && !fiber_job_stopping(&q->acme->job); i++) {
         TRY(setting_query(q, m, names[i]));
     }
     return OK;
@@ -194,7 +194,7 @@ static void inquiry_main(void *arg)
     acme_client_init(&q.client, a, slice_make(NULL, 0), &q.why);
     enum err e = inquiry_run(&q);
     a->renewal.failures = e == OK ? 0 : a->renewal.failures + 1;
-    if (e != OK && !acme_stopped(a)) {
+    if (e != OK && !fiber_job_stopping(&a->job)) {
         int64_t pause_s = acme_pause_s(a->plan.retry_s, a->renewal.failures, FAILED_PAUSE_S);
         q.again_s = INT64_MAX;
         query_again_in(&q, q.client.retry_after_s > pause_s ? q.client.retry_after_s : pause_s);
@@ -212,7 +212,7 @@ enum err acme_renewal_start(struct acme *a)
         rows_due(a, &a->hosts, name, 1) + rows_due(a, &a->domains, name, 1) == 0) {
         return OK;
     }
-    TRY(fiber_spawn(a->loop, inquiry_main, a));
+    TRY(fiber_spawn(a->job.loop, inquiry_main, a));
     a->renewal.busy = true; /* it runs when this fiber blocks */
     return OK;
 }

@@ -10,6 +10,7 @@
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
 #include "frontend/backend/lease.h"
+#include "frontend/net/fiber_job.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -57,11 +58,7 @@ struct acme {
     struct acme_plan plan;
     struct dns *dns;
     struct tls_client *tls_client;
-    struct loop *loop;
-    pthread_t thread;
-    struct loop_task begin_task;
-    bool running;                   /* the thread; of the thread that opens and closes */
-    bool stopped;                   /* atomic */
+    struct fiber_job job;
     uint64_t ready_ms;              /* atomic: from when on acme_ready says yes */
     struct lookup_cache challenges; /* for the listener's threads */
 
@@ -88,12 +85,9 @@ struct acme {
     } self_check; /* a challenge of our own, with which we check that a name points to this cluster */
 };
 
-bool acme_stopped(const struct acme *a);
 uint64_t acme_mono_ms(void);
 /* The cluster's time, on which all frontends agree within a second. */
 int64_t acme_wall_s(const struct acme *a);
-/* Blocks the fiber. ERR_SHUTDOWN: ACME stops. */
-MUST_CHECK enum err acme_sleep(const struct acme *a, uint64_t ms);
 /* Logs that the directory has failed, at most once a minute. OK and races with other frontends are not logged. */
 void acme_log_storage_error(struct acme *a, const char *what, enum err e);
 

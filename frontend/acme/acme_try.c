@@ -127,7 +127,7 @@ static enum err end_issued(struct attempt *t)
 {
     enum err e = entry_store(t);
     for (int i = 0; i < STORE_TRIES && (e == ERR_TIMEOUT || e == ERR_UNAVAILABLE || e == ERR_OVERLOAD); i++) {
-        TRY(acme_sleep(t->acme, STORE_PAUSE_MS));
+        TRY(fiber_job_sleep(&t->acme->job, STORE_PAUSE_MS));
         e = entry_store(t);
     }
     TRY(e);
@@ -193,7 +193,7 @@ static enum err order_run(struct attempt *t)
     SCOPED(acme_client_fini) struct acme_client client;
     acme_client_init(&client, a, buf_slice(&t->account_key), &t->why);
     enum err e = certificate_get(t, &client);
-    if (e != OK && acme_stopped(a)) {
+    if (e != OK && fiber_job_stopping(&a->job)) {
         return ERR_SHUTDOWN;
     }
     if (e != OK) {
@@ -208,7 +208,7 @@ static enum err order_when_allowed(struct attempt *t)
 {
     struct acme *a = t->acme;
     while (a->orders >= (a->urls.account[0] == '\0' ? 1 : ORDERS_MAX)) {
-        TRY(acme_sleep(a, SLOT_POLL_MS));
+        TRY(fiber_job_sleep(&a->job, SLOT_POLL_MS));
     }
     if (!acme_holds_lease(a)) {
         return ERR_NOT_LEADER;

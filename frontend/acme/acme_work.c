@@ -87,7 +87,7 @@ static enum err worker_start(struct acme *a, Pb__SettingKind kind, const char *n
     }
     *w = (struct acme_worker){.acme = a, .kind = kind};
     (void)snprintf(w->name, sizeof(w->name), "%s", name);
-    TRY(fiber_spawn(a->loop, worker_main, w));
+    TRY(fiber_spawn(a->job.loop, worker_main, w));
     w->busy = true; /* it runs when this fiber blocks */
     return OK;
 }

@@ -54,7 +54,7 @@ static void job_done(struct loop *l, struct loop_task *t)
     fiber_wake(j->fiber);
 }
 
-static void job_run(void *owner, void *memory, void *work)
+static void hash_job_run(void *owner, void *memory, void *work)
 {
     struct auth_job *j = work;
     (void)owner;
@@ -68,7 +68,7 @@ static void job_run(void *owner, void *memory, void *work)
     loop_post(j->loop, &j->task);
 }
 
-static void *job_take(void *owner)
+static void *hash_job_take(void *owner)
 {
     struct auth_pool *p = owner;
     struct list *n = list_pop_front(&p->jobs);
@@ -101,8 +101,12 @@ enum err auth_pool_open(const struct auth_pool_config *cfg, struct auth_pool **o
     }
     list_init(&p->jobs);
     p->cfg = *cfg;
-    const struct pool_config pc = {
-        .threads = threads_wanted(cfg->threads), .niceness = NICENESS, .owner = p, .take = job_take, .run = job_run};
+    const struct pool_config pc = {.name = "pb-passwords",
+                                   .threads = threads_wanted(cfg->threads),
+                                   .niceness = NICENESS,
+                                   .owner = p,
+                                   .take = hash_job_take,
+                                   .run = hash_job_run};
     enum err e = pool_open(&pc, &p->threads);
     if (e != OK) {
         mem_free(p);

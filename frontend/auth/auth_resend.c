@@ -1,11 +1,10 @@
 /* A new leader of a shard is told what this frontend has verified, in batches, once for each leadership. */
-#include <pthread.h>
 #include <stdlib.h>
 
 #include "frontend/auth/auth_share.h"
 #include "frontend/backend/backend_internal.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
@@ -23,24 +22,13 @@ struct auth_resend {
     } * terms;         /* of each shard that there can be */
     uint32_t shards;
     struct arena arena;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
 };
 
 struct places {
     struct verified_place *list;
     size_t n;
 };
-
-static bool resend_stopping(struct auth_resend *t)
-{
-    pthread_mutex_lock(&t->lock);
-    bool stop = t->stop;
-    pthread_mutex_unlock(&t->lock);
-    return stop;
-}
 
 static bool resend_due(const struct auth_resend *t, struct shard_id shard)
 {
@@ -118,7 +106,7 @@ static enum err batch_send(struct auth_resend *t, const struct verified_place *l
 static enum err shard_send(struct auth_resend *t, const struct verified_place *list, size_t n)
 {
     for (size_t i = 0; i < n; i += BATCH) {
-        if (resend_stopping(t)) {
+        if (job_stopping(&t->job)) {
             return ERR_SHUTDOWN;
         }
         enum err e = batch_send(t, list + i, size_min(n - i, BATCH));
@@ -166,18 +154,12 @@ static void resend_check(struct auth_resend *t)
     mem_free(p.list);
 }
 
-static void *resend_main(void *arg)
+static void resend_main(void *arg)
 {
     struct auth_resend *t = arg;
-    pthread_mutex_lock(&t->lock);
-    while (!t->stop) {
-        cond_wait_ms(&t->wake, &t->lock, TICK_MS);
-        pthread_mutex_unlock(&t->lock);
+    while (job_sleep(&t->job, TICK_MS) == OK) {
         resend_check(t);
-        pthread_mutex_lock(&t->lock);
     }
-    pthread_mutex_unlock(&t->lock);
-    return NULL;
 }
 
 enum err auth_resend_open(struct backend *b, struct verified_table *own, struct auth_resend **out)
@@ -189,13 +171,9 @@ enum err auth_resend_open(struct backend *b, struct verified_table *own, struct 
     t->backend = b;
     t->own = own;
     arena_init(&t->arena, ARENA_BYTES);
-    pthread_mutex_init(&t->lock, NULL);
-    pthread_cond_init(&t->wake, NULL);
     t->terms = mem_sparse(SHARDS_MAX + 1, sizeof(*t->terms));
-    if (t->terms == NULL || pthread_create(&t->thread, NULL, resend_main, t) != 0) {
+    if (t->terms == NULL || job_start(&t->job, "pb-logins", resend_main, t) != OK) {
         mem_sparse_free(t->terms);
-        pthread_cond_destroy(&t->wake);
-        pthread_mutex_destroy(&t->lock);
         mem_free(t);
         return ERR_NOMEM;
     }
@@ -208,13 +186,7 @@ void auth_resend_close(struct auth_resend *t)
     if (t == NULL) {
         return;
     }
-    pthread_mutex_lock(&t->lock);
-    t->stop = true;
-    pthread_cond_broadcast(&t->wake);
-    pthread_mutex_unlock(&t->lock);
-    pthread_join(t->thread, NULL);
-    pthread_cond_destroy(&t->wake);
-    pthread_mutex_destroy(&t->lock);
+    job_stop(&t->job);
     arena_fini(&t->arena);
     mem_sparse_free(t->terms);
     mem_free(t);

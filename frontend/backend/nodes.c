@@ -277,8 +277,6 @@ enum err nodes_open(const struct nodes_config *cfg, struct nodes **out, struct b
     }
     m->cfg = *cfg;
     m->poked = true;
-    (void)pthread_mutex_init(&m->lock, NULL);
-    (void)pthread_cond_init(&m->wake, NULL);
     enum err e = nodes_init(m, why);
     if (e != OK) {
         nodes_close(m);
@@ -290,14 +288,12 @@ enum err nodes_open(const struct nodes_config *cfg, struct nodes **out, struct b
 
 void nodes_close(struct nodes *m)
 {
-    nodes_refresh_stop(m);
+    job_stop(&m->job);
     for (unsigned i = 0; i < m->n_slots; i++) {
         if (node_state(&m->nodes[i]) != NODE_FREE) {
             node_close(&m->nodes[i]);
         }
     }
-    (void)pthread_cond_destroy(&m->wake);
-    (void)pthread_mutex_destroy(&m->lock);
     tables_fetch_fini(&m->fetch);
     tables_fini(&m->tables);
     mem_sparse_free(m->routes);

@@ -8,6 +8,7 @@
 
 #include "frontend/backend/nodes.h"
 #include "proto/base/arena.h"
+#include "proto/base/job.h"
 #include "proto/rpc/address.h"
 #include "proto/rpc/tables.h"
 #include "proto/schema/read.pb-c.h"
@@ -115,12 +116,8 @@ struct nodes {
     uint64_t open_told_ms; /* when a failure to open a node was logged last; 0: never */
     uint64_t polled_ms;
     uint64_t retried_ms;
-    pthread_t thread;
-    bool thread_started;
-    bool poked; /* atomic; signalled under the lock */
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
+    bool poked; /* atomic */
 };
 
 /* --- nodes.c: refresh thread, or before it runs --- */
@@ -176,7 +173,6 @@ void nodes_ip_rotate(struct node *n);
 
 /* --- nodes_refresh.c --- */
 MUST_CHECK enum err nodes_refresh_start(struct nodes *m);
-void nodes_refresh_stop(struct nodes *m);
 
 #ifdef __cplusplus
 }

@@ -6,7 +6,6 @@
  * and when a call's answer is late. An older node has only the whole map, and is asked for it every second. */
 #include "frontend/backend/nodes_internal.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
@@ -29,10 +28,9 @@ METRIC_COUNTER(metric_circuits, "pillarbox_circuit_opens_total",
 static void probe_done(struct rpc_call *c)
 {
     struct node *n = c->user;
-    (void)pthread_mutex_lock(&n->map->lock);
+    struct nodes *m = n->map;
     __atomic_store_n(&n->probed, true, __ATOMIC_RELEASE);
-    (void)pthread_cond_signal(&n->map->wake);
-    (void)pthread_mutex_unlock(&n->map->lock);
+    job_wake(&m->job);
 }
 
 static void probe_end(struct node *n)
@@ -316,50 +314,15 @@ static uint64_t refresh_turn(struct nodes *m, struct arena *arena)
     return refresh_pause(m, now);
 }
 
-static bool probes_answered(const struct nodes *m)
-{
-    for (unsigned i = 0; i < m->n_slots; i++) {
-        if (probe_answered(&m->nodes[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void *refresh_main(void *arg)
+static void refresh_main(void *arg)
 {
     struct nodes *m = arg;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    (void)pthread_mutex_lock(&m->lock);
-    while (!m->stop) {
-        (void)pthread_mutex_unlock(&m->lock);
-        uint64_t pause = refresh_turn(m, &arena);
-        (void)pthread_mutex_lock(&m->lock);
-        bool poked = __atomic_load_n(&m->poked, __ATOMIC_ACQUIRE);
-        if (!m->stop && !probes_answered(m) && (!poked || pause <= POKE_MS)) {
-            cond_wait_ms(&m->wake, &m->lock, pause); /* a poke ends it, too */
-        }
+    while (job_sleep(&m->job, refresh_turn(m, &arena)) == OK) {
     }
-    (void)pthread_mutex_unlock(&m->lock);
-    return NULL;
 }
 
 enum err nodes_refresh_start(struct nodes *m)
 {
-    if (pthread_create(&m->thread, NULL, refresh_main, m) != 0) {
-        return ERR_NOMEM;
-    }
-    m->thread_started = true;
-    return OK;
-}
-
-void nodes_refresh_stop(struct nodes *m)
-{
-    (void)pthread_mutex_lock(&m->lock);
-    m->stop = true;
-    (void)pthread_cond_signal(&m->wake);
-    (void)pthread_mutex_unlock(&m->lock);
-    if (m->thread_started) {
-        (void)pthread_join(m->thread, NULL);
-    }
+    return job_start(&m->job, "pb-map", refresh_main, m);
 }

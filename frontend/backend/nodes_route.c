@@ -340,10 +340,7 @@ bool nodes_ready(const struct nodes *m)
 
 void nodes_poke(struct nodes *m)
 {
-    if (__atomic_exchange_n(&m->poked, true, __ATOMIC_ACQ_REL)) {
-        return;
+    if (!__atomic_exchange_n(&m->poked, true, __ATOMIC_ACQ_REL)) {
+        job_wake(&m->job);
     }
-    (void)pthread_mutex_lock(&m->lock);
-    (void)pthread_cond_signal(&m->wake);
-    (void)pthread_mutex_unlock(&m->lock);
 }

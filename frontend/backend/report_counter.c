@@ -1,10 +1,10 @@
 #include "frontend/backend/report_counter.h"
 
 #include "frontend/backend/backend_internal.h"
-#include "frontend/net/chore.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/hmap.h"
+#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -30,7 +30,7 @@ struct report_counter {
     struct report_counter_config cfg;
     pthread_mutex_t lock; /* of sums */
     struct sums sums;
-    struct chore chore;
+    struct job job;
 };
 
 /* --- sums in memory --- */
@@ -156,7 +156,7 @@ static void report_counter_run(void *arg)
     struct report_counter *t = arg;
     const struct report_counter_config *cfg = &t->cfg;
     uint64_t stored_ms = clock_mono_ms(clock_system());
-    while (chore_sleep(&t->chore, u64_min(cfg->every_ms, LOOK_EVERY_MS)) == OK) {
+    while (job_sleep(&t->job, u64_min(cfg->every_ms, LOOK_EVERY_MS)) == OK) {
         uint64_t now_ms = clock_mono_ms(clock_system());
         bool due = now_ms - stored_ms >= cfg->every_ms || is_half_full(t);
         if (due && backend_ready(cfg->backend) && backend_has(cfg->backend, feature_of_method(cfg->method))) {
@@ -177,7 +177,7 @@ enum err report_counter_open(const struct report_counter_config *cfg, struct rep
     pthread_mutex_init(&t->lock, NULL);
     sums_init(&t->sums, cfg->bytes_max);
     metric_register(cfg->dropped);
-    enum err e = chore_start(&t->chore, "pb-tally", report_counter_run, t);
+    enum err e = job_start(&t->job, "pb-report-sums", report_counter_run, t);
     if (e != OK) {
         report_counter_close(t);
         return e;
@@ -189,7 +189,7 @@ enum err report_counter_open(const struct report_counter_config *cfg, struct rep
 void report_counter_close(struct report_counter *t)
 {
     if (t != NULL) {
-        chore_stop(&t->chore);
+        job_stop(&t->job);
         sums_fini(&t->sums);
         pthread_mutex_destroy(&t->lock);
         mem_free(t);

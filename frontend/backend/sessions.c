@@ -14,7 +14,6 @@
 #include "frontend/backend/sessions_internal.h"
 #include "frontend/net/conn.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/rng.h"
@@ -39,7 +38,6 @@ enum err session_registry_open(struct backend *b, struct session_registry **out)
     r->backend = b;
     r->id = rng_u64(rng_system());
     (void)pthread_mutex_init(&r->lock, NULL);
-    (void)pthread_cond_init(&r->wake, NULL);
     list_init(&r->fresh);
     hmap_init(&r->shards);
     *out = r;
@@ -77,7 +75,6 @@ void session_registry_close(struct session_registry *r)
     }
     hmap_fini(&r->shards);
     sessions_free(&r->fresh);
-    (void)pthread_cond_destroy(&r->wake);
     (void)pthread_mutex_destroy(&r->lock);
     mem_free(r);
 }
@@ -197,11 +194,6 @@ static size_t shard_sweep(struct shard_sessions *shard)
 
 /* --- the reporter --- */
 
-bool sessions_stopping(const struct session_registry *r)
-{
-    return __atomic_load_n(&r->stop, __ATOMIC_RELAXED);
-}
-
 /* With the lock held: takes what has come. Without memory a session waits for the next round. */
 static void fresh_take(struct session_registry *r)
 {
@@ -233,7 +225,7 @@ static void registry_update(struct session_registry *r)
     registry_sweep(r);
     sessions_send_changes(r);
     struct hmap_iter it = hmap_iter_make(&r->shards);
-    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && !sessions_stopping(r); h = hmap_iter_next(&it)) {
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && !job_stopping(&r->job); h = hmap_iter_next(&it)) {
         struct shard_sessions *shard = HMAP_ENTRY(h, struct shard_sessions, node);
         bool empty = list_empty(&shard->told) && list_empty(&shard->unsent);
         if (shard->doubtful) {
@@ -245,39 +237,23 @@ static void registry_update(struct session_registry *r)
     }
 }
 
-static void *reporter_main(void *arg)
+static void reporter_main(void *arg)
 {
     struct session_registry *r = arg;
-    (void)pthread_mutex_lock(&r->lock);
-    while (!sessions_stopping(r)) {
+    do {
+        (void)pthread_mutex_lock(&r->lock);
         fresh_take(r);
         (void)pthread_mutex_unlock(&r->lock);
         registry_update(r);
-        (void)pthread_mutex_lock(&r->lock);
-        if (!sessions_stopping(r)) {
-            cond_wait_ms(&r->wake, &r->lock, UPDATE_MS);
-        }
-    }
-    (void)pthread_mutex_unlock(&r->lock);
-    return NULL;
+    } while (job_sleep(&r->job, UPDATE_MS) == OK);
 }
 
 enum err session_registry_start(struct session_registry *r)
 {
-    r->reporter_started = pthread_create(&r->reporter, NULL, reporter_main, r) == 0;
-    if (!r->reporter_started) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return job_start(&r->job, "pb-sessions", reporter_main, r);
 }
 
 void session_registry_stop(struct session_registry *r)
 {
-    (void)pthread_mutex_lock(&r->lock);
-    __atomic_store_n(&r->stop, true, __ATOMIC_RELAXED);
-    (void)pthread_cond_signal(&r->wake);
-    (void)pthread_mutex_unlock(&r->lock);
-    if (r->reporter_started) {
-        (void)pthread_join(r->reporter, NULL);
-    }
+    job_stop(&r->job);
 }

@@ -211,7 +211,7 @@ static void shards_send(struct session_registry *r, struct shard_sessions **shar
         updates[n_updates - 1].n++;
         shards[i]->doubtful = false;
     }
-    while (updates_run(r, updates, n_updates) && !sessions_stopping(r)) {
+    while (updates_run(r, updates, n_updates) && !job_stopping(&r->job)) {
     }
     mem_free(updates);
 }

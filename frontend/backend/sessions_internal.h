@@ -7,6 +7,7 @@
 
 #include "frontend/backend/backend_internal.h"
 #include "proto/base/hmap.h"
+#include "proto/base/job.h"
 #include "proto/base/list.h"
 
 #ifdef __cplusplus
@@ -48,18 +49,14 @@ struct session_registry {
     struct backend *backend;
     uint64_t id;    /* of this process, for storage */
     char name[300]; /* for operators */
-    pthread_t reporter;
-    bool reporter_started;
+    struct job job;
     struct hmap shards;
     uint64_t updates;     /* calls with changes so far */
-    pthread_mutex_t lock; /* of the next three */
-    pthread_cond_t wake;
-    bool stop;         /* also read without it */
-    struct list fresh; /* sessions that are in no shard's lists yet */
+    pthread_mutex_t lock; /* of `fresh` */
+    struct list fresh;    /* sessions that are in no shard's lists yet */
 };
 
 /* --- sessions.c --- */
-bool sessions_stopping(const struct session_registry *r);
 /* NULL: it has no sessions. */
 struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard);
 /* The leader's list does not count any more: all sessions are untold. */

@@ -125,6 +125,7 @@ void watch_account_moved(struct watch_registry *r, struct account_id a, struct s
     pthread_mutex_lock(&r->lock);
     watch_missed_shard(r, to);
     pthread_mutex_unlock(&r->lock);
+    job_wake(&r->job);
 }
 
 /* --- what the nodes say --- */
@@ -133,7 +134,6 @@ void watch_missed_shard(struct watch_registry *r, struct shard_id shard)
 {
     bits_set(&r->missed, shard);
     r->missed_any = true;
-    pthread_cond_signal(&r->wake);
 }
 
 static void heartbeat(struct watch_registry *r, struct source *s, const struct rpc_hint *h)
@@ -144,7 +144,7 @@ static void heartbeat(struct watch_registry *r, struct source *s, const struct r
     if (s->epoch != h->epoch || s->counted != h->seq) {
         s->leads_more = s->leads_more || (s->epoch != h->epoch && s->epoch != 0);
         s->gap = true;
-        pthread_cond_signal(&r->wake);
+        job_wake(&r->job);
     }
     s->epoch = h->epoch;
     s->counted = h->seq;
@@ -174,7 +174,7 @@ static void on_link(void *user, unsigned slot, bool up)
     (void)up; /* either way hints may have been missed */
     pthread_mutex_lock(&r->lock);
     r->sources[slot].gap = true;
-    pthread_cond_signal(&r->wake);
+    job_wake(&r->job);
     pthread_mutex_unlock(&r->lock);
 }
 
@@ -193,6 +193,7 @@ static void on_leader(void *user, struct shard_id shard)
     pthread_mutex_lock(&r->lock);
     watch_missed_shard(r, shard);
     pthread_mutex_unlock(&r->lock);
+    job_wake(&r->job);
 }
 
 const struct nodes_ops watch_ops = {
@@ -208,7 +209,6 @@ enum err watch_registry_open(struct backend *b, struct watch_registry **out)
     }
     r->backend = b;
     pthread_mutex_init(&r->lock, NULL);
-    pthread_cond_init(&r->wake, NULL);
     for (size_t i = 0; i < WATCH_STRIPES; i++) {
         pthread_mutex_init(&r->stripes[i].lock, NULL);
         hmap_init(&r->stripes[i].map);
@@ -219,22 +219,12 @@ enum err watch_registry_open(struct backend *b, struct watch_registry **out)
 
 enum err watch_registry_start(struct watch_registry *r)
 {
-    r->checker_started = pthread_create(&r->checker, NULL, watch_check_main, r) == 0;
-    if (!r->checker_started) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return job_start(&r->job, "pb-hints", watch_check_main, r);
 }
 
 void watch_registry_stop(struct watch_registry *r)
 {
-    pthread_mutex_lock(&r->lock);
-    r->stop = true;
-    pthread_cond_signal(&r->wake);
-    pthread_mutex_unlock(&r->lock);
-    if (r->checker_started) {
-        pthread_join(r->checker, NULL);
-    }
+    job_stop(&r->job);
 }
 
 void watch_registry_close(struct watch_registry *r)
@@ -243,7 +233,6 @@ void watch_registry_close(struct watch_registry *r)
         hmap_fini(&r->stripes[i].map);
         pthread_mutex_destroy(&r->stripes[i].lock);
     }
-    pthread_cond_destroy(&r->wake);
     pthread_mutex_destroy(&r->lock);
     mem_free(r);
 }
@@ -335,6 +324,7 @@ void backend_watch_again(struct backend_watch *w)
     pthread_mutex_lock(&r->lock);
     watch_missed_shard(r, shard);
     pthread_mutex_unlock(&r->lock);
+    job_wake(&r->job);
 }
 
 void backend_watch_remove(struct backend_watch *w)

@@ -4,8 +4,6 @@
 #include "frontend/backend/watch_internal.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
-#include "proto/base/cond.h"
-#include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 
@@ -157,33 +155,40 @@ static void sources_check(struct watch_registry *r, uint64_t now)
     }
 }
 
-void *watch_check_main(void *arg)
+/* Takes the shards that have to be checked. False: there are none. */
+static bool missed_take(struct watch_registry *r, struct shard_bits *out)
 {
-    struct watch_registry *r = arg;
-    struct check *c = mem_zalloc(sizeof(*c));
-    SCOPED_ARENA(arena, ARENA_BYTES);
     pthread_mutex_lock(&r->lock);
-    while (!r->stop && c != NULL) {
-        sources_check(r, clock_mono_ms(clock_system()));
-        if (!r->missed_any) {
-            cond_wait_ms(&r->wake, &r->lock, TICK_MS);
-            continue;
-        }
-        c->shards = r->missed;
+    sources_check(r, clock_mono_ms(clock_system()));
+    const bool any = r->missed_any;
+    if (any) {
+        *out = r->missed;
         memset(&r->missed, 0, sizeof(r->missed));
         r->missed_any = false;
-        pthread_mutex_unlock(&r->lock);
-        check_all(r, c, &arena);
-        pthread_mutex_lock(&r->lock);
-        if (c->failed_any && !r->stop) {
-            for (size_t i = 0; i < SHARD_BITS / 64; i++) {
-                r->missed.bits[i] |= c->failed.bits[i];
-            }
-            r->missed_any = true;
-            cond_wait_ms(&r->wake, &r->lock, TICK_MS);
-        }
     }
     pthread_mutex_unlock(&r->lock);
-    mem_free(c);
-    return NULL;
+    return any;
+}
+
+static void missed_return(struct watch_registry *r, const struct check *c)
+{
+    pthread_mutex_lock(&r->lock);
+    for (size_t i = 0; i < SHARD_BITS / 64; i++) {
+        r->missed.bits[i] |= c->failed.bits[i];
+    }
+    r->missed_any = r->missed_any || c->failed_any;
+    pthread_mutex_unlock(&r->lock);
+}
+
+void watch_check_main(void *arg)
+{
+    struct watch_registry *r = arg;
+    struct check c;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    do {
+        if (missed_take(r, &c.shards)) {
+            check_all(r, &c, &arena);
+            missed_return(r, &c);
+        }
+    } while (job_sleep(&r->job, TICK_MS) == OK);
 }

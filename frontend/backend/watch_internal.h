@@ -6,6 +6,7 @@
 
 #include "frontend/backend/backend_internal.h"
 #include "proto/base/hmap.h"
+#include "proto/base/job.h"
 #include "proto/base/list.h"
 
 #ifdef __cplusplus
@@ -62,11 +63,8 @@ struct shard_bits {
 struct watch_registry {
     struct backend *backend;
     struct stripe stripes[WATCH_STRIPES];
-    pthread_t checker;
-    bool checker_started;
-    pthread_mutex_t lock; /* below */
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
+    pthread_mutex_t lock;     /* below */
     struct shard_bits missed; /* something was lost there: check */
     bool missed_any;
     unsigned n_sources; /* ever used */
@@ -92,8 +90,8 @@ void watch_account_moved(struct watch_registry *r, struct account_id a, struct s
 /* With the lock held. */
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
 
-/* The checker's thread; arg: the registry. Runs until stop. */
-void *watch_check_main(void *arg);
+/* The job that checks; arg: the registry. */
+void watch_check_main(void *arg);
 
 #ifdef __cplusplus
 }

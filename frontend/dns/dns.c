@@ -5,6 +5,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 #include "proto/message/domain_name.h"
 
 #define CACHE_BYTES_MAX (16 * 1024 * 1024)
@@ -61,7 +62,7 @@ static void *dns_thread(void *arg)
 static enum err thread_start(struct dns *d, const struct dns_config *cfg, struct buf *why)
 {
     TRY(dns_channel_open(cfg, &d->channel, why));
-    if (pthread_create(&d->thread, NULL, dns_thread, d) != 0) {
+    if (thread_create("pb-dns", dns_thread, d, &d->thread) != OK) {
         dns_channel_close(d->channel);
         return ERR_NOMEM;
     }

@@ -8,7 +8,7 @@
 #include "frontend/filter/rspamd.h"
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
-#include "frontend/net/fiber.h"
+#include "frontend/net/fiber_job.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
@@ -41,18 +41,12 @@ struct rspamd_learn {
     struct filter_server controller;
     struct buf password;
     struct dns *dns;
-    struct loop *loop;
-    pthread_t thread;
-    bool running;
-    struct loop_task wake_task, stop_task;
+    struct fiber_job job;
 
-    pthread_mutex_t lock; /* of these two */
+    pthread_mutex_t lock; /* of the queue */
     struct learn_queue learn_queue;
-    bool awake; /* wake_task is posted, or the fiber runs */
 
-    /* These belong to the thread. */
-    bool working; /* the fiber runs */
-    bool stopped;
+    /* These belong to the job. */
     struct dial *dial;
     uint64_t logged_ms;
 };
@@ -125,32 +119,25 @@ static enum err post_message(struct rspamd_learn *t, struct reading *r, struct h
 
 static void log_failure(struct rspamd_learn *t, const struct reading *r, enum err e, struct slice why)
 {
-    if (!t->stopped && loop_mono_ms(t->loop) >= t->logged_ms) {
-        t->logged_ms = loop_mono_ms(t->loop) + LOG_EVERY_MS;
+    if (!fiber_job_stopping(&t->job) && loop_mono_ms(t->job.loop) >= t->logged_ms) {
+        t->logged_ms = loop_mono_ms(t->job.loop) + LOG_EVERY_MS;
         log_warn("rspamd.learn", "Rspamd cannot be taught", LOG_STR("server", t->controller.name),
                  LOG_STR("user", r->account.name), LOG_SLICE("why", why), LOG_ERR(e));
-    }
-}
-
-static void pause_for(const struct rspamd_learn *t, uint64_t ms)
-{
-    for (uint64_t slept_ms = 0; slept_ms < ms && !t->stopped; slept_ms += PAUSE_MS) {
-        fiber_sleep(PAUSE_MS);
     }
 }
 
 /* Learn jobs wait for a controller that is away. */
 static enum err controller_await(struct rspamd_learn *t, const struct reading *r)
 {
-    while (!t->stopped) {
+    while (!fiber_job_stopping(&t->job)) {
         SCOPED_BUF(why, 1024);
         uint64_t until_ms = clock_mono_ms(clock_system()) + t->cfg.timeout_ms;
         enum err e = filter_server_connect(&t->controller, t->dns, until_ms, &t->dial, &why);
-        if (e == OK && !t->stopped) {
+        if (e == OK && !fiber_job_stopping(&t->job)) {
             return OK;
         }
         log_failure(t, r, e, buf_slice(&why));
-        pause_for(t, RETRY_MS);
+        TRY(fiber_job_sleep(&t->job, RETRY_MS));
     }
     return ERR_SHUTDOWN;
 }
@@ -188,52 +175,33 @@ static bool learn_job_next(struct rspamd_learn *t, struct reading *r)
 {
     (void)pthread_mutex_lock(&t->lock);
     bool found = learn_queue_take(&t->learn_queue, &r->account, &r->learn_job);
-    t->awake = found;
     (void)pthread_mutex_unlock(&t->lock);
     return found;
 }
 
-static void rspamd_learn_work(void *arg)
+static enum err queue_drain(struct rspamd_learn *t)
+{
+    SCOPED(reading_fini) struct reading r = {.backend = t->cfg.backend};
+    TRY(fiber_job_await(&t->job));
+    while (learn_job_next(t, &r)) {
+        learn_job_run(t, &r);
+        TRY(fiber_job_sleep(&t->job, PAUSE_MS));
+    }
+    return OK;
+}
+
+static void rspamd_learn_run(void *arg)
+{
+    while (queue_drain(arg) == OK) {
+    }
+}
+
+static void on_cancel(void *arg)
 {
     struct rspamd_learn *t = arg;
-    SCOPED(reading_fini) struct reading r = {.backend = t->cfg.backend};
-    t->working = true;
-    while (!t->stopped && learn_job_next(t, &r)) {
-        learn_job_run(t, &r);
-        pause_for(t, PAUSE_MS);
-    }
-    t->working = false;
-    if (t->stopped) {
-        loop_stop(t->loop);
-    }
-}
-
-static void on_wake(struct loop *l, struct loop_task *task)
-{
-    struct rspamd_learn *t = LIST_ENTRY(task, struct rspamd_learn, wake_task);
-    if (fiber_spawn(l, rspamd_learn_work, t) != OK) { /* the next learn job tries again */
-        (void)pthread_mutex_lock(&t->lock);
-        t->awake = false;
-        (void)pthread_mutex_unlock(&t->lock);
-    }
-}
-
-static void on_stop(struct loop *l, struct loop_task *task)
-{
-    struct rspamd_learn *t = LIST_ENTRY(task, struct rspamd_learn, stop_task);
-    t->stopped = true;
     if (t->dial != NULL) {
         dial_cancel(t->dial);
     }
-    if (!t->working) {
-        loop_stop(l);
-    }
-}
-
-static void *rspamd_learn_thread(void *loop)
-{
-    loop_run(loop);
-    return NULL;
 }
 
 void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, struct mailbox_id mailbox,
@@ -242,12 +210,8 @@ void rspamd_learn_add(void *rspamd_learn, const struct account_ref *account, str
     struct rspamd_learn *t = rspamd_learn;
     (void)pthread_mutex_lock(&t->lock);
     metric_add(&learn_jobs_dropped, learn_queue_add(&t->learn_queue, account, mailbox, uids, spam));
-    bool was_awake = t->awake;
-    t->awake = true;
     (void)pthread_mutex_unlock(&t->lock);
-    if (!was_awake) {
-        loop_post(t->loop, &t->wake_task);
-    }
+    fiber_job_wake(&t->job);
 }
 
 /* --- life --- */
@@ -279,22 +243,15 @@ static enum err password_read(struct rspamd_learn *t, struct buf *why)
 
 static enum err rspamd_learn_start(struct rspamd_learn *t, struct buf *why)
 {
-    const struct loop_config loop = {.backend = t->cfg.io, .fibers_max = 4};
     struct metric *const counters[] = {&learn_jobs_spam, &learn_jobs_ham, &learn_jobs_skipped, &learn_jobs_failed,
                                        &learn_jobs_dropped};
     TRY(url_parse(t->cfg.url, &t->arena, &t->controller, why));
     TRY(password_read(t, why));
     TRY(filter_server_dns_open(&t->dns, why));
-    TRY(loop_new(&loop, &t->loop));
     for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++) {
         metric_register(counters[i]);
     }
-    if (pthread_create(&t->thread, NULL, rspamd_learn_thread, t->loop) != 0) {
-        return ERR_LIMIT;
-    }
-    (void)pthread_setname_np(t->thread, "pb-teacher"); /* for operators' eyes only */
-    t->running = true;
-    return OK;
+    return fiber_job_start(&t->job, "pb-rspamd-learn", rspamd_learn_run, t);
 }
 
 enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, struct rspamd_learn **out, struct buf *why)
@@ -307,8 +264,7 @@ enum err rspamd_learn_open(const struct rspamd_learn_config *cfg, struct rspamd_
     if (t == NULL) {
         return ERR_NOMEM;
     }
-    *t = (struct rspamd_learn){
-        .cfg = *cfg, .wake_task.fn = on_wake, .stop_task.fn = on_stop, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *t = (struct rspamd_learn){.cfg = *cfg, .job.on_cancel = on_cancel, .lock = PTHREAD_MUTEX_INITIALIZER};
     arena_init(&t->arena, 16 * HTTP_URL_BYTES);
     buf_init(&t->password, PASSWORD_BYTES_MAX);
     learn_queue_init(&t->learn_queue);
@@ -326,12 +282,11 @@ void rspamd_learn_close(struct rspamd_learn *t)
     if (t == NULL) {
         return;
     }
-    if (t->running) {
-        loop_post(t->loop, &t->stop_task);
+    fiber_job_cancel(&t->job);
+    if (t->dns != NULL) {
         dns_stop(t->dns);
-        (void)pthread_join(t->thread, NULL);
     }
-    loop_free(t->loop);
+    fiber_job_stop(&t->job);
     dns_close(t->dns);
     learn_queue_fini(&t->learn_queue);
     buf_wipe(&t->password);

@@ -5,7 +5,6 @@
 #define FRONTEND_FILTER_RSPAMD_LEARN_H
 
 #include "frontend/backend/backend.h"
-#include "frontend/net/loop.h"
 #include "proto/base/uidset.h"
 
 #ifdef __cplusplus
@@ -19,7 +18,6 @@ struct rspamd_learn_config {
     const char *password_file; /* "": no password is sent */
     uint64_t timeout_ms;       /* for one message */
     struct backend *backend;   /* outlives the struct rspamd_learn */
-    enum io_backend io;
 };
 
 /* Checks how the URL is written. ERR_INVAL with the reason in why. */

@@ -1,8 +1,8 @@
 #include "frontend/limits/counters_share.h"
 
 #include "frontend/limits/abuse_calls.h"
-#include "frontend/net/rounds.h"
 #include "proto/base/clock.h"
+#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -15,7 +15,7 @@ struct counters_share {
     struct backend *backend;
     struct counters *counters;
     uint64_t id; /* of these counts, for storage. A restarted frontend has another, so its earlier counts hold on */
-    struct rounds rounds;
+    struct job job;
     struct count_update due[ABUSE_COUNTS_MAX];
     size_t n_due;
     /* The columns of one request. */
@@ -62,20 +62,27 @@ static bool batch_send(struct counters_share *s, uint32_t shards)
 {
     bool all = true;
     s->n_due = counters_take_due(s->counters, clock_mono_ms(clock_system()), s->due, ABUSE_COUNTS_MAX);
-    for (struct shard_id shard = {1}; shard.v <= shards && (all || !rounds_stopping(&s->rounds)); shard.v++) {
+    for (struct shard_id shard = {1}; shard.v <= shards && (all || !job_stopping(&s->job)); shard.v++) {
         all = shard_send(s, shard, shards) == OK && all;
     }
     return all;
 }
 
-static void share_round(void *user)
+static void share_round(struct counters_share *s)
 {
-    struct counters_share *s = user;
     uint32_t shards = abuse_calls_shards(s->backend);
     bool more = shards > 0;
     for (size_t i = 0; i < BATCHES_MAX && more; i++) {
         more = batch_send(s, shards) && s->n_due > ABUSE_COUNTS_MAX / 2;
     }
+}
+
+static void share_run(void *arg)
+{
+    struct counters_share *s = arg;
+    do {
+        share_round(s);
+    } while (job_sleep(&s->job, PAUSE_MS) == OK);
 }
 
 enum err counters_share_open(struct backend *b, struct counters *counters, struct counters_share **out)
@@ -87,7 +94,7 @@ enum err counters_share_open(struct backend *b, struct counters *counters, struc
     s->backend = b;
     s->counters = counters;
     s->id = rng_u64(rng_system());
-    if (rounds_start(&s->rounds, share_round, s, PAUSE_MS) != OK) {
+    if (job_start(&s->job, "pb-limits", share_run, s) != OK) {
         mem_free(s);
         return ERR_NOMEM;
     }
@@ -98,7 +105,7 @@ enum err counters_share_open(struct backend *b, struct counters *counters, struc
 void counters_share_close(struct counters_share *s)
 {
     if (s != NULL) {
-        rounds_stop(&s->rounds);
+        job_stop(&s->job);
         share_round(s);
         mem_free(s);
     }

@@ -6,11 +6,12 @@
 #include <unistd.h>
 
 #include "frontend/net/io.h"
+#include "frontend/net/io_internal.h"
 #include "frontend/net/loop.h"
 #include "frontend/net/net_metrics.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
-#include "frontend/net/io_internal.h"
+#include "proto/base/thread.h"
 
 #define PROBE_ROUNDS 20
 #define PROBE_ROUND_MS 50
@@ -91,11 +92,10 @@ static int probe_aside(void)
 {
     pthread_t thread;
     int error = 0;
-    int rc = pthread_create(&thread, NULL, probe_main, &error);
-    if (rc != 0) {
-        return rc;
+    if (thread_create("pb-ring-probe", probe_main, &error, &thread) != OK) {
+        return EAGAIN;
     }
-    rc = pthread_join(thread, NULL);
+    int rc = pthread_join(thread, NULL);
     ASSERT(rc == 0);
     return error;
 }

@@ -13,6 +13,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/base/thread.h"
 
 #define HANDSHAKE_MS_DEFAULT 30000
 #define WRITE_STALL_MS_DEFAULT 60000
@@ -153,14 +154,13 @@ static void *thread_main(void *arg)
 static enum err loop_thread_start(struct server *s, unsigned i, struct buf *why)
 {
     struct server_loop *sl = &s->loops[i];
-    char name[16];
-    if (pthread_create(&sl->thread, NULL, thread_main, sl) != 0) {
+    char name[THREAD_NAME_BYTES];
+    (void)snprintf(name, sizeof(name), "pb-loop-%u", i % 1000);
+    if (thread_create(name, thread_main, sl, &sl->thread) != OK) {
         return server_explain(why, "a thread could not be made", ERR_LIMIT);
     }
     sl->started = true;
     (void)__atomic_add_fetch(&s->accepting, 1, __ATOMIC_RELAXED);
-    (void)snprintf(name, sizeof(name), "pb-loop-%u", i % 1000);
-    (void)pthread_setname_np(sl->thread, name); /* for operators' eyes only */
     return OK;
 }
 

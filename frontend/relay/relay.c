@@ -15,6 +15,7 @@
 #include "frontend/sieve_host/script_config.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/thread.h"
 
 #define DRAIN_TICK_MS 10
 #define LAST_COMMITS_MS 2000 /* after transactions were cancelled */
@@ -136,11 +137,10 @@ static enum err relay_start(struct relay *r, const struct relay_config *config, 
         .backend = config->io, .fibers_max = r->config.connections_max + FIBERS_BESIDE_CONNECTIONS, .index = index};
     TRY(loop_new(&loop, &r->loop));
     relay_init(r);
-    if (pthread_create(&r->thread, NULL, relay_thread, r) != 0) {
+    if (thread_create("pb-relay", relay_thread, r, &r->thread) != OK) {
         loop_free(r->loop);
         return ERR_LIMIT;
     }
-    (void)pthread_setname_np(r->thread, "pb-relay"); /* for operators' eyes only */
     return OK;
 }
 

@@ -1,8 +1,8 @@
 #include "frontend/report/reporter.h"
 
 #include "frontend/backend/lease.h"
-#include "frontend/net/chore.h"
 #include "frontend/net/fiber.h"
+#include "frontend/net/fiber_job.h"
 #include "frontend/report/report_send.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
@@ -22,7 +22,7 @@ METRIC_GAUGE(metric_leader, "pillarbox_report_leader", "1 on the frontend that s
 struct reporter {
     struct reporter_config cfg;
     struct dns *dns;
-    struct chore chore;
+    struct fiber_job job;
     struct lease lease;
 
     unsigned workers;
@@ -67,7 +67,7 @@ static enum err worker_start(struct reporter *r, const Pb__Report *report)
     w->report.count = report->count;
     w->report.omitted = report->omitted;
     r->workers++;
-    enum err e = fiber_spawn(r->chore.loop, worker_run, w);
+    enum err e = fiber_spawn(r->job.loop, worker_run, w);
     if (e != OK) {
         r->workers--;
         mem_free(w);
@@ -79,7 +79,7 @@ static enum err worker_start(struct reporter *r, const Pb__Report *report)
 static enum err await_pace(struct reporter *r)
 {
     do {
-        TRY(chore_sleep(&r->chore, PACE_MS));
+        TRY(fiber_job_sleep(&r->job, PACE_MS));
     } while (r->workers == WORKERS_MAX);
     if (!lease_held(&r->lease) || r->cannot_sign) {
         return ERR_STALE;
@@ -159,7 +159,7 @@ static void keep_lease(struct reporter *r)
 static void work_fiber(void *arg)
 {
     struct reporter *r = arg;
-    while (chore_sleep(&r->chore, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)) == OK) {
+    while (fiber_job_sleep(&r->job, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)) == OK) {
         if (lease_held(&r->lease)) {
             find_work(r);
         }
@@ -169,7 +169,7 @@ static void work_fiber(void *arg)
 static enum err await_level(struct reporter *r)
 {
     while (!backend_has(r->cfg.queue.backend, FEATURE_REPORTS)) {
-        TRY(chore_sleep(&r->chore, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)));
+        TRY(fiber_job_sleep(&r->job, u64_min(lease_renew_ms(&r->lease), LOOK_MS_MAX)));
     }
     return OK;
 }
@@ -180,14 +180,14 @@ static void reporter_run(void *arg)
     if (await_level(r) != OK) {
         return;
     }
-    enum err e = fiber_spawn(r->chore.loop, work_fiber, r);
+    enum err e = fiber_spawn(r->job.loop, work_fiber, r);
     if (e != OK) {
         log_error("report.start", "this frontend has no memory for sending reports", LOG_ERR(e));
         return;
     }
     do {
         keep_lease(r);
-    } while (chore_sleep(&r->chore, lease_renew_ms(&r->lease)) == OK);
+    } while (fiber_job_sleep(&r->job, lease_renew_ms(&r->lease)) == OK);
     lease_give_up(&r->lease);
 }
 
@@ -197,7 +197,7 @@ static enum err reporter_start(struct reporter *r, struct buf *why)
     metric_register(&metric_leader);
     report_send_metrics_register();
     TRY(dns_open(&r->cfg.dns, &r->dns, why));
-    return chore_start(&r->chore, "pb-reports", reporter_run, r);
+    return fiber_job_start(&r->job, "pb-reports", reporter_run, r);
 }
 
 enum err reporter_open(const struct reporter_config *cfg, struct reporter **out, struct buf *why)
@@ -224,7 +224,7 @@ void reporter_close(struct reporter *r)
     if (r->dns != NULL) {
         dns_stop(r->dns);
     }
-    chore_stop(&r->chore);
+    fiber_job_stop(&r->job);
     dns_close(r->dns);
     mem_free(r);
 }

@@ -162,7 +162,8 @@ enum err dkim_pool_open(uint32_t threads, uint32_t queue_max, struct dkim_pool *
     }
     list_init(&p->jobs);
     p->queue_max = queue_max;
-    const struct pool_config cfg = {.threads = threads,
+    const struct pool_config cfg = {.name = "pb-dkim",
+                                    .threads = threads,
                                     .niceness = NICENESS,
                                     .memory_bytes = CACHE_SLOTS * sizeof(struct cache_slot),
                                     .owner = p,

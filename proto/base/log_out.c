@@ -12,6 +12,7 @@
 
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 
 #define RING_BYTES ((uint64_t)1 << 20)
 #define ERRORS_BYTES ((uint64_t)64 << 10) /* room that only errors may take: the last one says why a process died */
@@ -228,7 +229,7 @@ void log_start(void)
     out.closing = false;
     sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
-    bool made = pthread_create(&out.thread, NULL, write_lines, NULL) == 0;
+    bool made = thread_create("pb-log", write_lines, NULL, &out.thread) == OK;
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     __atomic_store_n(&out.running, made, __ATOMIC_RELEASE);
     if (made) {

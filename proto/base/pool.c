@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/thread.h"
 
 struct pool_thread {
     struct pool *pool;
@@ -59,7 +60,7 @@ static enum err thread_start(struct pool *p)
     struct pool_thread *t = &p->threads[p->n_threads];
     t->pool = p;
     t->memory = mem_zalloc(p->cfg.memory_bytes + 1);
-    if (t->memory == NULL || pthread_create(&t->id, NULL, thread_run, t) != 0) {
+    if (t->memory == NULL || thread_create(p->cfg.name, thread_run, t, &t->id) != OK) {
         mem_free(t->memory);
         return ERR_NOMEM;
     }

@@ -16,6 +16,7 @@ extern "C" {
 struct pool;
 
 struct pool_config {
+    const char *name; /* of its threads, as for thread_create */
     uint32_t threads;
     int niceness;        /* of its threads */
     size_t memory_bytes; /* of each thread's own */

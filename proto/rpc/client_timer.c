@@ -2,6 +2,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/cond.h"
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 #include "proto/rpc/client_internal.h"
 
 /* Held while a client is added or removed, and so while the thread starts or ends. */
@@ -63,7 +64,7 @@ enum err client_timer_add(struct rpc_client *c)
 {
     (void)pthread_mutex_lock(&life_mutex);
     (void)pthread_mutex_lock(&timer.mutex);
-    bool runs = !list_empty(&timer.clients) || pthread_create(&timer.thread, NULL, timer_main, NULL) == 0;
+    bool runs = !list_empty(&timer.clients) || thread_create("pb-rpc-timer", timer_main, NULL, &timer.thread) == OK;
     if (runs) {
         list_push_back(&timer.clients, &c->timer_link);
     }

@@ -7,6 +7,7 @@
 #include "proto/base/cond.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 
 #define IDLE_THREADS_MAX 2
 /* Hosts that are silent must not take all threads from those that answer. */
@@ -38,9 +39,9 @@ static int thread_start(struct rpc_poller *poller)
     if (error != 0) {
         return error;
     }
-    if ((error = pthread_create(&thread, NULL, thread_main, poller)) != 0) {
+    if (thread_create("pb-dial", thread_main, poller, &thread) != OK) {
         rpc_poller_close(poller);
-        return error;
+        return EAGAIN;
     }
     (void)pthread_detach(thread);
     pool.threads++;
@@ -132,7 +133,6 @@ static bool thread_turn(struct rpc_poller *poller)
 static void *thread_main(void *arg)
 {
     struct rpc_poller *poller = arg;
-    (void)pthread_setname_np(pthread_self(), "pb-dial"); /* for operators' eyes only */
     (void)pthread_mutex_lock(&pool.mutex);
     while (thread_turn(poller)) {
     }

@@ -7,6 +7,7 @@
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 #include "proto/rpc/address.h"
 #include "proto/rpc/lookups.h"
 #include "proto/rpc/refusal.h"
@@ -499,11 +500,10 @@ enum err rpc_dialer_open(const struct rpc_dialer_config *cfg, struct rpc_dialer 
     (void)pthread_mutex_init(&all->mutex, NULL);
     (void)pthread_cond_init(&all->closed, NULL);
     if (rpc_lookups_open(&all->poller, cfg->from, &all->lookups) != OK ||
-        pthread_create(&all->thread, NULL, dialer_main, all) != 0) {
+        thread_create("pb-dialer", dialer_main, all, &all->thread) != OK) {
         dialer_free(all);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(all->thread, "pb-dialer"); /* for operators' eyes only */
     *out = all;
     return OK;
 }

@@ -5,6 +5,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/thread.h"
 #include "proto/rpc/links_internal.h"
 
 #define UNIDENTIFIED_MAX 128 /* each node that has said hello has room for its two connections besides */
@@ -398,9 +399,11 @@ int links_in_start(struct rpc_links *l)
         return error;
     }
     if ((error = rpc_socket_listen(l->cfg.listen_url, &l->listen_fd)) != 0 ||
-        (error = rpc_poller_add(&l->poller, l->listen_fd, l)) != 0 ||
-        (error = pthread_create(&l->io, NULL, io_main, l)) != 0) {
+        (error = rpc_poller_add(&l->poller, l->listen_fd, l)) != 0) {
         return error;
+    }
+    if (thread_create("pb-peers", io_main, l, &l->io) != OK) {
+        return EAGAIN;
     }
     l->io_running = true;
     return 0;

@@ -5,6 +5,7 @@
 
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/thread.h"
 
 #define THREADS_MAX 4
 
@@ -81,7 +82,7 @@ enum err rpc_lookup_begin(struct rpc_lookups *all, const char *url, struct rpc_l
     l->fd = -1;
     (void)pthread_mutex_lock(&all->mutex);
     if (all->n_open >= all->n_threads && all->n_threads < THREADS_MAX) {
-        all->n_threads += pthread_create(&all->threads[all->n_threads], NULL, lookups_main, all) == 0;
+        all->n_threads += thread_create("pb-lookup", lookups_main, all, &all->threads[all->n_threads]) == OK;
     }
     if (all->n_threads > 0) {
         list_push_back(&all->waiting, &l->node);

@@ -1,3 +1,4 @@
+#include "proto/base/thread.h"
 #include "proto/rpc/server_internal.h"
 
 #include <errno.h>
@@ -512,9 +513,8 @@ int server_stream_start(struct rpc_server *srv)
     if (ss == NULL) {
         return 0;
     }
-    int error = pthread_create(&ss->io, NULL, io_main, ss);
-    ss->running = error == 0;
-    return error;
+    ss->running = thread_create("pb-rpc-server", io_main, ss, &ss->io) == OK;
+    return ss->running ? 0 : EAGAIN;
 }
 
 void server_stream_publish(struct rpc_server *srv, const uint8_t *p, size_t n)

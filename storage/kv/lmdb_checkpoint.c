@@ -1,3 +1,4 @@
+#include "proto/base/thread.h"
 #include "storage/kv/lmdb_internal.h"
 
 #include <errno.h>
@@ -412,7 +413,7 @@ static void thread_start(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
     ASSERT(pthread_mutex_init(&c->mutex, NULL) == 0);
     ASSERT(pthread_cond_init(&c->changed, NULL) == 0);
     if (!c->inline_only) {
-        ASSERT(pthread_create(&c->thread, NULL, checkpoint_thread, kv) == 0);
+        ASSERT(thread_create("pb-checkpoint", checkpoint_thread, kv, &c->thread) == OK);
     }
 }
 

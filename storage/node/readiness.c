@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -59,11 +59,9 @@ struct member {
 
 struct readiness {
     struct facts own;
-    pthread_t thread;
-    pthread_mutex_t lock; /* stop, ready, why */
-    pthread_cond_t wake;
-    bool stop;        /* atomic */
-    bool scaled_away; /* atomic */
+    struct job job;
+    pthread_mutex_t lock; /* ready, why */
+    bool scaled_away;     /* atomic */
     bool ready;
     struct buf why;
     /* The thread's: */
@@ -292,7 +290,7 @@ static bool shards_check(struct readiness *r)
 {
     bool lasts = false;
     r->all_asked = true;
-    for (uint32_t i = 0; i < node_n_shards(r->own.node) && !__atomic_load_n(&r->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 0; i < node_n_shards(r->own.node) && !job_stopping(&r->job); i++) {
         struct shard_state *s = &r->shards[i];
         const enum ready_fault fault = shard_check(r, (struct shard_id){i}, s);
         if (s->fault == READY_FINE || fault == READY_FINE) {
@@ -434,20 +432,12 @@ bool readiness_is_ready(struct readiness *r, struct buf *why)
 
 /* --- life --- */
 
-static void *readiness_run(void *arg)
+static void readiness_run(void *arg)
 {
     struct readiness *r = arg;
-    pthread_mutex_lock(&r->lock);
-    while (!r->stop) {
-        pthread_mutex_unlock(&r->lock);
+    do {
         round_run(r);
-        pthread_mutex_lock(&r->lock);
-        if (!r->stop) {
-            cond_wait_ms(&r->wake, &r->lock, ROUND_MS);
-        }
-    }
-    pthread_mutex_unlock(&r->lock);
-    return NULL;
+    } while (job_sleep(&r->job, ROUND_MS) == OK);
 }
 
 static void readiness_free(struct readiness *r)
@@ -455,7 +445,6 @@ static void readiness_free(struct readiness *r)
     buf_fini(&r->why);
     mem_sparse_free(r->pins);
     mem_sparse_free(r->plans);
-    pthread_cond_destroy(&r->wake);
     pthread_mutex_destroy(&r->lock);
     mem_sparse_free(r);
 }
@@ -470,14 +459,12 @@ enum err readiness_open(const struct facts *own, struct readiness **out)
     r->last_fault_ms = readiness_mono_ms(r);
     buf_init(&r->why, WHY_BYTES_MAX);
     pthread_mutex_init(&r->lock, NULL);
-    pthread_cond_init(&r->wake, NULL);
     r->pins = mem_sparse(SHARDS_MAX + 1, sizeof(*r->pins));
     r->plans = mem_sparse(SHARDS_MAX + 1, sizeof(*r->plans));
-    if (r->pins == NULL || r->plans == NULL || pthread_create(&r->thread, NULL, readiness_run, r) != 0) {
+    if (r->pins == NULL || r->plans == NULL || job_start(&r->job, "pb-readiness", readiness_run, r) != OK) {
         readiness_free(r);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(r->thread, "pb-readiness"); /* for operators' eyes only */
     *out = r;
     return OK;
 }
@@ -487,10 +474,6 @@ void readiness_close(struct readiness *r)
     if (r == NULL) {
         return;
     }
-    pthread_mutex_lock(&r->lock);
-    __atomic_store_n(&r->stop, true, __ATOMIC_RELAXED);
-    pthread_cond_signal(&r->wake);
-    pthread_mutex_unlock(&r->lock);
-    pthread_join(r->thread, NULL);
+    job_stop(&r->job);
     readiness_free(r);
 }

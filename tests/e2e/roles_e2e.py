@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """Storage and frontends as processes of their own: started in any order, several frontends, a storage node that is killed."""
 
+import contextlib
+import pathlib
+import re
 import time
 import urllib.request
 
@@ -65,6 +68,31 @@ class Roles(case.ServerCase):
         for path, words in (("healthz", "alive"), ("readyz", "ready"), ("metrics", "pillarbox_store_disk_free_bytes ")):
             with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/{path}", timeout=10) as r:
                 self.assertIn(words, r.read().decode())
+
+    def thread_names(self, process):
+        """Of all threads but the main one."""
+        names = set()
+        for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # the thread has ended
+                if task.name != str(process.pid):
+                    names.add(re.sub(r"\d+$", "N", (task / "comm").read_text().strip()))
+        return names
+
+    def test_every_thread_of_every_role_has_a_name(self):
+        storage = {"pb-writer", "pb-reader", "pb-checkpoint", "pb-maintenance", "pb-scheduler", "pb-log"}
+        frontend = {"pb-loop-N", "pb-passwords", "pb-map", "pb-hints", "pb-sessions", "pb-log"}
+        single = pillarbox.Server({})
+        single.start()
+        self.addCleanup(single.abandon)
+        self.connect(self.second.ports)
+        for process, wanted in ((self.server.processes[0], storage), (self.second, frontend), (single.processes[0], storage | frontend)):
+            for _ in range(50):  # a thread that has just been made gets its name a moment later
+                names = self.thread_names(process)
+                unnamed = {name for name in names if not name.startswith(("pb-", "nng:", "iou-"))}
+                if not unnamed:
+                    break
+                time.sleep(0.02)
+            self.assertEqual((unnamed, wanted - names), (set(), set()), process.name)
 
     def test_two_frontends_show_the_same_mailbox_at_once(self):
         a = self.connect(self.server.ports)

@@ -12,7 +12,7 @@ from rules import INCLUDE
 ALLOWED = [
     ("frontend/net", "fiber loop",
      "the loop runs the fibers, and a fiber waits on the loop"),
-    ("proto/base", "assert buf calendar clock file log log_out metrics metrics_process metrics_top",
+    ("proto/base", "assert buf calendar clock file log log_out metrics metrics_process metrics_top thread",
      "a failed assertion is logged, and the code that writes the log has assertions"),
     ("storage/kv", "lmdb_checkpoint lmdb_txn",
      "a commit begins a checkpoint, and a checkpoint or its replay commits"),

@@ -1,4 +1,4 @@
-"""What pages and comments say of the source: log events and metrics stand in the operators' tables, links lead somewhere,
+"""What pages and comments say of the source: log events, metrics and threads stand in the operators' tables, links lead somewhere,
 and files that are named exist."""
 
 import bisect
@@ -9,6 +9,7 @@ from tree import line_of
 
 EVENTS = "deploy/docs/operating/log-events.md"
 METRICS = "deploy/docs/operating/metrics.md"
+THREADS = "deploy/docs/operating/trouble.md"
 LEVELS = {"log_debug": "debug", "log_info": "info", "log_warn": "warn", "log_error": "error"}
 
 SESSIONS = ("frontend/imap/", "frontend/managesieve/", "frontend/pop3/", "frontend/smtp/")
@@ -107,6 +108,20 @@ def metrics(tree):
             yield f"{at}: there is no metric {name}"
 
 
+def threads(tree):
+    """The table of threads has each name of the source, and no other. N stands for a number."""
+    known, used = set(re.findall(r"`(pb-[\w-]+)`", tree.text(THREADS) if THREADS in tree.paths else "")), set()
+    for path in tree.program_code():
+        text = tree.text(path)
+        for m in re.finditer(r'"(pb-[a-z-]+(?:%u)?)"', text):
+            name = m.group(1).replace("%u", "N")
+            used.add(name)
+            if name not in known:
+                yield f"{path}:{line_of(text, m.start())}: the thread {name} is missing in {THREADS}"
+    for name in sorted(known - used):
+        yield f"{THREADS}:1: there is no thread {name}"
+
+
 def anchors(text):
     """The names that a page's headings have in links."""
     return [re.sub(r"[^\w -]", "", h.lower()).replace(" ", "-") for h in HEADING.findall(text)]
@@ -136,4 +151,4 @@ def paths(tree):
                 yield f"{path}:{line_of(text, m.start())}: there is no {named}"
 
 
-ALL = [events, addresses, metrics, links, paths]
+ALL = [events, addresses, metrics, threads, links, paths]

@@ -1,14 +1,13 @@
 #include "deploy/program/join/join.h"
 
-#include <pthread.h>
-
 #include "deploy/program/join/calls.h"
 #include "deploy/program/join/reasons.h"
 #include "deploy/program/join/waiting.h"
 #include "deploy/program/kubernetes.h"
 #include "deploy/program/roles.h"
-#include "proto/base/cond.h"
+#include "proto/base/clock.h"
 #include "proto/base/explain.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -35,12 +34,9 @@ struct join {
     bool was_staying; /* node.leaving has been absent since the start; one from before is that of a former pod */
     /* The watch. */
     bool watches;
-    pthread_t thread;
-    pthread_mutex_t lock; /* for the wait */
-    pthread_cond_t woken;
+    struct job job;
     bool sets_aside; /* when the node has stopped */
-    bool stopped;    /* atomic, as the next two */
-    bool outside;
+    bool outside;    /* atomic, as the next */
     bool must_restart;
 };
 
@@ -92,7 +88,7 @@ static struct join_step survey_run(struct join *j)
                                            .own = j->waiting != NULL || j->watches,
                                            .run = j->plan.run,
                                            .callers = &callers,
-                                           .stopped = &j->stopped};
+                                           .stopped = &j->job.stopping};
     if (j->waiting != NULL) {
         j->last.listened_ms = clock_mono_ms(clock_system()) - j->waiting_since_ms;
         waiting_callers(j->waiting, &callers);
@@ -249,17 +245,6 @@ enum err join_wait(struct join *j, struct buf *why)
 
 /* --- while it serves --- */
 
-/* False: the watch is to end. */
-static bool watch_pause(struct join *j, uint64_t ms)
-{
-    (void)pthread_mutex_lock(&j->lock);
-    if (!__atomic_load_n(&j->stopped, __ATOMIC_ACQUIRE)) {
-        cond_wait_ms(&j->woken, &j->lock, ms);
-    }
-    (void)pthread_mutex_unlock(&j->lock);
-    return !__atomic_load_n(&j->stopped, __ATOMIC_ACQUIRE);
-}
-
 /* Drawn, so that the members' calls are spread evenly. A node that has something to see to does not wait longer. */
 static uint64_t watch_pause_ms(const struct join *j)
 {
@@ -271,12 +256,12 @@ static uint64_t watch_pause_ms(const struct join *j)
     return WATCH_PAUSE_MS + rng_u64(rng_system()) % (2 * u64_minus(mean_ms, 3 * WATCH_PAUSE_MS / 2) + 1);
 }
 
-static void *watch_run(void *user)
+static void watch_run(void *user)
 {
     struct join *j = user;
     const struct join_survey own = {.disk = JOIN_DISK_MEMBER, .cluster = j->last.cluster, .node = j->last.node};
     enum join_act act = JOIN_SERVE;
-    while (watch_pause(j, act == JOIN_SERVE ? watch_pause_ms(j) : 0)) {
+    while (job_sleep(&j->job, act == JOIN_SERVE ? watch_pause_ms(j) : 0) == OK) {
         j->last = own;
         act = round_run(j).act;
         if (act == JOIN_WAIT || act == JOIN_SET_ASIDE) {
@@ -285,25 +270,17 @@ static void *watch_run(void *user)
             break;
         }
     }
-    return NULL;
 }
 
 enum err join_watch(struct join *j)
 {
     j->watches = true;
-    if (pthread_create(&j->thread, NULL, watch_run, j) != 0) {
-        j->watches = false;
-        return ERR_NOMEM;
-    }
-    return OK;
+    return job_start(&j->job, "pb-join", watch_run, j);
 }
 
 void join_watch_end(struct join *j)
 {
-    (void)pthread_mutex_lock(&j->lock);
-    __atomic_store_n(&j->stopped, true, __ATOMIC_RELEASE);
-    (void)pthread_cond_signal(&j->woken);
-    (void)pthread_mutex_unlock(&j->lock);
+    job_cancel(&j->job);
 }
 
 bool join_belongs(const struct join *j)
@@ -340,8 +317,6 @@ enum err join_open(const struct config *c, const struct rpc_tls *tls, struct joi
     j->self = self;
     j->survey = survey;
     plan_begin(j);
-    (void)pthread_mutex_init(&j->lock, NULL);
-    (void)pthread_cond_init(&j->woken, NULL);
     *out = j;
     return OK;
 }
@@ -351,16 +326,12 @@ void join_close(struct join *j)
     if (j == NULL) {
         return;
     }
-    if (j->watches) {
-        (void)pthread_join(j->thread, NULL);
-    }
+    job_stop(&j->job);
     SCOPED_BUF(why, 4096);
     if (j->sets_aside && set_aside(j, &why) != OK) {
         log_error("cluster.removed", "this node was removed, but its data could not be set aside",
                   LOG_SLICE("why", buf_slice(&why)));
     }
     survey_close(j->survey);
-    (void)pthread_cond_destroy(&j->woken);
-    (void)pthread_mutex_destroy(&j->lock);
     mem_free(j);
 }

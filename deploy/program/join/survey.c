@@ -14,6 +14,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/thread.h"
 
 #define SEEDS_MAX 23
 #define PODS_MAX 24 /* that are asked: the first ones */
@@ -327,7 +328,8 @@ static void questions_ask(struct survey *s, const struct survey_request *r, stru
     for (size_t i = from; i < s->n; i++) {
         all[i] = (struct question){
             .survey = s, .requester = io, .by_ctl = r->by_ctl, .target = &s->targets[i], .answer = &io->answers[i]};
-        all[i].threaded = pthread_create(&all[i].thread, NULL, question_run, &all[i]) == 0; /* else it is silent */
+        all[i].threaded =
+            thread_create("pb-survey", question_run, &all[i], &all[i].thread) == OK; /* else it is silent */
     }
     for (size_t i = from; i < s->n; i++) {
         if (all[i].threaded) {

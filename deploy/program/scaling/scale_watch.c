@@ -5,7 +5,7 @@
 
 #include "deploy/program/kubernetes.h"
 #include "deploy/program/scaling/leaving.h"
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -30,10 +30,7 @@ METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
 struct scale_watch {
     const struct config *cfg;
     struct node *node;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop; /* atomic */
+    struct job job;
     /* The thread's own: */
     bool silent;
     int64_t scaled_away;
@@ -120,8 +117,8 @@ static uint64_t scale_look(struct scale_watch *w)
     const struct config *c = w->cfg;
     uint32_t pods;
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    const bool silent = kubernetes_replicas_until(c, &w->stop, &pods, &why) != OK;
-    if (silent && !w->silent && !__atomic_load_n(&w->stop, __ATOMIC_ACQUIRE)) {
+    const bool silent = kubernetes_replicas_until(c, &w->job.stopping, &pods, &why) != OK;
+    if (silent && !w->silent && !job_stopping(&w->job)) {
         log_warn("kubernetes.silent", "the StatefulSet's scale is not known; a pod that is scaled away cannot drain",
                  LOG_SLICE("why", buf_slice(&why)));
     }
@@ -138,25 +135,11 @@ static uint64_t scale_look(struct scale_watch *w)
     return POLL_MS;
 }
 
-static void *scale_watch_run(void *arg)
+static void scale_watch_run(void *arg)
 {
     struct scale_watch *w = arg;
-    while (!__atomic_load_n(&w->stop, __ATOMIC_ACQUIRE)) {
-        const uint64_t pause_ms = scale_look(w);
-        pthread_mutex_lock(&w->lock);
-        if (!w->stop) {
-            cond_wait_ms(&w->wake, &w->lock, pause_ms);
-        }
-        pthread_mutex_unlock(&w->lock);
+    while (job_sleep(&w->job, scale_look(w)) == OK) {
     }
-    return NULL;
-}
-
-static void scale_watch_free(struct scale_watch *w)
-{
-    pthread_cond_destroy(&w->wake);
-    pthread_mutex_destroy(&w->lock);
-    mem_free(w);
 }
 
 enum err scale_watch_start(const struct config *c, struct node *n, struct scale_watch **out)
@@ -171,15 +154,12 @@ enum err scale_watch_start(const struct config *c, struct node *n, struct scale_
     }
     w->cfg = c;
     w->node = n;
-    pthread_mutex_init(&w->lock, NULL);
-    pthread_cond_init(&w->wake, NULL);
     leaving_return(c->data_dir);
     metric_register(&metric_scaled_away);
-    if (pthread_create(&w->thread, NULL, scale_watch_run, w) != 0) {
-        scale_watch_free(w);
+    if (job_start(&w->job, "pb-scale-watch", scale_watch_run, w) != OK) {
+        mem_free(w);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(w->thread, "pb-scale-watch"); /* for operators' eyes only */
     *out = w;
     return OK;
 }
@@ -189,10 +169,6 @@ void scale_watch_stop(struct scale_watch *w)
     if (w == NULL) {
         return;
     }
-    pthread_mutex_lock(&w->lock);
-    __atomic_store_n(&w->stop, true, __ATOMIC_RELEASE);
-    pthread_cond_signal(&w->wake);
-    pthread_mutex_unlock(&w->lock);
-    pthread_join(w->thread, NULL);
-    scale_watch_free(w);
+    job_stop(&w->job);
+    mem_free(w);
 }

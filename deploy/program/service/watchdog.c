@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "deploy/program/service/notify.h"
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/liveness.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
@@ -14,19 +14,15 @@
 #define LOOKS 8                /* within one time limit of the watchdog */
 
 static struct {
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
-    bool serving;
-    bool ending;
+    struct job job;
+    bool serving; /* atomic */
     /* set before the thread runs */
-    bool started;
-    pthread_t thread;
     pthread_t starter;
     uint64_t limit_ms; /* WatchdogSec=; 0: there is none */
     /* the thread's own */
     uint64_t starter_ns;
     unsigned missed; /* looks since the last WATCHDOG=1 */
-} watchdog = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+} watchdog;
 
 static uint64_t variable_number(const char *name, uint64_t fallback)
 {
@@ -79,47 +75,29 @@ static uint64_t watchdog_look(bool serving)
     return u64_max(watchdog.limit_ms / LOOKS, 1);
 }
 
-static void *watchdog_run(void *arg)
+static void watchdog_run(void *arg)
 {
+    bool serving;
     (void)arg;
-    (void)pthread_mutex_lock(&watchdog.lock);
-    while (!watchdog.ending && (!watchdog.serving || watchdog.limit_ms > 0)) {
-        cond_wait_ms(&watchdog.changed, &watchdog.lock, watchdog_look(watchdog.serving));
-    }
-    (void)pthread_mutex_unlock(&watchdog.lock);
-    return NULL;
+    do {
+        serving = __atomic_load_n(&watchdog.serving, __ATOMIC_ACQUIRE);
+    } while ((!serving || watchdog.limit_ms > 0) && job_sleep(&watchdog.job, watchdog_look(serving)) == OK);
 }
 
 enum err watchdog_start(void)
 {
     watchdog.starter = pthread_self();
     watchdog.limit_ms = watchdog_limit_ms();
-    if (pthread_create(&watchdog.thread, NULL, watchdog_run, NULL) != 0) {
-        return ERR_LIMIT;
-    }
-    watchdog.started = true;
-    (void)pthread_setname_np(watchdog.thread, "pb-watchdog"); /* for operators' eyes only */
-    return OK;
-}
-
-static void watchdog_log(bool *flag)
-{
-    (void)pthread_mutex_lock(&watchdog.lock);
-    *flag = true;
-    (void)pthread_cond_signal(&watchdog.changed);
-    (void)pthread_mutex_unlock(&watchdog.lock);
+    return job_start(&watchdog.job, "pb-watchdog", watchdog_run, NULL);
 }
 
 void watchdog_serving(void)
 {
-    watchdog_log(&watchdog.serving);
+    __atomic_store_n(&watchdog.serving, true, __ATOMIC_RELEASE);
+    job_wake(&watchdog.job);
 }
 
 void watchdog_stop(void)
 {
-    if (watchdog.started) {
-        watchdog_log(&watchdog.ending);
-        (void)pthread_join(watchdog.thread, NULL);
-        watchdog.started = false;
-    }
+    job_stop(&watchdog.job);
 }

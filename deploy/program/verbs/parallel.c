@@ -72,7 +72,8 @@ static void step_run(void *owner, void *memory, void *work)
 enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user)
 {
     struct steps s = {.verb = v, .step = step, .user = user, .n = n};
-    const struct pool_config cfg = {.threads = (uint32_t)size_min(threads, n),
+    const struct pool_config cfg = {.name = "pb-ctl",
+                                    .threads = (uint32_t)size_min(threads, n),
                                     .memory_bytes = sizeof(struct verb),
                                     .owner = &s,
                                     .take = step_take,

@@ -1,6 +1,7 @@
 #include "storage/node/cluster/cluster.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/thread.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/left_replicas.h"
@@ -55,11 +56,8 @@ static void *cluster_run(void *arg)
 
 enum err cluster_start(struct cluster *c)
 {
-    if (pthread_create(&c->thread, NULL, cluster_run, c) != 0) {
-        return ERR_NOMEM;
-    }
+    TRY(thread_create("pb-cluster", cluster_run, c, &c->thread));
     c->started = true;
-    (void)pthread_setname_np(c->thread, "pb-cluster"); /* for operators' eyes only */
     return OK;
 }
 

@@ -41,7 +41,7 @@ static enum err indexed_next(const struct index_round *r, struct shard_id shard,
 /* --- an account --- */
 
 /* ERR_NOTFOUND: the account is to have no index here. */
-static enum err account_wanted(const struct store *s, const struct job *job, struct account_row *out)
+static enum err account_wanted(const struct store *s, const struct index_job *job, struct account_row *out)
 {
     bool off = false;
     TRY(account_get(s, job->account, out));
@@ -52,7 +52,7 @@ static enum err account_wanted(const struct store *s, const struct job *job, str
     return OK;
 }
 
-static enum err account_drop(const struct index_round *r, struct job *job, struct index_write *out)
+static enum err account_drop(const struct index_round *r, struct index_job *job, struct index_write *out)
 {
     uint64_t next = 0;
     TRY(indexed_next(r, job->shard, job->account.v, &next));
@@ -64,7 +64,7 @@ static enum err account_drop(const struct index_round *r, struct job *job, struc
 }
 
 /* The words of deleted mail must go also when there is no room to write a segment without them. */
-static enum err account_check(const struct index_round *r, const struct store *s, struct job *job,
+static enum err account_check(const struct index_round *r, const struct store *s, struct index_job *job,
                               struct index_write *out)
 {
     TRY(text_index_check(r->index, s, job->account, true, &job->from, &out->change));
@@ -78,8 +78,8 @@ static enum err account_check(const struct index_round *r, const struct store *s
 
 /* Whether mail waits that was there when the job became urgent. What has come since is not waited for: on a busy
  * account there would be no end. */
-static enum err goal_open(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
-                          bool *out)
+static enum err goal_open(const struct index_round *r, const struct store *s, struct index_job *job,
+                          uint64_t next_email, bool *out)
 {
     struct text_status status;
     TRY(text_index_status(r->index, s, job->account, &status));
@@ -90,8 +90,8 @@ static enum err goal_open(const struct index_round *r, const struct store *s, st
     return OK;
 }
 
-static enum err account_index(const struct index_round *r, const struct store *s, struct job *job, uint64_t next_email,
-                              struct index_write *out)
+static enum err account_index(const struct index_round *r, const struct store *s, struct index_job *job,
+                              uint64_t next_email, struct index_write *out)
 {
     bool awaited = false;
     if (job_is_urgent(job)) {
@@ -109,7 +109,8 @@ static enum err account_index(const struct index_round *r, const struct store *s
     return OK;
 }
 
-static enum err account_step(const struct index_round *r, struct job *job, struct index_write *out, bool *out_more)
+static enum err account_step(const struct index_round *r, struct index_job *job, struct index_write *out,
+                             bool *out_more)
 {
     const struct store s = store_of(r, job->shard);
     struct account_row row;
@@ -132,18 +133,18 @@ static enum err account_step(const struct index_round *r, struct job *job, struc
 
 /* --- a shard --- */
 
-static enum err walk_add(const struct index_round *r, const struct job *walk, uint64_t account)
+static enum err walk_add(const struct index_round *r, const struct index_job *walk, uint64_t account)
 {
-    const struct job job = {.shard = walk->shard,
-                            .account = {account},
-                            .rank = walk->rank,
-                            .asked = walk->asked,
-                            .from = walk->check ? 1 : 0};
+    const struct index_job job = {.shard = walk->shard,
+                                  .account = {account},
+                                  .rank = walk->rank,
+                                  .asked = walk->asked,
+                                  .from = walk->check ? 1 : 0};
     return job_queue_add(r->job_queue, &job, clock_mono_ms(r->host->clock));
 }
 
 /* Makes jobs for the accounts that are large enough. *out_next: where the next step begins; 0: this was the last. */
-static enum err walk_accounts(const struct index_round *r, const struct job *walk, uint64_t *out_next)
+static enum err walk_accounts(const struct index_round *r, const struct index_job *walk, uint64_t *out_next)
 {
     const struct store s = store_of(r, walk->shard);
     struct account_id a = {walk->from - 1};
@@ -163,7 +164,7 @@ static enum err walk_accounts(const struct index_round *r, const struct job *wal
 }
 
 /* The index may have accounts that the shard has forgotten. If they are many, the next step begins before *io_next. */
-static enum err walk_indexed(const struct index_round *r, const struct job *walk, uint64_t *io_next)
+static enum err walk_indexed(const struct index_round *r, const struct index_job *walk, uint64_t *io_next)
 {
     uint64_t before = *io_next == 0 ? UINT64_MAX : *io_next;
     uint64_t account = 0;
@@ -179,7 +180,7 @@ static enum err walk_indexed(const struct index_round *r, const struct job *walk
     return OK;
 }
 
-static enum err walk_step(const struct index_round *r, struct job *walk, bool *out_more)
+static enum err walk_step(const struct index_round *r, struct index_job *walk, bool *out_more)
 {
     uint64_t next = 0;
     TRY(walk_accounts(r, walk, &next));
@@ -220,7 +221,7 @@ static enum err replicas_step(const struct index_round *r, struct index_write *o
     return ERR_CORRUPT; /* a replica has come twice */
 }
 
-enum err index_job_step(const struct index_round *r, struct job *io_job, struct index_write *out, bool *out_more)
+enum err index_job_step(const struct index_round *r, struct index_job *io_job, struct index_write *out, bool *out_more)
 {
     *out = (struct index_write){.what = INDEX_WRITE_NOTHING};
     *out_more = false;
@@ -235,7 +236,7 @@ enum err index_job_step(const struct index_round *r, struct job *io_job, struct 
 
 /* --- writing --- */
 
-static enum err change_write(struct kv *index, const struct job *job, const struct text_change *change)
+static enum err change_write(struct kv *index, const struct index_job *job, const struct text_change *change)
 {
     struct text_change_info info = text_change_info(change);
     TRY(text_index_commit(index, change));
@@ -247,7 +248,7 @@ static enum err change_write(struct kv *index, const struct job *job, const stru
     return OK;
 }
 
-enum err index_job_write(struct kv *index, struct job *io_job, struct index_write *w)
+enum err index_job_write(struct kv *index, struct index_job *io_job, struct index_write *w)
 {
     bool done = false;
     enum err e = OK;

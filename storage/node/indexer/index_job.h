@@ -31,10 +31,10 @@ struct index_write {
 };
 
 /* Moves the job on. *out_more: it has further steps. Errors of the two stores. */
-MUST_CHECK enum err index_job_step(const struct index_round *r, struct job *io_job, struct index_write *out,
+MUST_CHECK enum err index_job_step(const struct index_round *r, struct index_job *io_job, struct index_write *out,
                                    bool *out_more);
 /* Carries the write out and frees its change. ERR_FULL; other errors of the index. */
-MUST_CHECK enum err index_job_write(struct kv *index, struct job *io_job, struct index_write *w);
+MUST_CHECK enum err index_job_write(struct kv *index, struct index_job *io_job, struct index_write *w);
 
 #ifdef __cplusplus
 }

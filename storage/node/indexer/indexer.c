@@ -1,6 +1,6 @@
 #include "storage/node/indexer/indexer.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -26,14 +26,10 @@ struct indexer {
     struct index_host host;
     struct job_queue job_queue;
     struct index_file file;
-    pthread_t thread;
-    bool started;
-    bool stop; /* atomic */
+    struct job job;
 
     /* Under the lock. */
     pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool woken;
     bool retry; /* an operator has asked: earlier failures are forgotten, and the state is not known yet */
     Pb__IndexState state;
     enum err outcome; /* as in node_index_info */
@@ -62,13 +58,13 @@ static void outcome_set(struct indexer *x, enum err outcome)
 }
 
 /* A job that finds no memory is made up for by the daily sweep. */
-static void job_add(struct indexer *x, const struct job *job)
+static void job_add(struct indexer *x, const struct index_job *job)
 {
     (void)!job_queue_add(&x->job_queue, job, indexer_mono_ms(x));
 }
 
 /* A walk of each shard, and the job for replicas that have left. */
-static enum err walks_add(struct indexer *x, struct job walk)
+static enum err walks_add(struct indexer *x, struct index_job walk)
 {
     walk.from = 1;
     for (walk.shard.v = 0; walk.shard.v < index_host_shards(&x->host); walk.shard.v++) {
@@ -93,7 +89,7 @@ static void room_check(struct indexer *x, const struct index_facts *facts, uint6
     bool room = enough && now >= x->room_ms;
     if (room && !x->room) {
         x->lost_bytes = 0;
-        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG});
+        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG});
     }
     x->room = room;
 }
@@ -102,9 +98,9 @@ static void file_open(struct indexer *x, uint64_t now)
 {
     SCOPED_BUF(why, 2048);
     x->open_ms = now + INDEXER_RETRY_MS;
-    enum err e = index_file_open(&x->file, &x->stop, &why);
+    enum err e = index_file_open(&x->file, &x->job.stopping, &why);
     if (e == OK) {
-        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG});
+        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG});
     } else if (e != ERR_SHUTDOWN && !x->failed) {
         log_warn("index.failed", "the full-text index cannot be made; searches read the mail",
                  LOG_SLICE("reason", buf_slice(&why)), LOG_ERR(e));
@@ -159,8 +155,8 @@ static void replicas_check(struct indexer *x)
         (void)x->host.prefix(x->host.ctx, shard, prefix); /* no row has the prefix of zeros */
         if (memcmp(prefix, x->prefixes[shard.v], sizeof(prefix)) != 0) {
             memcpy(x->prefixes[shard.v], prefix, sizeof(prefix));
-            job_add(x, &(struct job){.rank = JOB_BACKLOG});
-            job_add(x, &(struct job){.shard = shard, .rank = JOB_BACKLOG, .from = 1});
+            job_add(x, &(struct index_job){.rank = JOB_BACKLOG});
+            job_add(x, &(struct index_job){.shard = shard, .rank = JOB_BACKLOG, .from = 1});
         }
     }
 }
@@ -171,7 +167,7 @@ static void sweep_check(struct indexer *x)
     if (wall_ms - x->file.swept_ms >= INDEXER_SWEEP_MS) { /* also after the clock was set back */
         x->file.swept_ms = wall_ms;
         x->sweeping = true;
-        (void)!walks_add(x, (struct job){.rank = JOB_BACKLOG, .check = true});
+        (void)!walks_add(x, (struct index_job){.rank = JOB_BACKLOG, .check = true});
     }
 }
 
@@ -187,7 +183,7 @@ static void sweep_end(struct indexer *x)
 /* --- a round: steps over one snapshot, until one has something to write --- */
 
 /* Nobody tries a failed job again before the account changes or is searched, or the daily sweep comes. */
-static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
+static void job_end(struct indexer *x, struct index_job *job, enum err e, bool more)
 {
     bool broken = e != OK && kv_cache_broken(x->file.kv) != NULL;
     if (e != OK && !broken) {
@@ -198,7 +194,7 @@ static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
         }
     }
     if (broken && job->asked) { /* the operator still waits, now for a new index */
-        job_add(x, &(struct job){
+        job_add(x, &(struct index_job){
                        .shard = job->shard, .account = job->account, .rank = JOB_ASKED, .asked = true, .from = 1});
     }
     if (e == OK && more) {
@@ -209,7 +205,7 @@ static void job_end(struct indexer *x, struct job *job, enum err e, bool more)
 }
 
 /* *io_job is the first job, and then the one whose write is left. */
-static void round_read(struct indexer *x, struct index_round *r, struct job *io_job, struct index_write *out)
+static void round_read(struct indexer *x, struct index_round *r, struct index_job *io_job, struct index_write *out)
 {
     bool alone = job_is_urgent(io_job); /* who waits has seen mail that an older snapshot may lack */
     do {
@@ -222,7 +218,7 @@ static void round_read(struct indexer *x, struct index_round *r, struct job *io_
     } while (!alone && indexer_mono_ms(x) < r->end_ms && job_queue_take_background(&x->job_queue, r->begun_ms, io_job));
 }
 
-static void round_write(struct indexer *x, struct job *job, struct index_write *w)
+static void round_write(struct indexer *x, struct index_job *job, struct index_write *w)
 {
     bool grows = w->what == INDEX_WRITE_CHANGE && x->room;
     enum err e = index_job_write(x->file.kv, job, w);
@@ -240,7 +236,7 @@ static void round_write(struct indexer *x, struct job *job, struct index_write *
     job_end(x, job, OK, true);
 }
 
-static void round_run(struct indexer *x, struct job *job, uint64_t now)
+static void round_run(struct indexer *x, struct index_job *job, uint64_t now)
 {
     bool urgent = job_is_urgent(job);
     struct index_write w = {.what = INDEX_WRITE_NOTHING};
@@ -283,7 +279,7 @@ static bool retry_check(struct indexer *x)
     return retry;
 }
 
-static bool job_take(struct indexer *x, uint64_t now, struct job *out)
+static bool job_take(struct indexer *x, uint64_t now, struct index_job *out)
 {
     if (job_queue_take_urgent(&x->job_queue, now, out)) {
         return true;
@@ -301,7 +297,7 @@ static bool job_take(struct indexer *x, uint64_t now, struct job *out)
 uint64_t indexer_turn(struct indexer *x)
 {
     struct index_facts facts;
-    struct job job;
+    struct index_job job;
     bool retried = retry_check(x);
     x->host.facts(x->host.ctx, &facts);
     throttle_update(&x->throttle, facts.load, indexer_mono_ms(x));
@@ -320,38 +316,24 @@ uint64_t indexer_turn(struct indexer *x)
     return 0;
 }
 
-/* False: the thread is to end. */
-static bool indexer_sleep(struct indexer *x, uint64_t ms)
-{
-    pthread_mutex_lock(&x->lock);
-    if (!x->woken && ms > 0) {
-        cond_wait_ms(&x->wake, &x->lock, ms);
-    }
-    x->woken = false;
-    pthread_mutex_unlock(&x->lock);
-    return !__atomic_load_n(&x->stop, __ATOMIC_RELAXED);
-}
-
 static void indexer_wake(struct indexer *x, bool retry)
 {
     pthread_mutex_lock(&x->lock);
-    x->woken = true;
     x->retry = x->retry || retry;
-    pthread_cond_signal(&x->wake);
     pthread_mutex_unlock(&x->lock);
+    job_wake(&x->job);
 }
 
 /* The watchdog does not watch it (liveness.h), since the node works without it. */
-static void *indexer_run(void *arg)
+static void indexer_run(void *arg)
 {
     struct indexer *x = arg;
     if (!x->host.enabled) {
         index_file_delete(&x->file, "storage.text_index is false");
-        return NULL;
+        return;
     }
-    while (indexer_sleep(x, indexer_turn(x))) {
+    while (job_sleep(&x->job, indexer_turn(x)) == OK) {
     }
-    return NULL;
 }
 
 enum err indexer_new(const struct index_host *host, struct indexer **out)
@@ -366,7 +348,6 @@ enum err indexer_new(const struct index_host *host, struct indexer **out)
     job_queue_init(&x->job_queue);
     index_file_init(&x->file, &x->host);
     pthread_mutex_init(&x->lock, NULL);
-    pthread_cond_init(&x->wake, NULL);
     metric_register(&metric_growing);
     metric_register(&metric_uncovered);
     metric_register(&metric_excluded);
@@ -376,23 +357,14 @@ enum err indexer_new(const struct index_host *host, struct indexer **out)
 
 enum err indexer_start(struct indexer *x)
 {
-    if (pthread_create(&x->thread, NULL, indexer_run, x) != 0) {
-        return ERR_NOMEM;
-    }
-    x->started = true;
-    (void)pthread_setname_np(x->thread, "pb-indexer"); /* for operators' eyes only */
-    return OK;
+    return job_start(&x->job, "pb-indexer", indexer_run, x);
 }
 
 void indexer_stop(struct indexer *x)
 {
-    if (x == NULL || !x->started) {
-        return;
+    if (x != NULL) {
+        job_stop(&x->job);
     }
-    __atomic_store_n(&x->stop, true, __ATOMIC_RELAXED);
-    indexer_wake(x, false);
-    pthread_join(x->thread, NULL);
-    x->started = false;
 }
 
 void indexer_free(struct indexer *x)
@@ -402,7 +374,6 @@ void indexer_free(struct indexer *x)
     }
     index_file_fini(&x->file);
     job_queue_fini(&x->job_queue);
-    pthread_cond_destroy(&x->wake);
     pthread_mutex_destroy(&x->lock);
     mem_sparse_free(x);
 }
@@ -417,7 +388,7 @@ static bool is_account(const struct indexer *x, struct shard_id shard, struct ac
 void indexer_account_changed(struct indexer *x, struct shard_id shard, struct account_id account)
 {
     if (is_account(x, shard, account)) {
-        job_add(x, &(struct job){.shard = shard, .account = account, .rank = JOB_CHANGED});
+        job_add(x, &(struct index_job){.shard = shard, .account = account, .rank = JOB_CHANGED});
     }
 }
 
@@ -434,14 +405,15 @@ void indexer_use_end(struct indexer *x, struct shard_id shard, struct account_id
     metric_add(&metric_uncovered, (int64_t)use->uncovered);
     metric_add(&metric_excluded, (int64_t)use->excluded);
     if (is_account(x, shard, account) && (use->unsound || use->uncovered >= TEXT_BATCH_EMAILS_MIN)) {
-        job_add(x, &(struct job){.shard = shard, .account = account, .rank = JOB_SEARCHED, .from = use->unsound});
+        job_add(x, &(struct index_job){.shard = shard, .account = account, .rank = JOB_SEARCHED, .from = use->unsound});
         indexer_wake(x, false);
     }
 }
 
 enum err indexer_build(struct indexer *x, struct shard_id shard, struct account_id account)
 {
-    struct job job = {.shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
+    struct index_job job = {
+        .shard = shard, .account = account, .rank = JOB_ASKED, .asked = true, .check = true, .from = 1};
     if (!job_queue_asked(&x->job_queue)) { /* otherwise another operator still waits for the outcome */
         outcome_set(x, OK);
     }

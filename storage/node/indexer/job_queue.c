@@ -6,7 +6,7 @@
 struct entry {
     struct hmap_node node;
     struct list in_ready; /* in the list of its rank */
-    struct job job;
+    struct index_job job;
     uint64_t due_ms;       /* of JOB_CHANGED */
     uint64_t committed_ms; /* from then on snapshots show the last change that was told */
 };
@@ -33,12 +33,12 @@ void job_queue_fini(struct job_queue *a)
 
 /* --- adding --- */
 
-static uint64_t job_hash(const struct job *job)
+static uint64_t job_hash(const struct index_job *job)
 {
     return job->account.v ^ ((uint64_t)job->shard.v << 48);
 }
 
-static struct entry *entry_find(const struct job_queue *a, const struct job *job)
+static struct entry *entry_find(const struct job_queue *a, const struct index_job *job)
 {
     for (struct hmap_node *n = hmap_first(&a->jobs, job_hash(job)); n != NULL; n = hmap_next(n)) {
         struct entry *x = HMAP_ENTRY(n, struct entry, node);
@@ -57,9 +57,9 @@ static void entry_rank(struct job_queue *a, struct entry *x, enum job_rank rank,
     list_push_back(&a->ranks[rank], &x->in_ready);
 }
 
-static void entry_merge(struct job_queue *a, struct entry *x, const struct job *job, uint64_t now_ms)
+static void entry_merge(struct job_queue *a, struct entry *x, const struct index_job *job, uint64_t now_ms)
 {
-    struct job *to = &x->job;
+    struct index_job *to = &x->job;
     if (job->rank == JOB_CHANGED) {
         x->committed_ms = now_ms + JOB_QUEUE_COMMIT_MS;
     }
@@ -78,20 +78,20 @@ static void entry_merge(struct job_queue *a, struct entry *x, const struct job *
     }
 }
 
-static enum err entry_new(struct job_queue *a, const struct job *job, uint64_t now_ms)
+static enum err entry_new(struct job_queue *a, const struct index_job *job, uint64_t now_ms)
 {
     struct entry *x = mem_zalloc(sizeof(*x));
     if (x == NULL || hmap_insert(&a->jobs, &x->node, job_hash(job)) != OK) {
         mem_free(x);
         return ERR_NOMEM;
     }
-    x->job = (struct job){.shard = job->shard, .account = job->account, .rank = JOB_RANKS};
+    x->job = (struct index_job){.shard = job->shard, .account = job->account, .rank = JOB_RANKS};
     list_init(&x->in_ready);
     entry_merge(a, x, job, now_ms);
     return OK;
 }
 
-enum err job_queue_add(struct job_queue *a, const struct job *job, uint64_t now_ms)
+enum err job_queue_add(struct job_queue *a, const struct index_job *job, uint64_t now_ms)
 {
     enum err e = OK;
     pthread_mutex_lock(&a->lock);
@@ -116,13 +116,13 @@ static struct entry *first_due(const struct job_queue *a, enum job_rank rank, ui
     return rank != JOB_CHANGED || x->due_ms <= now_ms ? x : NULL;
 }
 
-static void entry_take(struct job_queue *a, struct entry *x, uint64_t now_ms, struct job *out)
+static void entry_take(struct job_queue *a, struct entry *x, uint64_t now_ms, struct index_job *out)
 {
     *out = x->job;
     a->asked -= out->asked;
     a->taken_asked = out->asked;
     if (now_ms < x->committed_ms) {
-        x->job = (struct job){.shard = out->shard, .account = out->account};
+        x->job = (struct index_job){.shard = out->shard, .account = out->account};
         entry_rank(a, x, JOB_CHANGED, now_ms);
         return;
     }
@@ -132,7 +132,7 @@ static void entry_take(struct job_queue *a, struct entry *x, uint64_t now_ms, st
 }
 
 static bool take_either(struct job_queue *a, enum job_rank first, enum job_rank second, uint64_t now_ms,
-                        struct job *out)
+                        struct index_job *out)
 {
     pthread_mutex_lock(&a->lock);
     struct entry *x = first_due(a, first, now_ms);
@@ -147,12 +147,12 @@ static bool take_either(struct job_queue *a, enum job_rank first, enum job_rank 
     return found;
 }
 
-bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct job *out)
+bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct index_job *out)
 {
     return take_either(a, JOB_SEARCHED, JOB_ASKED, now_ms, out);
 }
 
-bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct job *out)
+bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct index_job *out)
 {
     bool found = a->backlog_is_next ? take_either(a, JOB_BACKLOG, JOB_CHANGED, now_ms, out)
                                     : take_either(a, JOB_CHANGED, JOB_BACKLOG, now_ms, out);

@@ -27,7 +27,7 @@ enum job_rank {
     JOB_RANKS,
 };
 
-struct job {
+struct index_job {
     struct shard_id shard;     /* 0: drop what the index has of replicas that have left */
     struct account_id account; /* 0: walk the shard, and make a job for each of its accounts */
     enum job_rank rank;
@@ -40,7 +40,7 @@ struct job {
     uint64_t goal; /* of an urgent account: emails below this number are waited for; 0: not known yet */
 };
 
-static inline bool job_is_urgent(const struct job *job)
+static inline bool job_is_urgent(const struct index_job *job)
 {
     return job->rank <= JOB_ASKED;
 }
@@ -57,11 +57,11 @@ struct job_queue {
 void job_queue_init(struct job_queue *a);
 void job_queue_fini(struct job_queue *a);
 /* If there is a job about the same already, the two become one that does the work of both. ERR_NOMEM. */
-MUST_CHECK enum err job_queue_add(struct job_queue *a, const struct job *job, uint64_t now_ms);
+MUST_CHECK enum err job_queue_add(struct job_queue *a, const struct index_job *job, uint64_t now_ms);
 /* Each takes out the next job: one that somebody waits for, or one of the two other ranks. False: none is due. The work
  * on it sees the volume as it was at now_ms or later. */
-bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct job *out);
-bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct job *out);
+bool job_queue_take_urgent(struct job_queue *a, uint64_t now_ms, struct index_job *out);
+bool job_queue_take_background(struct job_queue *a, uint64_t now_ms, struct index_job *out);
 /* Ends the work on the job that was taken. What is left of it has been added again before. */
 void job_queue_done(struct job_queue *a);
 /* Whether work is left that an operator has asked for. */

@@ -1,11 +1,12 @@
 #include "storage/node/jobs/account_moves.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/thread.h"
 #include "storage/apply/mover.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
@@ -28,10 +29,7 @@ METRIC_HISTOGRAM(metric_fence, "pillarbox_account_move_fence_seconds", "How long
 struct account_moves {
     struct worker worker;
     const struct node_common *node;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
     pthread_mutex_t pass_lock;
     struct pass {
         bool only_copying;
@@ -60,21 +58,6 @@ struct move_run {
     size_t n;
     struct sent at[BATCH];
 };
-
-static bool stopping(const struct account_moves *m)
-{
-    return __atomic_load_n(&m->stop, __ATOMIC_RELAXED);
-}
-
-/* Ends early when the thread is to stop. */
-static void moves_pause(struct account_moves *m, uint64_t ms)
-{
-    pthread_mutex_lock(&m->lock);
-    if (!m->stop) {
-        cond_wait_ms(&m->wake, &m->lock, ms);
-    }
-    pthread_mutex_unlock(&m->lock);
-}
 
 /* Opens the state of a shard that this node leads. ERR_UNAVAILABLE: it does not. */
 static enum err state_open(const struct account_moves *m, struct shard_id shard, struct store *out)
@@ -207,7 +190,7 @@ static void log_end(const struct move_run *t)
 static bool move_run_over(const struct move_run *t, uint64_t until_ms)
 {
     bool may_end = t->row.state == MOVE_COPYING && t->mover.staged_index == 0;
-    return stopping(t->moves) || (may_end && clock_mono_ms(t->moves->node->clock) >= until_ms);
+    return job_stopping(&t->moves->job) || (may_end && clock_mono_ms(t->moves->node->clock) >= until_ms);
 }
 
 static enum err drive_account(struct move_run *t)
@@ -226,7 +209,7 @@ static enum err drive_account(struct move_run *t)
             return OK;
         }
         if (!batch_answered(t)) {
-            moves_pause(t->moves, PAUSE_MS);
+            job_wait(&t->moves->job, PAUSE_MS);
         }
     }
     return OK;
@@ -299,7 +282,7 @@ static bool pass_next(struct account_moves *m, struct shard_id *out_shard, struc
     struct pass *p = &m->pass;
     bool found = false;
     pthread_mutex_lock(&m->pass_lock);
-    while (!found && p->shard.v < node_n_shards(m->node) && !stopping(m)) {
+    while (!found && p->shard.v < node_n_shards(m->node) && !job_stopping(&m->job)) {
         enum err e = m->busy[p->shard.v] ? find_next(m, p->shard, p->from, out, out_row) : ERR_NOTFOUND;
         retry_log(p->shard, e);
         *out_shard = p->shard;
@@ -354,7 +337,7 @@ static void moves_pass(struct account_moves *m, bool only_copying)
     pthread_t further[AT_A_TIME - 1];
     size_t n = 0;
     m->pass = (struct pass){.only_copying = only_copying, .shard = {1}};
-    while (n < AT_A_TIME - 1 && pthread_create(&further[n], NULL, pass_run, m) == 0) {
+    while (n < AT_A_TIME - 1 && thread_create("pb-moves", pass_run, m, &further[n]) == OK) {
         n++;
     }
     pass_run(m);
@@ -363,24 +346,20 @@ static void moves_pass(struct account_moves *m, bool only_copying)
     }
 }
 
-static void *moves_run(void *arg)
+static void moves_main(void *arg)
 {
     struct account_moves *m = arg;
-    while (!stopping(m)) {
+    do {
         if (anything_moves(m)) {
             /* First accounts that an earlier leader has left fenced: clients wait for them. */
             moves_pass(m, false);
             moves_pass(m, true);
         }
-        moves_pause(m, TICK_MS);
-    }
-    return NULL;
+    } while (job_sleep(&m->job, TICK_MS) == OK);
 }
 
 static void moves_free(struct account_moves *m)
 {
-    pthread_cond_destroy(&m->wake);
-    pthread_mutex_destroy(&m->lock);
     pthread_mutex_destroy(&m->pass_lock);
     mem_sparse_free(m);
 }
@@ -393,10 +372,8 @@ enum err account_moves_start(const struct worker *w, struct account_moves **out)
     }
     m->worker = *w;
     m->node = w->node;
-    pthread_mutex_init(&m->lock, NULL);
     pthread_mutex_init(&m->pass_lock, NULL);
-    pthread_cond_init(&m->wake, NULL);
-    if (pthread_create(&m->thread, NULL, moves_run, m) != 0) {
+    if (job_start(&m->job, "pb-moves", moves_main, m) != OK) {
         moves_free(m);
         return ERR_NOMEM;
     }
@@ -409,10 +386,6 @@ void account_moves_stop(struct account_moves *m)
     if (m == NULL) {
         return;
     }
-    pthread_mutex_lock(&m->lock);
-    __atomic_store_n(&m->stop, true, __ATOMIC_RELAXED);
-    pthread_cond_broadcast(&m->wake);
-    pthread_mutex_unlock(&m->lock);
-    pthread_join(m->thread, NULL);
+    job_stop(&m->job);
     moves_free(m);
 }

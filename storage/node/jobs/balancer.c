@@ -1,6 +1,6 @@
 #include "storage/node/jobs/balancer.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -25,12 +25,8 @@ static const struct shard_id directory = {0};
 struct balancer {
     struct worker by;
     struct writer *writer;
-    pthread_t thread;
-    bool started;
-    struct queue inbox;   /* requests */
-    pthread_mutex_t lock; /* stop; sleeping and waking */
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
+    struct queue inbox; /* requests */
     /* The thread's: */
     struct load_sender *sender;
     struct balance_log log;
@@ -282,9 +278,7 @@ void balancer_take(struct balancer *b, struct rpc_request *r)
     } else if (node_table_level(b->by.cluster->table) < LEVEL_PLANS) {
         rpc_request_reply(r, ERR_UNSUPPORTED, 0, slice_str(""), slice_str(""));
     } else if (queue_push(&b->inbox, &r->node)) {
-        pthread_mutex_lock(&b->lock);
-        pthread_cond_signal(&b->wake);
-        pthread_mutex_unlock(&b->lock);
+        job_wake(&b->job);
     }
 }
 
@@ -316,31 +310,17 @@ enum err balancer_place_new(struct balancer *b, size_t n_new, struct node_table_
 
 /* --- the thread --- */
 
-/* False: it is to end. */
-static bool work_wait(struct balancer *b, uint64_t until_ms)
-{
-    const uint64_t now_ms = clock_mono_ms(b->by.node->clock);
-    pthread_mutex_lock(&b->lock);
-    if (!b->stop && now_ms < until_ms && __atomic_load_n(&b->inbox.top, __ATOMIC_ACQUIRE) == NULL) {
-        cond_wait_ms(&b->wake, &b->lock, until_ms - now_ms);
-    }
-    const bool goes_on = !b->stop;
-    pthread_mutex_unlock(&b->lock);
-    return goes_on;
-}
-
-static void *balancer_run(void *arg)
+static void balancer_run(void *arg)
 {
     struct balancer *b = arg;
     uint64_t tick_ms = 0;
-    while (work_wait(b, tick_ms)) {
+    while (job_sleep(&b->job, u64_minus(tick_ms, clock_mono_ms(b->by.node->clock))) == OK) {
         requests_answer(b);
         if (clock_mono_ms(b->by.node->clock) >= tick_ms) {
             const uint64_t pause_ms = balancer_tick(b);
             tick_ms = clock_mono_ms(b->by.node->clock) + pause_ms;
         }
     }
-    return NULL;
 }
 
 enum err balancer_new(const struct worker *by, struct writer *writer, const uint32_t *requests, struct balancer **out)
@@ -351,9 +331,7 @@ enum err balancer_new(const struct worker *by, struct writer *writer, const uint
     }
     b->by = *by;
     b->writer = writer;
-    pthread_mutex_init(&b->lock, NULL);
     pthread_mutex_init(&b->planning, NULL);
-    pthread_cond_init(&b->wake, NULL);
     balance_log_reset(&b->log);
     enum err e = load_sender_new(by, writer, requests, &b->sender);
     if (e != OK) {
@@ -366,12 +344,7 @@ enum err balancer_new(const struct worker *by, struct writer *writer, const uint
 
 enum err balancer_start(struct balancer *b)
 {
-    if (pthread_create(&b->thread, NULL, balancer_run, b) != 0) {
-        return ERR_NOMEM;
-    }
-    b->started = true;
-    (void)pthread_setname_np(b->thread, "pb-balancer"); /* for operators' eyes only */
-    return OK;
+    return job_start(&b->job, "pb-balancer", balancer_run, b);
 }
 
 void balancer_stop(struct balancer *b)
@@ -380,13 +353,7 @@ void balancer_stop(struct balancer *b)
     if (b == NULL) {
         return;
     }
-    pthread_mutex_lock(&b->lock);
-    b->stop = true;
-    pthread_cond_signal(&b->wake);
-    pthread_mutex_unlock(&b->lock);
-    if (b->started) {
-        pthread_join(b->thread, NULL);
-    }
+    job_stop(&b->job);
     for (struct queue_node *q = queue_take(&b->inbox); q != NULL; q = next) {
         next = q->next;
         rpc_request_reply((struct rpc_request *)(void *)q, ERR_UNAVAILABLE, 0, slice_str(""), slice_str(""));
@@ -400,8 +367,6 @@ void balancer_free(struct balancer *b)
     }
     planner_free(b->planner);
     load_sender_free(b->sender);
-    pthread_cond_destroy(&b->wake);
     pthread_mutex_destroy(&b->planning);
-    pthread_mutex_destroy(&b->lock);
     mem_sparse_free(b);
 }

@@ -1,6 +1,6 @@
 #include "storage/node/jobs/growth.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/mem.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/founding.h"
@@ -13,10 +13,7 @@
 struct growth {
     struct worker worker;
     struct balancer *balancer;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop;
+    struct job job;
     uint64_t sizes_ms; /* when they are looked at next */
     struct splits splits;
     struct large_shard sizes[]; /* by shard */
@@ -44,31 +41,11 @@ static uint64_t growth_tick(struct growth *g)
     return REST_MS;
 }
 
-/* False: the thread is to end. */
-static bool growth_rest(struct growth *g, uint64_t ms)
-{
-    pthread_mutex_lock(&g->lock);
-    if (!g->stop) {
-        cond_wait_ms(&g->wake, &g->lock, ms);
-    }
-    const bool goes_on = !g->stop;
-    pthread_mutex_unlock(&g->lock);
-    return goes_on;
-}
-
-static void *growth_run(void *arg)
+static void growth_main(void *arg)
 {
     struct growth *g = arg;
-    while (growth_rest(g, growth_tick(g))) {
+    while (job_sleep(&g->job, growth_tick(g)) == OK) {
     }
-    return NULL;
-}
-
-static void growth_free(struct growth *g)
-{
-    pthread_cond_destroy(&g->wake);
-    pthread_mutex_destroy(&g->lock);
-    mem_sparse_free(g);
 }
 
 enum err growth_open(const struct worker *by, struct balancer *balancer, struct growth **out)
@@ -79,13 +56,10 @@ enum err growth_open(const struct worker *by, struct balancer *balancer, struct 
     }
     g->worker = *by;
     g->balancer = balancer;
-    pthread_mutex_init(&g->lock, NULL);
-    pthread_cond_init(&g->wake, NULL);
-    if (pthread_create(&g->thread, NULL, growth_run, g) != 0) {
-        growth_free(g);
+    if (job_start(&g->job, "pb-growth", growth_main, g) != OK) {
+        mem_sparse_free(g);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(g->thread, "pb-growth"); /* for operators' eyes only */
     *out = g;
     return OK;
 }
@@ -95,10 +69,6 @@ void growth_close(struct growth *g)
     if (g == NULL) {
         return;
     }
-    pthread_mutex_lock(&g->lock);
-    g->stop = true;
-    pthread_cond_signal(&g->wake);
-    pthread_mutex_unlock(&g->lock);
-    pthread_join(g->thread, NULL);
-    growth_free(g);
+    job_stop(&g->job);
+    mem_sparse_free(g);
 }

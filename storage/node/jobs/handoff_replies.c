@@ -1,8 +1,9 @@
 #include "storage/node/jobs/handoff_replies.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/list.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 
 struct waiting {
     struct list node;
@@ -15,12 +16,10 @@ struct waiting {
 
 struct handoff_replies {
     struct clock *clock;
-    pthread_t thread;
+    struct job job;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
     struct list waiting; /* the oldest first */
     uint64_t last;       /* the highest number given */
-    bool stop;
 };
 
 /* Takes the oldest reply if its number or its time is reached. The caller holds the lock. */
@@ -57,7 +56,7 @@ uint64_t handoff_replies_add(struct handoff_replies *h, struct rpc_request *r, s
     struct waiting *w = mem_alloc(sizeof(*w) + result.n);
     pthread_mutex_lock(&h->lock);
     uint64_t number = ++h->last;
-    bool waits = w != NULL && !h->stop;
+    bool waits = w != NULL && !job_stopping(&h->job);
     if (waits) {
         w->request = r;
         w->number = number;
@@ -76,9 +75,8 @@ uint64_t handoff_replies_add(struct handoff_replies *h, struct rpc_request *r, s
     return number;
 }
 
-/* Sleeps until the oldest reply's time. A reply that is added meanwhile has a later one, so it needs no signal. False:
- * the thread is to end. */
-static bool sleep_until_oldest(struct handoff_replies *h)
+/* How long the oldest reply may still wait. A reply that is added meanwhile may wait longer, so it wakes nobody. */
+static uint64_t oldest_wait_ms(struct handoff_replies *h)
 {
     pthread_mutex_lock(&h->lock);
     uint64_t now_ms = clock_mono_ms(h->clock);
@@ -86,22 +84,17 @@ static bool sleep_until_oldest(struct handoff_replies *h)
     if (!list_empty(&h->waiting)) {
         until_ms = LIST_ENTRY(h->waiting.next, struct waiting, node)->until_ms;
     }
-    if (!h->stop && until_ms > now_ms) {
-        cond_wait_ms(&h->wake, &h->lock, until_ms - now_ms);
-    }
-    bool goes_on = !h->stop;
     pthread_mutex_unlock(&h->lock);
-    return goes_on;
+    return u64_minus(until_ms, now_ms);
 }
 
-static void *handoff_replies_run(void *arg)
+static void handoff_replies_run(void *arg)
 {
     struct handoff_replies *h = arg;
-    while (sleep_until_oldest(h)) {
+    while (job_sleep(&h->job, oldest_wait_ms(h)) == OK) {
         handoff_replies_send(h, 0);
     }
     handoff_replies_send(h, UINT64_MAX);
-    return NULL;
 }
 
 enum err handoff_replies_new(struct clock *clock, struct handoff_replies **out)
@@ -113,27 +106,17 @@ enum err handoff_replies_new(struct clock *clock, struct handoff_replies **out)
     h->clock = clock;
     list_init(&h->waiting);
     pthread_mutex_init(&h->lock, NULL);
-    pthread_cond_init(&h->wake, NULL);
-    if (pthread_create(&h->thread, NULL, handoff_replies_run, h) != 0) {
-        h->stop = true;
+    if (job_start(&h->job, "pb-replies", handoff_replies_run, h) != OK) {
         handoff_replies_free(h);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(h->thread, "pb-replies"); /* for operators' eyes only */
     *out = h;
     return OK;
 }
 
 void handoff_replies_stop(struct handoff_replies *h)
 {
-    pthread_mutex_lock(&h->lock);
-    bool runs = !h->stop;
-    h->stop = true;
-    pthread_cond_signal(&h->wake);
-    pthread_mutex_unlock(&h->lock);
-    if (runs) {
-        pthread_join(h->thread, NULL);
-    }
+    job_stop(&h->job);
 }
 
 void handoff_replies_free(struct handoff_replies *h)
@@ -142,7 +125,6 @@ void handoff_replies_free(struct handoff_replies *h)
         return;
     }
     handoff_replies_stop(h);
-    pthread_cond_destroy(&h->wake);
     pthread_mutex_destroy(&h->lock);
     mem_free(h);
 }

@@ -1,6 +1,6 @@
 #include "storage/node/jobs/housekeeper.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "storage/node/jobs/purge_due.h"
@@ -12,17 +12,14 @@
 
 struct housekeeper {
     struct worker worker;
-    pthread_t thread;
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool stop;                        /* atomic */
+    struct job job;
     struct purge_walk *purge;         /* by shard */
     struct summaries_pass *summaries; /* by shard */
 };
 
 static void purge_all(struct housekeeper *h)
 {
-    for (uint32_t i = 0; i < node_n_shards(h->worker.node) && !__atomic_load_n(&h->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 0; i < node_n_shards(h->worker.node) && !job_stopping(&h->job); i++) {
         enum err e = purge_due_run(&h->worker, (struct shard_id){i}, &h->purge[i]);
         if (e != OK && e != ERR_UNAVAILABLE) {
             log_warn("courier.purge", "housekeeping will be tried again", LOG_U64("shard", i), LOG_ERR(e));
@@ -30,36 +27,21 @@ static void purge_all(struct housekeeper *h)
     }
 }
 
-/* False: the thread is to end. */
-static bool rest_a_second(struct housekeeper *h)
-{
-    pthread_mutex_lock(&h->lock);
-    if (!h->stop) {
-        cond_wait_ms(&h->wake, &h->lock, REST_MS);
-    }
-    bool goes_on = !h->stop;
-    pthread_mutex_unlock(&h->lock);
-    return goes_on;
-}
-
-static void *housekeeper_run(void *arg)
+static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
     do {
         purge_all(h);
-        retention_tick(&h->worker, &h->stop);
-        trace_prune_tick(&h->worker, &h->stop);
+        retention_tick(&h->worker, &h->job.stopping);
+        trace_prune_tick(&h->worker, &h->job.stopping);
         summaries_tick(&h->worker, h->summaries);
-    } while (rest_a_second(h));
-    return NULL;
+    } while (job_sleep(&h->job, REST_MS) == OK);
 }
 
 static void housekeeper_free(struct housekeeper *h)
 {
     mem_sparse_free(h->purge);
     mem_sparse_free(h->summaries);
-    pthread_cond_destroy(&h->wake);
-    pthread_mutex_destroy(&h->lock);
     mem_free(h);
 }
 
@@ -70,15 +52,12 @@ enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
         return ERR_NOMEM;
     }
     h->worker = *by;
-    pthread_mutex_init(&h->lock, NULL);
-    pthread_cond_init(&h->wake, NULL);
     h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
     h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));
-    if (h->purge == NULL || h->summaries == NULL || pthread_create(&h->thread, NULL, housekeeper_run, h) != 0) {
+    if (h->purge == NULL || h->summaries == NULL || job_start(&h->job, "pb-housekeeper", housekeeper_run, h) != OK) {
         housekeeper_free(h);
         return ERR_NOMEM;
     }
-    (void)pthread_setname_np(h->thread, "pb-housekeeper"); /* for operators' eyes only */
     *out = h;
     return OK;
 }
@@ -88,10 +67,6 @@ void housekeeper_close(struct housekeeper *h)
     if (h == NULL) {
         return;
     }
-    pthread_mutex_lock(&h->lock);
-    __atomic_store_n(&h->stop, true, __ATOMIC_RELAXED);
-    pthread_cond_signal(&h->wake);
-    pthread_mutex_unlock(&h->lock);
-    pthread_join(h->thread, NULL);
+    job_stop(&h->job);
     housekeeper_free(h);
 }

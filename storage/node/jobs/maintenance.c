@@ -1,6 +1,6 @@
 #include "storage/node/jobs/maintenance.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
@@ -18,15 +18,11 @@
 struct maintenance {
     struct worker worker;
     const struct node_common *node;
-    pthread_t thread;
-    bool started;
+    struct job job;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
     struct handoff_replies *replies;
     uint64_t last_reply; /* the shards of the replies up to this one have been marked dirty */
     bool *dirty;         /* by shard: handoffs may be there */
-    bool any_dirty;
-    bool stop;
     /* The maintenance thread only: */
     struct handoffs_walk *walks; /* by shard */
     struct node_identity identity;
@@ -41,10 +37,9 @@ static void mark_dirty(struct maintenance *c, struct shard_id shard, uint64_t re
 {
     pthread_mutex_lock(&c->lock);
     c->dirty[shard.v] = true;
-    c->any_dirty = true;
     c->last_reply = u64_max(c->last_reply, reply);
-    pthread_cond_signal(&c->wake);
     pthread_mutex_unlock(&c->lock);
+    job_wake(&c->job);
 }
 
 void maintenance_reply_after_handoffs(struct maintenance *c, struct rpc_request *r, struct slice result)
@@ -70,7 +65,7 @@ static void shard_pass(struct maintenance *c, uint32_t number, bool tick)
     if (tick && (p->left || p->release_ms <= now_ms)) {
         p->after = 0;
     }
-    enum err e = handoffs_deliver(&c->worker, p, &c->stop);
+    enum err e = handoffs_deliver(&c->worker, p, &c->job.stopping);
     if (tick) {
         p->last_ms = now_ms;
     }
@@ -97,26 +92,19 @@ static bool take_dirty(struct maintenance *c, uint32_t number)
 
 static void handoffs_pass(struct maintenance *c, bool tick)
 {
-    for (uint32_t i = 1; i < node_n_shards(c->node) && !__atomic_load_n(&c->stop, __ATOMIC_RELAXED); i++) {
+    for (uint32_t i = 1; i < node_n_shards(c->node) && !job_stopping(&c->job); i++) {
         if (take_dirty(c, i) || (tick && c->walks[i].release_ms <= clock_wall_ms(c->node->clock))) {
             shard_pass(c, i, tick);
         }
     }
 }
 
-/* Waits for work or the tick. True when a tick is due. */
-static bool wait_for_work(struct maintenance *c, uint64_t tick_ms, uint64_t *out_last_reply, bool *out_stop)
+static uint64_t last_reply_of(struct maintenance *c)
 {
     pthread_mutex_lock(&c->lock);
-    for (uint64_t now = clock_mono_ms(c->node->clock); !c->stop && !c->any_dirty && now < tick_ms;
-         now = clock_mono_ms(c->node->clock)) {
-        cond_wait_ms(&c->wake, &c->lock, tick_ms - now);
-    }
-    *out_last_reply = c->last_reply;
-    c->any_dirty = false;
-    *out_stop = c->stop;
+    const uint64_t last_reply = c->last_reply;
     pthread_mutex_unlock(&c->lock);
-    return clock_mono_ms(c->node->clock) >= tick_ms;
+    return last_reply;
 }
 
 /* What a node sees to once a second. */
@@ -131,22 +119,20 @@ static void once_a_second(struct maintenance *c)
     identity_save_level(c->node, node_table_level(cluster->table), &c->identity);
 }
 
-static void *maintenance_run(void *arg)
+static void maintenance_main(void *arg)
 {
     struct maintenance *c = arg;
-    uint64_t last_reply = 0;
     uint64_t tick_ms = 0;
-    bool stop = false;
-    while (!stop) {
-        bool tick = wait_for_work(c, tick_ms, &last_reply, &stop);
+    while (job_sleep(&c->job, u64_minus(tick_ms, clock_mono_ms(c->node->clock))) == OK) {
+        const bool tick = clock_mono_ms(c->node->clock) >= tick_ms;
+        const uint64_t last_reply = last_reply_of(c);
         handoffs_pass(c, tick);
         handoff_replies_send(c->replies, last_reply); /* delivered, or put off: either way the commit stands */
-        if (tick && !stop) {
+        if (tick) {
             once_a_second(c);
             tick_ms = clock_mono_ms(c->node->clock) + TICK_MS;
         }
     }
-    return NULL;
 }
 
 /* --- life --- */
@@ -161,7 +147,6 @@ static enum err components_new(struct maintenance *c, const struct maintenance_c
     for (uint32_t i = 0; i < node_n_shards(c->node); i++) {
         c->dirty[i] = true; /* what a crash left */
     }
-    c->any_dirty = true;
     TRY(handoff_replies_new(c->node->clock, &c->replies));
     return dead_nodes_new(cfg->replace_after_ms, &c->dead_nodes);
 }
@@ -182,7 +167,6 @@ enum err maintenance_new(const struct maintenance_config *cfg, struct maintenanc
                               .zone = cfg->zone,
                               .host = cfg->host};
     pthread_mutex_init(&c->lock, NULL);
-    pthread_cond_init(&c->wake, NULL);
     enum err e = components_new(c, cfg);
     if (e != OK) {
         maintenance_free(c);
@@ -195,11 +179,7 @@ enum err maintenance_new(const struct maintenance_config *cfg, struct maintenanc
 enum err maintenance_start(struct maintenance *c)
 {
     identity_save_first(c->node, &c->identity);
-    if (pthread_create(&c->thread, NULL, maintenance_run, c) != 0) {
-        return ERR_NOMEM;
-    }
-    c->started = true;
-    return OK;
+    return job_start(&c->job, "pb-maintenance", maintenance_main, c);
 }
 
 void maintenance_stop(struct maintenance *c)
@@ -207,13 +187,7 @@ void maintenance_stop(struct maintenance *c)
     if (c == NULL) {
         return;
     }
-    pthread_mutex_lock(&c->lock);
-    __atomic_store_n(&c->stop, true, __ATOMIC_RELAXED);
-    pthread_cond_signal(&c->wake);
-    pthread_mutex_unlock(&c->lock);
-    if (c->started) {
-        pthread_join(c->thread, NULL);
-    }
+    job_stop(&c->job);
     handoff_replies_stop(c->replies);
 }
 
@@ -226,7 +200,6 @@ void maintenance_free(struct maintenance *c)
     mem_sparse_free(c->walks);
     handoff_replies_free(c->replies);
     dead_nodes_free(c->dead_nodes);
-    pthread_cond_destroy(&c->wake);
     pthread_mutex_destroy(&c->lock);
     mem_free(c);
 }

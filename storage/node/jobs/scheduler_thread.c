@@ -1,6 +1,6 @@
 #include "storage/node/jobs/scheduler_thread.h"
 
-#include "proto/base/cond.h"
+#include "proto/base/job.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -33,18 +33,13 @@ struct scheduler_thread {
     const struct node_common *node;
     struct proposer *proposer;
     struct worker worker;
-    pthread_t thread;
-    bool started;
+    struct job job;
 
     /* any thread */
     struct queue calls;
     struct queue events;
     struct queue outcomes;
     bool events_lost; /* atomic */
-    pthread_mutex_t lock;
-    pthread_cond_t wake;
-    bool woken;
-    bool stop;
 
     /* the volume's thread */
     bool told; /* something in this turn */
@@ -60,18 +55,10 @@ struct scheduler_thread {
 
 /* --- what comes --- */
 
-static void thread_wake(struct scheduler_thread *t)
-{
-    pthread_mutex_lock(&t->lock);
-    t->woken = true;
-    pthread_mutex_unlock(&t->lock);
-    pthread_cond_signal(&t->wake);
-}
-
 void scheduler_thread_take(struct scheduler_thread *t, struct rpc_request *r)
 {
     if (queue_push(&t->calls, &r->node)) {
-        thread_wake(t);
+        job_wake(&t->job);
     }
 }
 
@@ -110,7 +97,7 @@ void scheduler_thread_turned(struct scheduler_thread *t)
 {
     if (t->told) {
         t->told = false;
-        thread_wake(t);
+        job_wake(&t->job);
     }
 }
 
@@ -245,33 +232,19 @@ static uint64_t thread_work(struct scheduler_thread *t)
     return u64_min(wait_ms, CHECK_MS);
 }
 
-/* True: the node stops. */
-static bool thread_sleep(struct scheduler_thread *t, uint64_t ms)
-{
-    pthread_mutex_lock(&t->lock);
-    if (!t->woken && ms > 0) {
-        cond_wait_ms(&t->wake, &t->lock, ms);
-    }
-    t->woken = false;
-    bool stop = t->stop;
-    pthread_mutex_unlock(&t->lock);
-    return stop;
-}
-
-static void *thread_run(void *arg)
+static void thread_run(void *arg)
 {
     struct scheduler_thread *t = arg;
     uint64_t wait_ms = 0;
-    while (!thread_sleep(t, wait_ms)) {
+    while (job_sleep(&t->job, wait_ms) == OK) {
         wait_ms = thread_work(t);
     }
     const uint64_t until_ms = clock_mono_ms(t->node->clock) + DRAIN_MS;
     wait_ms = 0;
     while (!scheduler_drain(t->scheduler) && clock_mono_ms(t->node->clock) < until_ms) {
-        thread_sleep(t, wait_ms);
+        job_wait(&t->job, wait_ms);
         wait_ms = thread_work(t);
     }
-    return NULL;
 }
 
 /* --- life --- */
@@ -295,19 +268,13 @@ enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **
     queue_init(&t->calls);
     queue_init(&t->events);
     queue_init(&t->outcomes);
-    pthread_mutex_init(&t->lock, NULL);
-    pthread_cond_init(&t->wake, NULL);
     *out = t;
     return OK;
 }
 
 enum err scheduler_thread_start(struct scheduler_thread *t)
 {
-    if (pthread_create(&t->thread, NULL, thread_run, t) != 0) {
-        return ERR_NOMEM;
-    }
-    t->started = true;
-    return OK;
+    return job_start(&t->job, "pb-scheduler", thread_run, t);
 }
 
 void scheduler_thread_stop(struct scheduler_thread *t)
@@ -315,13 +282,7 @@ void scheduler_thread_stop(struct scheduler_thread *t)
     if (t == NULL) {
         return;
     }
-    if (t->started) {
-        pthread_mutex_lock(&t->lock);
-        t->stop = true;
-        pthread_mutex_unlock(&t->lock);
-        thread_wake(t);
-        pthread_join(t->thread, NULL);
-    }
+    job_stop(&t->job);
     scheduler_free(t->scheduler);
     for (struct queue_node *call = queue_take(&t->calls); call != NULL;) {
         struct queue_node *next = call->next;
@@ -346,7 +307,5 @@ void scheduler_thread_free(struct scheduler_thread *t)
     }
     inbox_drop(&t->events);
     inbox_drop(&t->outcomes);
-    pthread_cond_destroy(&t->wake);
-    pthread_mutex_destroy(&t->lock);
     mem_sparse_free(t);
 }

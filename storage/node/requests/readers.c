@@ -285,7 +285,8 @@ static enum err shared_open(struct readers *p)
 
 static enum err readers_start(struct readers *p, uint32_t threads)
 {
-    const struct pool_config pc = {.threads = threads,
+    const struct pool_config pc = {.name = "pb-reader",
+                                   .threads = threads,
                                    .memory_bytes = sizeof(struct reader_thread),
                                    .owner = p,
                                    .take = reader_take,

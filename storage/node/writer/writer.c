@@ -5,6 +5,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/queue.h"
+#include "proto/base/thread.h"
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
@@ -349,11 +350,8 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
 enum err writer_start(struct writer *w, struct rpc_server *server)
 {
     w->server = server;
-    if (pthread_create(&w->thread, NULL, writer_run, w) != 0) {
-        return ERR_NOMEM;
-    }
+    TRY(thread_create("pb-writer", writer_run, w, &w->thread));
     w->started = true;
-    (void)pthread_setname_np(w->thread, "pb-writer"); /* for operators' eyes only */
     return OK;
 }
 

@@ -63,6 +63,7 @@ TEST(Pool, runs_all_work_in_its_owners_order_before_it_is_closed)
 {
     Work w;
     struct pool_config cfg = {};
+    cfg.name = "pb-test";
     cfg.threads = 4;
     cfg.memory_bytes = sizeof(int);
     cfg.owner = &w;

@@ -314,7 +314,7 @@ TEST_F(Indexer, a_walk_takes_several_steps_over_many_accounts_that_only_the_inde
     r.job_queue = &job_queue;
     r.index = use.index;
     r.prefixes = prefixes;
-    struct job walk = {};
+    struct index_job walk = {};
     walk.shard = s.shard;
     walk.from = 1;
     int steps = 0;

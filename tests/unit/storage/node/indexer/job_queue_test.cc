@@ -23,9 +23,9 @@ class JobQueue : public testing::Test
         job_queue_fini(&a);
     }
 
-    static struct job job_of(uint64_t account, enum job_rank rank, uint64_t from = 0)
+    static struct index_job job_of(uint64_t account, enum job_rank rank, uint64_t from = 0)
     {
-        struct job j = {};
+        struct index_job j = {};
         j.shard = {1};
         j.account = {account};
         j.rank = rank;
@@ -36,7 +36,7 @@ class JobQueue : public testing::Test
 
     void add(uint64_t account, enum job_rank rank, uint64_t from = 0)
     {
-        struct job j = job_of(account, rank, from);
+        struct index_job j = job_of(account, rank, from);
         ASSERT_EQ(OK, job_queue_add(&a, &j, now));
     }
 
@@ -51,7 +51,7 @@ class JobQueue : public testing::Test
     }
 
     struct job_queue a;
-    struct job last = {};
+    struct index_job last = {};
     uint64_t now = 1000;
 };
 
@@ -124,7 +124,7 @@ TEST_F(JobQueue, an_operator_waits_also_while_the_job_is_worked_on)
 
 TEST_F(JobQueue, without_memory_nothing_is_added)
 {
-    struct job j = job_of(7, JOB_ASKED);
+    struct index_job j = job_of(7, JOB_ASKED);
     for (uint64_t n = 1; n <= 2; n++) {
         mem_fail_nth(n);
         EXPECT_EQ(ERR_NOMEM, job_queue_add(&a, &j, now));

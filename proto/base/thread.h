@@ -1,0 +1,24 @@
+/* The one way to make a thread, so that each has a name in `top -H` and in a debugger. Most work in the background is
+ * simpler as a job (job.h) or in a pool (pool.h). */
+#ifndef PROTO_BASE_THREAD_H
+#define PROTO_BASE_THREAD_H
+
+#include <pthread.h>
+
+#include "proto/base/err.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define THREAD_NAME_BYTES 16 /* Linux's limit, with the NUL */
+
+/* The name begins with "pb-", and deploy/docs/operating/trouble.md lists it. The caller joins or detaches the thread.
+ * ERR_NOMEM: the system gives no thread. */
+MUST_CHECK enum err thread_create(const char *name, void *(*run)(void *arg), void *arg, pthread_t *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_THREAD_H */
