@@ -67,8 +67,12 @@ const char *calendar_month_name(int month)
 
 int calendar_month_of(struct slice name)
 {
+    if (name.n != 3) {
+        return 0;
+    }
+    const uint8_t spelled[4] = {ascii_upper(name.p[0]), ascii_lower(name.p[1]), ascii_lower(name.p[2])};
     for (int month = 1; month <= 12; month++) {
-        if (slice_ieq(name, slice_make(months[month - 1], 3))) {
+        if (memcmp(spelled, months[month - 1], sizeof(spelled)) == 0) {
             return month;
         }
     }

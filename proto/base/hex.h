@@ -8,10 +8,12 @@
 extern "C" {
 #endif
 
+#define HEX_DIGITS_LOWER "0123456789abcdef"
+
 /* The digit for the lowest four bits. */
 static inline char hex_lower(unsigned v)
 {
-    return "0123456789abcdef"[v & 15];
+    return HEX_DIGITS_LOWER[v & 15];
 }
 
 static inline char hex_upper(unsigned v)

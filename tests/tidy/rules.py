@@ -111,6 +111,12 @@ BANNED = [
     (r"srs_forward|dkim_message_\w+|send_limits_begin", "only frontend/mail signs, rewrites senders and applies limits: submit.h",
      [r"frontend/(mail|sign)/"]),
     (r"clock_gettime|gettimeofday|time", "only proto/base reads clocks: clock.h", [r"proto/base/"]),
+    (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
+     [r"deploy/program/local_time\.c"]),
+    (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
+    (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/role_frontend\.c"]),
+    (r"(?:\w+_)?now_(?:s|ms|us)", "the name must say which clock it reads: mono or wall", []),
+    (r"pthread_create|thrd_create|nng_thread_create", "every thread has a name: job.h, pool.h or thread.h", [r"proto/base/thread\.c"]),
 ]
 
 # Code that looks for the "@" of an address, and who may: the owner; apply, whose rule never changes; the check of From, which
@@ -131,6 +137,14 @@ NOT_IN_VERBS = [
     (r"(?<![\w.>])(?:(?:secure_)?getenv|getlogin|gethostname) *\(", "caller.h"),
     (r"(?<![\w.>])(?:_?exit|signal|sigaction) *\(", "the error that it returns"),
     (r"^ *static (?!const\b|inline\b)[^(=;{]*[=;]", "context.h, or a constant"),
+]
+
+# Code that does by hand what proto/base has once: a pattern in the text, strings included; what it does; the owner.
+HAND_MADE = [
+    (r'''(?i)"0123456789abcdef|[<>]= 'f'|'a' \+ 10\b''', "reads or writes hex digits", "proto/base/hex"),
+    (r"\b(?:146097|719468)\b|% 400\b|\b31, 2[89], 31\b", "does calendar arithmetic", "proto/base/calendar"),
+    (r'(?i)"jan(?:", *")?feb|"(?:sun|mon|thu)(?:", *")?(?:mon|tue|fri)', "names months or days", "proto/base/calendar"),
+    (r"%0?4[ud]-?%02[ud]|%02[ud]:%02[ud]:%02[ud]", "formats a date", "proto/base/calendar"),
 ]
 
 # Spelled in two halves, so that this file passes its own rule.
@@ -221,6 +235,15 @@ def verbs(tree):
                     yield f"{path}:{line_of(text, m.start())}: a verb does not know its caller"
 
 
+def hand_made(tree):
+    """Hex digits and dates are the work of their owners in proto/base."""
+    for path in tree.program_code():
+        text = tree.text(path)
+        for pattern, what, owner in HAND_MADE:
+            for m in () if path.startswith(owner) else re.finditer(pattern, text):
+                yield f"{path}:{line_of(text, m.start())}: {what} by hand: {owner}.h"
+
+
 def guards(tree):
     """A header's guard is its path."""
     for path in tree.select((".h", ".hh")):
@@ -261,4 +284,4 @@ def tables(tree):
                     yield f"{path}:1: does not define its descriptor {prefix}_{name} (struct {kind})"
 
 
-ALL = [edges, owners, banned, addresses, queue_rows, verbs, guards, unfinished, machine, tables]
+ALL = [edges, owners, banned, addresses, hand_made, queue_rows, verbs, guards, unfinished, machine, tables]

@@ -114,7 +114,8 @@ class Rules(Case):
 
     def test_every_banned_call_is_found(self):
         for name in ["sprintf", "vsprintf", "strcpy", "strcat", "gets", "strtok", "strtok_r", "atoi", "atol", "atof", "malloc",
-                     "calloc", "realloc", "free", "strdup", "clock_gettime", "gettimeofday", "time"]:
+                     "calloc", "realloc", "free", "strdup", "clock_gettime", "gettimeofday", "time", "pthread_create", "gmtime_r",
+                     "timegm", "strftime", "strptime", "isxdigit", "backend_clock_ahead_ms", "now_ms", "relay_now_s"]:
             with self.subTest(name=name):
                 self.fails(rules.banned, "storage/a.c", f"int x = {name}(0);\n", name)
 
@@ -147,6 +148,22 @@ class Rules(Case):
         self.put("frontend/smtp/a.c", "x = strchr(a, '+');\nbuf_append_u8(out, '@');\n")
         self.put("proto/message/a.c", "x = strrchr(a, '@');\n")
         self.assertEqual(self.found(rules.addresses), [])
+
+    def test_a_thread_that_is_not_in_the_table_is_found_and_so_is_a_row_without_a_thread(self):
+        self.fails(documented.threads, "storage/a.c", 'job_start(&j, "pb-new", run, j);\n', "pb-new is missing")
+        self.put(documented.THREADS, "| `pb-new` | works |\n")
+        self.assertEqual(self.found(documented.threads), [])
+        self.fails(documented.threads, documented.THREADS, "| `pb-new`, `pb-old` |", "there is no thread pb-old")
+
+    def test_hex_digits_and_dates_by_hand_are_found(self):
+        for code, owner in [('"0123456789ABCDEF"[v]', "hex"), ("c <= 'f'", "hex"), ("c - 'A' + 10", "hex"), ("era * 146097", "calendar"),
+                            ("y % 400", "calendar"), ("{31, 28, 31}", "calendar"), ('{"Jan", "Feb"}', "calendar"), ('"JanFebMar"', "calendar"),
+                            ('{"Sun", "Mon"}', "calendar"), ('"%04u-%02u-%02u"', "calendar"), ('"%02d:%02d:%02d"', "calendar")]:
+            with self.subTest(code=code):
+                self.fails(rules.hand_made, "frontend/smtp/a.c", f"x = {code};\n", f"proto/base/{owner}.h")
+        self.put("frontend/smtp/a.c", 'x = "%016x"; /* cluster 0123456789abcdef */\n')
+        self.put("proto/base/hex.c", 'x = "0123456789abcdef";\n')
+        self.assertEqual(self.found(rules.hand_made), [])
 
     def test_members_and_longer_names_are_not_banned_calls(self):
         self.put("storage/a.c", "void f(void)\n{\n    o->free(1);\n    o.time(1);\n    page_free(2);\n    lead_time(3);\n}\n")

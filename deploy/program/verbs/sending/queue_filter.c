@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
@@ -50,7 +51,7 @@ enum err verb_queue_to_check(struct verb *v, const struct verb_param *p, const c
 
 enum err verb_queue_site_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_site)
 {
-    if (strlen(text) == SITE_DIGITS && strspn(text, "0123456789abcdef") == SITE_DIGITS) {
+    if (strlen(text) == SITE_DIGITS && strspn(text, HEX_DIGITS_LOWER) == SITE_DIGITS) {
         *out_site = strtoull(text, NULL, 16);
     } else if (text[0] != '\0') {
         *out_site = queue_site_of(slice_str(text));
