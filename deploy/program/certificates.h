@@ -26,7 +26,7 @@ MUST_CHECK enum err certificates_acme_check(const struct config *c, struct buf *
 /* Before the listeners. c outlives `all`. Errors as acme_open. */
 MUST_CHECK enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
                                            struct buf *why);
-/* The user of the listeners of acme_proto; NULL: ACME is off, and they stay closed. */
+/* The user of the listeners of acme_server; NULL: ACME is off, and they stay closed. */
 struct acme *certificates_acme(const struct certificates *all);
 /* When the listeners are open. */
 void certificates_acme_begin(struct certificates *all);

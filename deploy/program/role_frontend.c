@@ -164,11 +164,11 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
         {"acme",
          acme != NULL ? c->acme_listen : "",
          acme != NULL ? c->acme_proxy_listen : "",
-         {.proto = &acme_proto, .user = acme}},
+         {.proto = &acme_server.proto, .user = acme}},
         {"admin",
          c->admin_listen,
          c->admin_proxy_listen,
-         {.proto = &admin_proto, .user = &f->admin, .operators = true}},
+         {.proto = &admin_server.proto, .user = &f->admin, .operators = true}},
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         struct listener_config kind = all[i].kind;

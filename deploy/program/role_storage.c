@@ -231,7 +231,7 @@ static enum err admin_start(const struct config *c, struct storage_role *r, stru
     }
     TRY(loop_backend_decide(IO_BACKEND_EPOLL, &io, why));
     r->admin = (struct admin_config){.ready = role_storage_ready, .notes = role_storage_notes, .user = r};
-    struct listener_config listener = {.address = c->storage_admin, .proto = &admin_proto, .user = &r->admin};
+    struct listener_config listener = {.address = c->storage_admin, .proto = &admin_server.proto, .user = &r->admin};
     struct server_config cfg = {.backend = io,
                                 .threads = 1,
                                 .connections_max = ADMIN_CONNECTIONS_MAX,

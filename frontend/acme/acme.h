@@ -4,7 +4,7 @@
 #define FRONTEND_ACME_ACME_H
 
 #include "frontend/acme/acme_config.h"
-#include "frontend/net/conn.h"
+#include "frontend/http/http_server.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -24,7 +24,7 @@ void acme_close(struct acme *a);
 bool acme_ready(const struct acme *a);
 
 /* HTTP for the authority's challenges, and nothing else. The listener's user is the struct acme. */
-extern const struct conn_proto acme_proto;
+extern const struct http_server acme_server;
 
 #ifdef __cplusplus
 }

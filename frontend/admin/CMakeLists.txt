@@ -1,1 +1,1 @@
-pb_library(pb_admin DIRS frontend/admin LINK pb_net)
+pb_library(pb_admin DIRS frontend/admin LINK pb_http)

@@ -1,17 +1,16 @@
 /* The admin HTTP listener: GET /metrics (Prometheus text), /healthz (the process lives: no quorum in it) and /readyz
- * (storage answers and the process is not draining). HTTP/1.1 with Connection: close; one small request a connection.
- * RFC 9112, as much as probes and scrapers need. */
+ * (storage answers and the process is not draining). */
 #ifndef FRONTEND_ADMIN_ADMIN_H
 #define FRONTEND_ADMIN_ADMIN_H
 
-#include "frontend/net/conn.h"
+#include "frontend/http/http_server.h"
 #include "proto/base/buf.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-extern const struct conn_proto admin_proto;
+extern const struct http_server admin_server;
 
 /* The listener's user pointer. */
 struct admin_config {

@@ -73,7 +73,7 @@ EDGES = {
                        "frontend/verify/", "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/",
                        "frontend/sieve/", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],
     "frontend/pop3/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/", "frontend/pop3/"],
-    "frontend/admin/": ["proto/", "frontend/net/", "frontend/admin/"],
+    "frontend/admin/": ["proto/", "frontend/net/", "frontend/http/http_server.h", "frontend/admin/"],
     "frontend/": ["proto/", "frontend/"],
     "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
                                "frontend/auth/credentials_hash.h", "deploy/program/import/"],
