@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "frontend/auth/auth_share.h"
-#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/backend_node.h"
 #include "proto/base/clock.h"
 #include "proto/base/job.h"
 #include "proto/base/mem.h"
@@ -142,9 +142,9 @@ static void resend_check(struct auth_resend *t)
 {
     struct places p = {.list = NULL};
     bool any = false;
-    t->shards = nodes_shards(t->backend->nodes);
+    t->shards = nodes_shards(backend_nodes(t->backend));
     for (struct shard_id s = {0}; s.v < t->shards; s.v++) {
-        t->terms[s.v].seen = nodes_term(t->backend->nodes, s);
+        t->terms[s.v].seen = nodes_term(backend_nodes(t->backend), s);
         any = any || resend_due(t, s);
     }
     if (any && places_collect(t, &p) == OK) {

@@ -2,6 +2,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/backend_internal.h"
+#include "frontend/backend/backend_node.h"
 #include "frontend/backend/reply_cache.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -119,6 +120,11 @@ bool backend_ready(const struct backend *b)
 bool backend_replaced(const struct backend *b)
 {
     return nodes_replaced(b->nodes);
+}
+
+const struct nodes *backend_nodes(const struct backend *b)
+{
+    return b->nodes;
 }
 
 uint64_t backend_wall_ms(const struct backend *b)

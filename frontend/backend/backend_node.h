@@ -10,6 +10,8 @@
 extern "C" {
 #endif
 
+/* The map of the cluster. NULL for a backend that calls through a gateway. */
+const struct nodes *backend_nodes(const struct backend *b);
 /* The ids of the nodes that have answered and belong to the cluster. Returns their number. */
 size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX]);
 
