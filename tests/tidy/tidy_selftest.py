@@ -97,6 +97,9 @@ class Rules(Case):
                 self.fails(rules.edges, path, f'{kept}#include "{target}"\n', "may not include")
                 self.put(path, kept)
 
+    def test_an_internal_header_of_another_folder_is_found(self):
+        self.fails(rules.edges, "frontend/auth/a.c", '#include "frontend/backend/backend_internal.h"\n', "private to its folder")
+
     def test_an_include_that_is_not_a_path_from_the_root_is_found(self):
         self.fails(rules.edges, "storage/a.c", '#include "node.h"\n', "not a path from the root")
 
