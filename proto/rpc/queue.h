@@ -53,11 +53,11 @@ extern "C" {
 /* The status of a reply that gives the reason of a hold. */
 #define QUEUE_STATUS_HELD "4.7.0"
 
-/* Notices wait in the lane of this site. */
+/* Notices are queued under this site. */
 #define QUEUE_SITE_NOTICES 1
-/* Parcels of a message with QUEUE_FLAG_LOCAL wait in the lane of the site that has this name, which is no domain. */
+/* Parcels of a message with QUEUE_FLAG_LOCAL are queued under the site that has this name, which is no domain. */
 #define QUEUE_SITE_LOCAL_NAME "local delivery"
-/* Parcels that have failed, with nobody to tell of it, are held in the lane of this site. */
+/* Parcels that have failed, with nobody to tell of it, are held under this site. */
 #define QUEUE_SITE_UNDELIVERABLE_NAME "undeliverable mail"
 
 /* A notice up to this size is stored in a full mailbox too (Recipient.notice). */

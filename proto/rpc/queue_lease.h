@@ -44,7 +44,7 @@ void queue_lease_lost(struct queue_lease *lease);
 bool queue_lease_wants_renewal(const struct queue_lease *lease, uint64_t now_ms);
 /* Whether the final dot, or BDAT LAST, may be written now. A renewal can make it true again. */
 bool queue_lease_allows_dot(const struct queue_lease *lease, uint64_t now_ms);
-/* Whether to give up a parcel whose final dot is not sent. The reply to a dot is awaited and reported however late it
+/* Whether to give up a parcel whose final dot is not sent. The reply to a dot is awaited and committed however late it
  * comes. */
 bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms);
 
