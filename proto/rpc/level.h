@@ -30,7 +30,7 @@
 #define LEVEL_ACME 5             /* certificates, and what is needed to get them, in the directory */
 #define LEVEL_PACKED 6           /* records and bodies come compressed, and are stored so */
 #define LEVEL_SUMMARIES 6        /* a mailbox keeps its UIDs, the unseen and the deleted ones as runs */
-#define LEVEL_FOLDERS 6          /* 10,000 folders an account */
+#define LEVEL_FOLDERS 6          /* 12,000 folders an account */
 #define LEVEL_TEXT_INDEX 6       /* an account can do without the full-text index */
 #define LEVEL_INCOMING 7         /* what a domain does with mail that fails DMARC */
 #define LEVEL_RECIPIENTS 7       /* domain aliases, relayed domains, users' lists of senders */
