@@ -19,6 +19,7 @@ import rules
 import schema
 import sizes
 import tools
+import words
 from tree import Tree
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -26,7 +27,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def problems_of(tree, what, argument):
     if what == "text":
-        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes]:
             yield from rule(tree)
     elif what == "layout":
         yield from tools.layout(tree)

@@ -16,6 +16,7 @@ import rules
 import schema
 import sizes
 import tools
+import words
 from tree import Tree
 
 SOUND = {
@@ -75,7 +76,7 @@ class Case(unittest.TestCase):
 
 class Rules(Case):
     def test_a_sound_tree_has_no_problems(self):
-        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + [sizes.sizes]:
+        for rule in rules.ALL + circles.ALL + documented.ALL + schema.ALL + words.ALL + [sizes.sizes]:
             self.assertEqual(self.found(rule), [], rule.__name__)
 
     def test_every_edge_of_the_architecture_is_enforced(self):
@@ -240,6 +241,28 @@ class Rules(Case):
         self.fails(sizes.sizes, "storage/long.c", function_of(81), "grew")
         self.fails(sizes.sizes, "storage/long.c", function_of(79), "lower its entry")
         self.fails(sizes.sizes, "storage/long.c", function_of(10), "remove its entry")
+
+
+class Words(Case):
+    def test_a_retired_word_is_found_wherever_it_stands(self):
+        for path, text, wanted in [("storage/a.c", "int x;\nstruct memo_item *p;\n", 'a.c:2: "memo": say cache'),
+                                   ("storage/a.c", "#define DNS_LISTS_MAX 8\n", "say DNSBL"),
+                                   ("storage/a.c", "/* It commits at the home shard. */\n", "say commit shard"),
+                                   ("storage/a.c", 'const char *event = "filter.judged";\n', '"judged"'),
+                                   ("tests/unit/a_test.cc", "TEST(Smtp, TheFateIsLogged)\n", '"Fate"'),
+                                   ("deploy/docs/a.md", "Straße İ. Mend what the reply says.\n", '"Mend": say fix'),
+                                   ("storage/chores.c", "", 'its name has "chores"')]:
+            with self.subTest(text):
+                self.fails(words.retired, path, text, wanted)
+            os.remove(os.path.join(self.root, path))
+
+    def test_longer_words_and_frozen_names_pass(self):
+        self.put("storage/a.c", '/* We recommend less MEMORY_BYTES, by standing for election. */\nconst char *e = "smtp.judged", *t = "a\\teach";\n')
+        self.put("deploy/docs/GLOSSARY.md", "| `courier` | a node's delivery of handoffs |\n")
+        self.assertEqual(self.found(words.retired), [])
+
+    def test_a_frozen_name_does_not_excuse_its_line(self):
+        self.fails(words.retired, "deploy/docs/a.md", "The teacher logs `smtp.judged`.\n", '"teacher"')
 
 
 class Schema(Case):

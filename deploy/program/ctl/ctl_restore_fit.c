@@ -303,7 +303,7 @@ static bool fullest_relieve(struct fit *f)
     return true;
 }
 
-static enum err fit_judge(struct fit *f, const struct restore_sizes *sizes, struct buf *why)
+static enum err fit_check(struct fit *f, const struct restore_sizes *sizes, struct buf *why)
 {
     uint64_t needed = 0;
     uint64_t room = 0;
@@ -332,7 +332,7 @@ enum err ctl_restore_fit_check(struct ctl_link *l, const struct restore_sizes *s
 {
     SCOPED(fit_fini) struct fit f = {.link = l};
     arena_init(&f.arena, ARENA_BYTES);
-    return fit_judge(&f, sizes, why);
+    return fit_check(&f, sizes, why);
 }
 
 /* --- plans --- */
@@ -364,7 +364,7 @@ enum err ctl_restore_fit_place(struct ctl_link *l, const struct restore_sizes *s
     Pb__OpPlacementSet op = PB__OP_PLACEMENT_SET__INIT;
     SCOPED(fit_fini) struct fit f = {.link = l};
     arena_init(&f.arena, ARENA_BYTES);
-    TRY(fit_judge(&f, sizes, why));
+    TRY(fit_check(&f, sizes, why));
     op.plans = plans;
     for (uint32_t shard = 1; shard <= f.n_shards; shard++) {
         if (f.shards[shard].changed) {

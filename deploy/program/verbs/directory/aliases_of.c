@@ -83,7 +83,7 @@ static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
 
 /* An alias is the user's if it leads to the account, by however many steps. The directory is asked as submission asks
  * it; for a catch-all, with a name that nobody has. */
-static enum err alias_judge(struct verb *v, const Pb__DirectoryItem *alias, struct search *s)
+static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, struct search *s)
 {
     const Pb__ReadResolveResult *r;
     char unused[ADDRESS_BYTES];
@@ -117,7 +117,7 @@ static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *alias, void
 {
     struct search *s = user;
     if (verb_targets_domain(&(struct verb_targets){alias->targets, alias->n_targets}) == NULL) {
-        return alias_judge(v, alias, s);
+        return alias_check(v, alias, s);
     }
     uint64_t other = address_key(alias->targets[0]);
     for (const struct own_address *own = s->own; own != NULL; own = own->next) {
@@ -125,7 +125,7 @@ static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *alias, void
         char *target = own->text;
         snprintf(name, sizeof(name), "%.*s%s", (int)mail_address_split_str(target).local.n, target, alias->name);
         if (domain_key(target) == other) {
-            TRY(alias_judge(v, &(Pb__DirectoryItem){.name = name, .targets = &target, .n_targets = 1}, s));
+            TRY(alias_check(v, &(Pb__DirectoryItem){.name = name, .targets = &target, .n_targets = 1}, s));
         }
     }
     return OK;
