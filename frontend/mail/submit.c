@@ -115,7 +115,7 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
     if (s->sender == SUBMIT_SENDER_REMOTE && proven) {
         return QUEUE_FLAG_DSN_LEAVES;
     }
-    if (s->kind == SUBMIT_REDIRECT && !s->kept) { /* the message would be gone without a word */
+    if (s->kind == SUBMIT_REDIRECT && !s->kept) { /* otherwise the message would be lost silently */
         return QUEUE_FLAG_OWNER_TOLD;
     }
     if (mail->relayed) {
@@ -146,20 +146,20 @@ static enum err row_set_notices(struct submit *s, const struct submit_mail *mail
 }
 
 /* The relay that writes the notice finds out whether a proven sender is ours. */
-void submit_set_origin(const struct submit *s, Pb__Origin *room, Pb__OpDeliver *op)
+void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver *op)
 {
     if (!backend_has(s->cfg->backend, FEATURE_NOTICES)) {
         return;
     }
-    pb__origin__init(room);
-    room->flags = s->flags;
-    room->envid = row_text(s->envid);
+    pb__origin__init(origin);
+    origin->flags = s->flags;
+    origin->envid = row_text(s->envid);
     if (s->kind == SUBMIT_USER) {
-        room->login = row_text(s->submitter);
+        origin->login = row_text(s->submitter);
     } else {
-        room->flags |= QUEUE_FLAG_FORWARDED | (s->sender_proven ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN);
+        origin->flags |= QUEUE_FLAG_FORWARDED | (s->sender_proven ? QUEUE_FLAG_DSN_LEAVES : QUEUE_FLAG_NO_DSN);
     }
-    op->origin = room;
+    op->origin = origin;
 }
 
 /* --- the reverse-path --- */

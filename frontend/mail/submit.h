@@ -87,9 +87,9 @@ MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *tenant)
 MUST_CHECK enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spooled_message *mail,
                                            struct arena *arena, Pb__QueueMail **out);
 
-/* For a message that needs no queue: says in its DELIVER who hears if a copy is given up later. `room` must last as
+/* For a message that needs no queue: says in its DELIVER who hears if a copy is given up later. `origin` must last as
  * long as the request. It makes no call, and s needs neither content nor arena. */
-void submit_set_origin(const struct submit *s, Pb__Origin *room, Pb__OpDeliver *op);
+void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver *op);
 
 /* Commits s->mails in one SEND with what `op` has already, within the limits of the user who is charged. */
 MUST_CHECK enum err submit_commit(struct submit *s, Pb__OpSend *op, struct upload *upload, uint32_t commit_shard,

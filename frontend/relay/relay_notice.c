@@ -23,7 +23,7 @@ static const char *sender_of(const Pb__QueueMessage *message)
     return message->reverse_path;
 }
 
-/* --- who gets it --- */
+/* --- the reader: the account that gets the DSN --- */
 
 static void set_reader(const Pb__ResolvedTarget *t, struct script_delivery *out)
 {
@@ -94,7 +94,7 @@ static enum err check_reader(struct backend *b, struct account_ref *io_reader, s
     return OK;
 }
 
-/* --- its text --- */
+/* --- the DSN's text --- */
 
 /* A piece of the message. It lies in the notice, or in the reply. ERR_CORRUPT: the stored message is damaged. */
 static enum err read_piece(struct backend *b, const Pb__QueueWork *notice, uint32_t offset, struct arena *arena,

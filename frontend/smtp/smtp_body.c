@@ -92,8 +92,8 @@ enum err smtp_body_begin(struct smtp_body *b, struct smtp_session *s)
     memset(b, 0, sizeof(*b));
     b->session = s;
     buf_init(&b->record, 2 * MESSAGE_RECORD_MAX);
-    b->waits = smtp_sieve_wanted(s) || s->envelope.sent_copy;
-    spooled_init(&b->waiting, s->cfg->spool);
+    b->spools = smtp_sieve_wanted(s) || s->envelope.sent_copy;
+    spooled_init(&b->spool, s->cfg->spool);
     TRY(body_charge(b, IDLE_BYTES));
     return begin_upload(b);
 }
@@ -104,7 +104,7 @@ static uint64_t body_memory(const struct smtp_body *b)
         return IDLE_BYTES;
     }
     return IDLE_BYTES + PARSER_BYTES + b->signer_bytes + u64_min(b->bytes, PARSER_KEEPS_MAX) +
-           u64_min(b->bytes, BODY_INLINE_MAX) + b->waiting.header.len;
+           u64_min(b->bytes, BODY_INLINE_MAX) + b->spool.header.len;
 }
 
 static enum err parse_and_upload(struct smtp_body *b, struct slice bytes)
@@ -113,7 +113,7 @@ static enum err parse_and_upload(struct smtp_body *b, struct slice bytes)
         TRY(msg_parser_new(&msg_limits_default, &b->parser));
     }
     TRY(msg_parser_feed(b->parser, bytes));
-    b->lost = upload_write(b->upload, bytes) != OK;
+    b->upload_failed = upload_write(b->upload, bytes) != OK;
     return OK;
 }
 
@@ -124,9 +124,9 @@ enum err smtp_body_write(struct smtp_body *b, struct slice bytes)
     }
     b->bytes += bytes.n;
     TRY(body_charge(b, body_memory(b)));
-    if (b->waits) {
+    if (b->spools) {
         struct slice body;
-        return spooled_write(&b->waiting, bytes, &body);
+        return spooled_write(&b->spool, bytes, &body);
     }
     return parse_and_upload(b, bytes);
 }
@@ -136,12 +136,12 @@ enum err smtp_body_charge_memory(struct smtp_body *b, uint64_t bytes)
     return body_charge(b, body_memory(b) + bytes);
 }
 
-bool smtp_body_lost(const struct smtp_body *b)
+bool smtp_body_upload_failed(const struct smtp_body *b)
 {
-    return b->lost;
+    return b->upload_failed;
 }
 
-/* The outcome is settled for each target. */
+/* Records the result in each of the commit shard's targets. */
 static void call_deliver(struct smtp_body *b, uint32_t commit_shard, Pb__OpDeliver *op, struct arena *arena)
 {
     const struct upload_request req = UPLOAD_REQUEST(METHOD_DELIVER, *op);
@@ -170,12 +170,12 @@ static enum err deliver_commit_shard(struct smtp_body *b, uint32_t commit_shard,
     return OK;
 }
 
-static enum err upload_waiting(struct smtp_body *b)
+static enum err upload_spooled(struct smtp_body *b)
 {
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     struct slice piece = slice_make(NULL, 0);
-    for (uint64_t at = 0; !b->lost && at < spooled_bytes(&b->waiting); at += piece.n) {
-        TRY(spooled_read(&b->waiting, at, &scratch, &piece));
+    for (uint64_t at = 0; !b->upload_failed && at < spooled_bytes(&b->spool); at += piece.n) {
+        TRY(spooled_read(&b->spool, at, &scratch, &piece));
         TRY(parse_and_upload(b, piece));
         fiber_yield();
     }
@@ -184,28 +184,28 @@ static enum err upload_waiting(struct smtp_body *b)
 
 enum err smtp_body_end_header(struct smtp_body *b)
 {
-    if (!b->waits || b->session->envelope.sent_bcc.n > 0 || smtp_sieve_wanted(b->session)) {
+    if (!b->spools || b->session->envelope.sent_bcc.n > 0 || smtp_sieve_wanted(b->session)) {
         return OK;
     }
-    TRY(upload_waiting(b));
-    spooled_fini(&b->waiting);
-    spooled_init(&b->waiting, b->session->cfg->spool);
-    b->waits = false;
+    TRY(upload_spooled(b));
+    spooled_fini(&b->spool);
+    spooled_init(&b->spool, b->session->cfg->spool);
+    b->spools = false;
     return OK;
 }
 
 static enum err body_finish(struct smtp_body *b)
 {
-    TRY(upload_waiting(b));
+    TRY(upload_spooled(b));
     TRY(msg_parser_finish(b->parser, &b->record));
-    b->lost = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each commit shard has its own reason */
+    b->upload_failed = upload_finish(b->upload, buf_slice(&b->record)) != OK; /* each commit shard has its own reason */
     return OK;
 }
 
 void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoing)
 {
     smtp_notify_prove(b->session, outgoing->verdicts);
-    if (smtp_sieve_wanted(b->session) && !smtp_sieve_run(b->session, &b->waiting, outgoing)) {
+    if (smtp_sieve_wanted(b->session) && !smtp_sieve_run(b->session, &b->spool, outgoing)) {
         return;
     }
     enum err err = body_finish(b);
@@ -220,7 +220,7 @@ void smtp_body_deliver(struct smtp_body *b, const struct submit_content *outgoin
         }
     }
     smtp_sieve_end(b->session);
-    smtp_sent_store_with_bcc(b->session, &b->waiting);
+    smtp_sent_store_with_bcc(b->session, &b->spool);
     smtp_quota_remember(&b->session->envelope);
 }
 
@@ -231,8 +231,8 @@ void smtp_body_fini(struct smtp_body *b)
     msg_parser_free(b->parser);
     b->parser = NULL;
     buf_fini(&b->record);
-    if (b->waits) {
-        spooled_fini(&b->waiting);
+    if (b->spools) {
+        spooled_fini(&b->spool);
     }
     body_discharge(b);
 }

@@ -57,10 +57,10 @@ static void refuse_on_error(struct smtp_content *c, enum err err)
 
 static bool takes_more(const struct smtp_content *c)
 {
-    return !smtp_content_refused(c) && !smtp_body_lost(&c->body);
+    return !smtp_content_refused(c) && !smtp_body_upload_failed(&c->body);
 }
 
-/* Bytes that are stored, and that are signed and leave if the message does. Nothing changes them after this. */
+/* Gives bytes in their final form to storage, and to the signer if the message is queued. */
 static enum err write_bytes(struct smtp_content *c, struct slice bytes)
 {
     if (c->session->envelope.n_mails > 0) {
@@ -123,10 +123,10 @@ void smtp_content_begin(struct smtp_content *c)
 {
     struct smtp_session *s = c->session;
     c->head.user = s;
-    c->holds = smtp_inspect_wanted(s);
+    c->inspected = smtp_inspect_wanted(s);
     /* A trusted server's Authentication-Results are its own to make, and smtp_inspect.h handles those of spooled
      * mail. */
-    if (s->role == SMTP_ROLE_SUBMISSION || (!c->holds && smtp_session_from_outside(s))) {
+    if (s->role == SMTP_ROLE_SUBMISSION || (!c->inspected && smtp_session_from_outside(s))) {
         c->head.hostname = slice_str(smtp_session_authserv_id(s));
     }
     if (s->envelope.n_remotes > 0) {
@@ -167,7 +167,7 @@ static enum err write_incoming(struct smtp_content *c, struct slice bytes)
     return write_converted(c, smtp_binary_feed(&c->binary, bytes, &lines), &lines);
 }
 
-/* It stands above our Received (RFC 8601, 4). */
+/* Authentication-Results stands above our Received (RFC 8601, 4). */
 static enum err write_results(struct smtp_content *c)
 {
     if (c->outgoing.results.n == 0) {
@@ -186,14 +186,14 @@ static enum err write_trace(struct smtp_content *c)
         .id = s->envelope.id,
         .helo = s->helo,
         .ip = s->role == SMTP_ROLE_SUBMISSION ? NULL : conn_peer_ip(s->conn),
-        .name = s->told.name,
+        .name = s->xclient.name,
         .tls = conn_is_tls(s->conn) ? conn_tls_description(s->conn) : "",
         .mailbox = s->envelope.n_rcpts == 1 ? s->envelope.rcpts[0].address : NULL,
         .reverse_path = s->envelope.reverse_path,
         .now_s = smtp_session_wall_s(s),
         .lmtp = s->role == SMTP_ROLE_LMTP,
-        .extended =
-            s->told.proto == SMTP_XCLIENT_PROTO_UNTOLD ? s->extended : s->told.proto == SMTP_XCLIENT_PROTO_EXTENDED,
+        .extended = s->xclient.proto == SMTP_XCLIENT_PROTO_UNKNOWN ? s->extended
+                                                                   : s->xclient.proto == SMTP_XCLIENT_PROTO_EXTENDED,
         .authenticated = s->authenticated,
         .utf8 = s->envelope.options.utf8,
     };
@@ -222,7 +222,7 @@ static enum err check_header(struct smtp_content *c)
     } else if (s->role == SMTP_ROLE_SUBMISSION) {
         st = smtp_sender_check_authors(s, &people, &authors);
         c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
-        c->holds = c->holds || c->inspect.verifies;
+        c->inspected = c->inspected || c->inspect.verifies;
     }
     if (st.code == 250) {
         st = smtp_srs_check(s, c->head.auto_submitted);
@@ -230,14 +230,14 @@ static enum err check_header(struct smtp_content *c)
     if (st.code != 250) {
         smtp_content_refuse(c, st);
     }
-    if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.waits)) {
+    if (smtp_content_refused(c) || !s->authenticated || (s->envelope.n_remotes == 0 && !c->body.spools)) {
         return OK;
     }
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
 /* Text without a header may be of any length. A header that is too long to be kept in memory cannot be checked. */
-static enum err hold_bytes(struct smtp_content *c, struct slice bytes)
+static enum err write_for_inspection(struct smtp_content *c, struct slice bytes)
 {
     TRY(smtp_inspect_write(&c->inspect, bytes));
     if (c->inspect.mail.state == SPOOLED_CUT && c->head.state != SMTP_HEAD_BODY &&
@@ -250,8 +250,8 @@ static enum err hold_bytes(struct smtp_content *c, struct slice bytes)
 
 static enum err pass_on(struct smtp_content *c, struct slice bytes)
 {
-    if (c->holds) {
-        return hold_bytes(c, bytes);
+    if (c->inspected) {
+        return write_for_inspection(c, bytes);
     }
     if (c->outgoing.skip == 0) {
         TRY(write_trace(c));
@@ -265,7 +265,7 @@ static enum err write_filtered(struct smtp_content *c, struct slice bytes)
     if (c->head.state == SMTP_HEAD_BODY) {
         TRY(check_header(c));
     } else if (smtp_inspect_may_verify_submission(c->session)) { /* its author is not known yet */
-        c->holds = true;
+        c->inspected = true;
     }
     if (smtp_content_refused(c)) {
         return OK;
@@ -375,7 +375,7 @@ void smtp_content_commit(struct smtp_content *c)
     if (takes_more(c) && c->head.state != SMTP_HEAD_BODY) {
         refuse_on_error(c, finish_header(c));
     }
-    if (!smtp_content_refused(c) && c->holds) {
+    if (!smtp_content_refused(c) && c->inspected) {
         refuse_on_error(c, check_spooled(c));
     }
     if (takes_more(c) && c->downgrade != NULL) {

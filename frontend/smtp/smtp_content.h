@@ -18,9 +18,9 @@ extern "C" {
 struct smtp_content {
     struct smtp_session *session;
     struct smtp_status verdict; /* of the whole message; 250 unless it is refused */
-    uint64_t bytes;             /* of the client's */
+    uint64_t bytes;             /* received from the client */
     struct smtp_head head;
-    bool holds; /* it goes through `hold` on its way to `body` */
+    bool inspected; /* it is spooled in `inspect` on its way to `body` */
     struct smtp_inspect inspect;
     struct smtp_binary binary;   /* under BINARYMIME */
     struct downgrade *downgrade; /* of a user's message that leaves; else NULL */

@@ -4,10 +4,10 @@
  * A RCPT expands (aliases) to one or more targets. Every target has a commit shard: the shard whose log entry makes it
  * durable. SMTP has one reply, so it has one commit shard, the first target's shard, and targets elsewhere are handoff
  * rows of that entry. LMTP replies per RCPT, so each RCPT commits in its own first target's shard, and only an alias
- * that reaches further has handoffs.
+ * with targets in other shards has handoffs.
  *
- * Addresses elsewhere are remotes. Each belongs to a mail, which is queued by the entry of its commit shard. A
- * submission that needs the queue commits in the shard of its user. */
+ * Addresses at other servers are remotes. Each belongs to a mail (struct smtp_mail), which is queued by the entry of
+ * its commit shard. A submission that needs the queue commits in the shard of its user. */
 #ifndef FRONTEND_SMTP_SMTP_ENVELOPE_H
 #define FRONTEND_SMTP_SMTP_ENVELOPE_H
 
@@ -126,7 +126,7 @@ struct smtp_envelope {
     char *user;                   /* the login; NULL: this is no submission */
     struct account_id user_account;
     struct shard_id shard; /* the user's; without a user any shard, for mail that is no account's */
-    bool relays;           /* false: addresses elsewhere are missed */
+    bool relays;           /* false: addresses at other servers get no copy (struct smtp_missed) */
     bool submitted;
     bool sender_proven; /* without a login: the sender may be told what becomes of the message (smtp_notify.h) */
     bool sent_copy;

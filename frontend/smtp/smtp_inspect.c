@@ -29,55 +29,55 @@ bool smtp_inspect_may_verify_submission(const struct smtp_session *s)
            s->cfg->spool != NULL;
 }
 
-void smtp_inspect_init(struct smtp_inspect *h, struct smtp_session *s)
+void smtp_inspect_init(struct smtp_inspect *in, struct smtp_session *s)
 {
-    *h = (struct smtp_inspect){.session = s, .verifies = smtp_verify_wanted(s)};
-    spooled_init(&h->mail, s->cfg->spool);
-    arena_init(&h->arena, CHECKS_BYTES_MAX);
-    buf_init(&h->results, RESULTS_FIELD_BYTES_MAX);
+    *in = (struct smtp_inspect){.session = s, .verifies = smtp_verify_wanted(s)};
+    spooled_init(&in->mail, s->cfg->spool);
+    arena_init(&in->arena, CHECKS_BYTES_MAX);
+    buf_init(&in->results, RESULTS_FIELD_BYTES_MAX);
 }
 
-void smtp_inspect_fini(struct smtp_inspect *h)
+void smtp_inspect_fini(struct smtp_inspect *in)
 {
-    spooled_fini(&h->mail);
-    arena_fini(&h->arena);
-    buf_fini(&h->results);
+    spooled_fini(&in->mail);
+    arena_fini(&in->arena);
+    buf_fini(&in->results);
 }
 
 /* The header has ended, so DNS can look for keys and policy while the body comes. */
-static enum err checks_begin(struct smtp_inspect *h)
+static enum err checks_begin(struct smtp_inspect *in)
 {
-    struct dns_resolver dns = smtp_verify_resolver(h->session);
-    struct slice header = buf_slice(&h->mail.header);
-    bool whole = h->mail.state != SPOOLED_CUT;
-    dmarc_begin(&dns.resolver, header, whole, &h->arena, &h->verdicts.dmarc);
-    return signatures_begin(&dns.resolver, slice_sub(header, 0, whole ? header.n : 0), &h->arena, &h->signatures);
+    struct dns_resolver dns = smtp_verify_resolver(in->session);
+    struct slice header = buf_slice(&in->mail.header);
+    bool whole = in->mail.state != SPOOLED_CUT;
+    dmarc_begin(&dns.resolver, header, whole, &in->arena, &in->verdicts.dmarc);
+    return signatures_begin(&dns.resolver, slice_sub(header, 0, whole ? header.n : 0), &in->arena, &in->signatures);
 }
 
-enum err smtp_inspect_write(struct smtp_inspect *h, struct slice bytes)
+enum err smtp_inspect_write(struct smtp_inspect *in, struct slice bytes)
 {
     struct slice body;
-    TRY(spooled_write(&h->mail, bytes, &body));
-    if (!h->verifies || h->mail.state == SPOOLED_HEADER) {
+    TRY(spooled_write(&in->mail, bytes, &body));
+    if (!in->verifies || in->mail.state == SPOOLED_HEADER) {
         return OK;
     }
-    if (h->signatures == NULL) {
-        TRY(checks_begin(h));
+    if (in->signatures == NULL) {
+        TRY(checks_begin(in));
     }
-    signatures_write(h->signatures, body);
+    signatures_write(in->signatures, body);
     return OK;
 }
 
-size_t smtp_inspect_memory(const struct smtp_inspect *h)
+size_t smtp_inspect_memory(const struct smtp_inspect *in)
 {
-    return h->mail.header.len + h->mail.body.memory.len + h->arena.used_bytes;
+    return in->mail.header.len + in->mail.body.memory.len + in->arena.used_bytes;
 }
 
-static enum err checks_finish(struct smtp_inspect *h)
+static enum err checks_finish(struct smtp_inspect *in)
 {
-    struct smtp_session *s = h->session;
-    if (h->signatures == NULL) { /* a header without a body */
-        TRY(checks_begin(h));
+    struct smtp_session *s = in->session;
+    if (in->signatures == NULL) { /* a header without a body */
+        TRY(checks_begin(in));
     }
     const bool submitted = s->role == SMTP_ROLE_SUBMISSION; /* where a user sits proves nothing, and is not told */
     const struct spf_result none = spf_result_none();
@@ -86,27 +86,27 @@ static enum err checks_finish(struct smtp_inspect *h)
         return ERR_NOMEM;
     }
     struct dns_resolver dns = smtp_verify_resolver(s);
-    h->verdicts.spf = *spf;
-    signatures_finish(h->signatures, &dns.resolver, smtp_session_wall_s(s), &h->verdicts);
+    in->verdicts.spf = *spf;
+    signatures_finish(in->signatures, &dns.resolver, smtp_session_wall_s(s), &in->verdicts);
     dns = smtp_verify_resolver(s); /* a signer's slow DNS must not use up the time for the author's */
-    dmarc_finish(&dns.resolver, &h->arena, &h->verdicts);
-    return results_field_value(&h->verdicts, smtp_session_authserv_id(s), submitted ? "" : conn_peer_ip(s->conn),
-                               &h->results);
+    dmarc_finish(&dns.resolver, &in->arena, &in->verdicts);
+    return results_field_value(&in->verdicts, smtp_session_authserv_id(s), submitted ? "" : conn_peer_ip(s->conn),
+                               &in->results);
 }
 
 /* Forged results are removed only now, since a signature may cover them. */
-enum err smtp_inspect_finish(struct smtp_inspect *h)
+enum err smtp_inspect_finish(struct smtp_inspect *in)
 {
-    if (h->verifies) {
-        TRY(checks_finish(h));
+    if (in->verifies) {
+        TRY(checks_finish(in));
     }
-    if (smtp_session_from_outside(h->session)) {
-        spooled_results_drop(&h->mail, smtp_session_authserv_id(h->session));
+    if (smtp_session_from_outside(in->session)) {
+        spooled_results_drop(&in->mail, smtp_session_authserv_id(in->session));
     }
     return OK;
 }
 
-const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *h)
+const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *in)
 {
-    return h->verifies ? &h->verdicts : NULL;
+    return in->verifies ? &in->verdicts : NULL;
 }

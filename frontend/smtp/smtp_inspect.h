@@ -26,16 +26,16 @@ bool smtp_inspect_wanted(const struct smtp_session *s);
 /* Whether it is a submission to our own users, which is verified too if the login does not prove its From. The caller
  * sets `verifies` then, before the header's last byte. */
 bool smtp_inspect_may_verify_submission(const struct smtp_session *s);
-void smtp_inspect_init(struct smtp_inspect *h, struct smtp_session *s);
-void smtp_inspect_fini(struct smtp_inspect *h);
+void smtp_inspect_init(struct smtp_inspect *in, struct smtp_session *s);
+void smtp_inspect_fini(struct smtp_inspect *in);
 /* Waits for nothing, but yields. ERR_FULL, ERR_IO: of the spool. ERR_NOMEM. */
-MUST_CHECK enum err smtp_inspect_write(struct smtp_inspect *h, struct slice bytes);
+MUST_CHECK enum err smtp_inspect_write(struct smtp_inspect *in, struct slice bytes);
 /* What the message takes of memory now. */
-size_t smtp_inspect_memory(const struct smtp_inspect *h);
+size_t smtp_inspect_memory(const struct smtp_inspect *in);
 /* The message has ended: completes the checks, and removes results that claim to be ours. Blocks in DNS. ERR_NOMEM. */
-MUST_CHECK enum err smtp_inspect_finish(struct smtp_inspect *h);
+MUST_CHECK enum err smtp_inspect_finish(struct smtp_inspect *in);
 /* After that. NULL: it is not verified. */
-const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *h);
+const struct verdicts *smtp_inspect_verdicts(const struct smtp_inspect *in);
 
 #ifdef __cplusplus
 }

@@ -57,14 +57,14 @@ static struct submit submit_of_envelope(const struct smtp_session *s, const stru
     return m;
 }
 
-void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *room, Pb__OpDeliver *op)
+void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *origin, Pb__OpDeliver *op)
 {
     struct submit m = submit_of_envelope(s, NULL, NULL);
     if (s->authenticated) { /* the envelope has its user only if it needs the queue */
         m.kind = SUBMIT_USER;
         m.submitter = s->account.name;
     }
-    submit_set_origin(&m, room, op);
+    submit_set_origin(&m, origin, op);
     if (op->origin != NULL) {
         op->id = (char *)(uintptr_t)m.id;
     }

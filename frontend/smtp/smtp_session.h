@@ -62,7 +62,7 @@ struct smtp_session {
     bool extended;          /* EHLO or LHLO: pipelining and parameters are in force */
     bool authenticated;
     char helo[SMTP_HELO_BYTES_MAX + 1];
-    struct smtp_xclient_values told;
+    struct smtp_xclient_values xclient;
     struct account_ref account; /* when authenticated */
     uint32_t errors;
     uint32_t auth_failures;

@@ -30,7 +30,7 @@ static struct script_mail mail_of_session(struct smtp_session *s, struct spooled
                             .id = s->envelope.id,
                             .reverse_path = s->envelope.reverse_path,
                             .login = "",
-                            .remote_host = s->told.name,
+                            .remote_host = s->xclient.name,
                             .remote_ip = conn_peer_ip(s->conn),
                             .vouched = s->authenticated || s->envelope.sender_proven,
                             .flags = s->envelope.options.flags | outgoing->flags,

@@ -57,7 +57,7 @@ void smtp_session_reset(struct smtp_session *s)
 void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended)
 {
     ASSERT(helo.n <= SMTP_HELO_BYTES_MAX);
-    if (!s->told.helo) {
+    if (!s->xclient.helo) {
         memcpy(s->helo, helo.p, helo.n);
         s->helo[helo.n] = '\0';
     }
@@ -68,7 +68,7 @@ void smtp_session_greet(struct smtp_session *s, struct slice helo, bool extended
 
 void smtp_session_forget(struct smtp_session *s)
 {
-    if (!s->told.helo) {
+    if (!s->xclient.helo) {
         s->helo[0] = '\0';
     }
     s->extended = false;

@@ -61,7 +61,7 @@ static bool take_proto(struct told *t, struct slice value)
     } else if (slice_ieq_str(value, "ESMTP") || slice_ieq_str(value, "LMTP")) {
         t->client.proto = SMTP_XCLIENT_PROTO_EXTENDED;
     } else {
-        t->client.proto = SMTP_XCLIENT_PROTO_UNTOLD;
+        t->client.proto = SMTP_XCLIENT_PROTO_UNKNOWN;
         return value.n == 0;
     }
     return true;

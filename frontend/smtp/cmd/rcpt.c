@@ -7,7 +7,7 @@
 #include "frontend/smtp/smtp_sender_lists.h"
 #include "proto/base/scope.h"
 
-static const struct smtp_status good = {250, "2.1.5", "recipient ok"};
+static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};
 static const struct smtp_status no_user = {550, "5.1.1", "no such mailbox here"};
 static const struct smtp_status no_relay = {550, "5.7.1", "relaying denied"};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
@@ -34,7 +34,7 @@ static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_opt
     return find_folders(s, r, arena);
 }
 
-/* An alias that also has local targets is taken for them when mail cannot leave. */
+/* When mail cannot leave, an alias is still accepted for its local targets. */
 static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_rcpt_options *options,
                                       const Pb__ReadResolveResult *r, struct arena *arena)
 {
@@ -51,7 +51,7 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
         return (struct smtp_status){
             451, "4.3.5", "the queue is not ready until all storage nodes are up and upgraded, try again later"};
     }
-    return good;
+    return accepted;
 }
 
 static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
@@ -88,11 +88,11 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (smtp_lookup_is_relayed(r)) {
         smtp_metric_add(s->role, SMTP_METRIC_RECIPIENTS_RELAYED, 1);
     }
-    return good;
+    return accepted;
 }
 
-/* For a refusal that the directory had no part in. A cluster that may stand in for a lost one refuses nothing for good.
- */
+/* For a refusal that was decided without the directory. An empty cluster may have replaced a lost one, so it turns a
+ * 5xx into a 451. */
 static struct smtp_status refusal_confirm(struct smtp_session *s, struct smtp_status refusal)
 {
     if (refusal.code < 500) {

@@ -19,18 +19,18 @@ static bool xclient_offered(const struct smtp_session *s)
 static void told_recall(const struct smtp_session *s, struct smtp_xclient *out)
 {
     out->peer = *conn_peer_addr(s->conn);
-    out->proto = s->told.proto;
-    (void)snprintf(out->name, sizeof(out->name), "%s", s->told.name);
-    (void)snprintf(out->helo, sizeof(out->helo), "%s", s->told.helo ? s->helo : "");
+    out->proto = s->xclient.proto;
+    (void)snprintf(out->name, sizeof(out->name), "%s", s->xclient.name);
+    (void)snprintf(out->helo, sizeof(out->helo), "%s", s->xclient.helo ? s->helo : "");
 }
 
 static void told_keep(struct smtp_session *s, const struct smtp_xclient *client)
 {
-    s->told = (struct smtp_xclient_values){.proto = client->proto};
-    (void)snprintf(s->told.name, sizeof(s->told.name), "%s", client->name);
+    s->xclient = (struct smtp_xclient_values){.proto = client->proto};
+    (void)snprintf(s->xclient.name, sizeof(s->xclient.name), "%s", client->name);
     if (client->helo[0] != '\0') {
         smtp_greet_name(s, slice_str(client->helo), false);
-        s->told.helo = true;
+        s->xclient.helo = true;
     }
 }
 
@@ -45,7 +45,7 @@ static enum err client_become(struct smtp_session *s, const struct smtp_xclient 
     told_keep(s, client);
     smtp_session_forget(s);
     log_info("smtp.xclient", "a server has told its client", LOG_STR("role", smtp_role_name(s->role)),
-             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("name", s->told.name), LOG_STR("via", via));
+             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("name", s->xclient.name), LOG_STR("via", via));
     struct smtp_status st = smtp_abuse_client(s);
     if (st.code != 250) {
         return smtp_reply_close(s, st.code, st.enhanced, st.text);

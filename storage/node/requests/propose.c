@@ -58,7 +58,7 @@ static void refuse(struct rpc_request *r, enum err e)
     rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
 }
 
-/* Whether all nodes of the cluster understand it. */
+/* Whether all nodes of the cluster understand the operation. */
 static bool level_allows(const struct proposer *p, unsigned method, struct slice op)
 {
     return storage_op_level(method, op) <= node_table_level(p->cluster->table);
@@ -134,6 +134,12 @@ static bool makes_handoffs(unsigned method)
     return method == METHOD_DELIVER || method == METHOD_SEND;
 }
 
+/* From the entry's header (storage/apply/entry.h). */
+static unsigned write_method(const struct node_write *w)
+{
+    return get_le16(w->data + 2);
+}
+
 static void write_done(struct proposal *proposal, enum err status, struct slice result)
 {
     struct node_write *w = (struct node_write *)(void *)proposal; /* its first member */
@@ -149,10 +155,10 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     }
     status = err_from_wire(get_le32(result.p));
     result = slice_sub(result, APPLY_RESULT_HEAD_BYTES, result.n);
-    if (status == OK && makes_handoffs(get_le16(w->data + 2)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
+    if (status == OK && makes_handoffs(write_method(w)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
     }
-    if (status == OK && get_le16(w->data + 2) == METHOD_RESTORE) {
+    if (status == OK && write_method(w) == METHOD_RESTORE) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* they may be among its rows */
     }
     w->done(w, status, result);
@@ -171,11 +177,12 @@ static void reply(struct node_write *w, enum err status, struct slice result)
     mem_free(w);
 }
 
-/* A delivery that owes mail to other shards is answered once that is delivered, or a moment later. */
+/* A delivery with handoffs is answered when they are delivered, or after 2 s at the latest. */
 static void reply_after_handoffs(struct node_write *w, enum err status, struct slice result)
 {
-    bool owes = has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || has_field(result, RESULT_FIELD_HANDED_OFF);
-    if (status == OK && owes &&
+    bool has_handoffs =
+        has_field(w->request->meta, DELIVER_FIELD_HANDOFFS) || has_field(result, RESULT_FIELD_HANDED_OFF);
+    if (status == OK && has_handoffs &&
         !has_field(result, RESULT_FIELD_PENDING_ID)) { /* the handoffs of a pending delivery are not active yet */
         w->proposer->on.reply_after_handoffs(w->proposer->on.ctx, w->request, result);
         mem_free(w);

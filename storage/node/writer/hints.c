@@ -5,7 +5,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 
-#define BEAT_MS 1000
+#define HEARTBEAT_MS 1000
 /* Hints within this time leave together, so that a watcher is woken, and reads, once for all of them. The first hint
  * after a pause goes at once. */
 #define GAP_MS 5
@@ -25,8 +25,8 @@ struct hints {
     void (*leads)(void *ctx, struct shard_id shard);
     void *ctx;
     uint64_t epoch;
-    uint64_t beat_seq;
-    uint64_t beat_ms;
+    uint64_t heartbeat_seq;
+    uint64_t heartbeat_ms;
     uint64_t sent_ms; /* the last time that changes were told */
     int64_t led;      /* shards, when leadership was last looked at */
     struct hinted at[];
@@ -53,7 +53,7 @@ void hints_free(struct hints *h)
     mem_sparse_free(h);
 }
 
-static struct rpc_hint beat(const struct hints *h, struct shard_id shard, uint64_t seq)
+static struct rpc_hint hint_make(const struct hints *h, struct shard_id shard, uint64_t seq)
 {
     return (struct rpc_hint){.shard = shard, .epoch = h->epoch, .seq = seq};
 }
@@ -68,12 +68,12 @@ static void events_publish(struct hints *h, struct rpc_server *to, struct shard_
         return;
     }
     for (size_t i = 0; i < n; i++) {
-        struct rpc_hint hint = beat(h, shard, ++s->seq);
+        struct rpc_hint hint = hint_make(h, shard, ++s->seq);
         hint.account = events[i].account;
         hint.mailbox = events[i].mailbox;
         hint.modseq = events[i].modseq;
         hint.change = events[i].change;
-        h->beat_seq++;
+        h->heartbeat_seq++;
         rpc_server_publish(to, &hint);
     }
     s->sent_ms = now_ms;
@@ -109,18 +109,18 @@ static void leadership_check(struct hints *h)
 
 /* Repeats the latest hint of each shard that changed lately, then the node's own: a subscriber that missed one learns
  * it within a second. */
-static void beats_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
+static void heartbeats_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
         const struct hinted *s = &h->at[i];
         if (s->seq > 0 && now_ms - s->sent_ms < QUIET_MS) {
-            struct rpc_hint hint = beat(h, (struct shard_id){i}, s->seq);
+            struct rpc_hint hint = hint_make(h, (struct shard_id){i}, s->seq);
             rpc_server_publish(to, &hint);
         }
     }
-    struct rpc_hint all = beat(h, (struct shard_id){RPC_HINT_SHARD_ALL}, h->beat_seq);
+    struct rpc_hint all = hint_make(h, (struct shard_id){RPC_HINT_SHARD_ALL}, h->heartbeat_seq);
     rpc_server_publish(to, &all);
-    h->beat_ms = now_ms;
+    h->heartbeat_ms = now_ms;
 }
 
 static void changes_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
@@ -140,9 +140,9 @@ static void changes_publish(struct hints *h, struct rpc_server *to, uint64_t now
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 {
     changes_publish(h, to, now_ms);
-    if (now_ms - h->beat_ms >= BEAT_MS) {
+    if (now_ms - h->heartbeat_ms >= HEARTBEAT_MS) {
         leadership_check(h);
-        beats_publish(h, to, now_ms);
+        heartbeats_publish(h, to, now_ms);
     }
 }
 
@@ -151,5 +151,5 @@ uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms)
     if (shards_have_events(h->shards)) {
         return u64_minus(GAP_MS, now_ms - h->sent_ms);
     }
-    return u64_minus(BEAT_MS, now_ms - h->beat_ms);
+    return u64_minus(HEARTBEAT_MS, now_ms - h->heartbeat_ms);
 }

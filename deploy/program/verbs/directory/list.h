@@ -4,7 +4,8 @@
 
 #include "deploy/program/verbs/verb.h"
 
-/* Visits every item of the kind. The arena is reset between pages. */
+/* Visits every item of the kind in a domain, or with "" in all. It does not check that the domain exists
+ * (verb_domain_find does). The arena is reset between pages. */
 MUST_CHECK enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
                                     enum err (*visit)(struct verb *v, const Pb__DirectoryItem *item, void *user),
                                     void *user);
