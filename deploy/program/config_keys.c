@@ -145,8 +145,8 @@ const struct config_key config_keys[] = {
        "A storage node that cannot be reached for this long is marked as away, and other nodes take over its votes and "
        "replicas where they have none of the same shard. 0: never (role storage)."),
     NUM("cluster.level_max", cluster_level_max, "0", 0, 255,
-        "Holds the cluster's level down while this node runs: new features stay unused, and the older program can come "
-        "back. `ctl cluster status` shows the level, which never goes down. 0: no limit (role storage)."),
+        "For an upgrade that can be undone: new features stay unused while this node runs, so that the older program "
+        "can come back. upgrading.md tells the number to set. 0: no limit (role storage)."),
     NUM("cluster.read_lease_drift_percent", read_lease_drift_percent, "0", 0, 50,
         "How far the clocks of two storage nodes may differ in rate, in percent, e.g. 10. Leaders then answer reads "
         "under a lease, without asking other nodes. If a clock is worse, its node may answer with old state. 0: no "

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""ctl while the cluster's level rises: backups record the new level, and a write that waits for it is done once."""
+"""ctl and the cluster's level: what needs a higher one is refused, backups record the new level, and a write that waits for it is done once."""
 
 import concurrent.futures
 import os
@@ -16,7 +16,21 @@ import rpc_wire
 from queue_case import eventually
 
 ALICE = "alice@example.test"
-APPEND, BACKUP_LOG = 49, 201  # proto/rpc/method.h
+ACCOUNT_DISABLE, APPEND, WRITE_MAX, BACKUP_LOG = 21, 49, 127, 201  # proto/rpc/method.h
+NOT_YET = "not yet: some node runs an older version (see `pillarbox ctl cluster status`)"
+
+
+class Writes(rpc_proxy.Proxy):
+    """Notes the methods of the writes that pass."""
+
+    def __init__(self, port: int) -> None:
+        self.writes: list[int] = []
+        super().__init__(port)
+
+    def fault_for(self, frame: bytes) -> str | None:
+        if rpc_wire.method_of(frame) <= WRITE_MAX:
+            self.writes.append(rpc_wire.method_of(frame))
+        return None
 
 
 class Gate(rpc_proxy.Proxy):
@@ -84,6 +98,19 @@ class Rise(case.ServerCase):
         self.ctl("--data", data, "restore", "--from", self.backup)
         with open(os.path.join(data, "node.id")) as f:
             self.assertIn("level 6\n", f.read())
+
+    def test_what_the_cluster_is_too_old_for_is_refused_with_one_text_and_never_sent(self) -> None:
+        proxy = Writes(self.rpc)
+        self.addCleanup(proxy.stop)
+        refused = {"user index": [ALICE, "off"], "domain dmarc": ["example.test", "reject"], "sieve put": [ALICE, "-", "--name", "main"], "shard add": [],
+                   "balance stop": [], "cluster directory": ["1"]}
+        for verb, arguments in refused.items():
+            r = subprocess.run([self.server.program, "ctl", "--node", f"tcp://127.0.0.1:{proxy.port}", *verb.split(), *arguments],
+                               input="keep;", capture_output=True, text=True, timeout=pillarbox.CTL_S)
+            self.assertEqual((r.returncode, r.stdout, r.stderr), (1, "", f"pillarbox ctl: {verb}: {NOT_YET}\n"))
+        self.assertEqual(proxy.writes, [])
+        self.ctl("--node", f"tcp://127.0.0.1:{proxy.port}", "user", "disable", ALICE)
+        self.assertEqual(proxy.writes, [ACCOUNT_DISABLE])
 
     def test_during_a_full_backup(self) -> None:
         self.back_up_over_the_rise()

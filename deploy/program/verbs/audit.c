@@ -93,12 +93,9 @@ void verb_audit(struct verb *v, const char *subject, const char *before, const c
     }
 }
 
-enum err verb_audit_access(struct verb *v, const char *subject, const char *what)
+void verb_audit_with_read(struct verb_audit *a)
 {
-    const Pb__ReadMapResult *map;
-    verb_audit(v, subject, "", what);
-    v->audit->with_read = true;
-    return verb_map(v, &map);
+    a->with_read = true;
 }
 
 void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct backend_request *req), void *user)

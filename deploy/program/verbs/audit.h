@@ -20,8 +20,6 @@
  * the same method, unless verb_audit is called anew: so it may be called before verb_setting_change or in its `edit`.
  */
 void verb_audit(struct verb *v, const char *subject, const char *before, const char *after);
-/* Has the line written now, for a command that gives data away: call it before the first byte leaves. */
-MUST_CHECK enum err verb_audit_access(struct verb *v, const char *subject, const char *what);
 
 /* For writes that code of frontends makes: `describe` runs before each call, and may call verb_audit. NULL ends that.
  */
@@ -31,6 +29,8 @@ void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct b
 
 MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
+/* The next call carries the words although it is a read. */
+void verb_audit_with_read(struct verb_audit *a);
 /* Appends what stands in front of a request's message. */
 MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out);
 void verb_audit_answered(struct verb_audit *a, enum method method, enum err status);

@@ -6,8 +6,10 @@
 #include "frontend/backend/gateway.h"
 #include "proto/base/fault.h"
 #include "proto/base/scope.h"
+#include "storage/directory/tables.h"
 
 #define CALL_MS 20000
+#define PAGES_MAX 1000
 #define WHY_BYTES_MAX 4096
 
 /* --- the client's hooks --- */
@@ -108,6 +110,67 @@ enum err verb_backend(struct verb *v, struct backend **out)
     TRY(backend_gateway_refresh(v->backend, v));
     *out = v->backend;
     return OK;
+}
+
+/* --- the cluster's map, whatever its size --- */
+
+static enum err map_read(struct verb *v, const Pb__ReadMap *req, Pb__ReadMapResult **out)
+{
+    ProtobufCMessage *reply = NULL;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_MAP, &req->base, &reply));
+    *out = (Pb__ReadMapResult *)(void *)reply;
+    return OK;
+}
+
+static enum err tables_fetch(struct verb *v, struct tables_fetch *fetch)
+{
+    const struct tables none = {.n = 0};
+    enum tables_step step = TABLES_MORE;
+    for (unsigned i = 0; i < PAGES_MAX && step == TABLES_MORE; i++) {
+        Pb__ReadMap req = PB__READ_MAP__INIT;
+        Pb__MapSince since = PB__MAP_SINCE__INIT;
+        Pb__TablesAsk ask = tables_fetch_ask(fetch, &none);
+        Pb__ReadMapResult *page;
+        req.since = &since;
+        since.tables = &ask;
+        TRY(map_read(v, &req, &page));
+        if (page->changes == NULL) {
+            return ERR_UNSUPPORTED;
+        }
+        TRY(tables_fetch_take(fetch, &none, page->changes, &step));
+    }
+    return step == TABLES_READY ? OK : ERR_UNAVAILABLE;
+}
+
+static enum err pages_read(struct verb *v, Pb__ReadMapResult **out)
+{
+    Pb__ReadMap req = PB__READ_MAP__INIT;
+    SCOPED(tables_fetch_fini) struct tables_fetch fetch = {.begun = false};
+    req.no_tables = true;
+    TRY(tables_fetch(v, &fetch));
+    TRY(map_read(v, &req, out));
+    return dir_tables_map(&fetch.draft, PB__TABLE_KIND__TABLE_PIN, &v->arena, *out);
+}
+
+enum err verb_map(struct verb *v, const Pb__ReadMapResult **out)
+{
+    const Pb__ReadMap req = PB__READ_MAP__INIT;
+    Pb__ReadMapResult *map;
+    enum err e = map_read(v, &req, &map);
+    if (e == ERR_LIMIT) { /* it exceeds a frame */
+        e = pages_read(v, &map);
+    }
+    TRY(e);
+    *out = map;
+    return OK;
+}
+
+enum err verb_audit_access(struct verb *v, const char *subject, const char *what)
+{
+    const Pb__ReadMapResult *map;
+    verb_audit(v, subject, "", what);
+    verb_audit_with_read(v->audit);
+    return verb_map(v, &map);
 }
 
 enum err verb_shards(struct verb *v, uint32_t *out_shards)

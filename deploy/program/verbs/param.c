@@ -53,6 +53,14 @@ const char *verb_text(const struct verb *v, const char *name)
     return v->given[i].texts.list[0];
 }
 
+const char *verb_text_or(const struct verb *v, const char *name, const char *otherwise)
+{
+    if (!verb_given(v, name)) {
+        return otherwise;
+    }
+    return verb_text(v, name);
+}
+
 struct verb_texts verb_texts(const struct verb *v, const char *name)
 {
     return v->given[index_of(v, slice_str(name))].texts;

@@ -9,6 +9,8 @@
 bool verb_given(const struct verb *v, const char *name);
 /* NULL if it has none. */
 const char *verb_text(const struct verb *v, const char *name);
+/* For a default that is not fixed, or that the parameter's check would refuse. */
+const char *verb_text_or(const struct verb *v, const char *name, const char *otherwise);
 /* Of a repeated parameter. The verb may change the array, but not the texts. */
 struct verb_texts verb_texts(const struct verb *v, const char *name);
 /* Of a number, size, duration, time or choice; 0 if it has none. */

@@ -32,9 +32,10 @@ static enum err backup_run(struct verb *v)
                          "a stream is a full backup, for a file or a pipe (`... | pillarbox ctl backup receive DIR`)");
     }
     enum err e = ctl_backup_take(&b, &why);
-    if (e != OK) {
-        return why.len > 0 ? verb_fail_why(v, e, &why) : e;
+    if (e != OK && why.len > 0) {
+        return verb_fail_why(v, e, &why);
     }
+    TRY(e);
     ctl_backup_report(&b);
     if (!b.stream) {
         ctl_backup_warn_ephemeral(v, b.dir);

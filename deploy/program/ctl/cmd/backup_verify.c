@@ -27,7 +27,10 @@ static enum err backup_verify_files(struct verb *v, const char *dir, const struc
     }
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
              (unsigned long long)records, bad);
-    return verb_fail_quietly(v, bad > 0 ? ERR_CORRUPT : OK);
+    if (bad > 0) {
+        return verb_fail_quietly(v, ERR_CORRUPT);
+    }
+    return OK;
 }
 
 static enum err backup_verify_run(struct verb *v)

@@ -128,7 +128,10 @@ static enum err check_store(struct verb *v, struct kv *kv, const struct node_ide
     struct checking c = {0};
     struct repl_check_totals log = {0};
     TRY(verb_report(v, store_read(kv, id, &c, &log), ctl_of(v)->data_dir));
-    return verb_fail_quietly(v, check_print(&c, &log) ? OK : ERR_CORRUPT);
+    if (!check_print(&c, &log)) {
+        return verb_fail_quietly(v, ERR_CORRUPT);
+    }
+    return OK;
 }
 
 static void on_page(void *ctx, uint64_t page, const char *what)

@@ -15,7 +15,7 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static enum err others_check(const struct config *server, struct buf *why)
+static enum err seeds_check(const struct config *server, struct buf *why)
 {
     TRY(join_no_cluster_check(server, why));
     if (join_is_automatic(server)) {
@@ -37,7 +37,7 @@ static enum err founding_check(struct verb *v)
     }
     TRY(verb_config(v, &server));
     buf_reset(&why);
-    enum err e = others_check(&server, &why);
+    enum err e = seeds_check(&server, &why);
     config_fini(&server);
     return verb_fail_why(v, e, &why);
 }

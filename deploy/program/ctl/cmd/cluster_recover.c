@@ -55,7 +55,7 @@ static bool lost_parse(struct recovery *r, const char *text)
     return false;
 }
 
-static bool is_lost(const struct recovery *r, uint64_t node)
+static bool is_named_lost(const struct recovery *r, uint64_t node)
 {
     for (size_t i = 0; i < r->n_lost; i++) {
         if (r->lost[i] == node) {
@@ -68,12 +68,12 @@ static bool is_lost(const struct recovery *r, uint64_t node)
 /* Refuses while a member is not named as lost: it may be alive, and would go on as the old cluster. */
 static enum err members_compare(struct recovery *r, const struct dir_nodes *nodes)
 {
-    if (is_lost(r, r->id.node.v)) {
+    if (is_named_lost(r, r->id.node.v)) {
         return EXPLAIN(&r->why, ERR_INVAL, "this very node is named as lost");
     }
     for (size_t i = 0; i < nodes->n; i++) {
         const Pb__NodeRow *row = nodes->rows[i];
-        if (row->removed || row->claim.len == 0 || row->node == r->id.node.v || is_lost(r, row->node)) {
+        if (row->removed || row->claim.len == 0 || row->node == r->id.node.v || is_named_lost(r, row->node)) {
             continue;
         }
         return EXPLAIN(&r->why, ERR_PERM,

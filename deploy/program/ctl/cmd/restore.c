@@ -53,8 +53,8 @@ static const char *tmp_default(void)
 /* Of a folder of chains, loads the newest that began by the time wanted. a->from becomes its path. An older chain may
  * lack a week of mail, so only the operator chooses one in place of a damaged one. A restore to a time reads only a
  * part of the chain, and checks what it reads. */
-static enum err chain_load(struct verb *v, const struct backup_chains *chains, struct restore_asked *a,
-                           char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
+static enum err newest_chain_load(struct verb *v, const struct backup_chains *chains, struct restore_asked *a,
+                                  char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
 {
     size_t i = 0;
     while (i < chains->n && chains->began_s[i] > a->until_ms / 1000) {
@@ -83,7 +83,7 @@ static enum err set_load(struct verb *v, struct restore_asked *a, char path[BACK
     if (e != ERR_NOTFOUND || backup_chains_list(a->from, &chains, &quiet) != OK || chains.n == 0) {
         return e;
     }
-    return chain_load(v, &chains, a, path, out, why);
+    return newest_chain_load(v, &chains, a, path, out, why);
 }
 
 static bool node_runs_in(const char *data_dir)
@@ -126,9 +126,9 @@ static enum err restore_run(struct verb *v)
                               .until_ms = verb_given(v, "until") ? verb_number(v, "until") : BACKUP_NOW,
                               .account = verb_text(v, "account"),
                               .mailbox = verb_text(v, "mailbox"),
-                              .to = verb_text(v, verb_given(v, "to") ? "to" : "account"),
+                              .to = verb_text_or(v, "to", verb_text(v, "account")),
                               .prefix = verb_text(v, "prefix"),
-                              .tmp = verb_given(v, "tmp") ? verb_text(v, "tmp") : tmp_default(),
+                              .tmp = verb_text_or(v, "tmp", tmp_default()),
                               .afresh = verb_given(v, "afresh"),
                               .force = verb_given(v, "force"),
                               .nodes = (uint32_t)verb_number(v, "nodes")};

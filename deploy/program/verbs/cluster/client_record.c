@@ -36,7 +36,6 @@ enum err verb_client_allowlisted_until(struct verb *v, const struct network_addr
     struct shard_id shard;
     req.kind = CLIENT_RECORD_ALLOWLIST;
     req.key = abuse_key(ABUSE_TOPIC_ALLOWLIST, ABUSE_ADDRESS, network_address_client(a));
-    TRY(verb_require(v, FEATURE_ABUSE));
     TRY(verb_client_shard(v, req.key, &shard));
     TRY(verb_call(v, shard, (struct account_id){0}, METHOD_GUARD_RECALL, &req.base, &reply));
     const Pb__ReadGuardRecallResult *record = (const Pb__ReadGuardRecallResult *)(const void *)reply;

@@ -10,7 +10,7 @@ static int state_compare(const void *node, const void *state)
 }
 
 /* A map has them in the order of their nodes. */
-static const Pb__NodeState *state_of(const Pb__ReadMapResult *map, uint64_t node)
+static const Pb__NodeState *node_state_find(const Pb__ReadMapResult *map, uint64_t node)
 {
     static const Pb__NodeState unknown = PB__NODE_STATE__INIT;
     Pb__NodeState *const *found =
@@ -20,7 +20,7 @@ static const Pb__NodeState *state_of(const Pb__ReadMapResult *map, uint64_t node
 
 bool verb_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
 {
-    return state_of(map, row->node)->down;
+    return node_state_find(map, row->node)->down;
 }
 
 size_t verb_nodes_down(const Pb__ReadMapResult *map)
@@ -36,7 +36,7 @@ size_t verb_nodes_down(const Pb__ReadMapResult *map)
 
 const char *verb_node_disk(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
 {
-    if (!state_of(map, row->node)->full) {
+    if (!node_state_find(map, row->node)->full) {
         return NULL;
     }
     return "full";
@@ -44,7 +44,7 @@ const char *verb_node_disk(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
 
 const char *verb_node_clock(struct arena *arena, const Pb__ReadMapResult *map, const Pb__NodeRow *row)
 {
-    const Pb__NodeState *s = state_of(map, row->node);
+    const Pb__NodeState *s = node_state_find(map, row->node);
     if (!s->clock_off) {
         return NULL;
     }
@@ -62,7 +62,7 @@ const char *verb_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row
     if (row->away) {
         return "away";
     }
-    if (state_of(map, row->node)->down) {
+    if (node_state_find(map, row->node)->down) {
         return "down";
     }
     if (row->draining) {

@@ -161,7 +161,7 @@ static enum err account_export_run(struct verb *v)
     const char *file = verb_text(v, "file");
     const char *stored;
     SCOPED(export_fini)
-    struct export_job x = {.format = format_choose(v), .domain = verb_given(v, "domain") ? verb_text(v, "domain") : ""};
+    struct export_job x = {.format = format_choose(v), .domain = verb_text_or(v, "domain", "")};
     buf_init(&x.line, LINE_BYTES_MAX);
     if (strchr(file, '.') != NULL && strchr(file, '/') == NULL && verb_domain_find(v, file, &stored) == OK) {
         return verb_refuse(v, "file", "%s is a domain: say --domain %s, or ./%s for a file of that name", file, file,
@@ -177,7 +177,10 @@ static enum err account_export_run(struct verb *v)
     if (x.any_senders && x.format != IMPORT_JSON) {
         verb_warn(v, "users' lists of senders are written only by --format jsonl");
     }
-    return verb_fail_quietly(v, x.n_unfit > 0 ? ERR_INVAL : OK);
+    if (x.n_unfit > 0) {
+        return verb_fail_quietly(v, ERR_INVAL);
+    }
+    return OK;
 }
 
 VERB(account_export) = {

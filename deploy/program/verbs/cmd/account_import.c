@@ -5,7 +5,7 @@
 
 #define WHY_BYTES_MAX 8192
 
-static enum err format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err import_format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     enum import_format format;
     if (import_format_find(text, &format) != OK) {
@@ -40,7 +40,7 @@ static const struct verb_param params[] = {
     {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
     {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet"},
     {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
-    {"format", PARAM_WORD, PARAM_OPTION, "otherwise it is guessed", .label = "NAME", .check = format_check},
+    {"format", PARAM_WORD, PARAM_OPTION, "otherwise it is guessed", .label = "NAME", .check = import_format_check},
     {"encoding", PARAM_TEXT, PARAM_OPTION, "of the file", .label = "NAME"},
     {"columns", PARAM_TEXT, PARAM_OPTION, "what a table's columns are, with commas between them", .label = "NAMES"},
     {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT, "for names that have none"},
@@ -142,7 +142,7 @@ static struct summary summary_make(const struct verb_import *job)
     return s;
 }
 
-static void summary_give(struct verb *v, const struct verb_import *job, bool written)
+static void import_summary_give(struct verb *v, const struct verb_import *job, bool written)
 {
     const struct summary s = summary_make(job);
     VERB_FIELDS(v, {"format", .text = import_format_name(job->set.options.format)}, {"written", .flag = written},
@@ -181,7 +181,10 @@ static enum err file_take(struct verb *v, struct import_set *set)
 
 static enum err import_plan(struct verb *v, struct verb_import *job)
 {
-    enum err e = job->set.unreadable ? OK : verb_import_plan(v, job);
+    enum err e = OK;
+    if (!job->set.unreadable) {
+        e = verb_import_plan(v, job);
+    }
     import_messages_sort(&job->set);
     if (messages_are_text(v) || e != OK) {
         verb_file_messages(v, verb_input_label(v, "file"), &job->set);
@@ -193,7 +196,7 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         return OK;
     }
     if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
-        summary_give(v, job, false);
+        import_summary_give(v, job, false);
     }
     return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
@@ -217,12 +220,16 @@ static enum err account_import_run(struct verb *v)
     import_set_init(&job.set, &options);
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
-    enum err e = verb_given(v, "dry_run") ? OK : verb_import_apply(v, &job);
+    if (verb_given(v, "dry_run")) {
+        import_summary_give(v, &job, false);
+        return OK;
+    }
+    enum err e = verb_import_apply(v, &job);
     if (e != OK) {
         return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
                          job.progress.what, err_text(e));
     }
-    summary_give(v, &job, !verb_given(v, "dry_run"));
+    import_summary_give(v, &job, true);
     return OK;
 }
 

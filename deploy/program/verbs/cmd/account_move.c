@@ -71,17 +71,22 @@ static const Pb__MoveInfo *account_move_find(const Pb__ReadMovesResult *list, ui
 
 /* --- all that is under way --- */
 
-static void move_row(struct verb *v, const Pb__MoveInfo *m, uint32_t shard)
+static void account_move_row(struct verb *v, const Pb__MoveInfo *m, uint32_t shard)
 {
-    const char *way = arena_printf(&v->arena, "shard %u %s %u", shard, m->arriving ? "from" : "to", m->shard);
+    uint32_t from = shard;
+    uint32_t to = m->shard;
+    const char *way = arena_printf(&v->arena, "shard %u to %u", from, to);
     const char *copied = NULL;
     if (m->arriving) {
+        from = m->shard;
+        to = shard;
+        way = arena_printf(&v->arena, "shard %u from %u", to, from);
         copied = arena_printf(&v->arena, "%" PRIu64 " emails, %" PRIu64 " rows", m->emails, m->rows);
     }
     VERB_ROW(v, {"account", .number = m->account}, {"user", .text = m->name}, {"way", .text = way},
-             {"from", .number = m->arriving ? m->shard : shard}, {"to", .number = m->arriving ? shard : m->shard},
-             {"state", .text = state_text(m)}, {"copied", .text = copied}, {"arriving", .flag = m->arriving},
-             {"emails", .number = m->emails}, {"rows", .number = m->rows});
+             {"from", .number = from}, {"to", .number = to}, {"state", .text = state_text(m)},
+             {"copied", .text = copied}, {"arriving", .flag = m->arriving}, {"emails", .number = m->emails},
+             {"rows", .number = m->rows});
 }
 
 static enum err moves_list(struct verb *v)
@@ -93,7 +98,7 @@ static enum err moves_list(struct verb *v)
         const Pb__ReadMovesResult *list;
         TRY(account_moves_read(v, shard, &list));
         for (size_t i = 0; i < list->n_moves; i++) {
-            move_row(v, list->moves[i], shard);
+            account_move_row(v, list->moves[i], shard);
         }
         arena_reset(&v->arena);
     }

@@ -221,7 +221,10 @@ static enum err bring_back_all(struct undelete *u)
     verb_end(u->verb);
     verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
     TRY(e);
-    return verb_fail_quietly(u->verb, done < n ? ERR_STALE : OK);
+    if (done < n) {
+        return verb_fail_quietly(u->verb, ERR_STALE);
+    }
+    return OK;
 }
 
 /* --- the verb --- */

@@ -43,7 +43,7 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-static const char *state_of(const Pb__ReadBalanceResult *b)
+static const char *balance_state(const Pb__ReadBalanceResult *b)
 {
     if (b->busy || b->all_moves > 0) {
         return "moving";
@@ -57,7 +57,7 @@ static const char *state_of(const Pb__ReadBalanceResult *b)
     return "even";
 }
 
-static void node_row(struct verb *v, const Pb__BalanceNode *n)
+static void balance_node_row(struct verb *v, const Pb__BalanceNode *n)
 {
     const double fill = 100 * (double)n->used_bytes / (double)u64_max(n->capacity_bytes, 1);
     VERB_ROW(v, {"node", .number = n->node}, {"fill_percent", .number = (uint64_t)(fill + 0.5), .none = !n->reported},
@@ -88,11 +88,11 @@ static enum err balance_status_run(struct verb *v)
     const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
     const Pb__ReadBalanceResult *b;
     TRY(verb_balance_read(v, &req, &b));
-    VERB_FIELDS(v, {"state", .text = state_of(b)}, {"stopped", .flag = b->stopped},
+    VERB_FIELDS(v, {"state", .text = balance_state(b)}, {"stopped", .flag = b->stopped},
                 {"pending", .number = b->all_moves});
     verb_list(v, "nodes");
     for (size_t i = 0; i < b->n_nodes; i++) {
-        node_row(v, b->nodes[i]);
+        balance_node_row(v, b->nodes[i]);
     }
     verb_list(v, "moves");
     for (size_t i = 0; i < b->n_moves; i++) {

@@ -2,7 +2,7 @@
 #include "deploy/program/verbs/cluster/map_facts.h"
 #include "deploy/program/verbs/verb.h"
 
-static enum err replicas_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err odd_number_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (strlen(text) != 1 || strchr("135", text[0]) == NULL) {
         return verb_fail(v, ERR_INVAL, p->name, "1, 3 or 5: an even number survives no more failures");
@@ -11,7 +11,7 @@ static enum err replicas_check(struct verb *v, const struct verb_param *p, const
 }
 
 static const struct verb_param params[] = {
-    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "of each shard", .label = "1|3|5", .check = replicas_check},
+    {"replicas", PARAM_NUMBER, PARAM_SUBJECT, "of each shard", .label = "1|3|5", .check = odd_number_check},
     {NULL},
 };
 

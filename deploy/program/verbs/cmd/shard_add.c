@@ -33,17 +33,18 @@ static enum err queue_stop_follows(struct verb *v, uint32_t before, uint32_t tot
 static enum err shard_add_run(struct verb *v)
 {
     Pb__OpShardAdd op = PB__OP_SHARD_ADD__INIT;
-    const bool is_total = verb_given(v, "total");
-    const uint64_t n = verb_number(v, is_total ? "total" : "count");
     uint32_t before;
     uint32_t total;
-    if (n > SHARDS_MAX) {
+    if (verb_number(v, "total") > SHARDS_MAX || verb_number(v, "count") > SHARDS_MAX) {
         return ERR_LIMIT;
     }
-    *(is_total ? &op.total : &op.more) = (uint32_t)n;
+    op.total = (uint32_t)verb_number(v, "total");
+    if (op.total == 0) {
+        op.more = (uint32_t)verb_number(v, "count");
+    }
     TRY(verb_shards_add(v, op, &before, &total));
     TRY(queue_stop_follows(v, before, total));
-    if (is_total && n < before) {
+    if (op.total != 0 && op.total < before) {
         return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and their number never falls", before);
     }
     VERB_FIELDS(v, {"shards", .number = total}, {"added", .number = total - before});

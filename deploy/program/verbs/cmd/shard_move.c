@@ -14,7 +14,7 @@ static const struct verb_param params[] = {
 };
 
 /* While a replica takes the place of another, both vote for a moment. That is no group to pin. */
-static enum err group_read(struct verb *v, uint32_t shard, const Pb__ReadShardResult **out)
+static enum err odd_group_read(struct verb *v, uint32_t shard, const Pb__ReadShardResult **out)
 {
     for (int polls = 1;; polls++) {
         size_t voters = 0;
@@ -56,7 +56,7 @@ static enum err shard_move_run(struct verb *v)
     const uint64_t from = verb_number(v, "from_node");
     const uint64_t to = verb_number(v, "to_node");
     const Pb__ReadShardResult *s = NULL;
-    TRY(verb_report(v, group_read(v, shard, &s), verb_text(v, "shard")));
+    TRY(verb_report(v, odd_group_read(v, shard, &s), verb_text(v, "shard")));
     if (!verb_shard_has_voter(s, from)) {
         return node_fail(v, "from_node", "is no voter", shard);
     }

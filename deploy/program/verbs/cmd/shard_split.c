@@ -8,7 +8,7 @@
 #define SIZE_BYTES_MIN 65536
 
 /* The directory's leader may know of more shards than the node that is asked. */
-static enum err shard_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+static enum err split_shard_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     struct verb_growth g;
     TRY(verb_growth_read(v, &g));
@@ -25,7 +25,8 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
 }
 
 static const struct verb_param params[] = {
-    {"shard", PARAM_NUMBER, PARAM_ARG, "the one to split", .excludes = "status|size|stop|resume", .check = shard_check},
+    {"shard", PARAM_NUMBER, PARAM_ARG, "the one to split", .excludes = "status|size|stop|resume",
+     .check = split_shard_check},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "only begin the split", .needs = "shard"},
     {"status", PARAM_FLAG, PARAM_OPTION, "show the settings, and what goes on", .excludes = "size|stop|resume"},
     {"size", PARAM_BYTES, PARAM_OPTION, "at which a shard is split", .label = "BYTES", .check = size_check},

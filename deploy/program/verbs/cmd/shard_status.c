@@ -27,7 +27,10 @@ static enum err shard_status_run(struct verb *v)
         whole = whole && verb_shard_whole(s);
     }
     verb_end(v);
-    return verb_fail_quietly(v, whole ? OK : ERR_UNAVAILABLE);
+    if (!whole) {
+        return verb_fail_quietly(v, ERR_UNAVAILABLE);
+    }
+    return OK;
 }
 
 VERB(shard_status) = {

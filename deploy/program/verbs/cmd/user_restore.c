@@ -145,7 +145,7 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
 
 static enum err user_restore_run(struct verb *v)
 {
-    const char *as = verb_text(v, verb_given(v, "as") ? "as" : "address");
+    const char *as = verb_text_or(v, "as", verb_text(v, "address"));
     struct restoring r = {.wanted = verb_number(v, "account")};
     enum err e = user_restore(v, verb_text(v, "address"), as, &r);
     if (e == ERR_EXISTS) {

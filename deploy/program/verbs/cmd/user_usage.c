@@ -121,7 +121,7 @@ static struct user *users_of(const struct report *r, size_t *out_n)
     return (struct user *)(void *)(uintptr_t)buf_slice(&r->users).p; /* allocated, so aligned */
 }
 
-static enum err user_add(struct report *r, const char *name, uint32_t shard, uint64_t account)
+static enum err report_add(struct report *r, const char *name, uint32_t shard, uint64_t account)
 {
     struct user user = {.name = arena_strdup(&r->names, name)};
     const struct verb_batch_item item = {{shard}, {account}, r->users.len / sizeof(user)};
@@ -135,7 +135,7 @@ static enum err user_add(struct report *r, const char *name, uint32_t shard, uin
 static enum err item_add(struct verb *v, const Pb__DirectoryItem *item, void *report)
 {
     (void)v;
-    return user_add(report, item->name, item->shard, item->account);
+    return report_add(report, item->name, item->shard, item->account);
 }
 
 static enum err users_find(struct verb *v, const char *name, struct report *r)
@@ -144,7 +144,7 @@ static enum err users_find(struct verb *v, const char *name, struct report *r)
     const char *stored;
     if (mail_address_has_at(slice_str(name))) {
         TRY(verb_account_find(v, name, &user));
-        return user_add(r, user->name, user->shard, user->account);
+        return report_add(r, user->name, user->shard, user->account);
     }
     if (name[0] != '\0') {
         TRY(verb_domain_find(v, name, &stored));
@@ -210,7 +210,7 @@ static enum err user_usage_run(struct verb *v)
     buf_init(&r.users, USERS_BYTES_MAX);
     buf_init(&r.accounts, USERS_BYTES_MAX);
     arena_init(&r.names, USERS_BYTES_MAX);
-    TRY(users_find(v, verb_given(v, "name") ? verb_text(v, "name") : "", &r));
+    TRY(users_find(v, verb_text_or(v, "name", ""), &r));
     TRY(usage_read(v, &r));
     report_give(v, &r);
     return OK;

@@ -359,11 +359,11 @@ class ClusterTest : public ::testing::Test
     {
         Session s(server_port(server, 0));
         uint64_t by = 0;
-        s.run([&](struct conn *) { by = call_on_fiber(shard, timeout_ms, status); });
+        s.run([&](struct conn *) { by = call_here(shard, timeout_ms, status); });
         return by;
     }
 
-    uint64_t call_on_fiber(uint32_t shard, uint32_t timeout_ms = 0, enum err *status = nullptr, bool pinned = false)
+    uint64_t call_here(uint32_t shard, uint32_t timeout_ms = 0, enum err *status = nullptr, bool pinned = false)
     {
         struct arena arena;
         struct backend_reply reply;

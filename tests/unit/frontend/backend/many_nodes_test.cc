@@ -311,7 +311,7 @@ TEST_F(ManyNodes, ACallForAnAddedShardWaitsForItAndThenGoesStraightThere)
     const struct shard_id of_report = any_shard_for(backend, 12345);
     Session s(server_port(server, 0));
     uint64_t by = 0;
-    s.start([&](struct conn *) { by = call_on_fiber(40); });
+    s.start([&](struct conn *) { by = call_here(40); });
     ASSERT_TRUE(eventually([&] { return calls(METHOD_ACCOUNT) > 0; }));
     grow(50);
     s.finish();

@@ -36,7 +36,7 @@ struct Pending {
 } // namespace
 
 #define PENDING(name, shard, timeout)                                                                                  \
-    Pending name(server_port(server, 0), [this](enum err *e) { return call_on_fiber(shard, timeout, e); })
+    Pending name(server_port(server, 0), [this](enum err *e) { return call_here(shard, timeout, e); })
 
 TEST_F(ClusterTest, CallsGoToTheLeaderThatTheMapNames)
 {
@@ -110,7 +110,7 @@ TEST_F(ClusterTest, WhatIsInOneShardOnlyDoesNotFollow)
     size_t before = nodes[2]->ids(METHOD_ACCOUNT).size();
     Session s(server_port(server, 0));
     enum err e = OK;
-    s.run([&](struct conn *) { call_on_fiber(1, 0, &e, true); });
+    s.run([&](struct conn *) { call_here(1, 0, &e, true); });
     EXPECT_EQ(ERR_UNAVAILABLE, e);
     EXPECT_EQ(before, nodes[2]->ids(METHOD_ACCOUNT).size());
 }
@@ -175,7 +175,7 @@ TEST_F(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
     Session s(server_port(server, 0));
     s.run([&](struct conn *) {
         for (int i = 0; i < 200; i++) {
-            EXPECT_EQ(3u, call_on_fiber(1));
+            EXPECT_EQ(3u, call_here(1));
         }
     });
     EXPECT_LT(now_ms() - began, 1000u) << "the shortest pause of a retry is 5 ms";
@@ -465,7 +465,7 @@ TEST_F(ClusterTest, ManyCallsSurviveNodesThatComeAndGo)
         sessions.push_back(std::make_unique<Session>(server_port(server, 0)));
         sessions.back()->start([&](struct conn *) {
             for (int k = 0; k < 50; k++) {
-                good += call_on_fiber((uint32_t)k % 4) != 0;
+                good += call_here((uint32_t)k % 4) != 0;
                 fiber_sleep(20);
             }
         });
