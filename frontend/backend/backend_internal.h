@@ -34,8 +34,14 @@ struct backend {
     struct session_registry *sessions;
 };
 
+/* --- payload.c --- */
 /* protobuf-c's allocator over an arena: what is unpacked dies with it. */
 ProtobufCAllocator backend_allocator(struct arena *arena);
+/* message may be NULL. */
+MUST_CHECK enum err backend_request_pack(const ProtobufCMessage *message, struct arena *arena, struct slice *out);
+/* Moves the call's reply to `out`. Returns `status`, or ERR_CORRUPT for an answer that cannot be read. */
+MUST_CHECK enum err backend_reply_take(const struct rpc_call *call, enum err status, struct arena *arena,
+                                       struct backend_reply *out);
 
 /* Opened before the nodes, which tell it what they hear (user: the registry); started after them, stopped before. */
 extern const struct nodes_ops watch_ops;

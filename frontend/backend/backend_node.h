@@ -1,4 +1,4 @@
-/* Calls that are about one storage node, not about a shard (call.c). */
+/* Calls that are about one storage node, not about a shard. */
 #ifndef FRONTEND_BACKEND_BACKEND_NODE_H
 #define FRONTEND_BACKEND_BACKEND_NODE_H
 

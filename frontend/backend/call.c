@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include "frontend/backend/backend_internal.h"
-#include "frontend/backend/backend_node.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
@@ -58,63 +57,6 @@ static bool has_gateway(const struct backend *b)
 static void *caller_of(const struct call *c)
 {
     return c->req->caller != NULL ? c->req->caller : c->backend->gateway.caller;
-}
-
-/* --- messages --- */
-
-static enum err request_pack(const ProtobufCMessage *message, struct arena *arena, struct slice *out)
-{
-    *out = slice_make(NULL, 0);
-    if (message == NULL) {
-        return OK;
-    }
-    size_t n = protobuf_c_message_get_packed_size(message);
-    uint8_t *p = arena_alloc(arena, n + 1);
-    if (p == NULL) {
-        return ERR_LIMIT;
-    }
-    protobuf_c_message_pack(message, p);
-    *out = slice_make(p, n);
-    return OK;
-}
-
-/* Returns the call's status, or ERR_CORRUPT for an answer that cannot be read. */
-static enum err reply_take(const struct rpc_call *call, enum err status, struct arena *arena, struct backend_reply *out)
-{
-    const struct method_info *info = method_info(call->head.method);
-    const struct slice meta = call->reply.meta;
-    ProtobufCAllocator alloc = backend_allocator(arena);
-    out->shard = call->head.shard;
-    out->raw = call->reply;
-    out->attach = call->reply.attach;
-    if (info->reply == NULL || (status != OK && meta.n == 0)) {
-        return status;
-    }
-    out->message = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
-    if (out->message == NULL && status == OK) {
-        return ERR_CORRUPT;
-    }
-    return status;
-}
-
-void backend_reply_fini(struct backend_reply *r)
-{
-    rpc_reply_fini(&r->raw);
-    memset(r, 0, sizeof(*r));
-}
-
-enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out)
-{
-    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
-    ProtobufCAllocator alloc = backend_allocator(arena);
-    struct slice packed;
-    TRY(request_pack(message, &scratch, &packed));
-    ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, &alloc, packed.n, packed.p);
-    if (copy == NULL) {
-        return ERR_NOMEM;
-    }
-    *out = copy;
-    return OK;
 }
 
 /* --- retries --- */
@@ -320,7 +262,7 @@ static enum feature feature_of_request(const struct backend_request *req)
 static enum err call_nodes(struct call *c, struct arena *arena)
 {
     TRY(backend_require(c->backend, feature_of_request(c->req), NULL));
-    TRY(request_pack(c->req->message, arena, &c->attempt.call.meta));
+    TRY(backend_request_pack(c->req->message, arena, &c->attempt.call.meta));
     return call_run(c);
 }
 
@@ -336,7 +278,7 @@ static enum err call_gateway(struct call *c)
     c->out_of_time = is_temporary(c, e);
     TRY(e);
     TRY(c->backend->gateway.hooks->before(caller_of(c), c->req, &meta));
-    TRY(request_pack(c->req->message, &scratch, &message));
+    TRY(backend_request_pack(c->req->message, &scratch, &message));
     TRY(buf_append_slice(&meta, message));
     c->attempt.call.meta = buf_slice(&meta);
     c->attempt.call.head.forward = true;
@@ -368,7 +310,7 @@ enum err backend_call(struct backend *b, const struct backend_request *req, stru
     memset(out, 0, sizeof(*out));
     metric_add(&metric_calls, !req->once);
     enum err e = has_gateway(b) ? call_gateway(&c) : call_nodes(&c, arena);
-    e = reply_take(&c.attempt.call, e, arena, out);
+    e = backend_reply_take(&c.attempt.call, e, arena, out);
     if (has_gateway(b)) {
         b->gateway.hooks->after(caller_of(&c), req, out, e, c.out_of_time);
     } else if (!req->once) {
@@ -403,41 +345,4 @@ enum err backend_query(struct backend *b, struct shard_id shard, enum method met
         *out = reply.message;
     }
     return OK;
-}
-
-/* --- calls to one node --- */
-
-size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX])
-{
-    return nodes_ids(b->nodes, out);
-}
-
-enum err backend_node_send(struct backend *b, const struct backend_node_request *req, struct arena *arena,
-                           struct attempt *out)
-{
-    *out = (struct attempt){.nodes = b->nodes, .may_be_slow = true, .cancel = req->cancel};
-    out->call.timeout_ms = req->timeout_ms;
-    out->call.head = (struct rpc_head){.method = (uint16_t)req->method,
-                                       .issue_ms = backend_wall_ms(b),
-                                       .budget_ms = req->timeout_ms,
-                                       .hint = req->hint};
-    TRY(request_pack(req->message, arena, &out->call.meta));
-    TRY(nodes_take_node(b->nodes, req->node, &out->route));
-    return attempt_send(out);
-}
-
-enum err backend_node_wait(struct attempt *a, struct arena *arena, struct backend_reply *out)
-{
-    memset(out, 0, sizeof(*out));
-    enum err e = attempt_wait(a);
-    return reply_take(&a->call, e, arena, out);
-}
-
-enum err backend_node_call(struct backend *b, const struct backend_node_request *req, struct arena *arena,
-                           struct backend_reply *out)
-{
-    struct attempt a;
-    memset(out, 0, sizeof(*out));
-    TRY(backend_node_send(b, req, arena, &a));
-    return backend_node_wait(&a, arena, out);
 }

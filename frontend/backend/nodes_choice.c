@@ -128,8 +128,3 @@ void nodes_choose(struct nodes *m, uint64_t now_ms)
         choose_again(m, &best, now_ms);
     }
 }
-
-bool nodes_replaced(const struct nodes *m)
-{
-    return __atomic_load_n(&m->replaced, __ATOMIC_ACQUIRE);
-}

@@ -1,6 +1,6 @@
-/* Shared by the files of the cluster map: slots (nodes.c), routing (nodes_route.c), the refresh thread
- * (nodes_refresh.c), what a map says (nodes_map.c), the map as changes (nodes_changes.c), whose maps count
- * (nodes_choice.c), and IP addresses for names (nodes_ip.c). */
+/* Shared by the files of the cluster map. Each uses only those before it: slots (nodes.c), routing (nodes_route.c),
+ * whose maps count (nodes_choice.c), IP addresses for names (nodes_ip.c), rows and leaders (nodes_map.c), the map as
+ * changes (nodes_changes.c), a node's answer (nodes_answer.c), the refresh thread (nodes_refresh.c), nodes_open.c. */
 #ifndef FRONTEND_BACKEND_NODES_INTERNAL_H
 #define FRONTEND_BACKEND_NODES_INTERNAL_H
 
@@ -120,6 +120,11 @@ struct nodes {
     bool poked; /* atomic */
 };
 
+static inline const char *nodes_seed_separators(const struct nodes *m)
+{
+    return m->cfg.of_gateway ? "" : ", ";
+}
+
 /* --- nodes.c: refresh thread, or before it runs --- */
 /* ERR_LIMIT: no slot is free. */
 MUST_CHECK enum err node_open(struct nodes *m, const char *rpc, struct node **out, struct buf *why);
@@ -142,8 +147,10 @@ unsigned nodes_used(const struct nodes *m);
 uint32_t nodes_slot_of(const struct nodes *m, uint64_t id);
 void nodes_poke(struct nodes *m);
 
-/* --- nodes_map.c --- */
+/* --- nodes_answer.c --- */
 void nodes_absorb(struct nodes *m, struct node *n, struct slice answer, struct arena *arena);
+
+/* --- nodes_map.c --- */
 /* authority: the row is known to be the latest. nodes_rows_absorbed follows. */
 void nodes_row_absorb(struct nodes *m, const Pb__NodeRow *row, bool authority);
 void nodes_rows_absorbed(struct nodes *m);

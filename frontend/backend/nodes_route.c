@@ -29,6 +29,11 @@ uint32_t nodes_first_shards(const struct nodes *m)
     return first == 0 ? all : u32_min(first, all);
 }
 
+bool nodes_replaced(const struct nodes *m)
+{
+    return __atomic_load_n(&m->replaced, __ATOMIC_ACQUIRE);
+}
+
 bool nodes_restoring(const struct nodes *m)
 {
     return __atomic_load_n(&m->restoring, __ATOMIC_RELAXED);

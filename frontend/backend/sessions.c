@@ -22,7 +22,6 @@
 #define ENDED_BYTES_MAX (32 * 1024) /* of a shard in a round; with more its list is told anew */
 
 METRIC_GAUGE(metric_sessions, "pillarbox_sessions", "Logged-in sessions, as last told to storage");
-METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
 
 /* --- life --- */
 
@@ -116,30 +115,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     return OK;
 }
 
-void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
-{
-    pb__session_row__init(row);
-    row->account = s->account.v;
-    row->version = s->version;
-    row->age_ms = now_ms - s->began_ms;
-    row->user = s->text;
-    row->protocol = (char *)(uintptr_t)s->protocol;
-    row->address = (char *)(uintptr_t)s->address;
-    row->tls = (char *)(uintptr_t)s->tls;
-}
-
-void sessions_count_update(void)
-{
-    metric_inc(&metric_updates);
-}
-
 /* --- shards --- */
-
-struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard)
-{
-    struct hmap_node *h = hmap_first(&r->shards, shard);
-    return h == NULL ? NULL : HMAP_ENTRY(h, struct shard_sessions, node);
-}
 
 static struct shard_sessions *shard_new(struct session_registry *r, struct shard_id id)
 {
@@ -153,18 +129,6 @@ static struct shard_sessions *shard_new(struct session_registry *r, struct shard
     list_init(&shard->unsent);
     buf_init(&shard->ended, ENDED_BYTES_MAX);
     return shard;
-}
-
-void sessions_mark_unsent(struct shard_sessions *shard)
-{
-    while (!list_empty(&shard->told)) {
-        struct list *last = shard->told.prev;
-        list_remove(last);
-        list_push_front(&shard->unsent, last);
-    }
-    buf_reset(&shard->ended);
-    shard->next = 0;
-    shard->known = false;
 }
 
 /* Frees the sessions whose connections have ended, and returns how many are left. */

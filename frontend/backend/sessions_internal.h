@@ -56,7 +56,7 @@ struct session_registry {
     struct list fresh;    /* sessions that are in no shard's lists yet */
 };
 
-/* --- sessions.c --- */
+/* --- sessions_shard.c --- */
 /* NULL: it has no sessions. */
 struct shard_sessions *sessions_of(const struct session_registry *r, uint32_t shard);
 /* The leader's list does not count any more: all sessions are untold. */

@@ -217,16 +217,6 @@ enum err watch_registry_open(struct backend *b, struct watch_registry **out)
     return OK;
 }
 
-enum err watch_registry_start(struct watch_registry *r)
-{
-    return job_start(&r->job, "pb-hints", watch_check_main, r);
-}
-
-void watch_registry_stop(struct watch_registry *r)
-{
-    job_stop(&r->job);
-}
-
 void watch_registry_close(struct watch_registry *r)
 {
     for (size_t i = 0; i < WATCH_STRIPES; i++) {

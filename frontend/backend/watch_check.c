@@ -180,7 +180,7 @@ static void missed_return(struct watch_registry *r, const struct check *c)
     pthread_mutex_unlock(&r->lock);
 }
 
-void watch_check_main(void *arg)
+static void watch_check_main(void *arg)
 {
     struct watch_registry *r = arg;
     struct check c;
@@ -191,4 +191,14 @@ void watch_check_main(void *arg)
             missed_return(r, &c);
         }
     } while (job_sleep(&r->job, TICK_MS) == OK);
+}
+
+enum err watch_registry_start(struct watch_registry *r)
+{
+    return job_start(&r->job, "pb-hints", watch_check_main, r);
+}
+
+void watch_registry_stop(struct watch_registry *r)
+{
+    job_stop(&r->job);
 }

@@ -90,9 +90,6 @@ void watch_account_moved(struct watch_registry *r, struct account_id a, struct s
 /* With the lock held. */
 void watch_missed_shard(struct watch_registry *r, struct shard_id shard);
 
-/* The job that checks; arg: the registry. */
-void watch_check_main(void *arg);
-
 #ifdef __cplusplus
 }
 #endif

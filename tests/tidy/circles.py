@@ -16,9 +16,6 @@ ALLOWED = [
      "a failed assertion is logged, and the code that writes the log has assertions"),
     ("storage/kv", "lmdb_checkpoint lmdb_txn",
      "a commit begins a checkpoint, and a checkpoint or its replay commits"),
-    ("frontend/backend", "attempt backend call gateway_link nodes nodes_changes nodes_choice nodes_ip nodes_map nodes_refresh nodes_route packing "
-     "sessions sessions_all sessions_changes upload watch watch_check",
-     "not untied yet"),
 ]
 
 # In these folders a .c and its .h count as one file, so that not even the types depend on each other in a circle.

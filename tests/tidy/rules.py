@@ -115,6 +115,7 @@ BANNED = [
     (r"gmtime(?:_r)?|localtime(?:_r)?|timegm|mktime|strftime|strptime", "dates belong to proto/base/calendar.h",
      [r"deploy/program/local_time\.c"]),
     (r"isxdigit", "hex digits belong to proto/base/hex.h", []),
+    (r"backend_level", "ask for a feature by its name: backend_has", [r"frontend/backend/", r"frontend/acme/acme\.c"]),
     (r"backend_clock_ahead_ms", "the cluster's time is backend_wall_ms", [r"frontend/backend/", r"deploy/program/role_frontend\.c"]),
     (r"(?:\w+_)?now_(?:s|ms|us)", "the name must say which clock it reads: mono or wall", []),
     (r"pthread_create|thrd_create|nng_thread_create", "every thread has a name: job.h, pool.h or thread.h", [r"proto/base/thread\.c"]),

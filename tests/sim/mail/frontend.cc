@@ -43,7 +43,7 @@ uint32_t Post::believed(const Device &d, const Account &a) const
     return it == d.shards.end() ? a.shard : it->second;
 }
 
-/* The account has moved: repeats the call in its new shard, as frontend/backend/backend.c does. False: the call is
+/* The account has moved: repeats the call in its new shard, as frontend/backend/call.c does. False: the call is
  * answered now. */
 bool Post::follow(const CallRef &c, const Answer &a)
 {

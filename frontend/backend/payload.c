@@ -1,0 +1,76 @@
+/* Packs the messages of requests, and unpacks those of replies. */
+#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/backend_node.h"
+#include "proto/base/scope.h"
+
+static void *allocate(void *arena, size_t n)
+{
+    return arena_alloc(arena, n);
+}
+
+static void allocate_free(void *arena, void *p)
+{
+    (void)arena;
+    (void)p;
+}
+
+ProtobufCAllocator backend_allocator(struct arena *arena)
+{
+    ProtobufCAllocator a = {allocate, allocate_free, arena};
+    return a;
+}
+
+enum err backend_request_pack(const ProtobufCMessage *message, struct arena *arena, struct slice *out)
+{
+    *out = slice_make(NULL, 0);
+    if (message == NULL) {
+        return OK;
+    }
+    size_t n = protobuf_c_message_get_packed_size(message);
+    uint8_t *p = arena_alloc(arena, n + 1);
+    if (p == NULL) {
+        return ERR_LIMIT;
+    }
+    protobuf_c_message_pack(message, p);
+    *out = slice_make(p, n);
+    return OK;
+}
+
+enum err backend_reply_take(const struct rpc_call *call, enum err status, struct arena *arena,
+                            struct backend_reply *out)
+{
+    const struct method_info *info = method_info(call->head.method);
+    const struct slice meta = call->reply.meta;
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    out->shard = call->head.shard;
+    out->raw = call->reply;
+    out->attach = call->reply.attach;
+    if (info->reply == NULL || (status != OK && meta.n == 0)) {
+        return status;
+    }
+    out->message = protobuf_c_message_unpack(info->reply, &alloc, meta.n, meta.p);
+    if (out->message == NULL && status == OK) {
+        return ERR_CORRUPT;
+    }
+    return status;
+}
+
+void backend_reply_fini(struct backend_reply *r)
+{
+    rpc_reply_fini(&r->raw);
+    memset(r, 0, sizeof(*r));
+}
+
+enum err backend_message_copy(const ProtobufCMessage *message, struct arena *arena, ProtobufCMessage **out)
+{
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    struct slice packed;
+    TRY(backend_request_pack(message, &scratch, &packed));
+    ProtobufCMessage *copy = protobuf_c_message_unpack(message->descriptor, &alloc, packed.n, packed.p);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = copy;
+    return OK;
+}
