@@ -6,6 +6,7 @@
 #include "frontend/auth/auth_limits.h"
 #include "frontend/auth/auth_pool.h"
 #include "frontend/auth/auth_share.h"
+#include "frontend/backend/backend_caches.h"
 #include "frontend/limits/counters_share.h"
 #include "frontend/net/conn.h"
 #include "proto/base/bytes.h"
@@ -46,6 +47,7 @@ struct attempt {
     struct auth_who who;
     struct slice password;
     struct verified login; /* the password's digest; version: of the credentials it was compared with, 0 before */
+    enum resolve_mode mode;
     struct arena arena;
     char user_text[USER_BYTES_MAX + 1];
     uint8_t password_text[PASSWORD_BYTES_MAX];
@@ -145,18 +147,19 @@ static void count_failure(struct attempt *t)
     auth_limits_failed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
 }
 
-/* The account that `user` names exactly: a login is not an alias and has no detail. ERR_NOTFOUND. */
+/* The account that `user` names exactly: a login is not an alias and has no detail. ERR_NOTFOUND. ERR_STALE: the
+ * name leads to others, by an answer that may be out of date. */
 static enum err account_find(struct attempt *t, struct account_ref *out)
 {
     const Pb__ReadResolveResult *r;
-    TRY(backend_resolve(t->auth->cfg.backend, t->who.user, &t->arena, &r));
+    TRY(backend_resolve_with(t->auth->cfg.backend, t->who.user, t->mode, &t->arena, &r));
     if (r->refusals_wait) { /* a device that hears "wrong password" may forget the right one */
         return ERR_UNAVAILABLE;
     }
     if (r->kind != PB__READ_RESOLVE_RESULT__KIND__LOCAL || r->n_targets != 1 || r->targets[0]->account == 0 ||
         !mail_address_same(&t->arena, slice_str(r->targets[0]->name), t->who.user) ||
         strlen(r->targets[0]->name) >= sizeof(out->name)) {
-        return ERR_NOTFOUND;
+        return r->n_targets > 0 && t->mode != RESOLVE_FRESH ? ERR_STALE : ERR_NOTFOUND;
     }
     out->id.v = r->targets[0]->account;
     out->shard.v = r->targets[0]->shard;
@@ -242,7 +245,8 @@ static void login_remember(struct attempt *t, struct account_ref *account)
 }
 
 /* Compares the password with the account's credentials. own: what this frontend remembers of the account; match:
- * whether that is the same password. Then the version of the credentials is enough, and no hash is made. */
+ * whether that is the same password. Then the version of the credentials is enough, and no hash is made.
+ * ERR_STALE: the account has another name than the cache says. */
 static enum err password_compare(struct attempt *t, struct account_ref *account, enum verified_match match,
                                  const struct verified *own)
 {
@@ -253,6 +257,9 @@ static enum err password_compare(struct attempt *t, struct account_ref *account,
     TRY(backend_account_call(t->auth->cfg.backend, account, METHOD_ACCOUNT, &req.base, slice_str(""), &t->arena,
                              &reply));
     const Pb__ReadAccountResult *r = (const Pb__ReadAccountResult *)(const void *)reply.message;
+    if (t->mode != RESOLVE_FRESH && !mail_address_same(&t->arena, slice_str(r->name), t->who.user)) {
+        return ERR_STALE;
+    }
     t->login.version = r->version;
     if (match != VERIFIED_UNKNOWN && own->version == r->version) {
         if (match == VERIFIED_SAME) {
@@ -360,12 +367,10 @@ static bool address_recalled(struct attempt *t)
     return !throttled(t);
 }
 
-static enum err attempt_run(struct attempt *t, struct account_ref *out)
+/* ERR_STALE: the name may have another owner by now, and no password was compared. */
+static enum err attempt_check(struct attempt *t, struct account_ref *out)
 {
     struct account_ref account = {0};
-    if (throttled(t) && !address_recalled(t)) {
-        return ERR_THROTTLED;
-    }
     enum err e = account_find(t, &account);
     if (e == ERR_NOTFOUND) {
         return password_hash(t, NULL);
@@ -376,7 +381,7 @@ static enum err attempt_run(struct attempt *t, struct account_ref *out)
     memcpy(out->name, account.name, sizeof(out->name));
     e = password_check(t, &account);
     if (e == ERR_NOTFOUND) {
-        return ERR_AUTH;
+        return t->mode == RESOLVE_FRESH ? ERR_AUTH : ERR_STALE;
     }
     if (e != OK) {
         return e;
@@ -385,6 +390,20 @@ static enum err attempt_run(struct attempt *t, struct account_ref *out)
     account.version = t->login.version;
     *out = account;
     return OK;
+}
+
+static enum err attempt_run(struct attempt *t, struct account_ref *out)
+{
+    t->mode = RESOLVE_KNOWN;
+    if (throttled(t) && !address_recalled(t)) {
+        return ERR_THROTTLED;
+    }
+    enum err e = attempt_check(t, out);
+    if (e != ERR_STALE) {
+        return e;
+    }
+    t->mode = RESOLVE_FRESH;
+    return attempt_check(t, out);
 }
 
 static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)

@@ -12,7 +12,7 @@
 #define ADDRESS_BYTES_MAX 512
 #define REPLY_BYTES_MAX 4096 /* larger answers (long alias lists) are not kept */
 
-static enum err resolve_query(struct backend *b, struct slice address, struct arena *arena,
+static enum err resolve_query(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
                               const Pb__ReadResolveResult **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
@@ -22,14 +22,20 @@ static enum err resolve_query(struct backend *b, struct slice address, struct ar
     }
     struct backend_request call = {.method = METHOD_RESOLVE, .message = &req.base};
     SCOPED_REPLY(reply);
-    uint64_t as_of_ms;
-    TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
+    uint64_t as_of_ms = clock_mono_ms(clock_system());
+    if (mode == RESOLVE_FRESH) {
+        TRY(backend_call(b, &call, arena, &reply));
+    } else {
+        TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
+    }
     const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
     bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
     if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
         uint64_t until_ms = as_of_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
         reply_cache_put(b->resolved, address, reply.raw.meta,
                         (uint32_t)u64_minus(until_ms, clock_mono_ms(clock_system())));
+    } else {
+        reply_cache_forget(b->resolved, address);
     }
     *out = r;
     return OK;
@@ -47,8 +53,8 @@ static void lower(struct slice address, uint8_t *out)
     }
 }
 
-enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,
-                         const Pb__ReadResolveResult **out)
+enum err backend_resolve_with(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
+                              const Pb__ReadResolveResult **out)
 {
     uint8_t text[ADDRESS_BYTES_MAX];
     ProtobufCAllocator alloc = backend_allocator(arena);
@@ -58,12 +64,20 @@ enum err backend_resolve(struct backend *b, struct slice address, struct arena *
     lower(address, text);
     struct slice key = slice_make(text, address.n);
     struct slice hit;
-    if (reply_cache_get(b->resolved, key, arena, &hit)) {
+    if (mode != RESOLVE_FRESH && reply_cache_get(b->resolved, key, arena, &hit)) {
         *out = pb__read_resolve_result__unpack(&alloc, hit.n, hit.p);
         if (*out == NULL) {
             return ERR_LIMIT;
         }
-        return OK;
+        if (mode == RESOLVE_CACHED || (*out)->n_targets > 0) {
+            return OK;
+        }
     }
-    return resolve_query(b, key, arena, out);
+    return resolve_query(b, key, mode, arena, out);
+}
+
+enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,
+                         const Pb__ReadResolveResult **out)
+{
+    return backend_resolve_with(b, address, RESOLVE_CACHED, arena, out);
 }

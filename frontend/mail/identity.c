@@ -1,5 +1,6 @@
 #include "frontend/mail/identity.h"
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/scope.h"
 #include "proto/message/author.h"
@@ -79,6 +80,21 @@ enum err identity_find(struct backend *b, const struct account_ref *a, const cha
     return OK;
 }
 
+enum err identity_confirm(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadResolveResult *r = NULL;
+    TRY(identity_find(b, a, address, out));
+    if (*out != IDENTITY_NONE) {
+        return OK;
+    }
+    enum err e = backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, &arena, &r);
+    if (e == OK) {
+        *out = identity_by_targets(r, a->id);
+    }
+    return e == ERR_INVAL ? OK : e;
+}
+
 /* --- the author --- */
 
 /* The question is the same for all addresses of a domain, so one cached answer serves them. */
@@ -122,7 +138,7 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
                              struct identity_authors *io)
 {
     enum identity identity;
-    TRY(identity_find(b, a, address, &identity));
+    TRY(identity_confirm(b, a, address, &identity));
     if (identity == IDENTITY_NONE) {
         io->foreign = true;
         return check_foreign(b, mail_address_domain(address));

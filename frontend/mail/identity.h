@@ -17,6 +17,9 @@ enum identity {
 /* Blocks the fiber in the directory, whose answers are cached, and fails as backend_call does. */
 MUST_CHECK enum err identity_find(struct backend *b, const struct account_ref *a, const char *address,
                                   enum identity *out);
+/* The same for a caller that refuses for good: IDENTITY_NONE does not come from the cache of addresses. */
+MUST_CHECK enum err identity_confirm(struct backend *b, const struct account_ref *a, const char *address,
+                                     enum identity *out);
 MUST_CHECK enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *out);
 
 #define IDENTITY_AUTHORS_BYTES_MAX (64 * 1024)

@@ -1,5 +1,6 @@
 #include "frontend/mail/submit_rcpt.h"
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
@@ -106,6 +107,9 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     const Pb__ReadResolveResult *r = NULL;
     const char *address = to->address;
     TRY(backend_resolve(b, slice_str(address), arena, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &r));
+    }
     if (to->automatic) {
         TRY(submit_srs_follow(b, arena, &address, &r));
     }

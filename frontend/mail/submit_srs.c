@@ -1,5 +1,6 @@
 #include "frontend/mail/submit_srs.h"
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/sign/srs.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -16,7 +17,7 @@ static enum err resolve_sender(struct backend *b, const char *sender, struct are
     TRY(mail_local_unquote(parts.local, &name));
     TRY(buf_append_u8(&name, '@'));
     TRY(buf_append_slice(&name, parts.domain));
-    return backend_resolve(b, buf_slice(&name), arena, out);
+    return backend_resolve_with(b, buf_slice(&name), RESOLVE_FRESH, arena, out);
 }
 
 /* ERR_NOTFOUND: it is no SRS address of ours. The server of a relayed domain may make such addresses, too. */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
 #include "frontend/relay/relay_local_limit.h"
 #include "frontend/relay/relay_result.h"
@@ -28,12 +29,13 @@ static uint64_t released_for(const Pb__QueueParcel *parcel)
     return parcel->domain[0] == '\0' ? parcel->owner : 0;
 }
 
-/* Aliases and forwards were followed when the parcel was queued. */
+/* Aliases and forwards were followed when the parcel was queued. The answer is fresh, since an account in another
+ * shard that turns out to be gone fails the parcel for good. */
 static enum err find_local_user(struct local_delivery *d)
 {
     const Pb__ReadResolveResult *found;
     const char *address = d->parcel->work->parcel->rcpts[0]->address;
-    TRY(backend_resolve(d->parcel->relay->config.backend, slice_str(address), d->arena, &found));
+    TRY(backend_resolve_with(d->parcel->relay->config.backend, slice_str(address), RESOLVE_FRESH, d->arena, &found));
     for (size_t i = 0; i < found->n_targets; i++) {
         const Pb__ResolvedTarget *t = found->targets[i];
         if (t->account != 0 && t->account == released_for(d->parcel->work->parcel)) {

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/mail/submit_text.h"
 #include "frontend/relay/relay_dsn.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -37,7 +38,7 @@ static enum err find_sending_account(struct backend *b, const Pb__QueueWork *not
                                      struct script_delivery *out)
 {
     const Pb__ReadResolveResult *tenant;
-    TRY(backend_resolve(b, slice_str(notice->message->tenant), arena, &tenant));
+    TRY(backend_resolve_with(b, slice_str(notice->message->tenant), RESOLVE_FRESH, arena, &tenant));
     out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
     for (size_t i = 0; i < tenant->n_targets; i++) {
         const Pb__ResolvedTarget *t = tenant->targets[i];
@@ -55,7 +56,7 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
                             struct script_delivery *out)
 {
     const Pb__ReadResolveResult *to;
-    TRY(backend_resolve(b, slice_str(sender_of(notice->message)), arena, &to));
+    TRY(backend_resolve_with(b, slice_str(sender_of(notice->message)), RESOLVE_FRESH, arena, &to));
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
         if (t->account != 0 && (out->account.id.v == 0 || slice_ieq_str(slice_str(t->name), notice->message->tenant))) {

@@ -1,6 +1,7 @@
 #include "frontend/smtp/smtp_content.h"
 
 #include "frontend/net/fiber.h"
+#include "frontend/smtp/smtp_lookup.h"
 #include "frontend/smtp/smtp_sender.h"
 #include "frontend/smtp/smtp_srs.h"
 #include "frontend/smtp/smtp_trace.h"
@@ -374,6 +375,9 @@ void smtp_content_commit(struct smtp_content *c)
     /* When storage has failed in the middle of the header, half a From field is no reason to refuse for good. */
     if (takes_more(c) && c->head.state != SMTP_HEAD_BODY) {
         refuse_on_error(c, finish_header(c));
+    }
+    if (!smtp_content_refused(c)) {
+        refuse_on_error(c, smtp_lookup_check_owners(c->session));
     }
     if (!smtp_content_refused(c) && c->inspected) {
         refuse_on_error(c, check_spooled(c));

@@ -129,7 +129,7 @@ static enum err worse(enum err a, enum err b)
     if (a == OK) {
         return b;
     }
-    if (b == OK || smtp_status_temporary(&sa)) {
+    if (b == OK || (a != ERR_NOTFOUND && smtp_status_temporary(&sa))) { /* that one may become permanent */
         return a;
     }
     return b;

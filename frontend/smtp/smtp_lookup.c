@@ -2,7 +2,10 @@
 
 #include "frontend/mail/identity.h"
 #include "frontend/mail/submit_srs.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+
+#define ARENA_BYTES (1024 * 1024)
 
 enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *out_ours)
 {
@@ -54,10 +57,11 @@ static enum err answer_remote(const char *address, const char *alias, struct are
 
 /* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
  * host or of a domain that it belongs to, else of any domain here. */
-static enum err find_postmaster(struct smtp_session *s, struct arena *arena, const Pb__ReadResolveResult **out)
+static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena,
+                                const Pb__ReadResolveResult **out)
 {
     if (s->cfg->postmaster != NULL && s->cfg->postmaster[0] != '\0') {
-        return backend_resolve(s->cfg->backend, slice_str(s->cfg->postmaster), arena, out);
+        return backend_resolve_with(s->cfg->backend, slice_str(s->cfg->postmaster), mode, arena, out);
     }
     for (const char *domain = s->cfg->hostname; domain != NULL; domain = strchr(domain, '.')) {
         if (domain[0] == '.') {
@@ -67,12 +71,12 @@ static enum err find_postmaster(struct smtp_session *s, struct arena *arena, con
         if (address == NULL) {
             return ERR_NOMEM;
         }
-        TRY(backend_resolve(s->cfg->backend, slice_str(address), arena, out));
+        TRY(backend_resolve_with(s->cfg->backend, slice_str(address), mode, arena, out));
         if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
             return OK;
         }
     }
-    return backend_resolve(s->cfg->backend, slice_str("postmaster"), arena, out);
+    return backend_resolve_with(s->cfg->backend, slice_str("postmaster"), mode, arena, out);
 }
 
 static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
@@ -93,12 +97,12 @@ static enum err follow_srs(struct smtp_session *s, const struct smtp_path *to, s
     return OK;
 }
 
-enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, struct arena *arena,
-                          const Pb__ReadResolveResult **out, const char **out_srs_sender)
+enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, enum resolve_mode mode,
+                          struct arena *arena, const Pb__ReadResolveResult **out, const char **out_srs_sender)
 {
     bool ours = true;
     if (to->bare) {
-        return find_postmaster(s, arena, out);
+        return find_postmaster(s, mode, arena, out);
     }
     if (s->authenticated) {
         TRY(smtp_lookup_domain(s, slice_str(mail_address_domain(to->lookup)), &ours));
@@ -106,7 +110,7 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, st
     if (!ours) {
         return answer_remote(to->mailbox, "", arena, out);
     }
-    TRY(backend_resolve(s->cfg->backend, slice_str(to->lookup), arena, out));
+    TRY(backend_resolve_with(s->cfg->backend, slice_str(to->lookup), mode, arena, out));
     if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         return OK;
     }
@@ -126,4 +130,71 @@ const Pb__ReadResolveResult *smtp_lookup_follow(const struct smtp_session *s, co
         return forwarded;
     }
     return r;
+}
+
+/* --- after the RCPT --- */
+
+static enum err rcpt_resolve(struct smtp_session *s, const struct smtp_rcpt *rcpt, enum resolve_mode mode,
+                             struct arena *arena, const Pb__ReadResolveResult **out)
+{
+    struct smtp_path to;
+    struct slice rest;
+    const char *srs_sender;
+    const char *path = arena_printf(arena, "<%s>", rcpt->address);
+    if (path == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(smtp_path_parse(slice_str(path), false, &to, &rest));
+    TRY(smtp_lookup_rcpt(s, &to, mode, arena, out, &srs_sender));
+    *out = smtp_lookup_follow(s, *out);
+    return OK;
+}
+
+static bool has_account(const Pb__ReadResolveResult *r, struct account_id account)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->account == account.v) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err check_owner(struct smtp_session *s, const struct smtp_rcpt *rcpt)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    const Pb__ReadResolveResult *r;
+    size_t kept = 0;
+    TRY(rcpt_resolve(s, rcpt, RESOLVE_CACHED, &arena, &r));
+    for (uint32_t i = 0; i < rcpt->n; i++) {
+        kept += has_account(r, s->envelope.targets[rcpt->targets[i]].account);
+    }
+    return kept < rcpt->n && r->n_targets > kept + rcpt->n_remotes ? ERR_NOTFOUND : OK;
+}
+
+enum err smtp_lookup_check_owners(struct smtp_session *s)
+{
+    for (uint32_t i = 0; i < s->envelope.n_rcpts; i++) {
+        const struct smtp_rcpt *rcpt = &s->envelope.rcpts[i];
+        if (rcpt->n > 0 && rcpt->srs_sender == NULL) {
+            TRY(check_owner(s, rcpt));
+        }
+    }
+    return OK;
+}
+
+bool smtp_lookup_is_unknown(struct smtp_session *s, const struct smtp_rcpt *r)
+{
+    const struct smtp_rcpt *rcpts = r == NULL ? s->envelope.rcpts : r;
+    const uint32_t n = r == NULL ? s->envelope.n_rcpts : 1;
+    bool unknown = true;
+    for (uint32_t i = 0; i < n; i++) {
+        SCOPED_ARENA(arena, ARENA_BYTES);
+        const Pb__ReadResolveResult *found;
+        if (rcpt_resolve(s, &rcpts[i], RESOLVE_FRESH, &arena, &found) != OK) {
+            return false;
+        }
+        unknown = unknown && found->n_targets == 0 && !found->no_domains;
+    }
+    return unknown;
 }

@@ -20,8 +20,8 @@ struct smtp_status smtp_status_of(enum err e, bool quota_permanent)
         return status_make(452, "4.2.2", "mailbox is over its quota, try again later");
     case ERR_FULL:
         return status_make(452, "4.3.1", "insufficient system storage");
-    case ERR_NOTFOUND:
-        return status_make(550, "5.1.1", "no such mailbox here");
+    case ERR_NOTFOUND: /* an account is gone; only the directory can say that its address is, too */
+        return status_make(451, "4.2.1", "the mailbox has just changed, try again later");
     case ERR_LIMIT:
         return status_make(552, "5.3.4", "message is too large");
     case ERR_OVERLOAD:
@@ -61,6 +61,11 @@ struct smtp_status smtp_status_of(enum err e, bool quota_permanent)
         return status_make(451, "4.3.0", "local error, try again later");
     }
     return status_make(451, "4.3.0", "local error, try again later");
+}
+
+struct smtp_status smtp_status_of_unknown(void)
+{
+    return status_make(550, "5.1.1", "no such mailbox here");
 }
 
 struct smtp_status smtp_status_of_loop(void)

@@ -22,6 +22,9 @@ struct smtp_status {
  * 552 instead of 452. */
 struct smtp_status smtp_status_of(enum err e, bool quota_permanent);
 
+/* The directory does not know the recipient. */
+struct smtp_status smtp_status_of_unknown(void);
+
 /* For a message that would be forwarded as it has been before. */
 struct smtp_status smtp_status_of_loop(void);
 

@@ -10,7 +10,7 @@ _Static_assert(SMTP_HEAD_AUTHORS_BYTES_MAX >= IDENTITY_AUTHORS_BYTES_MAX, "field
 static enum err is_own(struct smtp_session *s, const char *address, bool *out)
 {
     enum identity identity;
-    TRY(identity_find(s->cfg->backend, &s->account, address, &identity));
+    TRY(identity_confirm(s->cfg->backend, &s->account, address, &identity));
     *out = identity != IDENTITY_NONE;
     return OK;
 }

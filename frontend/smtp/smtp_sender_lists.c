@@ -221,7 +221,6 @@ struct smtp_status smtp_lists_rcpt(struct smtp_session *s, const Pb__ReadResolve
         err = check_all(s, r);
     }
     if (err == ERR_PERM) {
-        smtp_metric_add(s->role, SMTP_METRIC_SENDERS_BLOCKED, 1);
         return (struct smtp_status){550, "5.7.1", "the recipient takes no mail from this sender"};
     }
     return smtp_status_of(err, false);

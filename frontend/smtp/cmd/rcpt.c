@@ -8,7 +8,6 @@
 #include "proto/base/scope.h"
 
 static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};
-static const struct smtp_status no_user = {550, "5.1.1", "no such mailbox here"};
 static const struct smtp_status no_relay = {550, "5.7.1", "relaying denied"};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
@@ -54,15 +53,16 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
     return accepted;
 }
 
+/* *out_gone: storage does not have one of the accounts. */
 static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
                                       struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
-                                      struct arena *arena)
+                                      struct arena *arena, bool *out_gone)
 {
     if (r->no_domains) {
         return no_domains;
     }
     if (r->n_targets == 0) {
-        return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : no_user;
+        return r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL ? no_relay : smtp_status_of_unknown();
     }
     struct smtp_status st = smtp_abuse_rcpt(s, to->mailbox);
     if (st.code == 250) {
@@ -75,6 +75,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
         return st;
     }
     enum err err = check_targets(s, options, r, arena);
+    *out_gone = err == ERR_NOTFOUND;
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
     }
@@ -107,6 +108,45 @@ static struct smtp_status refusal_confirm(struct smtp_session *s, struct smtp_st
     return r->refusals_wait ? no_domains : refusal;
 }
 
+/* The accounts of an address that also leads elsewhere are not asked before the 250 (smtp_quota_check). */
+static bool has_unchecked_accounts(const struct smtp_session *s, const Pb__ReadResolveResult *r)
+{
+    size_t local = smtp_lookup_count_local(r);
+    return s->cfg->relay_accept && local > 0 && local < r->n_targets;
+}
+
+/* *out_doubtful: the recipient was not added, and a newer answer of the directory may change that. */
+static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_path *to,
+                                   struct smtp_rcpt_options *options, enum resolve_mode mode, bool *out_doubtful)
+{
+    SCOPED_ARENA(arena, 1024 * 1024);
+    const Pb__ReadResolveResult *r = NULL;
+    const char *srs_sender = NULL;
+    bool gone = false;
+    enum err err = smtp_lookup_rcpt(s, to, mode, &arena, &r, &srs_sender);
+    if (err == OK && mode != RESOLVE_FRESH && has_unchecked_accounts(s, smtp_lookup_follow(s, r))) {
+        err = smtp_lookup_rcpt(s, to, RESOLVE_FRESH, &arena, &r, &srs_sender);
+    }
+    if (err == ERR_AUTH) {
+        return (struct smtp_status){550, "5.1.1", "this return address is forged or too old"};
+    }
+    if (err != OK) {
+        return smtp_status_of(err, s->cfg->quota_permanent);
+    }
+    struct smtp_status st = smtp_lists_rcpt(s, r);
+    if (st.code >= 500 && mode == RESOLVE_FRESH) { /* the try that counts */
+        smtp_metric_add(s->role, SMTP_METRIC_SENDERS_BLOCKED, 1);
+    }
+    if (st.code == 250) {
+        st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena, &gone);
+    }
+    if (st.code == 250) {
+        s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;
+    }
+    *out_doubtful = gone || (st.code >= 500 && r->n_targets > 0);
+    return st;
+}
+
 static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_path *to,
                                    struct smtp_rcpt_options *options)
 {
@@ -119,23 +159,10 @@ static struct smtp_status rcpt_add(struct smtp_session *s, const struct smtp_pat
     if (s->envelope.n_rcpts >= s->cfg->recipients_max) {
         return too_many;
     }
-    SCOPED_ARENA(arena, 1024 * 1024);
-    const Pb__ReadResolveResult *r = NULL;
-    const char *srs_sender = NULL;
-    enum err err = smtp_lookup_rcpt(s, to, &arena, &r, &srs_sender);
-    if (err == ERR_AUTH) {
-        return (struct smtp_status){550, "5.1.1", "this return address is forged or too old"};
-    }
-    if (err != OK) {
-        return smtp_status_of(err, s->cfg->quota_permanent);
-    }
-    struct smtp_status st = smtp_lists_rcpt(s, r);
-    if (st.code != 250) {
-        return st;
-    }
-    st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena);
-    if (st.code == 250) {
-        s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;
+    bool doubtful = false;
+    struct smtp_status st = rcpt_try(s, to, options, RESOLVE_KNOWN, &doubtful);
+    if (doubtful) {
+        st = rcpt_try(s, to, options, RESOLVE_FRESH, &doubtful);
     }
     return st;
 }

@@ -5,6 +5,7 @@
 #ifndef TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 #define TESTS_UNIT_FRONTEND_SMTP_FAKE_FRONTEND_HH
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/abuse/srs_rate.h"
 #include "frontend/backend/upload.h"
 #include "frontend/filter/filter.h"
@@ -355,6 +356,10 @@ err backend_resolve(backend *, slice address, arena *a, const Pb__ReadResolveRes
         }
     }
     return OK;
+}
+err backend_resolve_with(backend *b, slice address, resolve_mode, arena *a, const Pb__ReadResolveResult **out)
+{
+    return backend_resolve(b, address, a, out);
 }
 
 /* READ_MAILBOXES: the folder asked for, or a page of two. */

@@ -35,7 +35,7 @@ TEST(SmtpReply, TheErrorsThatOperatorsKnow)
     } want[] = {
         {ERR_UNAVAILABLE, 451, "4.3.0"}, {ERR_TIMEOUT, 451, "4.3.0"},  {ERR_NOT_LEADER, 451, "4.3.0"},
         {ERR_FULL, 452, "4.3.1"},        {ERR_QUOTA, 452, "4.2.2"},    {ERR_OVERLOAD, 451, "4.3.2"},
-        {ERR_SHUTDOWN, 421, "4.3.2"},    {ERR_NOTFOUND, 550, "5.1.1"}, {ERR_LIMIT, 552, "5.3.4"},
+        {ERR_SHUTDOWN, 421, "4.3.2"},    {ERR_NOTFOUND, 451, "4.2.1"}, {ERR_LIMIT, 552, "5.3.4"},
         {ERR_NOMEM, 451, "4.3.0"},       {ERR_IO, 451, "4.3.0"},       {ERR_CORRUPT, 451, "4.3.0"},
     };
     for (const auto &w : want) {
