@@ -2,22 +2,30 @@
 
 #include "frontend/backend/backend_internal.h"
 
+static struct nodes *nodes_of(const struct backend *b)
+{
+    return b->nodes != NULL ? b->nodes : b->gateway.link.leaders;
+}
+
 size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX])
 {
-    return nodes_ids(b->nodes, out);
+    if (nodes_of(b) == NULL) {
+        return 0;
+    }
+    return nodes_ids(nodes_of(b), out);
 }
 
 enum err backend_node_send(struct backend *b, const struct backend_node_request *req, struct arena *arena,
                            struct attempt *out)
 {
-    *out = (struct attempt){.nodes = b->nodes, .may_be_slow = true, .cancel = req->cancel};
+    *out = (struct attempt){.nodes = nodes_of(b), .may_be_slow = true, .cancel = req->cancel};
     out->call.timeout_ms = req->timeout_ms;
     out->call.head = (struct rpc_head){.method = (uint16_t)req->method,
                                        .issue_ms = backend_wall_ms(b),
                                        .budget_ms = req->timeout_ms,
                                        .hint = req->hint};
     TRY(backend_request_pack(req->message, arena, &out->call.meta));
-    TRY(nodes_take_node(b->nodes, req->node, &out->route));
+    TRY(nodes_take_node(out->nodes, req->node, &out->route));
     return attempt_send(out);
 }
 

@@ -4,7 +4,7 @@
  * - They wait for the connection, and are repeated every 200 ms. At the deadline the last error is returned as it is.
  * - A call that needs a feature waits up to 10 s if the cluster is new, and is about to get it.
  * - The hooks below see each one.
- * There are no uploads, watches, sessions or calls to one node. */
+ * There are no uploads, watches or sessions. Calls to one node need backend_gateway_bypass, and pass no hooks. */
 #ifndef FRONTEND_BACKEND_GATEWAY_H
 #define FRONTEND_BACKEND_GATEWAY_H
 

@@ -9,6 +9,7 @@ restore_running.py full: the restore fills three nodes and fails. It ends when t
 
 import base64
 import concurrent.futures
+import glob
 import hashlib
 import os
 import random
@@ -156,6 +157,9 @@ class Test:
             time.sleep(3)
             self.cluster.run("start-node", "2")
         out = self.ended(0)
+        for data in glob.glob(os.path.join(self.cluster.dir, "node-*", "data")):
+            status = subprocess.run([self.program, "ctl", "--data", data, "cluster", "status"], capture_output=True, text=True).stdout
+            assert "not complete" not in status, status
         print(out, end="")
         assert f"the cluster is restored and serves, {self.shards} shards" in out and "The queue is stopped" in out, out
 

@@ -9,6 +9,7 @@
 #include "deploy/program/verbs/parallel.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/ctl/ctl_restore_fit.h"
+#include "frontend/backend/backend_node.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
@@ -18,6 +19,9 @@
 #define MIB_SHIFT 20
 #define MEMBERS_MS 900000 /* to wait for --nodes */
 #define MEMBERS_POLL_MS 1000
+#define END_MS 15000 /* for all nodes to hear of the end */
+#define END_POLL_MS 50
+#define END_CALL_MS 1000
 
 struct running {
     struct verb *verb;
@@ -108,6 +112,40 @@ static enum err members_await(struct running *r, struct buf *why)
     return OK;
 }
 
+/* node 0: the one that the command calls. A node that does not answer is not waited for. */
+static bool node_is_restoring(struct running *r, uint64_t node)
+{
+    struct verb *v = &r->link.verb;
+    const Pb__ReadMapResult *map;
+    Pb__MapSince nothing = PB__MAP_SINCE__INIT;
+    Pb__ReadMap head = PB__READ_MAP__INIT;
+    head.since = &nothing;
+    const struct backend_node_request req = {
+        .node = node, .method = METHOD_MAP, .message = &head.base, .timeout_ms = END_CALL_MS};
+    SCOPED_REPLY(reply);
+    arena_reset(&v->arena);
+    if (node == 0) {
+        return verb_map(v, &map) == OK && verb_is_restoring(map);
+    }
+    return backend_node_call(v->backend, &req, &v->arena, &reply) == OK &&
+           verb_is_restoring((const Pb__ReadMapResult *)(const void *)reply.message);
+}
+
+/* The nodes hear by gossip that the restore has ended, and serve nobody until then. */
+static void end_await(struct running *r)
+{
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + END_MS;
+    uint64_t nodes[NODES_MAX + 1] = {0};
+    const size_t n = 1 + backend_node_ids(r->link.verb.backend, nodes + 1);
+    for (size_t i = 0; i < n && clock_mono_ms(clock_system()) < until_ms;) {
+        if (node_is_restoring(r, nodes[i])) {
+            backend_pause(END_POLL_MS);
+        } else {
+            i++;
+        }
+    }
+}
+
 static enum err running_restore(struct running *r, struct backup_loaded *out, struct buf *why)
 {
     const struct backup_load_config cfg = {.set = r->set,
@@ -124,7 +162,9 @@ static enum err running_restore(struct running *r, struct backup_loaded *out, st
     TRY(verb_require(r->verb, FEATURE_RESTORE));
     TRY(verb_audit_access(r->verb, "cluster", arena_printf(&r->verb->arena, "restore=all from=%s", r->asked->from)));
     TRY(ctl_link_open(&r->link, r->verb, 0));
-    return backup_load(&r->link.link, &cfg, out, why);
+    TRY(backup_load(&r->link.link, &cfg, out, why));
+    end_await(r);
+    return OK;
 }
 
 enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
