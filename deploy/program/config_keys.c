@@ -45,7 +45,8 @@ const struct config_key config_keys[] = {
          "Lowest level that is logged to stderr (JSON lines)."),
 
     NUM("storage.shards", storage_shards, "64", 1, 4096,
-        "Account shards of a new data directory. Later it is not looked at: `ctl shard add` adds shards."),
+        "Account shards of a new data directory, which takes at most 1000. Later it is not looked at: `ctl shard add` "
+        "adds shards."),
     NUM("storage.readers", storage_readers, "2", 1, 256, "Threads that answer reads."),
     BYTES("storage.map_size", storage_map_bytes, "0", 0, 64 * TIB,
           "Upper bound of the store, at least 64 MiB. 0: the size of its file system, also when that is enlarged. "
