@@ -239,7 +239,7 @@ class World
         uint64_t term = 0;
         bool gone = false;
     };
-    void ask_members(Node *n, uint32_t shard, LeftReplica *o);
+    void query_members(Node *n, uint32_t shard, LeftReplica *o);
     void change_table();
     void pin_something();
     bool link_is_up(const Node *a, uint64_t b);
