@@ -164,8 +164,8 @@ static struct smtp_status status_for(const struct smtp_data *d, const struct smt
     if (err == OK && smtp_sieve_refusal(e, r) != NULL) {
         return (struct smtp_status){550, "5.7.1", smtp_sieve_refusal(e, r)};
     }
-    if (err == ERR_NOTFOUND && smtp_lookup_is_unknown(d->s, r)) {
-        return smtp_status_of_unknown();
+    if (err == ERR_NOTFOUND && (smtp_lookup_is_unknown(d->s, r) || smtp_envelope_reached(e, r))) {
+        return smtp_status_of_unknown(); /* another try would double the copies that were stored */
     }
     if (err == ERR_QUOTA && e->options.release_ms > (uint64_t)(smtp_session_wall_s(d->s) + 1) * 1000) {
         return (struct smtp_status){552, "5.7.16", "you have too much mail scheduled for later"}; /* RFC 4865 */

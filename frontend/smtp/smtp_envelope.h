@@ -179,6 +179,8 @@ void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum e
 enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct smtp_rcpt *r);
 /* Of all. */
 enum err smtp_envelope_status(const struct smtp_envelope *e);
+/* Whether one of the recipient's accounts has the message. r NULL: any account. */
+bool smtp_envelope_reached(const struct smtp_envelope *e, const struct smtp_rcpt *r);
 
 #ifdef __cplusplus
 }

@@ -135,16 +135,23 @@ static enum err worse(enum err a, enum err b)
     return b;
 }
 
+bool smtp_envelope_reached(const struct smtp_envelope *e, const struct smtp_rcpt *r)
+{
+    for (uint32_t i = 0; i < (r == NULL ? e->n_targets : r->n); i++) {
+        if (e->targets[r == NULL ? i : r->targets[i]].status == OK) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err smtp_envelope_rcpt_status(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
     enum err worst = OK;
-    bool reached = false;
     if (e->commit_shards[r->commit_shard].queued || r->n == 0) {
         return e->commit_shards[r->commit_shard].status;
     }
-    for (uint32_t i = 0; i < r->n; i++) {
-        reached = reached || e->targets[r->targets[i]].status == OK;
-    }
+    bool reached = smtp_envelope_reached(e, r);
     for (uint32_t i = 0; i < r->n; i++) {
         enum err status = e->targets[r->targets[i]].status;
         if (e->targets[r->targets[i]].given_up || (status == ERR_QUOTA && reached && e->copies_wait)) {

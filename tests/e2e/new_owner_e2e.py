@@ -110,5 +110,19 @@ class NewOwner(SendingCase):
         self.assertRegex(self.server.ctl("user", "show", "former@example.test").stdout, r"used_messages\s+0\b")
 
 
+class BeforeTheUpgradeEnds(SendingCase):
+    """Such a cluster cannot yet accept a message and return it for one recipient."""
+    users = ()
+    settings = {"cluster.level_max": "8", "storage.shards": "1"}
+
+    def test_a_message_that_one_recipient_has_is_not_asked_for_again(self) -> None:
+        stays, goes, client = self.new_user("stays"), self.new_user("goes"), self.smtp()
+        client.ehlo()
+        self.assertEqual([client.mail(SENDER)[0], client.rcpt(stays)[0], client.rcpt(goes)[0]], [250] * 3)
+        self.server.ctl("user", "remove", goes)
+        self.assertEqual(client.data(make_message(SENDER))[0], 550)
+        self.stored(stays, 1)
+
+
 if __name__ == "__main__":
     case.main()
