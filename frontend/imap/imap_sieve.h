@@ -1,5 +1,6 @@
-/* Runs Sieve scripts over messages of one mailbox, for IMAPSIEVE (imap_event.h) and FILTER. It takes one message at a
- * time, and each needs a call to storage: so memory does not grow with their number, and other connections go on. */
+/* Runs Sieve scripts over messages of one mailbox, for IMAPSIEVE (imap_sieve_event.h) and FILTER. It takes one message
+ * at a time, and each needs a call to storage: so memory does not grow with their number, and other connections go on.
+ */
 #ifndef FRONTEND_IMAP_IMAP_SIEVE_H
 #define FRONTEND_IMAP_IMAP_SIEVE_H
 

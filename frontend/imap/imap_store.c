@@ -1,6 +1,6 @@
 #include "frontend/imap/imap_store.h"
 
-#include "frontend/imap/imap_event.h"
+#include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/mem.h"
@@ -109,7 +109,7 @@ enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct
     TRY(imap_call(s, METHOD_STORE, &req->base, &arena, &reply));
     const Pb__OpStoreResult *r = (const Pb__OpStoreResult *)reply.message;
     TRY(take_result(s, r, st));
-    imap_event_stored(s, r);
+    imap_sieve_event_stored(s, r);
     return OK;
 }
 

@@ -1,6 +1,6 @@
 #include "frontend/backend/upload.h"
 #include "frontend/imap/imap_date.h"
-#include "frontend/imap/imap_event.h"
+#include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_junk.h"
 #include "frontend/imap/imap_session.h"
 #include "proto/base/minmax.h"
@@ -167,7 +167,7 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
     (void)imap_ok(cmd, arena_printf(cmd->arena, "APPENDUID %u %u", r->uidvalidity, r->uid), NULL);
     s->dirty = s->dirty || (s->view != NULL && r->mailbox == s->view->mailbox.v);
     imap_junk_appended(s, a->mailbox, r);
-    imap_event_appended(s, r);
+    imap_sieve_event_appended(s, r);
     return OK;
 }
 

@@ -1,5 +1,5 @@
 #include "frontend/imap/imap_copy.h"
-#include "frontend/imap/imap_event.h"
+#include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_junk.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -71,7 +71,7 @@ static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, 
     SCOPED(imap_copied_fini) struct imap_copied copied = {0};
     TRY(copy_all(s, a->to, uids, &copied));
     imap_junk_copied(s, a->to, &copied);
-    imap_event_copied(s, &copied);
+    imap_sieve_event_copied(s, &copied);
     s->dirty = s->dirty || uidset_count(&copied.source) < uidset_count(uids); /* others have expunged some */
     TRY(imap_copied_code(&copied, cmd->arena, &code));
     if (copied.source.n == 0) { /* RFC 2180, 4.4.1: what the client sees was expunged by somebody else */

@@ -1,5 +1,5 @@
 #include "frontend/imap/imap_copy.h"
-#include "frontend/imap/imap_event.h"
+#include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_junk.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
@@ -35,7 +35,7 @@ static enum err move_chunk(struct imap_session *s, const char *to, const struct 
         TRY(imap_view_own_add(s->view, r->modseq, NULL));
         s->dirty = was_dirty;
     }
-    imap_event_copied(s, &moved);
+    imap_sieve_event_copied(s, &moved);
     return imap_announce_expunges(s);
 }
 

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_event.h"
+#include "frontend/imap/imap_sieve_event.h"
 
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_sieve.h"
@@ -75,7 +75,7 @@ static void event_fire(struct event *ev, enum err listed)
     }
 }
 
-void imap_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended)
+void imap_sieve_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended)
 {
     const Pb__ScriptEvent *due = appended->event;
     if (due == NULL) {
@@ -87,7 +87,7 @@ void imap_event_appended(struct imap_session *s, const Pb__OpAppendResult *appen
     event_fire(&ev, uidset_add(&ev.uids, appended->uid));
 }
 
-void imap_event_copied(struct imap_session *s, const struct imap_copied *copied)
+void imap_sieve_event_copied(struct imap_session *s, const struct imap_copied *copied)
 {
     if (copied->script == NULL) {
         return;
@@ -130,7 +130,7 @@ static enum err event_list_toggled(struct event *ev)
     return OK;
 }
 
-void imap_event_stored(struct imap_session *s, const Pb__OpStoreResult *stored)
+void imap_sieve_event_stored(struct imap_session *s, const Pb__OpStoreResult *stored)
 {
     const Pb__ScriptEvent *due = stored->event;
     if (due == NULL) {

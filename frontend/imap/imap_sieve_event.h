@@ -1,8 +1,8 @@
 /* IMAPSIEVE (RFC 6785): runs the script that the result of a client's write names, before the command's tagged reply.
  * Without such a name nothing is done and storage is not asked. The write stands whatever the script does, so these
  * functions give no error: they log it. */
-#ifndef FRONTEND_IMAP_IMAP_EVENT_H
-#define FRONTEND_IMAP_IMAP_EVENT_H
+#ifndef FRONTEND_IMAP_IMAP_SIEVE_EVENT_H
+#define FRONTEND_IMAP_IMAP_SIEVE_EVENT_H
 
 #include "frontend/imap/imap_copy.h"
 
@@ -10,14 +10,14 @@
 extern "C" {
 #endif
 
-void imap_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended);
+void imap_sieve_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended);
 /* Also for MOVE (RFC 6851, 4.5). */
-void imap_event_copied(struct imap_session *s, const struct imap_copied *copied);
+void imap_sieve_event_copied(struct imap_session *s, const struct imap_copied *copied);
 /* For a STORE in the selected mailbox. */
-void imap_event_stored(struct imap_session *s, const Pb__OpStoreResult *stored);
+void imap_sieve_event_stored(struct imap_session *s, const Pb__OpStoreResult *stored);
 
 #ifdef __cplusplus
 }
 #endif
 
-#endif /* FRONTEND_IMAP_IMAP_EVENT_H */
+#endif /* FRONTEND_IMAP_IMAP_SIEVE_EVENT_H */
