@@ -73,14 +73,18 @@ def main() -> None:
     def listed() -> int:
         return len(json.loads(c.ctl("session", "list", "--json")))
 
+    def next_round_is_one_call_a_node() -> bool:
+        began, before = time.monotonic(), reports()
+        eventually(lambda: reports() >= before + len(NODES), "a round of reports")
+        time.sleep(0.5)  # for the rest of the round
+        return reports() - before <= len(NODES) * (1 + (time.monotonic() - began) // 2)
+
     def idle_sessions_cost_one_call_a_node() -> None:
         sessions = [Imap(doors["imap"]) for _ in range(SHARDS)]
         for i, session in enumerate(sessions, 1):
             session.login(user(i), "pw")
         eventually(lambda: listed() == SHARDS, "all sessions in the list")
-        began, before = time.monotonic(), reports()
-        eventually(lambda: reports() >= before + len(NODES), "a round of reports")
-        assert reports() - before <= len(NODES) * (1 + (time.monotonic() - began) // 2)
+        eventually(next_round_is_one_call_a_node, "a round without a call for a shard")  # after an election there is one
         c.ctl("user", "disable", user(2))
         c.ctl("session", "kick", user(1))
         assert all(session.response().startswith(b"* BYE") for session in sessions[:2])
