@@ -112,7 +112,7 @@ class Guessing(Logins):
         with socket.create_connection(("127.0.0.1", self.server.ports["imap"]), 60, source_address=("127.0.0.9", 0)) as s:
             s.sendall(b'a ID ("name" "Webmail" "x-originating-ip" "192.0.2.5")\r\nb LOGIN bob@example.test pw-bob\r\nc LOGOUT\r\n')
             self.assertIn(b"b OK", b"".join(iter(lambda: s.recv(65536), b"")))
-        self.assertIn('"ip":"127.0.0.9","origin":"192.0.2.5"', self.server.logs())
+        eventually(lambda: '"ip":"127.0.0.9","origin":"192.0.2.5"' in self.server.logs(), "the login's line")
 
 
 class SharedAddresses(Logins):
