@@ -2,6 +2,8 @@
 #ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H
 #define DEPLOY_PROGRAM_VERBS_CLUSTER_GROWTH_H
 
+#include <assert.h>
+
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/growth.pb-c.h"
 #include "storage/directory/growth.h"
@@ -30,7 +32,7 @@ MUST_CHECK enum err verb_split_start(struct verb *v, struct dir_split *io_split)
 MUST_CHECK enum err verb_splits_await(struct verb *v, const struct dir_split *splits, size_t n);
 
 /* What the errors above mean, for a descriptor. */
-_Static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64, "the texts name them");
+static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 64, "the texts name them");
 #define VERB_GROWTH_ERRORS                                                                                             \
     {                                                                                                                  \
         {ERR_LIMIT, "a cluster has at most 16384 shards, and 64 splits at a time"},                                    \
