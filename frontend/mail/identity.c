@@ -138,10 +138,17 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
                              struct identity_authors *io)
 {
     enum identity identity;
-    TRY(identity_confirm(b, a, address, &identity));
+    enum err verdict = OK;
+    TRY(identity_find(b, a, address, &identity));
+    if (identity == IDENTITY_NONE) {
+        verdict = check_foreign(b, mail_address_domain(address));
+    }
+    if (verdict == ERR_PERM) { /* only a refusal is worth a call to the directory's leader */
+        TRY(identity_confirm(b, a, address, &identity));
+    }
     if (identity == IDENTITY_NONE) {
         io->foreign = true;
-        return check_foreign(b, mail_address_domain(address));
+        return verdict;
     }
     if (io->domain == NULL) {
         io->domain = arena_strdup(arena, mail_address_domain(address));

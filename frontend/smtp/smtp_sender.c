@@ -7,10 +7,13 @@
 
 _Static_assert(SMTP_HEAD_AUTHORS_BYTES_MAX >= IDENTITY_AUTHORS_BYTES_MAX, "fields that were cut are refused");
 
-static enum err is_own(struct smtp_session *s, const char *address, bool *out)
+/* identity_confirm where the answer can refuse the message, else identity_find. */
+typedef enum err find_fn(struct backend *b, const struct account_ref *a, const char *address, enum identity *out);
+
+static enum err is_own(struct smtp_session *s, find_fn *find, const char *address, bool *out)
 {
     enum identity identity;
-    TRY(identity_confirm(s->cfg->backend, &s->account, address, &identity));
+    TRY(find(s->cfg->backend, &s->account, address, &identity));
     *out = identity != IDENTITY_NONE;
     return OK;
 }
@@ -23,7 +26,7 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
     if (from->null) {
         return good;
     }
-    enum err e = is_own(s, from->lookup, &own);
+    enum err e = is_own(s, identity_confirm, from->lookup, &own);
     if (e != OK) {
         return smtp_status_of(e, false);
     }
@@ -36,25 +39,25 @@ struct smtp_status smtp_sender_check(struct smtp_session *s, const struct smtp_p
 /* --- the author --- */
 
 /* Whether the fields name one address in all, and that is the session's. */
-static enum err names_self(struct smtp_session *s, struct slice fields, bool *out)
+static enum err names_self(struct smtp_session *s, find_fn *find, struct slice fields, bool *out)
 {
     struct msg_authors a = {.fields = fields};
     *out = false;
     if (msg_authors_next(&a) != OK) {
         return OK;
     }
-    TRY(is_own(s, a.address, out));
+    TRY(is_own(s, find, a.address, out));
     *out = *out && msg_authors_next(&a) == ERR_NOTFOUND;
     return OK;
 }
 
 /* The first Resent-From field is the newest (RFC 5322, 3.6.6). */
-static enum err is_resent_by_self(struct smtp_session *s, struct slice fields, bool *out)
+static enum err is_resent_by_self(struct smtp_session *s, find_fn *find, struct slice fields, bool *out)
 {
     struct slice name, value;
     struct slice newest = slice_str("");
     (void)msg_header_next(&fields, &name, &value, &newest);
-    return names_self(s, newest, out);
+    return names_self(s, find, newest, out);
 }
 
 /* A contact form puts its visitor into From, and writes to its owner. */
@@ -74,8 +77,8 @@ static enum err check_passed_on(struct smtp_session *s, const struct smtp_head_p
     const char *reverse_path = s->envelope.reverse_path;
     const char *spf_domain = reverse_path[0] == '\0' ? s->cfg->hostname : mail_address_domain(reverse_path);
     bool sent, resent, other;
-    TRY(names_self(s, people->sender, &sent));
-    TRY(is_resent_by_self(s, people->resent_from, &resent));
+    TRY(names_self(s, identity_confirm, people->sender, &sent));
+    TRY(is_resent_by_self(s, identity_confirm, people->resent_from, &resent));
     if (!sent && !resent && !stays_in_own_domain(s)) {
         return ERR_PERM;
     }
@@ -117,7 +120,7 @@ static enum err field_write(const char *name, const char *user, struct buf *out)
 static enum err says_it_is_resent(struct smtp_session *s, const struct smtp_head_people *people, bool *out)
 {
     struct identity_authors senders;
-    TRY(is_resent_by_self(s, people->resent_from, out));
+    TRY(is_resent_by_self(s, identity_find, people->resent_from, out));
     if (!*out) {
         return OK;
     }
@@ -134,9 +137,9 @@ enum err smtp_sender_field(void *session, const struct smtp_head_people *people,
     if (people->from.n == 0 && s->envelope.n_remotes > 0) {
         return field_write("From", s->account.name, out);
     }
-    TRY(names_self(s, people->from, &said));
+    TRY(names_self(s, identity_find, people->from, &said));
     if (!said) {
-        TRY(names_self(s, people->sender, &said));
+        TRY(names_self(s, identity_find, people->sender, &said));
     }
     if (!said) {
         TRY(says_it_is_resent(s, people, &said));

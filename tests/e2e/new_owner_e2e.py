@@ -91,6 +91,21 @@ class NewOwner(SendingCase):
         self.replace(user)
         self.assertRegex(transact(self.submission(user), alias, [user], make_message(alias)), "^250")
 
+    def test_a_foreign_author_costs_no_call_to_the_directory(self) -> None:
+        def reads() -> float:
+            return float(re.search(r"(?m)^pillarbox_storage_read_seconds_count (\S+)$", self.server.get("/metrics")[1])[1])
+
+        def cost(author: str) -> float:
+            before = reads()
+            for _ in range(40):
+                self.assertRegex(transact(client, user, ["friend@far.test"], make_message(author)), "^250")
+            return reads() - before
+
+        user = self.new_user("forwarder")
+        client = self.submission(user)
+        own = cost(user)
+        self.assertLess(cost(SENDER), own + 20)
+
     def test_a_redirect_reaches_the_new_account(self) -> None:
         source = self.new_user("source")
         self.server.ctl("sieve", "put", source, "--name", "main", "--activate", "--no-wait", stdin='redirect "target@example.test";')
