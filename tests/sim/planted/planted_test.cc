@@ -367,7 +367,7 @@ TEST(PlantedInQueue, ARefusedHandoffThatGoesWithoutANoticeIsFound)
 TEST(PlantedInQueue, AStrangersMailThatIsGivenUpInSilenceIsFound)
 {
     must_be_found_in_queue(PLANT_OWNER_UNTOLD, [](sending::Options *o) {
-        o->forward_percent = o->stranger_percent = o->refuse_percent = 50;
+        o->forward_percent = o->unproven_percent = o->refuse_percent = 50;
     });
 }
 
