@@ -29,6 +29,10 @@ enum err group_stats_load(struct group *g, struct kv_txn *t)
 
 enum err group_stats_wrote(struct group *g, const struct kv_write *w)
 {
+    if (usage_is_dropped_by(w)) {
+        end_count(g);
+        g->counted = false;
+    }
     if (g->counted ||
         (g->count_at != NULL && slice_cmp(key_without_replica(w->key), key_rest_slice(g->count_at)) < 0)) {
         return usage_wrote(&g->next_stats.usage, w, g->next.applied);
@@ -54,6 +58,9 @@ enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left)
     bool begun = g->count_at != NULL;
     if (!begun && (g->count_at = mem_zalloc(sizeof(*g->count_at))) == NULL) {
         return ERR_NOMEM;
+    }
+    if (!begun) {
+        g->stats.usage = g->next_stats.usage = (struct usage){.state = 0};
     }
     TRY(usage_count(&g->next_stats.usage, t, g->replica, g->count_at, rows_left, &g->counted));
     if (g->counted) {

@@ -219,6 +219,9 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         __atomic_store_n(&g->last_commit, kv_last_commit(v->cfg.kv), __ATOMIC_RELEASE); /* before `applied` moves */
         group_committed(g, turn->now_ms, turn->wall_ms);
         g->answers = answers; /* still to be given */
+        if (!g->counted && g->state == GROUP_RUNNING && list_empty(&g->count)) {
+            list_push_back(&v->counting, &g->count);
+        }
         v->purge_at_ms = u64_min(v->purge_at_ms, g->purge_at_ms);
         list_remove(&g->cleanup);
         if (group_wants_cleanup(g)) {

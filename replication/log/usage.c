@@ -204,6 +204,18 @@ enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m
     return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
 }
 
+enum err usage_drop(struct kv_txn *t, uint32_t replica)
+{
+    struct repl_key k = key_beside_meta(replica, 'b');
+    bool found;
+    return row_optional(kv_del(t, key_slice(&k)), &found);
+}
+
+bool usage_is_dropped_by(const struct kv_write *w)
+{
+    return w->new_bytes == KV_WRITE_NO_ROW && slice_eq_str(key_without_replica(w->key), "Mb");
+}
+
 enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out)
 {
     struct repl_key k = key_beside_meta(replica, 'b');

@@ -33,6 +33,9 @@ MUST_CHECK enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t repl
                                 size_t *io_rows_left, bool *out_done);
 
 MUST_CHECK enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u);
+/* Deletes that row. A running replica that sees this write counts its rows again. */
+MUST_CHECK enum err usage_drop(struct kv_txn *t, uint32_t replica);
+bool usage_is_dropped_by(const struct kv_write *w);
 /* ERR_NOTFOUND: there is none of this position of the log. */
 MUST_CHECK enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out);
 

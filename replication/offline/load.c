@@ -73,6 +73,11 @@ enum err load_drop_bodies(struct kv_txn *t, const uint8_t prefix[5], uint64_t fi
     return OK;
 }
 
+enum err load_end(struct kv_txn *t, const uint8_t prefix[5])
+{
+    return usage_drop(t, get_be32(prefix));
+}
+
 enum err load_bodies_reach(struct kv_txn *t, const uint8_t prefix[5], size_t chunks, uint64_t *out_index)
 {
     struct repl_key from = key_head(get_be32(prefix), 'B');

@@ -37,6 +37,9 @@ MUST_CHECK enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const 
 
 /* Deletes the bodies, pieces and tombstones of the indexes from `first` to `last`. */
 MUST_CHECK enum err load_drop_bodies(struct kv_txn *t, const uint8_t prefix[5], uint64_t first, uint64_t last);
+/* After the last of these writes. The replica counts its bytes again, since it cannot keep up with bodies that come
+ * and go without their entries (replication/log/usage.h). */
+MUST_CHECK enum err load_end(struct kv_txn *t, const uint8_t prefix[5]);
 /* The index of the body in which so many chunks from the first one end; UINT64_MAX: there are fewer. Replicas delete
  * dead bodies when they like, so the answer must not decide about their state. */
 MUST_CHECK enum err load_bodies_reach(struct kv_txn *t, const uint8_t prefix[5], size_t chunks, uint64_t *out_index);

@@ -279,7 +279,7 @@ static enum err step_take(struct op_context *ox, const Pb__OpRestore *req, struc
         return restoring_entries_apply(ox, row, p->entries, req->dedupe_ms);
     case PB__OP_RESTORE__STEP__LOADED:
         row->phase = RESTORING_LOADED;
-        return OK;
+        return load_end(ox->store.t, ox->store.prefix);
     case PB__OP_RESTORE__STEP__AHEAD:
         return restore_ahead(ox, row);
     case PB__OP_RESTORE__STEP__OPEN:

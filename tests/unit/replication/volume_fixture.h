@@ -6,6 +6,7 @@
 #include <map>
 
 #include "proto/base/bytes.h"
+#include "replication/offline/load.h"
 #include "replication/volume.h"
 #include "store_fixture.h"
 
@@ -52,6 +53,10 @@ struct Machine {
         enum err e = kv_put(t, slice_make(key, sizeof(key)), data);
         if (e == OK && !m->kill_next.empty() && s == m->kill_next) {
             e = repl_body_kill(t, m->prefix, pos.index, 0, 1000000);
+        }
+        if (e == OK && s == "wipe") { /* as a restore into the running group does */
+            TRY(load_drop_bodies(t, m->prefix, 0, pos.index - 1));
+            e = load_end(t, m->prefix);
         }
         m->indexes.push_back(pos.index);
         return e == OK ? buf_append_slice(result, data) : e;

@@ -149,6 +149,20 @@ TEST_F(Room, RowsAreCountedAgainWhileWritesGoOn)
     EXPECT_EQ(stats(3).log_bytes, stats(1).log_bytes);
 }
 
+TEST_F(Room, RowsAreCountedAgainAfterARestoreHasDroppedLiveBodies)
+{
+    start();
+    write(5);
+    run(500);
+    write(1, "wipe", 0);
+    write(2);
+    run(1000);
+    for (uint64_t id = 1; id <= 3; id++) {
+        EXPECT_TRUE(volume_replica_counted(nodes[id]->volume, SHARD));
+        EXPECT_NEAR(static_cast<double>(bytes(id)), 2 * BODY, BODY / 2) << id;
+    }
+}
+
 /* --- the log gives way --- */
 
 TEST_F(Room, DeadBodiesOfTheLogNeverCauseARefusal)
