@@ -116,6 +116,7 @@ struct config {
     const char *pop3s_listen;
     const char *imap_listen;
     const char *imaps_listen;
+    const char *imap_shared_prefix;
     const char *managesieve_listen;
     const char *admin_listen;
     const char *lmtp_networks;

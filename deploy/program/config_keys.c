@@ -384,6 +384,9 @@ const struct config_key config_keys[] = {
        "refused. 0: it is refused only if it has talked already."),
     BYTES("imap.line_max", imap_line_bytes_max, "64 KiB", 1 * KIB, 1 * MIB,
           "Longest IMAP command line, without its literals."),
+    STR("imap.shared_prefix", imap_shared_prefix, "Other Users",
+        "The folder under which users find what others share with them, as PREFIX/ADDRESS/FOLDER. Set the same on all "
+        "frontends."),
     MS("imap.login_timeout", imap_login_ms, "1 min", 1 * SECOND, HOUR, "Time for an IMAP client to log in."),
     MS("imap.idle_timeout", imap_idle_ms, "30 min", 1 * MINUTE, DAY,
        "A logged-in IMAP client that is silent for this long is disconnected."),

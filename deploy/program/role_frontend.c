@@ -268,6 +268,7 @@ static void protocols_make(struct frontend *f)
     f->imap = (struct imap_server_config){
         .backend = f->backend, .auth = f->auth, .login_ms = c->imap_login_ms, .idle_ms = c->imap_idle_ms};
     f->imap.scripts = &f->scripts;
+    f->imap.shared_prefix = c->imap_shared_prefix;
     f->imap.managesieve = c->managesieve_listen[0] != '\0' || c->managesieve_proxy_listen[0] != '\0';
     f->imap.clients = abuse_limits(f->abuse);
     f->imap.limits.line_bytes_max = c->imap_line_bytes_max;

@@ -48,6 +48,7 @@ struct imap_server_config {
     bool managesieve;                    /* users can put their scripts at this host: IMAPSIEVE is announced */
     imap_junk_fn on_junk;                /* may be NULL */
     void *on_junk_user;
+    const char *shared_prefix; /* the level above other users' mailboxes, in UTF-8; "Other Users" */
     struct imap_limits limits;
     struct client_limits *clients; /* NULL: none */
     uint64_t login_ms;             /* silence before login; 1 min. The whole login may take three times that */

@@ -46,7 +46,7 @@ static enum err flags_store(const struct imap_actions *a, Pb__OpStore req, const
     if (req.flags == 0 && req.n_keywords == 0) {
         return OK;
     }
-    TRY(imap_call(a->mail->s, METHOD_STORE, &req.base, &arena, &reply));
+    TRY(imap_call(a->mail->s, &a->mail->s->account, METHOD_STORE, &req.base, &arena, &reply));
     a->outcome->acted = true;
     return OK;
 }
@@ -84,7 +84,7 @@ static enum err target_create(const struct imap_actions *a, const struct sieve_c
         return ERR_NOMEM;
     }
     req.special_use = folders_use_of(slice_sub(use, 1, use.n));
-    enum err e = imap_call(a->mail->s, METHOD_MAILBOX_CREATE, &req.base, a->host->arena, &reply);
+    enum err e = imap_call(a->mail->s, &a->mail->s->account, METHOD_MAILBOX_CREATE, &req.base, a->host->arena, &reply);
     if (e == ERR_EXISTS) { /* another session was faster */
         return OK;
     }
@@ -117,7 +117,7 @@ static enum err copy_as_it_is(const struct imap_actions *a, const char *to, cons
     req.mailbox = a->mail->mailbox.v;
     req.to = (char *)(uintptr_t)to;
     TRY(own_uid(a, &req.uids));
-    TRY(imap_call(a->mail->s, METHOD_COPY, &req.base, a->host->arena, &reply));
+    TRY(imap_call(a->mail->s, &a->mail->s->account, METHOD_COPY, &req.base, a->host->arena, &reply));
     const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
     TRY(imap_get_uids(&r->dest_uids, &made));
     if (made.n == 0) {

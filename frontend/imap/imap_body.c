@@ -45,14 +45,14 @@ static enum err read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap
                            void *user)
 {
     Pb__ReadBody req = PB__READ_BODY__INIT;
-    req.account = run->s->account.id.v;
+    req.account = imap_selected_account(run->s)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.uid = uid;
     req.offset = io_range->from;
     req.length = body_step(io_range->from, io_range->length, CHUNK_BYTES);
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
-    TRY(imap_call(run->s, METHOD_BODY, &req.base, &arena, &reply));
+    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_BODY, &req.base, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > io_range->length) {
         return ERR_CORRUPT;
     }
@@ -272,12 +272,12 @@ static enum err format_by_read_record(struct imap_fetch_run *run, const struct i
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(one);
-    req.account = run->s->account.id.v;
+    req.account = imap_selected_account(run->s)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.columns = FETCH_COL_RECORD;
     TRY(uidset_add(&one, row->uid));
     TRY(imap_put_uids(&one, &arena, &req.uids));
-    TRY(imap_call(run->s, METHOD_FETCH, &req.base, &arena, &reply));
+    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req.base, &arena, &reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     if (r->rows != 1) {
         return ERR_EXPUNGED;

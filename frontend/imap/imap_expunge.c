@@ -33,14 +33,14 @@ static enum err find_deleted(struct imap_session *s, const struct uidset *within
 static enum err expunge_chunk(struct imap_session *s, const struct uidset *chunk)
 {
     Pb__OpExpunge req = PB__OP_EXPUNGE__INIT;
-    req.account = s->account.id.v;
+    req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
     req.only_deleted = true;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(gone);
     TRY(imap_put_uids(chunk, &arena, &req.uids));
-    TRY(imap_call(s, METHOD_EXPUNGE, &req.base, &arena, &reply));
+    TRY(imap_call(s, imap_selected_account(s), METHOD_EXPUNGE, &req.base, &arena, &reply));
     const Pb__OpExpungeResult *r = (const Pb__OpExpungeResult *)reply.message;
     TRY(imap_get_uids(&r->uids, &gone));
     TRY(imap_view_vanish(s->view, &gone));

@@ -157,7 +157,7 @@ static enum err fetch_page(struct imap_fetch_run *run, const struct imap_fetch *
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    TRY(imap_call(run->s, METHOD_FETCH, &req->base, &arena, &reply));
+    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req->base, &arena, &reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     TRY(on_page(run, f, r, reply.attach, req->columns, st));
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
@@ -172,7 +172,7 @@ static enum err fetch_piece(struct imap_fetch_run *run, const struct imap_fetch 
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
-    req.account = run->s->account.id.v;
+    req.account = imap_selected_account(run->s)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.columns = f->columns;
     if (f->sets_seen) {

@@ -18,12 +18,12 @@ static enum err feed_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
     Pb__ReadBody req = PB__READ_BODY__INIT;
-    req.account = run->s->account.id.v;
+    req.account = imap_selected_account(run->s)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.uid = uid;
     req.offset = msg_parser_at(p);
     req.length = CHUNK_BYTES;
-    TRY(imap_call(run->s, METHOD_BODY, &req.base, &arena, &reply));
+    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_BODY, &req.base, &arena, &reply));
     *out_size = ((const Pb__ReadBodyResult *)reply.message)->size;
     if (reply.attach.n == 0 && req.offset < *out_size) {
         return ERR_CORRUPT;
@@ -77,7 +77,8 @@ static enum err find_or_make(struct imap_fetch_run *run, const struct imap_full_
 enum err imap_full_record_use(struct imap_fetch_run *run, uint32_t uid, enum imap_full_record_part part,
                               imap_full_record_fn fn, void *ctx)
 {
-    struct imap_full_record_key key = {.account = run->s->account.id.v, .mailbox = run->view->mailbox.v, .uid = uid};
+    struct imap_full_record_key key = {
+        .account = imap_selected_account(run->s)->id.v, .mailbox = run->view->mailbox.v, .uid = uid};
     return find_or_make(run, &key, part, fn, ctx);
 }
 

@@ -4,17 +4,20 @@
 #include "proto/rpc/flags.h"
 
 /* A mailbox has its special use for life, so the session remembers that of its last target. */
-static enum err target_find(struct imap_session *s, const char *name, struct mailbox_id mailbox)
+static enum err target_find(struct imap_session *s, const struct imap_location *to, struct mailbox_id mailbox)
 {
+    if (imap_is_shared(s, to->account)) {
+        return ERR_PERM;
+    }
     if (s->target.v == mailbox.v) {
         return OK;
     }
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
     req.account = s->account.id.v;
-    req.name = (char *)(uintptr_t)name;
+    req.name = (char *)(uintptr_t)to->name;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_MAILBOXES, &req.base, &arena, &reply));
+    TRY(imap_call(s, &s->account, METHOD_MAILBOXES, &req.base, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->n_mailboxes != 1 || r->mailboxes[0]->mailbox != mailbox.v) {
         return ERR_STALE; /* it has been renamed since */
@@ -32,14 +35,14 @@ static void notify_junk(struct imap_session *s, bool from_junk, const struct uid
     }
 }
 
-void imap_junk_copied(struct imap_session *s, const char *to, const struct imap_copied *copied)
+void imap_junk_copied(struct imap_session *s, const struct imap_location *to, const struct imap_copied *copied)
 {
     if (s->cfg->on_junk != NULL && copied->dest.n > 0 && target_find(s, to, copied->to) == OK) {
         notify_junk(s, s->view->special_use == SPECIAL_USE_JUNK, &copied->dest);
     }
 }
 
-void imap_junk_appended(struct imap_session *s, const char *to, const Pb__OpAppendResult *appended)
+void imap_junk_appended(struct imap_session *s, const struct imap_location *to, const Pb__OpAppendResult *appended)
 {
     SCOPED_UIDSET(uids);
     if (s->cfg->on_junk != NULL && target_find(s, to, (struct mailbox_id){appended->mailbox}) == OK &&

@@ -9,10 +9,10 @@
 extern "C" {
 #endif
 
-/* `to` is the name of the mailbox that has got the messages. Both ask storage about it, unless it is the same one as
- * the last time. */
-void imap_junk_copied(struct imap_session *s, const char *to, const struct imap_copied *copied);
-void imap_junk_appended(struct imap_session *s, const char *to, const Pb__OpAppendResult *appended);
+/* `to` has got the messages. Both ask storage about it, unless it is the same one as the last time. What a guest puts
+ * into a share is not reported: it must not train the owner's filter. */
+void imap_junk_copied(struct imap_session *s, const struct imap_location *to, const struct imap_copied *copied);
+void imap_junk_appended(struct imap_session *s, const struct imap_location *to, const Pb__OpAppendResult *appended);
 
 #ifdef __cplusplus
 }

@@ -304,12 +304,12 @@ static void pages_fini(struct pages *p)
 static enum err page_read(struct pages *p, struct arena *arena, const Pb__ReadMailboxesResult **out)
 {
     SCOPED_REPLY(reply);
-    TRY(imap_call(p->session, METHOD_MAILBOXES, &p->req.base, arena, &reply));
+    TRY(imap_call(p->session, &p->session->account, METHOD_MAILBOXES, &p->req.base, arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->next != 0 && r->next <= p->req.from) {
         return ERR_CORRUPT; /* it would never end */
     }
-    TRY(imap_quota_measure_deleted(p->session, p->status, r->mailboxes, r->n_mailboxes));
+    TRY(imap_quota_measure_deleted(p->session, &p->session->account, p->status, r->mailboxes, r->n_mailboxes));
     buf_reset(&p->after);
     TRY(buf_append(&p->after, r->last.data, r->last.len));
     p->req.after = (ProtobufCBinaryData){.len = p->after.len, .data = (uint8_t *)(uintptr_t)buf_slice(&p->after).p};

@@ -13,7 +13,7 @@ enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__
     SCOPED_REPLY(reply);
     req.account = s->account.id.v;
     req.have_version = s->account.version;
-    TRY(imap_call(s, METHOD_ACCOUNT, &req.base, arena, &reply));
+    TRY(imap_call(s, &s->account, METHOD_ACCOUNT, &req.base, arena, &reply));
     *out = (const Pb__ReadAccountResult *)reply.message;
     return OK;
 }
@@ -46,11 +46,12 @@ void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account)
 /* --- DELETED-STORAGE --- */
 
 /* Adds the sizes of one page, and moves the request to the next. */
-static enum err add_page_sizes(struct imap_session *s, Pb__ReadFetch *req, uint64_t *io_bytes)
+static enum err add_page_sizes(struct imap_session *s, struct account_ref *account, Pb__ReadFetch *req,
+                               uint64_t *io_bytes)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_FETCH, &req->base, &arena, &reply));
+    TRY(imap_call(s, account, METHOD_FETCH, &req->base, &arena, &reply));
     const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
     if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
         return ERR_CORRUPT; /* it would never end */
@@ -62,21 +63,22 @@ static enum err add_page_sizes(struct imap_session *s, Pb__ReadFetch *req, uint6
     return OK;
 }
 
-static enum err add_sizes(struct imap_session *s, const struct uidset *uids, Pb__MailboxInfo *io)
+static enum err add_sizes(struct imap_session *s, struct account_ref *account, const struct uidset *uids,
+                          Pb__MailboxInfo *io)
 {
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    req.account = s->account.id.v;
+    req.account = account->id.v;
     req.mailbox = io->mailbox;
     req.columns = FETCH_COL_SIZE;
     TRY(imap_put_uids(uids, &arena, &req.uids));
     do {
-        TRY(add_page_sizes(s, &req, &io->deleted_bytes));
+        TRY(add_page_sizes(s, account, &req, &io->deleted_bytes));
     } while (req.from_uid != 0);
     return OK;
 }
 
-static enum err measure_deleted(struct imap_session *s, Pb__MailboxInfo *io)
+static enum err measure_deleted(struct imap_session *s, struct account_ref *account, Pb__MailboxInfo *io)
 {
     Pb__SearchKey key = PB__SEARCH_KEY__INIT;
     SCOPED_UIDSET(deleted);
@@ -85,26 +87,26 @@ static enum err measure_deleted(struct imap_session *s, Pb__MailboxInfo *io)
     uint64_t modseq;
     key.op = PB__SEARCH_KEY__OP__FLAGS;
     key.flags_set = FLAG_DELETED;
-    TRY(imap_search_mailbox(s, (struct mailbox_id){io->mailbox}, &key, &deleted, &modseq));
+    TRY(imap_search_mailbox(s, account, (struct mailbox_id){io->mailbox}, &key, &deleted, &modseq));
     for (;;) {
         bool more;
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
         if (!more) {
             return OK;
         }
-        TRY(add_sizes(s, &chunk, io));
+        TRY(add_sizes(s, account, &chunk, io));
     }
 }
 
-enum err imap_quota_measure_deleted(struct imap_session *s, const struct imap_status_items *items,
-                                    Pb__MailboxInfo *const *mailboxes, size_t n)
+enum err imap_quota_measure_deleted(struct imap_session *s, struct account_ref *account,
+                                    const struct imap_status_items *items, Pb__MailboxInfo *const *mailboxes, size_t n)
 {
     bool needed = false;
     for (size_t i = 0; i < items->n; i++) {
         needed = needed || items->items[i]->deleted_bytes;
     }
     for (size_t i = 0; needed && i < n; i++) {
-        enum err e = mailboxes[i]->deleted == 0 ? OK : measure_deleted(s, mailboxes[i]);
+        enum err e = mailboxes[i]->deleted == 0 ? OK : measure_deleted(s, account, mailboxes[i]);
         if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE) { /* the mailbox may be deleted meanwhile */
             return e;
         }

@@ -15,8 +15,9 @@ MUST_CHECK enum err imap_quota_read(struct imap_session *s, struct arena *arena,
 /* "* QUOTA "" (STORAGE 10 512)" CRLF */
 void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account);
 /* Sets deleted_bytes of each mailbox, if one of the items needs it. */
-MUST_CHECK enum err imap_quota_measure_deleted(struct imap_session *s, const struct imap_status_items *items,
-                                               Pb__MailboxInfo *const *mailboxes, size_t n);
+MUST_CHECK enum err imap_quota_measure_deleted(struct imap_session *s, struct account_ref *account,
+                                               const struct imap_status_items *items, Pb__MailboxInfo *const *mailboxes,
+                                               size_t n);
 
 #ifdef __cplusplus
 }

@@ -85,12 +85,13 @@ enum err imap_search_resolve(const struct imap_search *search, const struct imap
 }
 
 /* One step: storage answers within the budget and says where to go on. */
-static enum err search_step(struct imap_session *s, Pb__ReadSearch *req, struct uidset *out, uint64_t *io_modseq)
+static enum err search_step(struct imap_session *s, struct account_ref *account, Pb__ReadSearch *req,
+                            struct uidset *out, uint64_t *io_modseq)
 {
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(found);
-    TRY(imap_call(s, METHOD_SEARCH, &req->base, &arena, &reply));
+    TRY(imap_call(s, account, METHOD_SEARCH, &req->base, &arena, &reply));
     const Pb__ReadSearchResult *r = (const Pb__ReadSearchResult *)reply.message;
     TRY(imap_get_uids(&r->uids, &found));
     TRY(uidset_union(out, &found));
@@ -102,18 +103,18 @@ static enum err search_step(struct imap_session *s, Pb__ReadSearch *req, struct 
     return OK;
 }
 
-enum err imap_search_mailbox(struct imap_session *s, struct mailbox_id mailbox, Pb__SearchKey *key, struct uidset *out,
-                             uint64_t *out_modseq)
+enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
+                             Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
 {
     Pb__ReadSearch req = PB__READ_SEARCH__INIT;
-    req.account = s->account.id.v;
+    req.account = account->id.v;
     req.mailbox = mailbox.v;
     req.key = key;
     req.budget_ms = BUDGET_MS;
     uint64_t modseq = 0;
     uidset_clear(out);
     for (unsigned i = 0; i < ROUNDS_MAX; i++) {
-        TRY(search_step(s, &req, out, &modseq));
+        TRY(search_step(s, account, &req, out, &modseq));
         if (req.from_uid == 0) {
             *out_modseq = modseq;
             return OK;
@@ -124,7 +125,7 @@ enum err imap_search_mailbox(struct imap_session *s, struct mailbox_id mailbox, 
 
 enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
 {
-    return imap_search_mailbox(s, s->view->mailbox, key, out, out_modseq);
+    return imap_search_mailbox(s, imap_selected_account(s), s->view->mailbox, key, out, out_modseq);
 }
 
 /* "* SEARCH 2 84 882 (MODSEQ 917162500)" */

@@ -47,9 +47,9 @@ MUST_CHECK enum err imap_search_resolve(const struct imap_search *search, const 
 /* All UIDs that storage finds in the selected mailbox, and the greatest modseq of them. */
 MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out,
                                      uint64_t *out_modseq);
-/* The same in any mailbox of the account. */
-MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct mailbox_id mailbox, Pb__SearchKey *key,
-                                        struct uidset *out, uint64_t *out_modseq);
+/* The same in any mailbox. */
+MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
+                                        Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq);
 
 /* Untagged SEARCH or ESEARCH for the numbers found (UIDs or sequence numbers). */
 void imap_search_format(struct imap_out *o, const struct imap_search *search, struct slice tag, bool uid,

@@ -33,6 +33,12 @@ bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd)
     return imap_parse_end(c);
 }
 
+/* The view need not be the session's yet. */
+static struct account_ref *view_account(struct imap_session *s, struct imap_view *v)
+{
+    return v->owner != NULL ? v->owner : &s->account;
+}
+
 enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb__MailboxInfo *info)
 {
     uint32_t from = info->recent_uid;
@@ -42,12 +48,12 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
     }
     if (!v->read_only) {
         Pb__OpRecentClaim req = PB__OP_RECENT_CLAIM__INIT;
-        req.account = s->account.id.v;
+        req.account = view_account(s, v)->id.v;
         req.mailbox = info->mailbox;
         SCOPED_ARENA(arena, 4096);
         SCOPED_REPLY(reply);
         /* A full disk or a lost quorum does not keep anybody from reading: then the next session sees them, too. */
-        if (imap_call(s, METHOD_RECENT_CLAIM, &req.base, &arena, &reply) == OK) {
+        if (imap_call(s, view_account(s, v), METHOD_RECENT_CLAIM, &req.base, &arena, &reply) == OK) {
             const Pb__OpRecentClaimResult *r = (const Pb__OpRecentClaimResult *)reply.message;
             from = r->recent_uid;
             if (r->uidnext != 0) {
@@ -61,21 +67,22 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
     return OK;
 }
 
-enum err imap_read_uids(struct imap_session *s, const Pb__MailboxInfo *info, uint32_t next_uid, struct uidset *io)
+enum err imap_read_uids(struct imap_session *s, struct account_ref *account, const Pb__MailboxInfo *info,
+                        uint32_t next_uid, struct uidset *io)
 {
     if (next_uid == 0) {
         return OK;
     }
     while (next_uid != 0) {
         Pb__ReadSelect req = PB__READ_SELECT__INIT;
-        req.account = s->account.id.v;
+        req.account = account->id.v;
         req.mailbox = info->mailbox;
         req.pages = true;
         req.from_uid = next_uid;
         SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
         SCOPED_REPLY(reply);
         SCOPED_UIDSET(page);
-        TRY(imap_call(s, METHOD_SELECT, &req.base, &arena, &reply));
+        TRY(imap_call(s, account, METHOD_SELECT, &req.base, &arena, &reply));
         const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
         TRY(imap_get_uids(&r->uids, &page));
         TRY(uidset_union(io, &page));
@@ -100,7 +107,7 @@ static enum err view_fill(struct imap_session *s, struct imap_view *v, const Pb_
     v->special_use = r->info->special_use;
     v->modseq = r->info->highestmodseq;
     TRY(imap_get_uids(&r->uids, &uids));
-    TRY(imap_read_uids(s, r->info, r->next_uid, &uids));
+    TRY(imap_read_uids(s, view_account(s, v), r->info, r->next_uid, &uids));
     TRY(imap_claim_recent(s, v, r->info));
     TRY(imap_view_add(v, &uids));
     TRY(imap_view_set_keywords(v, r->keywords, r->n_keywords, &changed));
@@ -163,7 +170,7 @@ static enum err select_call(struct imap_session *s, const char *name, bool read_
     req.name = (char *)(uintptr_t)name;
     req.pages = true;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_SELECT, &req.base, &s->arena, &reply));
+    TRY(imap_call(s, &s->account, METHOD_SELECT, &req.base, &s->arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r->info == NULL) {
         return ERR_CORRUPT;

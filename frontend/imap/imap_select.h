@@ -21,8 +21,8 @@ void imap_close_mailbox(struct imap_session *s);
 
 /* The pages of a mailbox's UIDs after the first one, which said next_uid (0: it was the last). ERR_LIMIT: more gaps
  * than IMAP_UID_RUNS_MAX. */
-MUST_CHECK enum err imap_read_uids(struct imap_session *s, const Pb__MailboxInfo *info, uint32_t next_uid,
-                                   struct uidset *io);
+MUST_CHECK enum err imap_read_uids(struct imap_session *s, struct account_ref *account, const Pb__MailboxInfo *info,
+                                   uint32_t next_uid, struct uidset *io);
 /* Before new UIDs come into the view: those that no session has seen yet are \Recent in this one and, unless it only
  * reads, in no other (RFC 3501, 2.3.2). */
 MUST_CHECK enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb__MailboxInfo *info);

@@ -39,6 +39,7 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
     DEFAULT(cfg->limits.set_ranges_max, d->set_ranges_max);
     DEFAULT(cfg->limits.errors_max, d->errors_max);
     DEFAULT(cfg->limits.auth_failures_max, d->auth_failures_max);
+    cfg->shared_prefix = cfg->shared_prefix == NULL ? "Other Users" : cfg->shared_prefix;
     DEFAULT(cfg->login_ms, 60000);
     DEFAULT(cfg->idle_ms, 30 * 60000);
     DEFAULT(cfg->literal_ms, 2 * 60000);

@@ -8,6 +8,7 @@
 #define FRONTEND_IMAP_IMAP_SESSION_H
 
 #include "frontend/imap/imap.h"
+#include "frontend/imap/imap_account.h"
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_out.h"
@@ -33,7 +34,7 @@ struct imap_session {
     char origin[46];             /* the client's own address, as a webmail says it by ID; "" = none */
     struct account_ref account;  /* from login on */
     struct imap_view *view;      /* in state selected */
-    struct backend_watch *watch; /* of the account, while a mailbox is selected */
+    struct backend_watch *watch; /* of the selected mailbox's account */
     uint64_t watch_seen;         /* the account's changes up to this MODSEQ are in the view, or elsewhere */
     struct mailbox_id target;    /* where messages were last put, for imap_junk.c; 0: nowhere */
     uint32_t target_special_use;
@@ -77,10 +78,10 @@ enum err imap_no(struct imap_command *cmd, const char *code, const char *text);
 enum err imap_bad(struct imap_command *cmd, const char *text);
 enum err imap_ok(struct imap_command *cmd, const char *code, const char *text);
 
-/* Calls a method on the session's account; the reply's message lies in `arena`. Release with backend_reply_fini in
- * every case. */
-MUST_CHECK enum err imap_call(struct imap_session *s, enum method m, const ProtobufCMessage *message,
-                              struct arena *arena, struct backend_reply *out);
+/* Calls a method on an account (imap_account.h); the reply's message lies in `arena`. Release with backend_reply_fini
+ * in every case. */
+MUST_CHECK enum err imap_call(struct imap_session *s, struct account_ref *account, enum method m,
+                              const ProtobufCMessage *message, struct arena *arena, struct backend_reply *out);
 
 /* A UID set as a bytes field, in the arena. */
 MUST_CHECK enum err imap_put_uids(const struct uidset *set, struct arena *arena, ProtobufCBinaryData *out);

@@ -103,10 +103,10 @@ enum err imap_store_chunk(struct imap_session *s, Pb__OpStore *req, const struct
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    req->account = s->account.id.v;
+    req->account = imap_selected_account(s)->id.v;
     req->mailbox = s->view->mailbox.v;
     TRY(imap_put_uids(chunk, &arena, &req->uids));
-    TRY(imap_call(s, METHOD_STORE, &req->base, &arena, &reply));
+    TRY(imap_call(s, imap_selected_account(s), METHOD_STORE, &req->base, &arena, &reply));
     const Pb__OpStoreResult *r = (const Pb__OpStoreResult *)reply.message;
     TRY(take_result(s, r, st));
     imap_sieve_event_stored(s, r);

@@ -77,7 +77,7 @@ static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r)
     SCOPED_UIDSET(now);
     SCOPED_UIDSET(gone);
     TRY(imap_get_uids(&r->uids, &now));
-    TRY(imap_read_uids(s, r->info, r->next_uid, &now));
+    TRY(imap_read_uids(s, imap_selected_account(s), r->info, r->next_uid, &now));
     TRY(uidset_copy(&gone, &v->uids));
     TRY(uidset_subtract(&gone, &now));
     TRY(uidset_union(&v->gone, &gone));
@@ -181,11 +181,11 @@ static enum err check_inbox(struct imap_session *s)
 {
     static char name[] = "INBOX";
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = s->account.id.v;
+    req.account = imap_selected_account(s)->id.v;
     req.name = name;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    TRY(imap_call(s, METHOD_MAILBOXES, &req.base, &arena, &reply));
+    TRY(imap_call(s, imap_selected_account(s), METHOD_MAILBOXES, &req.base, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->n_mailboxes == 0 || r->mailboxes[0]->mailbox != s->view->mailbox.v) {
         mailbox_lost(s, "INBOX was renamed", "mailbox renamed");
@@ -218,7 +218,7 @@ static enum err take_answer(struct imap_session *s, const Pb__ReadSyncResult *r,
 static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
 {
     Pb__ReadSync req = PB__READ_SYNC__INIT;
-    req.account = s->account.id.v;
+    req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
     req.since = s->view->modseq;
     req.uidvalidity = s->view->uidvalidity;
@@ -226,7 +226,7 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     *out_more = false;
-    enum err e = imap_call(s, METHOD_SYNC, &req.base, &arena, &reply);
+    enum err e = imap_call(s, imap_selected_account(s), METHOD_SYNC, &req.base, &arena, &reply);
     if (e == ERR_NOTFOUND || e == ERR_STALE) {
         mailbox_lost(s, "The selected mailbox was deleted", "mailbox deleted");
         return OK;

@@ -9,6 +9,7 @@
 void imap_view_init(struct imap_view *v)
 {
     memset(v, 0, sizeof(*v));
+    v->rights = UINT32_MAX;
     uidset_init(&v->uids);
     uidset_init(&v->gone);
     uidset_init(&v->recent);
@@ -24,6 +25,7 @@ void imap_view_fini(struct imap_view *v)
     uidset_fini(&v->recent);
     uidset_fini(&v->claimed);
     mem_free(v->keywords.ends);
+    mem_free(v->owner);
     imap_view_init(v);
 }
 

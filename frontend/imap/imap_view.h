@@ -36,10 +36,14 @@ struct imap_own {
     bool made; /* the command made the change of this MODSEQ, and has reported all of it */
 };
 
+struct account_ref;
+
 struct imap_view {
+    struct account_ref *owner; /* of a shared mailbox, on the heap; NULL: the session's own account */
     struct mailbox_id mailbox;
     uint32_t uidvalidity;
     uint32_t special_use;
+    uint32_t rights;       /* RIGHT_* of the session, as storage last told them */
     uint64_t modseq;       /* everything up to it is in the view */
     struct uidset uids;    /* what the client counts */
     struct uidset gone;    /* expunged in storage, not yet told; part of uids */

@@ -165,8 +165,8 @@ static enum err send_append(struct append *ap, struct imap_command *cmd)
     const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
     s->account.shard = reply.shard; /* the account may have moved */
     (void)imap_ok(cmd, arena_printf(cmd->arena, "APPENDUID %u %u", r->uidvalidity, r->uid), NULL);
-    s->dirty = s->dirty || (s->view != NULL && r->mailbox == s->view->mailbox.v);
-    imap_junk_appended(s, a->mailbox, r);
+    s->dirty = s->dirty || imap_is_selected(s, &s->account, r->mailbox);
+    imap_junk_appended(s, &(struct imap_location){&s->account, a->mailbox}, r);
     imap_sieve_event_appended(s, r);
     return OK;
 }

@@ -11,7 +11,7 @@ static enum err send_copy(struct imap_session *s, Pb__OpCopy *req, const struct 
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     TRY(imap_put_uids(chunk, &arena, &req->uids));
-    TRY(imap_call(s, METHOD_COPY, &req->base, &arena, &reply));
+    TRY(imap_call(s, imap_selected_account(s), METHOD_COPY, &req->base, &arena, &reply));
     if (req->undo) {
         return OK;
     }
@@ -50,7 +50,7 @@ static enum err copy_all(struct imap_session *s, const char *to, const struct ui
 {
     struct u128 id = rng_u128(rng_system());
     Pb__OpCopy req = PB__OP_COPY__INIT;
-    req.account = s->account.id.v;
+    req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
     req.to = (char *)(uintptr_t)to;
     if (uidset_count(uids) > OP_UIDS_MAX) {
@@ -69,8 +69,10 @@ static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, 
     const struct imap_copy_args *a = cmd->args;
     const char *code = NULL;
     SCOPED(imap_copied_fini) struct imap_copied copied = {0};
-    TRY(copy_all(s, a->to, uids, &copied));
-    imap_junk_copied(s, a->to, &copied);
+    struct imap_location to;
+    TRY(imap_locate(s, a->to, cmd->arena, &to));
+    TRY(copy_all(s, to.name, uids, &copied));
+    imap_junk_copied(s, &to, &copied);
     imap_sieve_event_copied(s, &copied);
     s->dirty = s->dirty || uidset_count(&copied.source) < uidset_count(uids); /* others have expunged some */
     TRY(imap_copied_code(&copied, cmd->arena, &code));

@@ -68,12 +68,14 @@ static enum err create_run(struct imap_session *s, struct imap_command *cmd)
     if (a->bad_use) {
         return imap_no(cmd, "USEATTR", "A mailbox can have one of the known special uses");
     }
+    struct imap_location at;
+    TRY(imap_locate(s, a->name, cmd->arena, &at));
     Pb__OpMailboxCreate req = PB__OP_MAILBOX_CREATE__INIT;
-    req.account = s->account.id.v;
-    req.name = a->name;
+    req.account = at.account->id.v;
+    req.name = (char *)(uintptr_t)at.name;
     req.special_use = a->special_use;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_MAILBOX_CREATE, &req.base, cmd->arena, &reply));
+    TRY(imap_call(s, at.account, METHOD_MAILBOX_CREATE, &req.base, cmd->arena, &reply));
     const Pb__OpMailboxCreateResult *r = (const Pb__OpMailboxCreateResult *)reply.message;
     char id[IMAP_OBJECTID_TEXT_BYTES];
     imap_objectid_text('F', slice_make(r->mailbox_objectid.data, r->mailbox_objectid.len), id);

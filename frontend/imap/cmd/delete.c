@@ -4,12 +4,14 @@
 /* delete = "DELETE" SP mailbox */
 static enum err delete_run(struct imap_session *s, struct imap_command *cmd)
 {
+    struct imap_location at;
+    TRY(imap_locate(s, cmd->args, cmd->arena, &at));
     Pb__OpMailboxDelete req = PB__OP_MAILBOX_DELETE__INIT;
-    req.account = s->account.id.v;
-    req.name = cmd->args;
+    req.account = at.account->id.v;
+    req.name = (char *)(uintptr_t)at.name;
     s->dirty = true; /* it may be the selected one */
     SCOPED_REPLY(reply);
-    return imap_call(s, METHOD_MAILBOX_DELETE, &req.base, cmd->arena, &reply);
+    return imap_call(s, at.account, METHOD_MAILBOX_DELETE, &req.base, cmd->arena, &reply);
 }
 
 IMAP_CMD(delete) = {

@@ -175,7 +175,7 @@ static enum err filter_mailbox_name(struct filtering *f)
     req.mailbox = f->run.mailbox.v;
     req.pages = true;
     req.from_uid = UINT32_MAX;
-    TRY(imap_call(f->run.s, METHOD_SELECT, &req.base, &f->arena, &reply));
+    TRY(imap_call(f->run.s, &f->run.s->account, METHOD_SELECT, &req.base, &f->arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r->info == NULL) {
         return ERR_CORRUPT;

@@ -135,7 +135,7 @@ static enum err listing_page(struct listing *l, bool *out_more)
     req.n_names = l->args->n;
     req.depth = l->args->depth;
     req.after = l->after;
-    TRY(imap_call(l->s, METHOD_METADATA, &req.base, &arena, &reply));
+    TRY(imap_call(l->s, &l->s->account, METHOD_METADATA, &req.base, &arena, &reply));
     const Pb__ReadMetadataResult *r = (const Pb__ReadMetadataResult *)reply.message;
     for (size_t i = 0; i < r->n_entries; i++) {
         const Pb__MetadataEntry *entry = r->entries[i];

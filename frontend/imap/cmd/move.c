@@ -6,20 +6,21 @@
 #include "proto/rpc/flags.h"
 
 /* One atomic step of at most 1,000 messages. COPYUID goes out before the EXPUNGE responses (RFC 6851, 4.3). */
-static enum err move_chunk(struct imap_session *s, const char *to, const struct uidset *chunk, uint32_t *io_moved)
+static enum err move_chunk(struct imap_session *s, const struct imap_location *to, const struct uidset *chunk,
+                           uint32_t *io_moved)
 {
     Pb__OpMove req = PB__OP_MOVE__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     SCOPED(imap_copied_fini) struct imap_copied moved = {0};
     const char *code = NULL;
-    req.account = s->account.id.v;
+    req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
-    req.to = (char *)(uintptr_t)to;
+    req.to = (char *)(uintptr_t)to->name;
     TRY(imap_put_uids(chunk, &arena, &req.uids));
     bool was_dirty = s->dirty;
     s->dirty = true; /* unless all of them leave the mailbox: then the result says everything */
-    TRY(imap_call(s, METHOD_MOVE, &req.base, &arena, &reply));
+    TRY(imap_call(s, imap_selected_account(s), METHOD_MOVE, &req.base, &arena, &reply));
     const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
     TRY(imap_copied_add(&moved, r));
     imap_junk_copied(s, to, &moved);
@@ -49,13 +50,15 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
     bool more = true;
     cmd->about = IMAP_ABOUT_TARGET;
     TRY(imap_resolve(s, cmd, &a->set, &uids));
+    struct imap_location to;
+    TRY(imap_locate(s, a->to, cmd->arena, &to));
     uint32_t wanted = uidset_count(&uids);
     while (s->out.err == OK) {
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
         if (!more) {
             break;
         }
-        TRY(move_chunk(s, a->to, &chunk, &moved));
+        TRY(move_chunk(s, &to, &chunk, &moved));
     }
     if (moved == 0 && wanted > 0) { /* RFC 2180, 4.4.1: as with COPY */
         return imap_no(cmd, "EXPUNGEISSUED", "None of the messages exists any more");

@@ -28,7 +28,7 @@ static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
     /* If INBOX is renamed and selected, the session has to go over to the new one (ARCHITECTURE, 5). */
     s->dirty = true;
     SCOPED_REPLY(reply);
-    return imap_call(s, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply);
+    return imap_call(s, &s->account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply);
 }
 
 IMAP_CMD(rename) = {

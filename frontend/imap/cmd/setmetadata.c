@@ -80,7 +80,7 @@ static enum err setmetadata_send(struct imap_session *s, struct imap_command *cm
     req.mailbox = a->mailbox;
     req.changes = a->changes;
     req.n_changes = a->n;
-    enum err e = imap_call(s, METHOD_METADATA_SET, &req.base, cmd->arena, &reply);
+    enum err e = imap_call(s, &s->account, METHOD_METADATA_SET, &req.base, cmd->arena, &reply);
     if (e == ERR_LIMIT) {
         return imap_no(cmd, "METADATA TOOMANY", "The mailbox or the account has too many entries");
     }

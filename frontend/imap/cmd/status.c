@@ -23,16 +23,18 @@ static bool status_parse(struct imap_cursor *c, struct imap_command *cmd)
 static enum err status_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct status_args *a = cmd->args;
+    struct imap_location at;
+    TRY(imap_locate(s, a->name, cmd->arena, &at));
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = s->account.id.v;
-    req.name = a->name;
+    req.account = at.account->id.v;
+    req.name = (char *)(uintptr_t)at.name;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, METHOD_MAILBOXES, &req.base, cmd->arena, &reply));
+    TRY(imap_call(s, at.account, METHOD_MAILBOXES, &req.base, cmd->arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
     if (r->n_mailboxes == 0 || r->mailboxes[0]->noselect || r->mailboxes[0]->nonexistent) {
         return ERR_NOTFOUND;
     }
-    TRY(imap_quota_measure_deleted(s, &a->items, r->mailboxes, 1));
+    TRY(imap_quota_measure_deleted(s, at.account, &a->items, r->mailboxes, 1));
     imap_out_status(&s->out, &a->items, r->mailboxes[0]);
     return OK;
 }

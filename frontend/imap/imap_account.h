@@ -1,0 +1,41 @@
+/* Which account a command acts on. A shared mailbox stays in its owner's account, and a guest's session calls that
+ * account with itself as the actor. Mailbox numbers and MODSEQs are unique only within an account. */
+#ifndef FRONTEND_IMAP_IMAP_ACCOUNT_H
+#define FRONTEND_IMAP_IMAP_ACCOUNT_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct imap_session;
+
+/* A mailbox as storage knows it. */
+struct imap_location {
+    struct account_ref *account; /* the session's own, or one in the arena */
+    const char *name;
+};
+
+/* client_name: as imap_parse_mailbox gives it. A name outside the other users' namespace costs nothing. ERR_NOTFOUND:
+ * the name is in that namespace and no mailbox can have it. Otherwise it fails as backend_call does. */
+MUST_CHECK enum err imap_locate(struct imap_session *s, const char *client_name, struct arena *arena,
+                                struct imap_location *out);
+/* The other way. For the session's own account it is `name` itself. NULL: the arena is full. */
+const char *imap_client_name(const struct imap_session *s, const struct account_ref *account, const char *name,
+                             struct arena *arena);
+
+/* The other accounts that may have a share for this session, in the arena. Storage leaves out what it may not see. */
+MUST_CHECK enum err imap_owners(struct imap_session *s, struct arena *arena, struct account_ref **out, size_t *out_n);
+
+/* The account of the selected mailbox, valid as long as the view; without one, the session's own. */
+struct account_ref *imap_selected_account(struct imap_session *s);
+/* Whether the session is a guest in the account. */
+bool imap_is_shared(const struct imap_session *s, const struct account_ref *account);
+bool imap_is_selected(struct imap_session *s, const struct account_ref *account, uint64_t mailbox);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_ACCOUNT_H */
