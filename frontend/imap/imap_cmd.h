@@ -89,9 +89,9 @@ enum imap_parsed {
     IMAP_PARSED_MORE /* correct so far, but a literal's bytes have not come */
 };
 /* The text is a whole command, or, for commands that stream, everything up to the line end after the last literal's
- * header. out->tag is set whenever there is one. */
-enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, const struct imap_limits *limits,
-                                    struct arena *arena, struct imap_command *out);
+ * header. enabled: IMAP_ENABLED_*. out->tag is set whenever there is one. */
+enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, unsigned enabled,
+                                    const struct imap_limits *limits, struct arena *arena, struct imap_command *out);
 /* By name, any case; NULL. */
 const struct imap_cmd *imap_cmd_find(struct slice name);
 

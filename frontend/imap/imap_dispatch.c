@@ -44,7 +44,7 @@ static enum err imap_dispatch_run(struct imap_session *s, struct imap_command *c
         return imap_no(cmd, "READ-ONLY", "Mailbox is open read-only");
     }
     if (cmd->condstore) {
-        imap_condstore_enable(s);
+        imap_session_enable(s, IMAP_ENABLED_CONDSTORE);
     }
     return cmd->descriptor->run(s, cmd);
 }
@@ -70,7 +70,7 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
 void imap_dispatch(struct imap_session *s, struct slice text)
 {
     struct imap_command cmd;
-    if (imap_command_parse(text, s->state, &s->cfg->limits, &s->arena, &cmd) == IMAP_PARSED_OK) {
+    if (imap_command_parse(text, s->state, s->enabled, &s->cfg->limits, &s->arena, &cmd) == IMAP_PARSED_OK) {
         imap_dispatch_parsed(s, &cmd);
     } else {
         imap_dispatch_bad(s, cmd.tag, cmd.reply.text);

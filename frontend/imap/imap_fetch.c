@@ -31,7 +31,7 @@ static void format_extra(struct imap_fetch_run *run, const struct imap_fetch *f,
         imap_out_char(run->out, ' ');
         imap_fetch_flags.format(run, &none, row);
     }
-    if (run->s->condstore && !wants(f, &imap_fetch_modseq)) {
+    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_modseq)) {
         imap_out_char(run->out, ' ');
         imap_fetch_modseq.format(run, &none, row);
     }

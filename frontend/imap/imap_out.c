@@ -115,6 +115,10 @@ void imap_out_astring(struct imap_out *o, struct slice s)
 
 void imap_out_mailbox(struct imap_out *o, const char *name)
 {
+    if (o->utf8 && strpbrk(name, "\r\n") == NULL) { /* no name has these, and no quoted string may */
+        quoted(o, slice_str(name));
+        return;
+    }
     SCOPED_BUF(b, ENCODED_NAME_BYTES_MAX);
     enum err e = imap_utf7_encode(slice_str(name), &b);
     if (e != OK) { /* storage gave a name that is not UTF-8 */

@@ -20,6 +20,7 @@ struct imap_out {
     uint8_t *base; /* IMAP_OUT_BYTES, NULL until the first byte */
     size_t used;
     enum err err;   /* sticks */
+    bool utf8;      /* the session has IMAP_ENABLED_UNICODE */
     uint64_t total; /* bytes given to the sink since the start, for the log */
 };
 
@@ -87,7 +88,8 @@ static inline void imap_out_u64(struct imap_out *o, uint64_t v)
 void imap_out_string(struct imap_out *o, struct slice s);
 /* The same, but an atom if it can be one. */
 void imap_out_astring(struct imap_out *o, struct slice s);
-/* A mailbox name, UTF-8 inside, as a quoted string of modified UTF-7. */
+/* A mailbox name, UTF-8 inside, as a quoted string: of UTF-8 if o->utf8, else of modified UTF-7. Never a literal,
+ * which some clients cannot read there. */
 void imap_out_mailbox(struct imap_out *o, const char *name);
 
 #ifdef __cplusplus

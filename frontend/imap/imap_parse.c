@@ -3,6 +3,7 @@
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_utf7.h"
 #include "proto/base/scope.h"
+#include "proto/message/utf8.h"
 
 #define MAILBOX_BYTES_MAX 4096
 
@@ -15,6 +16,7 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
     c->reason = NULL;
     c->more = false;
     c->depth = 0;
+    c->enabled = 0;
 }
 
 bool imap_parse_fail(struct imap_cursor *c, const char *reason)
@@ -141,7 +143,14 @@ bool imap_parse_atom(struct imap_cursor *c, struct slice *out)
     return parse_chars(c, imap_is_atom_char, "Expected an atom", out);
 }
 
-/* quoted = DQUOTE *QUOTED-CHAR DQUOTE; 8-bit bytes are let through to where a charset is known. */
+static bool is_utf8(struct slice s)
+{
+    enum utf8_stop stop;
+    return utf8_valid_bytes(s, &stop) == s.n;
+}
+
+/* quoted = DQUOTE *QUOTED-CHAR DQUOTE. A client that has enabled UTF-8 must keep to it (RFC 9755, 3). The 8-bit bytes
+ * of others are let through to where a charset is known. */
 static bool parse_quoted(struct imap_cursor *c, struct slice *out)
 {
     const uint8_t *from = ++c->p;
@@ -161,6 +170,9 @@ static bool parse_quoted(struct imap_cursor *c, struct slice *out)
     struct slice raw = slice_make(from, (size_t)(c->p - from));
     if (!imap_take(c, '"')) {
         return imap_parse_fail(c, "Quoted string without its end");
+    }
+    if ((c->enabled & IMAP_ENABLED_UNICODE) != 0 && !is_utf8(raw)) {
+        return imap_parse_fail(c, "Invalid UTF-8 in a quoted string");
     }
     if (!escaped) {
         *out = raw;
@@ -292,17 +304,30 @@ bool imap_parse_nz_number(struct imap_cursor *c, uint32_t *out)
     return true;
 }
 
+/* ERR_INVAL: the name is not in the session's encoding, or has a NUL. */
+static enum err name_to_utf8(const struct imap_cursor *c, struct slice name, struct buf *out)
+{
+    if ((c->enabled & IMAP_ENABLED_UNICODE) == 0) {
+        return imap_utf7_decode(name, out);
+    }
+    if (!is_utf8(name) || slice_find(name, 0) < name.n) {
+        return ERR_INVAL;
+    }
+    return buf_append_slice(out, name);
+}
+
 static bool decode_name(struct imap_cursor *c, struct slice name, char **out)
 {
     if (name.n > MAILBOX_BYTES_MAX) {
         return imap_parse_fail(c, "Mailbox name is too long");
     }
     SCOPED_BUF(utf8, MAILBOX_BYTES_MAX);
-    enum err e = imap_utf7_decode(name, &utf8);
+    enum err e = name_to_utf8(c, name, &utf8);
     if (e != OK && e != ERR_INVAL) {
         return imap_parse_nomem(c);
     }
-    /* The grammar allows a name in wrong UTF-7, so the reply must be NO and not BAD: storage does not find the name. */
+    /* The grammar allows a wrongly encoded name, so the reply must be NO and not BAD: storage does not find the name.
+     */
     char *z = arena_slice_str(c->arena, e == ERR_INVAL ? slice_str(IMAP_NO_NAME) : buf_slice(&utf8));
     if (z == NULL) {
         return imap_parse_nomem(c);

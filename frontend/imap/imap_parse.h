@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "frontend/imap/imap.h"
+#include "frontend/imap/imap_enabled.h"
 #include "proto/base/arena.h"
 #include "proto/base/slice.h"
 
@@ -22,6 +23,7 @@ struct imap_cursor {
     const char *reason; /* of the failure, NULL before it */
     bool more;          /* the text ends within a literal that has not come yet: not an error of the client */
     uint32_t depth;     /* of nesting, now */
+    unsigned enabled;   /* IMAP_ENABLED_* of the session; none after imap_cursor_init */
 };
 
 void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *arena, const struct imap_limits *limits);
@@ -67,9 +69,10 @@ bool imap_parse_number63(struct imap_cursor *c, uint64_t *out);
 /* The header of a literal that ends the text: "{n}" CRLF. Its bytes are the caller's business. */
 bool imap_parse_literal_header(struct imap_cursor *c, uint64_t *out_bytes, bool *out_sync);
 
-/* Stands for a mailbox name that is empty or not valid modified UTF-7: no mailbox has this name. */
+/* Stands for a mailbox name that is empty or wrongly encoded: no mailbox has this name. */
 #define IMAP_NO_NAME "\x01"
-/* A mailbox name, from modified UTF-7 to UTF-8; INBOX in any case becomes "INBOX"; a final separator is dropped. */
+/* A mailbox name as UTF-8, from modified UTF-7 unless the session has IMAP_ENABLED_UNICODE. INBOX in any case becomes
+ * "INBOX"; a final separator is dropped. */
 bool imap_parse_mailbox(struct imap_cursor *c, char **out);
 /* list-mailbox: an astring that may hold % and *; UTF-8, INBOX untouched. */
 bool imap_parse_pattern(struct imap_cursor *c, char **out);
@@ -86,7 +89,8 @@ struct imap_range {
 struct imap_set {
     struct imap_range *ranges;
     size_t n;
-    bool star; /* "*" is in it */
+    bool star;  /* "*" is in it */
+    bool saved; /* it is "$", the saved result of a search (RFC 5182), and has no ranges */
 };
 bool imap_parse_set(struct imap_cursor *c, struct imap_set *out);
 

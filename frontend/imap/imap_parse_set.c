@@ -39,6 +39,10 @@ static bool parse_range(struct imap_cursor *c, struct imap_set *set, struct imap
 
 bool imap_parse_set(struct imap_cursor *c, struct imap_set *out)
 {
+    if (imap_take(c, '$')) {
+        *out = (struct imap_set){.saved = true};
+        return true;
+    }
     /* One pass to count, so that the array is made once: a range has at least one byte and a comma. */
     size_t max = 1;
     for (const uint8_t *p = c->p; p < c->end && *p != ' ' && *p != ')'; p++) {

@@ -43,7 +43,7 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
 {
     uint32_t from = info->recent_uid;
     uint32_t to = info->uidnext;
-    if (from >= to) {
+    if (from >= to || imap_enabled(s, IMAP_ENABLED_REV2)) { /* which has no \Recent */
         return OK;
     }
     if (!v->read_only) {
@@ -123,16 +123,24 @@ static void out_number(struct imap_out *o, const char *before, uint64_t n, const
     imap_out_str(o, after);
 }
 
+/* The responses that IMAP4rev2 has dropped. */
+static void respond_rev1(struct imap_out *o, const struct imap_view *v, struct imap_uid first_unseen)
+{
+    out_number(o, "* ", v->told_recent, " RECENT\r\n");
+    struct imap_seq unseen = imap_view_seq(v, first_unseen);
+    if (unseen.v != 0) {
+        out_number(o, "* OK [UNSEEN ", unseen.v, "] First unseen\r\n");
+    }
+}
+
 static void select_respond(struct imap_session *s, const Pb__ReadSelectResult *r)
 {
     struct imap_out *o = &s->out;
     const struct imap_view *v = s->view;
     imap_out_flag_tables(o, v);
     out_number(o, "* ", v->told_exists, " EXISTS\r\n");
-    out_number(o, "* ", v->told_recent, " RECENT\r\n");
-    struct imap_seq unseen = imap_view_seq(v, (struct imap_uid){r->first_unseen_uid});
-    if (unseen.v != 0) {
-        out_number(o, "* OK [UNSEEN ", unseen.v, "] First unseen\r\n");
+    if (!imap_enabled(s, IMAP_ENABLED_REV2)) {
+        respond_rev1(o, v, (struct imap_uid){r->first_unseen_uid});
     }
     out_number(o, "* OK [UIDVALIDITY ", v->uidvalidity, "] UIDs valid\r\n");
     out_number(o, "* OK [UIDNEXT ", r->info->uidnext, "] Predicted next UID\r\n");

@@ -61,7 +61,8 @@ void imap_session_forget(struct imap_session *s)
     memset(&s->account, 0, sizeof(s->account));
     s->target.v = 0;
     conn_handle_detach(s->conn);
-    s->condstore = false;
+    s->enabled = 0;
+    s->out.utf8 = false;
     s->state = IMAP_STATE_NOT_AUTHENTICATED;
     s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
     imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);
@@ -200,7 +201,7 @@ static void on_literal(struct imap_session *s)
     /* After an empty literal the command can look complete, or wrong, although the rest of its line has not come. */
     bool empty = s->frame.literal_bytes == 0;
     struct imap_command cmd;
-    enum imap_parsed parsed = imap_command_parse(text, s->state, &s->cfg->limits, &s->arena, &cmd);
+    enum imap_parsed parsed = imap_command_parse(text, s->state, s->enabled, &s->cfg->limits, &s->arena, &cmd);
     if (parsed == IMAP_PARSED_OK && (cmd.descriptor->flags & IMAP_CMD_STREAM) != 0) {
         imap_dispatch_parsed(s, &cmd); /* it has taken the literal and its line's end */
         imap_frame_detach(&s->frame);

@@ -42,7 +42,7 @@ struct imap_session {
     enum err (*take_line)(struct imap_session *s, struct slice line);
     struct imap_pending *pending; /* the command that take_line is for; NULL when none waits */
     bool idling;
-    bool condstore;
+    uint8_t enabled; /* IMAP_ENABLED_* */
     bool dirty;      /* its command changed more of the mailbox than it knows: sync before the tagged reply */
     bool leaving;    /* its own command may have taken the selected mailbox away */
     bool lost;       /* the selected mailbox is gone */
@@ -125,8 +125,14 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd);
 /* BAD, and BYE when there were too many in a row. */
 void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *reason);
 
-/* RFC 7162, 3.1: from the first enabling command on, FETCH responses carry MODSEQ. */
-void imap_condstore_enable(struct imap_session *s);
+/* Turns on IMAP_ENABLED_* bits; those that are on already stay so. */
+void imap_session_enable(struct imap_session *s, unsigned bits);
+
+/* Whether one of these IMAP_ENABLED_* bits is on. */
+static inline bool imap_enabled(const struct imap_session *s, unsigned bits)
+{
+    return (s->enabled & bits) != 0;
+}
 
 #ifdef __cplusplus
 }

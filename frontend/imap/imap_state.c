@@ -22,13 +22,20 @@ void imap_session_enter(struct imap_session *s, enum imap_state state)
     s->out.err = ERR_INVAL;
 }
 
-void imap_condstore_enable(struct imap_session *s)
+void imap_session_enable(struct imap_session *s, unsigned bits)
 {
-    if (s->condstore) {
+    unsigned added = bits & ~(unsigned)s->enabled;
+    s->enabled |= (uint8_t)added;
+    s->out.utf8 = imap_enabled(s, IMAP_ENABLED_UNICODE);
+    if (s->view == NULL) {
         return;
     }
-    s->condstore = true;
-    if (s->view != NULL) {
+    if ((added & IMAP_ENABLED_REV2) != 0) { /* which has no \Recent */
+        uidset_clear(&s->view->recent);
+        uidset_clear(&s->view->claimed);
+        s->view->told_recent = 0;
+    }
+    if ((added & IMAP_ENABLED_CONDSTORE) != 0) {
         imap_out_str(&s->out, "* OK [HIGHESTMODSEQ ");
         imap_out_u64(&s->out, s->view->modseq);
         imap_out_str(&s->out, "] CONDSTORE is on\r\n");

@@ -111,7 +111,7 @@ static void announce_change(struct imap_session *s, uint32_t seq, const struct i
     imap_out_u64(o, row->uid);
     imap_out_str(o, " FLAGS ");
     imap_out_flags(o, s->view, row->flags, row->overflow, uidset_has(&s->view->recent, row->uid));
-    if (s->condstore) {
+    if (imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
         imap_out_str(o, " MODSEQ (");
         imap_out_u64(o, row->modseq);
         imap_out_char(o, ')');

@@ -16,8 +16,32 @@ void imap_view_init(struct imap_view *v)
     uidset_init(&v->claimed);
 }
 
+static void drop_saved(struct imap_view *v)
+{
+    if (v->saved != NULL) {
+        uidset_fini(v->saved);
+        mem_free(v->saved);
+        v->saved = NULL;
+    }
+}
+
+enum err imap_view_save(struct imap_view *v, const struct uidset *uids)
+{
+    drop_saved(v);
+    if (uids == NULL || uids->n == 0) {
+        return OK;
+    }
+    v->saved = mem_zalloc(sizeof(*v->saved));
+    if (v->saved == NULL) {
+        return ERR_NOMEM;
+    }
+    uidset_init(v->saved);
+    return uidset_copy(v->saved, uids);
+}
+
 void imap_view_fini(struct imap_view *v)
 {
+    drop_saved(v);
     imap_view_own_prune(v, UINT64_MAX);
     mem_free(v->own);
     uidset_fini(&v->uids);
@@ -130,8 +154,11 @@ enum err imap_view_find(const struct imap_view *v, const struct imap_set *set, b
 {
     uidset_clear(out);
     uint32_t exists = imap_view_exists(v);
-    if (exists == 0) {
+    if (exists == 0 || (set->saved && v->saved == NULL)) {
         return OK;
+    }
+    if (set->saved) {
+        return uidset_intersect(out, v->saved, &v->uids);
     }
     struct imap_range *ranges = mem_calloc(set->n, sizeof(*ranges));
     if (ranges == NULL) {

@@ -49,6 +49,7 @@ struct imap_view {
     struct uidset gone;    /* expunged in storage, not yet told; part of uids */
     struct uidset recent;  /* \Recent in this session */
     struct uidset claimed; /* UIDs not in the view yet that will be \Recent in this session */
+    struct uidset *saved;  /* "$" (RFC 5182), with UIDs that may have left the view since; NULL: empty */
     struct imap_keywords keywords;
     bool read_only;       /* EXAMINE */
     bool inbox;           /* selected by the name INBOX */
@@ -89,6 +90,8 @@ MUST_CHECK enum err imap_view_compact(const struct imap_view *v, const struct ui
 
 /* --- changes --- */
 MUST_CHECK enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids);
+/* Makes these UIDs "$"; NULL makes it empty. So does an error. */
+MUST_CHECK enum err imap_view_save(struct imap_view *v, const struct uidset *uids);
 /* Marks those of `vanished` that are in the view; they keep their numbers. */
 MUST_CHECK enum err imap_view_vanish(struct imap_view *v, const struct uidset *vanished);
 /* Takes out what is gone: the caller has told the client. */

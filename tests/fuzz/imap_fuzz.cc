@@ -18,7 +18,7 @@ void parse(struct slice text, imap_state state)
     struct arena arena;
     imap_command cmd;
     arena_init(&arena, 8 << 20);
-    imap_parsed got = imap_command_parse(text, state, &imap_limits_default, &arena, &cmd);
+    imap_parsed got = imap_command_parse(text, state, 0, &imap_limits_default, &arena, &cmd);
     if (got != IMAP_PARSED_OK && cmd.reply.text == nullptr) {
         abort(); /* a refusal has a reason */
     }

@@ -71,7 +71,7 @@ static void announce_row(struct imap_session *s, const struct imap_command *cmd,
     imap_out_bytes(o, "* ", 2);
     imap_out_u64(o, row->seq);
     imap_out_bytes(o, " FETCH (", 8);
-    if (cmd->uid || s->condstore) {
+    if (cmd->uid || imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
         imap_out_bytes(o, "UID ", 4);
         imap_out_u64(o, row->uid);
         space = " ";
@@ -82,7 +82,7 @@ static void announce_row(struct imap_session *s, const struct imap_command *cmd,
         imap_out_flags(o, s->view, row->flags, row->overflow, row->recent);
         space = " ";
     }
-    if (s->condstore) {
+    if (imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
         imap_out_str(o, space);
         imap_out_str(o, "MODSEQ (");
         imap_out_u64(o, row->modseq);
@@ -96,7 +96,7 @@ static void store_announce(struct imap_session *s, const struct imap_command *cm
 {
     struct imap_view_walk walk = {0};
     struct imap_row row = {.uid = 0};
-    if (what == STORE_ANNOUNCE_NO_FLAGS && !s->condstore) {
+    if (what == STORE_ANNOUNCE_NO_FLAGS && !imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
         return;
     }
     for (size_t i = 0; i < st->n && s->out.err == OK; i++) {

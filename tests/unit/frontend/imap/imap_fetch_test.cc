@@ -182,7 +182,7 @@ TEST_F(ImapFetch, AMessageJustSeenTellsItsFlags)
     row.seen_now = true;
     EXPECT_EQ("* 2 FETCH (UID 7 FLAGS (\\Seen))\r\n", format("UID", row));
     EXPECT_EQ("* 2 FETCH (FLAGS (\\Seen))\r\n", format("FLAGS", row));
-    session.condstore = true;
+    session.enabled = IMAP_ENABLED_CONDSTORE;
     EXPECT_EQ("* 2 FETCH (UID 7 FLAGS (\\Seen) MODSEQ (5))\r\n", format("UID", row));
 }
 
