@@ -1,14 +1,15 @@
 #include "frontend/imap/imap_session.h"
 
+#include "frontend/imap/imap_in.h"
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_select.h"
+#include "frontend/imap/imap_send.h"
 #include "frontend/imap/imap_sync.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "proto/base/minmax.h"
 
 #define IN_BYTES_MAX ((size_t)128 * 1024)
 /* Up to this many literals of a command are checked against the grammar before they are accepted; APPEND's message
@@ -69,42 +70,6 @@ void imap_session_forget(struct imap_session *s)
     conn_set_idle_ms(s->conn, s->cfg->login_ms);
 }
 
-/* Responses must not contain NUL (CHAR8 of RFC 3501, 9), but messages can. NUL is sent as 0x80, which keeps every
- * length. */
-static enum err write_without_nul(struct conn *c, struct slice bytes)
-{
-    uint8_t piece[1024];
-    while (bytes.n > 0) {
-        size_t n = size_min(bytes.n, sizeof(piece));
-        for (size_t i = 0; i < n; i++) {
-            piece[i] = bytes.p[i] == 0 ? 0x80 : bytes.p[i];
-        }
-        TRY(conn_write(c, piece, n));
-        bytes = slice_sub(bytes, n, bytes.n);
-    }
-    return OK;
-}
-
-static enum err sink(void *user, struct slice bytes)
-{
-    if (slice_find(bytes, 0) < bytes.n) {
-        return write_without_nul(user, bytes);
-    }
-    return conn_write_slice(user, bytes);
-}
-
-void imap_write_literal8(struct imap_session *s, struct slice bytes)
-{
-    imap_out_str(&s->out, "~{");
-    imap_out_u64(&s->out, bytes.n);
-    imap_out_str(&s->out, "}\r\n");
-    imap_out_flush(&s->out);
-    if (s->out.err == OK) {
-        s->out.err = conn_write_slice(s->conn, bytes);
-        s->out.total += bytes.n;
-    }
-}
-
 /* The end of every callback: hands over the output and gives memory back. */
 static enum err session_finish(struct imap_session *s)
 {
@@ -127,7 +92,7 @@ static enum err on_open(struct conn *c, void *session)
     s->opened_ms = loop_mono_ms(conn_loop(c));
     s->end_reason = "disconnected";
     imap_frame_init(&s->frame, s->cfg->limits.prelogin_bytes_max);
-    imap_out_init(&s->out, sink, c);
+    imap_out_init(&s->out, imap_send_text, s);
     arena_init(&s->arena, IMAP_ARENA_BYTES_MAX);
     imap_session_forget(s);
     imap_metrics_init();
@@ -280,16 +245,16 @@ static void check_ends(struct imap_session *s)
 static enum err on_input(struct conn *c, void *session)
 {
     struct imap_session *s = session;
+    (void)c;
     while (!s->ended && s->out.err == OK) {
-        struct slice in = conn_peek(c);
+        struct slice in = imap_in_peek(s);
         if (in.n == 0) {
             break;
         }
         size_t n;
         enum imap_frame_status status;
         TRY(imap_frame_feed(&s->frame, in, &n, &status));
-        conn_consume(c, n);
-        s->bytes_in += n;
+        imap_in_consume(s, n);
         TRY(on_frame(s, status));
         check_ends(s);
     }

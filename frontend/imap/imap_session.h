@@ -30,6 +30,8 @@ struct imap_session {
     enum imap_state state;
     struct imap_frame frame;
     struct imap_out out;
+    struct imap_compress *compress; /* from COMPRESS on; imap_in.h */
+
     struct arena arena;          /* the running command's */
     char origin[46];             /* the client's own address, as a webmail says it by ID; "" = none */
     struct account_ref account;  /* from login on */
@@ -97,8 +99,6 @@ MUST_CHECK enum err imap_resolve(struct imap_session *s, struct imap_command *cm
 /* Writes "<tag> OK [code] text" CRLF. */
 void imap_write_reply(struct imap_session *s, struct slice tag, const struct imap_cmd *cmd,
                       const struct imap_reply *reply);
-/* "~{n}" CRLF and the bytes (RFC 4466), among which NUL stays as it is. */
-void imap_write_literal8(struct imap_session *s, struct slice bytes);
 /* "* BYE text"; the connection closes when the callback returns. */
 void imap_bye(struct imap_session *s, const char *text, const char *reason);
 

@@ -47,10 +47,11 @@
 /* Envelopes and structures that are incomplete in the record come empty, and the caller makes them from the message.
  * Nodes of level 2 do not know this bit, and send the incomplete texts. */
 #define FETCH_COL_WHOLE (1u << 13)
+#define FETCH_COL_PREVIEW (1u << 14) /* RFC 8970, made on reading; needs LEVEL_PREVIEW */
 #define FETCH_CONTENT_MAX (128u * 1024)
 #define FETCH_COL_TEXT_MASK                                                                                            \
     (FETCH_COL_ENVELOPE | FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE | FETCH_COL_HEADERS | FETCH_COL_RECORD |            \
-     FETCH_COL_CONTENT)
+     FETCH_COL_CONTENT | FETCH_COL_PREVIEW)
 
 /* A body above this is staged (ARCHITECTURE, section 5). The record of a message has a limit of its own, and says what
  * it lacks (proto/message/message.h). */

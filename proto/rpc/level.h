@@ -46,6 +46,7 @@
 #define LEVEL_GROWTH 9           /* shards are added and split; a row for each shard counts its accounts */
 #define LEVEL_RESTORE 9          /* a backup is restored into a running cluster */
 #define LEVEL_BACKUP_TIME 9      /* the directory keeps the time of the last scheduled backup */
+#define LEVEL_PREVIEW 9          /* nodes know FETCH_COL_PREVIEW */
 #define LEVEL_PLANS 9            /* shards lie where the planner says, and not by hash */
 #define LEVEL_LOCATION 9         /* nodes report their zone and host */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */

@@ -1,5 +1,6 @@
 #include "frontend/backend/folders.h"
 #include "frontend/imap/imap_metadata.h"
+#include "frontend/imap/imap_send.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -118,7 +119,7 @@ static void listing_add(struct listing *l, const char *name, struct slice value)
     }
     listing_name(l, name);
     if (slice_find(value, 0) < value.n) {
-        imap_write_literal8(l->s, value);
+        imap_send_literal8(l->s, value);
     } else {
         imap_out_string(&l->s->out, value);
     }

@@ -1,0 +1,22 @@
+/* The bytes that the client has sent. All input of a session is read here, on its fiber. */
+#ifndef FRONTEND_IMAP_IMAP_IN_H
+#define FRONTEND_IMAP_IMAP_IN_H
+
+#include "frontend/imap/imap_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Unread bytes; none when the client has sent no more, or the session is over. Valid until the next call here. */
+struct slice imap_in_peek(struct imap_session *s);
+/* For a command that reads a literal itself: waits for bytes, each time for cfg->literal_ms. False: none came, and the
+ * session is over. */
+bool imap_in_wait(struct imap_session *s, struct slice *out);
+void imap_in_consume(struct imap_session *s, size_t n);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_IN_H */

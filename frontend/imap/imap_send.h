@@ -1,0 +1,24 @@
+/* The way from a session's output block (imap_out.h) to its connection. */
+#ifndef FRONTEND_IMAP_IMAP_SEND_H
+#define FRONTEND_IMAP_IMAP_SEND_H
+
+#include "frontend/imap/imap_session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The sink of s->out. Responses must not contain NUL (CHAR8 of RFC 3501, 9), but messages can. NUL is sent as 0x80,
+ * which keeps every length. */
+MUST_CHECK enum err imap_send_text(void *session, struct slice bytes);
+
+/* Writes bytes of a literal8 (RFC 4466) behind what s->out has. NUL stays as it is. */
+void imap_send_binary(struct imap_session *s, struct slice bytes);
+/* "~{n}" CRLF and the bytes. */
+void imap_send_literal8(struct imap_session *s, struct slice bytes);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_SEND_H */
