@@ -150,7 +150,7 @@ static struct backend_request commit_shard_request(const struct commit_shard *h,
                                     .account = h->at.account,
                                     .method = m,
                                     .message = message,
-                                    .pinned = h->staged_index != 0};
+                                    .pinned = h->staged_index != 0 || h->at.pinned};
 }
 
 /* ERR_LIMIT means here that storage has no room for one more upload now: the size of this one has been checked. */
@@ -172,6 +172,7 @@ static enum err stage_begin(const struct upload *u, struct commit_shard *h)
     op.size = (uint32_t)u->reserve;
     op.expected = (uint32_t)u->expected;
     op.away = h->at.stays;
+    op.replaces = h->at.replaces;
     TRY(limit_is_full(backend_call(u->backend, &req, &arena, &reply)));
     h->at.shard = reply.shard; /* where the account lives by now */
     h->staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply.message)->staged_index;

@@ -62,6 +62,7 @@
  * stay full. */
 #define STAGE_CHUNK_BYTES (32 * 4076)
 #define OP_UIDS_MAX 1000
-#define OP_RECIPIENTS_MAX 200 /* of one OpDeliver in its shard; ERR_LIMIT beyond */
+#define OP_APPEND_MESSAGES_MAX 1000 /* that one OpAppend stores */
+#define OP_RECIPIENTS_MAX 200       /* of one OpDeliver in its shard; ERR_LIMIT beyond */
 
 #endif /* PROTO_RPC_FLAGS_H */

@@ -25,6 +25,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_REMOVED:
     case SHARD_REMOVED_TIMES:
     case SHARD_STAGED:
+    case SHARD_STAGED_MAIL:
     case SHARD_HOLDS:
     case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:

@@ -44,6 +44,7 @@ enum shard_table {
     SHARD_REMOVED = 'r',       /* account(8) piece(2) */
     SHARD_REMOVED_TIMES = 'R', /* ms(8) account(8) */
     SHARD_STAGED = 's',        /* index(8) */
+    SHARD_STAGED_MAIL = 'S',   /* index(8) piece(2) */
     SHARD_TRACES = 't',        /* storage/queue/trace.h */
 };
 
