@@ -191,6 +191,7 @@ struct config {
     bool smtp_quota_permanent;
     uint64_t smtp_body_budget_bytes;
     uint64_t smtp_greet_delay_ms;
+    const char *imap_hidden;
     uint64_t imap_line_bytes_max;
     uint64_t imap_login_ms;
     uint64_t imap_idle_ms;

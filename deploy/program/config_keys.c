@@ -382,6 +382,9 @@ const struct config_key config_keys[] = {
     MS("smtp.greet_delay", smtp_greet_delay_ms, "0 s", 0, 1 * MINUTE,
        "How long smtp.listen waits with its greeting for clients that are not known good. One that talks earlier is "
        "refused. 0: it is refused only if it has talked already."),
+    STR("imap.hide_capabilities", imap_hidden, "",
+        "IMAP capabilities that are not announced and cannot be enabled, e.g. QRESYNC, THREAD. Those that need one of "
+        "them are hidden too."),
     BYTES("imap.line_max", imap_line_bytes_max, "64 KiB", 1 * KIB, 1 * MIB,
           "Longest IMAP command line, without its literals."),
     STR("imap.shared_prefix", imap_shared_prefix, "Other Users",

@@ -7,6 +7,7 @@
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
+#include "frontend/imap/imap_capability.h"
 #include "proto/base/scope.h"
 
 #define TEXT_BYTES_MAX (1024 * 1024)
@@ -25,6 +26,7 @@ static enum err role_config_print(const struct config *c)
 enum err role_config_check(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
+    TRY(imap_hidden_check(c->imap_hidden, why));
     TRY(reports_check(c, why));
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));

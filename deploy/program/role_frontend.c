@@ -3,6 +3,7 @@
 
 #include "frontend/admin/admin.h"
 #include "frontend/imap/imap.h"
+#include "frontend/imap/imap_capability.h"
 #include "frontend/managesieve/managesieve.h"
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
@@ -268,6 +269,7 @@ static void protocols_make(struct frontend *f)
     f->imap = (struct imap_server_config){
         .backend = f->backend, .auth = f->auth, .login_ms = c->imap_login_ms, .idle_ms = c->imap_idle_ms};
     f->imap.scripts = &f->scripts;
+    f->imap.hidden = c->imap_hidden;
     f->imap.shared_prefix = c->imap_shared_prefix;
     f->imap.managesieve = c->managesieve_listen[0] != '\0' || c->managesieve_proxy_listen[0] != '\0';
     f->imap.clients = abuse_limits(f->abuse);
@@ -415,6 +417,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
 {
     TRY(listeners_check(f->config, why));
     TRY(public_profile_check(f->config, why));
+    TRY(imap_hidden_check(f->config->imap_hidden, why));
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(abuse_open(f->config, f->backend, &f->abuse, why));

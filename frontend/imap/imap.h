@@ -46,6 +46,7 @@ struct imap_server_config {
     struct auth *auth;
     const struct script_config *scripts; /* NULL: no Sieve */
     bool managesieve;                    /* users can put their scripts at this host: IMAPSIEVE is announced */
+    const char *hidden;                  /* capabilities that are not announced (imap_capability.h); may be NULL */
     imap_junk_fn on_junk;                /* may be NULL */
     void *on_junk_user;
     const char *shared_prefix; /* the level above other users' mailboxes, in UTF-8; "Other Users" */

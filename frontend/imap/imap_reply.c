@@ -1,10 +1,6 @@
-#include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_status.h"
-#include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
-#include "proto/base/scope.h"
 
 static enum err set_reply(struct imap_command *cmd, enum imap_status status, const char *code, const char *text)
 {
@@ -95,66 +91,4 @@ void imap_wait_end(struct imap_session *s, const struct imap_reply *reply)
     mem_free(p);
     s->pending = NULL;
     s->take_line = NULL;
-}
-
-/* Adds each word of a descriptor. */
-static enum err add_words(const struct imap_session *s, const char *words, struct buf *out)
-{
-    if (words == NULL) {
-        return OK;
-    }
-    struct slice rest = slice_str(words);
-    while (rest.n > 0) {
-        size_t n = slice_find(rest, ' ');
-        struct slice word = slice_sub(rest, 0, n);
-        rest = slice_sub(rest, n + 1, rest.n);
-        TRY(buf_append_u8(out, ' '));
-        TRY(buf_append_slice(out, word));
-        /* "APPENDLIMIT=" wants its number (RFC 7889). */
-        if (word.n > 0 && word.p[word.n - 1] == '=') {
-            TRY(buf_append_u64_dec(out, s->cfg->limits.message_bytes_max));
-        }
-    }
-    return OK;
-}
-
-bool imap_sieve_capable(const struct imap_session *s)
-{
-    return s->cfg->scripts != NULL && backend_has(s->cfg->backend, FEATURE_SIEVE);
-}
-
-/* RFC 6785, 2.1. A URL without a port means 4190, where ManageSieve is seen from outside. */
-static enum err add_imapsieve(const struct imap_session *s, struct buf *out)
-{
-    if (!s->cfg->managesieve || !imap_sieve_capable(s)) {
-        return OK;
-    }
-    return buf_printf(out, " IMAPSIEVE=sieve://%s", s->cfg->scripts->hostname);
-}
-
-static enum err reply_capabilities(const struct imap_session *s, struct buf *out)
-{
-    TRY(buf_append_str(out, "CAPABILITY IMAP4rev1"));
-    for (size_t i = 0; imap_cmd_table[i] != NULL; i++) {
-        const struct imap_cmd *c = imap_cmd_table[i];
-        if (c->capable == NULL || c->capable(s)) {
-            TRY(add_words(s, c->capability, out));
-        }
-    }
-    for (size_t i = 0; imap_fetch_table[i] != NULL; i++) {
-        TRY(add_words(s, imap_fetch_table[i]->capability, out));
-    }
-    for (size_t i = 0; imap_status_table[i] != NULL; i++) {
-        TRY(add_words(s, imap_status_table[i]->capability, out));
-    }
-    return add_imapsieve(s, out);
-}
-
-const char *imap_capabilities(const struct imap_session *s, struct arena *arena)
-{
-    SCOPED_BUF(b, 4096);
-    if (reply_capabilities(s, &b) != OK) {
-        return NULL;
-    }
-    return arena_slice_str(arena, buf_slice(&b));
 }

@@ -9,6 +9,7 @@
 
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_account.h"
+#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_out.h"
@@ -110,12 +111,6 @@ void imap_wait_line(struct imap_session *s, const char *text,
                     enum err (*take_line)(struct imap_session *s, struct slice line));
 /* Writes the tagged reply of the command that waited. */
 void imap_wait_end(struct imap_session *s, const struct imap_reply *reply);
-
-/* The session has scripts, and the cluster's level allows them. */
-bool imap_sieve_capable(const struct imap_session *s);
-/* "CAPABILITY IMAP4rev1 ..." for the session as it is now: a response's or a response code's text, in the arena; NULL
- * when memory is out. Made from the descriptors of commands, FETCH items and STATUS items. */
-const char *imap_capabilities(const struct imap_session *s, struct arena *arena);
 
 /* Runs one complete command (imap_dispatch.c): parse, run, untagged updates, tagged reply. The text must stay until it
  * returns. */
