@@ -194,6 +194,7 @@ struct config {
     const char *imap_hidden;
     uint64_t imap_line_bytes_max;
     uint64_t imap_login_ms;
+    uint64_t imap_budget_bytes;
     uint64_t imap_idle_ms;
     uint64_t imap_errors_max;
     uint64_t pop3_login_ms;

@@ -391,6 +391,9 @@ const struct config_key config_keys[] = {
         "The folder under which users find what others share with them, as PREFIX/ADDRESS/FOLDER. Set the same on all "
         "frontends."),
     MS("imap.login_timeout", imap_login_ms, "1 min", 1 * SECOND, HOUR, "Time for an IMAP client to log in."),
+    BYTES("imap.memory_budget", imap_budget_bytes, "512 MiB", 1 * MIB, 1 * TIB,
+          "Memory for SORT, THREAD and COMPRESS. A quarter of it keeps sort keys, and one user may take a third. A "
+          "command that finds no room waits up to 10 s."),
     MS("imap.idle_timeout", imap_idle_ms, "30 min", 1 * MINUTE, DAY,
        "A logged-in IMAP client that is silent for this long is disconnected."),
     NUM("imap.errors_max", imap_errors_max, "20", 1, 10000,

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "frontend/imap/imap_budget.h"
 #include "proto/base/assert.h"
 #include "proto/base/metrics.h"
 
@@ -42,6 +43,7 @@ static void init_all(void)
     metric_register(&sessions);
     metric_register(&logins_ok);
     metric_register(&logins_failed);
+    imap_budget_metrics_register();
 }
 
 void imap_metrics_init(void)
