@@ -104,13 +104,14 @@ static void trim_front(struct slice *s, size_t n)
 }
 
 /* subj-trailer = "(fwd)" / WSP */
-static void strip_trailers(struct slice *s)
+static void strip_trailers(struct slice *s, bool *io_reply)
 {
     for (;;) {
         if (s->n > 0 && s->p[s->n - 1] == ' ') {
             s->n--;
         } else if (s->n >= 5 && slice_ieq_str(slice_sub(*s, s->n - 5, s->n), "(fwd)")) {
             s->n -= 5;
+            *io_reply = true;
         } else {
             return;
         }
@@ -157,7 +158,7 @@ static size_t refwd_bytes(struct slice s)
 }
 
 /* subj-leader = (*subj-blob subj-refwd) / WSP */
-static bool strip_leader(struct slice *s)
+static bool strip_leader(struct slice *s, bool *io_reply)
 {
     if (s->n > 0 && s->p[0] == ' ') {
         trim_front(s, 1);
@@ -168,6 +169,7 @@ static bool strip_leader(struct slice *s)
         size_t refwd = refwd_bytes(slice_sub(*s, at, s->n));
         if (refwd > 0) {
             trim_front(s, at + refwd);
+            *io_reply = true;
             return true;
         }
         blob = blob_bytes(slice_sub(*s, at, s->n));
@@ -185,11 +187,12 @@ static bool strip_blob(struct slice *s)
     return true;
 }
 
-struct slice msg_subject_base(struct slice s)
+struct slice msg_subject_base(struct slice s, bool *out_reply)
 {
+    *out_reply = false;
     for (;;) {
-        strip_trailers(&s);
-        while (strip_leader(&s)) {
+        strip_trailers(&s, out_reply);
+        while (strip_leader(&s, out_reply)) {
         }
         /* No reply mark follows any of the blobs that are left: strip_leader has looked behind each of them. */
         while (strip_blob(&s)) {
@@ -199,15 +202,18 @@ struct slice msg_subject_base(struct slice s)
             return s;
         }
         s = slice_sub(s, 5, s.n - 1);
+        *out_reply = true;
     }
 }
 
-/* Each run of white space and controls becomes a space, in place. */
-static struct slice collapse(struct buf *b)
+struct slice msg_subject_collapse(struct buf *subject)
 {
-    uint8_t *p = b->base + b->off;
+    if (subject->len == 0) {
+        return slice_str("");
+    }
+    uint8_t *p = subject->base + subject->off;
     size_t n = 0;
-    for (size_t i = 0; i < b->len; i++) {
+    for (size_t i = 0; i < subject->len; i++) {
         if (p[i] > ' ') {
             p[n++] = p[i];
         } else if (n == 0 || p[n - 1] != ' ') {
@@ -221,10 +227,8 @@ static enum err subject_fold(struct slice value, struct buf *out)
 {
     SCOPED_BUF(text, SUBJECT_BYTES_MAX * SUBJECT_GROWTH_MAX);
     TRY(msg_header_decode(value, &text));
-    if (text.len == 0) {
-        return OK;
-    }
-    return msg_casemap(msg_subject_base(collapse(&text)), out);
+    bool reply;
+    return msg_casemap(msg_subject_base(msg_subject_collapse(&text), &reply), out);
 }
 
 enum err msg_subject_hash(struct slice value, uint64_t *out_hash)

@@ -43,6 +43,7 @@
 #define LEVEL_SESSION_CHANGES 9  /* nodes know SESSION_CHANGES */
 #define LEVEL_PURGE_IDLE 9       /* one OpPurge drops the old records of many idle accounts */
 #define LEVEL_NAME_FORMS 9       /* a mailbox's name is also looked up in its other normal forms */
+#define LEVEL_SORT 9             /* nodes know SORT_KEYS */
 #define LEVEL_GROWTH 9           /* shards are added and split; a row for each shard counts its accounts */
 #define LEVEL_RESTORE 9          /* a backup is restored into a running cluster */
 #define LEVEL_BACKUP_TIME 9      /* the directory keeps the time of the last scheduled backup */

@@ -16,6 +16,7 @@
 #include "proto/schema/script.pb-c.h"
 #include "proto/schema/session.pb-c.h"
 #include "proto/schema/setting.pb-c.h"
+#include "proto/schema/sort.pb-c.h"
 #include "proto/schema/tls_report.pb-c.h"
 
 /* The last column of METHOD_WRITE_LIST. */

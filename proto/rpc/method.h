@@ -110,6 +110,7 @@
     X(FETCH, fetch, 163, ReadFetch, ReadFetchResult)                                                                   \
     X(BODY, body, 164, ReadBody, ReadBodyResult)                                                                       \
     X(SEARCH, search, 165, ReadSearch, ReadSearchResult)                                                               \
+    X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult)                                                     \
     X(KEPT, kept, 170, ReadKept, ReadKeptResult)                                                                       \
     X(POP3_LOCK, pop3_lock, 176, ReadPop3Lock, ReadPop3LockResult)                                                     \
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
@@ -160,6 +161,7 @@
     X(FETCH)                                                                                                           \
     X(BODY)                                                                                                            \
     X(SEARCH)                                                                                                          \
+    X(SORT_KEYS)                                                                                                       \
     X(POP3_LOCK)                                                                                                       \
     X(WATCH)                                                                                                           \
     X(MARKS)                                                                                                           \

@@ -66,6 +66,12 @@ struct reader_thread {
     struct buf attach;
 };
 
+/* Reads of many messages, which take turns by account and leave a reader to the others. */
+static bool is_search(const struct rpc_request *r)
+{
+    return r->head.method == METHOD_SEARCH || r->head.method == METHOD_SORT_KEYS;
+}
+
 /* The methods that use the full-text index borrow it. */
 static enum err method_run(struct reader_thread *rd, const struct rpc_request *r, struct read_context *rc)
 {
@@ -246,7 +252,7 @@ static void reader_run(void *owner, void *memory, void *work)
     struct reader_thread *rd = memory;
     struct rpc_request *r = work;
     struct account_id searcher = r->head.account; /* the request goes with its answer */
-    bool search = r->head.method == METHOD_SEARCH;
+    bool search = is_search(r);
     metric_add(&metric_queue, -1);
     reader_handle(rd, r);
     arena_reset(&rd->arena);
@@ -353,7 +359,7 @@ static enum err readers_add(struct readers *p, struct rpc_request *r)
     if (p->n_queued >= QUEUE_MAX) {
         return ERR_OVERLOAD;
     }
-    if (r->head.method == METHOD_SEARCH) {
+    if (is_search(r)) {
         TRY(searches_add(&p->searches, r));
     } else {
         reads_push(p, r);

@@ -12,7 +12,8 @@ namespace
 std::string base(const std::string &s)
 {
     std::vector<char> copy(s.begin(), s.end());
-    return to_string(msg_subject_base(slice_make(copy.data(), copy.size())));
+    bool reply;
+    return to_string(msg_subject_base(slice_make(copy.data(), copy.size()), &reply));
 }
 
 uint64_t subject(const std::string &value)

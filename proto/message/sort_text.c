@@ -1,0 +1,272 @@
+#include "proto/message/sort_text.h"
+
+#include "proto/base/hash.h"
+#include "proto/base/minmax.h"
+#include "proto/message/message.h"
+#include "proto/message/thread.h"
+#include "proto/message/utf8.h"
+
+/* Decoding and casemapping can make many bytes of one. */
+#define SCRATCH_BYTES_MAX ((size_t)64 * MSG_SORT_VALUE_BYTES_MAX)
+#define ID_BYTES_MAX 1000
+
+void msg_sort_scratch_init(struct msg_sort_scratch *s)
+{
+    buf_init(&s->decoded, SCRATCH_BYTES_MAX);
+    buf_init(&s->mapped, SCRATCH_BYTES_MAX);
+}
+
+void msg_sort_scratch_fini(struct msg_sort_scratch *s)
+{
+    buf_fini(&s->decoded);
+    buf_fini(&s->mapped);
+}
+
+/* --- texts --- */
+
+/* Leaves a header value in s->mapped, decoded and casemapped. */
+static enum err map_value(struct msg_sort_scratch *s, struct slice value)
+{
+    buf_reset(&s->mapped);
+    if (value.n == 0) {
+        return OK;
+    }
+    if (utf8_is_ascii(value) && slice_find(value, '?') == value.n) {
+        return msg_casemap(value, &s->mapped);
+    }
+    buf_reset(&s->decoded);
+    TRY(msg_header_decode(value, &s->decoded));
+    return msg_casemap(buf_slice(&s->decoded), &s->mapped);
+}
+
+/* Casemapping comes first, so that a no-break space is a space and a full-width colon ends a "Re". */
+enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice value, struct slice *out, bool *out_reply)
+{
+    TRY(map_value(s, slice_sub(value, 0, MSG_SORT_VALUE_BYTES_MAX)));
+    *out = msg_subject_base(msg_subject_collapse(&s->mapped), out_reply);
+    return OK;
+}
+
+/* --- ENVELOPE, as text_out.c writes it --- */
+
+static bool lex_take(struct msg_lex *l, char c)
+{
+    if (l->p == l->end || *l->p != (uint8_t)c) {
+        return false;
+    }
+    l->p++;
+    return true;
+}
+
+/* Behind the opening quote. The text keeps its backslashes. */
+static struct slice read_quoted(struct msg_lex *l)
+{
+    const uint8_t *from = l->p;
+    const uint8_t *p = from;
+    while (p < l->end && *p != '"') {
+        p += *p == '\\' && p + 1 < l->end ? 2 : 1;
+    }
+    l->p = p;
+    (void)lex_take(l, '"');
+    return slice_make(from, (size_t)(p - from));
+}
+
+/* Behind the "{". */
+static struct slice read_literal(struct msg_lex *l)
+{
+    size_t n = 0;
+    for (; l->p < l->end && *l->p >= '0' && *l->p <= '9'; l->p++) {
+        n = n * 10 + (size_t)(*l->p - '0');
+    }
+    l->p += size_min(sizeof("}\r\n") - 1, (size_t)(l->end - l->p));
+    struct slice text = slice_make(l->p, size_min(n, (size_t)(l->end - l->p)));
+    l->p += text.n;
+    return text;
+}
+
+/* Passes a string, a list or NIL, and the space behind it. */
+static void skip_item(struct msg_lex *l)
+{
+    int depth = 0;
+    while (l->p < l->end) {
+        uint8_t c = *l->p++;
+        if (c == '"') {
+            (void)read_quoted(l);
+        } else if (c == '{') {
+            (void)read_literal(l);
+        } else if (c == ' ' && depth == 0) {
+            return;
+        } else {
+            depth += (c == '(') - (c == ')');
+        }
+    }
+}
+
+static struct msg_lex envelope_at(struct slice envelope, enum msg_envelope_item item)
+{
+    struct msg_lex l = msg_lex_make(envelope);
+    (void)lex_take(&l, '(');
+    for (int i = 0; i < (int)item; i++) {
+        skip_item(&l);
+    }
+    return l;
+}
+
+/* Adds the text of an nstring to out, and passes the space behind it. False for NIL. */
+static bool read_nstring(struct msg_lex *l, struct msg_text *out)
+{
+    bool quoted = lex_take(l, '"');
+    if (!quoted && !lex_take(l, '{')) {
+        skip_item(l);
+        return false;
+    }
+    struct slice text = quoted ? read_quoted(l) : read_literal(l);
+    size_t n = out->n;
+    for (size_t i = 0; i < text.n && n < out->cap; i++) {
+        if (quoted && text.p[i] == '\\' && i + 1 < text.n) {
+            i++;
+        }
+        out->b[n++] = text.p[i];
+    }
+    out->n = n;
+    (void)lex_take(l, ' ');
+    return true;
+}
+
+enum err msg_sort_envelope_subject(struct msg_sort_scratch *s, struct slice envelope, struct slice *out)
+{
+    uint8_t bytes[MSG_SORT_VALUE_BYTES_MAX];
+    struct msg_text subject = {.b = bytes, .cap = sizeof(bytes)};
+    struct msg_lex l = envelope_at(envelope, MSG_ENVELOPE_SUBJECT);
+    bool reply;
+    (void)read_nstring(&l, &subject);
+    return msg_sort_subject(s, msg_text_slice(&subject), out, &reply);
+}
+
+/* address = "(" addr-name SP addr-adl SP addr-mailbox SP addr-host ")". The result is at the name of the first one, or
+ * empty. */
+static struct msg_lex first_address(struct slice envelope, enum msg_envelope_item item)
+{
+    struct msg_lex l = envelope_at(envelope, item);
+    for (int i = 0; i < 2; i++) {
+        if (!lex_take(&l, '(')) {
+            l.p = l.end;
+        }
+    }
+    return l;
+}
+
+static struct slice mapped_text(const struct msg_sort_scratch *s)
+{
+    struct slice text = buf_slice(&s->mapped);
+    return slice_sub(text, 0, slice_find(text, '\0'));
+}
+
+static enum err map_address(struct msg_sort_scratch *s, const struct msg_text *address, struct slice *out)
+{
+    buf_reset(&s->mapped);
+    TRY(msg_casemap(msg_text_slice(address), &s->mapped));
+    *out = mapped_text(s);
+    return OK;
+}
+
+enum err msg_sort_mailbox(struct msg_sort_scratch *s, struct slice envelope, enum msg_envelope_item item,
+                          struct slice *out)
+{
+    uint8_t bytes[MSG_SORT_VALUE_BYTES_MAX];
+    struct msg_text text = {.b = bytes, .cap = sizeof(bytes)};
+    struct msg_lex l = first_address(envelope, item);
+    skip_item(&l);
+    skip_item(&l);
+    (void)read_nstring(&l, &text);
+    return map_address(s, &text, out);
+}
+
+enum err msg_sort_display(struct msg_sort_scratch *s, struct slice envelope, enum msg_envelope_item item,
+                          struct slice *out)
+{
+    uint8_t bytes[MSG_SORT_VALUE_BYTES_MAX];
+    struct msg_text text = {.b = bytes, .cap = sizeof(bytes)};
+    struct msg_lex l = first_address(envelope, item);
+    (void)read_nstring(&l, &text);
+    TRY(map_value(s, msg_text_slice(&text)));
+    if (s->mapped.len > 0) {
+        *out = mapped_text(s);
+        return OK;
+    }
+    msg_text_clear(&text);
+    skip_item(&l);
+    (void)read_nstring(&l, &text);
+    size_t mailbox_bytes = text.n;
+    msg_text_add(&text, '@');
+    if (!read_nstring(&l, &text)) {
+        text.n = mailbox_bytes; /* a group has no host */
+    }
+    return map_address(s, &text, out);
+}
+
+/* --- message ids --- */
+
+static bool id_is_plain(struct slice id)
+{
+    bool special = false;
+    for (size_t i = 0; i < id.n; i++) {
+        special |= id.p[i] <= '('; /* white space, quotes and comments begin with these */
+    }
+    return !special;
+}
+
+static struct slice id_normalize(struct slice id, struct msg_text *out)
+{
+    struct msg_lex l = msg_lex_make(id);
+    for (msg_lex_skip_cfws(&l); l.p < l.end; msg_lex_skip_cfws(&l)) {
+        if (*l.p == '"') {
+            msg_lex_quoted(&l, out);
+        } else {
+            msg_text_add(out, *l.p++);
+        }
+    }
+    return msg_text_slice(out);
+}
+
+uint64_t msg_sort_id_next(struct slice *io_value)
+{
+    uint8_t bytes[ID_BYTES_MAX];
+    while (io_value->n > 0) {
+        struct msg_text normal = {.b = bytes, .cap = sizeof(bytes)};
+        struct slice rest = slice_sub(*io_value, slice_find(*io_value, '<') + 1, io_value->n);
+        size_t end = slice_find(rest, '>');
+        struct slice id = slice_sub(rest, 0, end);
+        *io_value = slice_sub(rest, end + 1, rest.n);
+        if (!id_is_plain(id)) {
+            id = id_normalize(id, &normal);
+        }
+        if (end < rest.n && slice_find(id, '@') < id.n) {
+            return u64_max(hash_stable(id.p, id.n), 1);
+        }
+    }
+    return 0;
+}
+
+/* Keeps the first id and the `last` last ones. */
+static size_t drop_middle(uint64_t *ids, size_t n, size_t last)
+{
+    memmove(ids + 1, ids + n - last, last * sizeof(*ids));
+    return 1 + last;
+}
+
+size_t msg_sort_references(struct slice references, struct slice in_reply_to, uint64_t out[MSG_SORT_REFERENCES_MAX])
+{
+    size_t n = 0;
+    for (uint64_t id = msg_sort_id_next(&references); id != 0; id = msg_sort_id_next(&references)) {
+        if (n == MSG_SORT_REFERENCES_MAX) {
+            n = drop_middle(out, n, MSG_SORT_REFERENCES_MAX / 2);
+        }
+        out[n++] = id;
+    }
+    if (n > 0) {
+        return n;
+    }
+    out[0] = msg_sort_id_next(&in_reply_to);
+    return out[0] != 0;
+}
