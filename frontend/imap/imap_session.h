@@ -25,6 +25,8 @@ extern "C" {
 
 #define IMAP_ARENA_BYTES_MAX ((size_t)8 * 1024 * 1024)
 
+struct imap_notify;
+
 struct imap_session {
     struct conn *conn;
     const struct imap_server_config *cfg;
@@ -39,6 +41,7 @@ struct imap_session {
     struct imap_view *view;      /* in state selected */
     struct backend_watch *watch; /* of the selected mailbox's account */
     uint64_t watch_seen;         /* the account's changes up to this MODSEQ are in the view, or elsewhere */
+    struct imap_notify *notify;  /* from the first NOTIFY on */
     struct mailbox_id target;    /* where messages were last put, for imap_junk.c; 0: nowhere */
     uint32_t target_special_use;
     /* Takes the next line in place of a command: DONE, SASL responses. The slice is the line without its end. */

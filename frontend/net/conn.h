@@ -87,6 +87,10 @@ MUST_CHECK enum err conn_write(struct conn *c, const void *p, size_t n);
 MUST_CHECK enum err conn_write_slice(struct conn *c, struct slice s);
 MUST_CHECK enum err conn_write_str(struct conn *c, const char *z);
 MUST_CHECK __attribute__((format(printf, 2, 3))) enum err conn_printf(struct conn *c, const char *fmt, ...);
+/* Queued bytes that the kernel has not taken yet. */
+size_t conn_unsent(const struct conn *c);
+/* The client has taken no output for half of the time after which it is evicted. */
+bool conn_stalled(const struct conn *c);
 
 /* --- TLS --- */
 bool conn_is_tls(const struct conn *c);

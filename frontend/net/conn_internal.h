@@ -150,8 +150,6 @@ void conn_in_refill(struct conn *c);
 void conn_in_pace(struct conn *c);
 
 /* conn_out.c */
-/* Bytes queued and not yet handed to the kernel. */
-size_t conn_unsent(const struct conn *c);
 /* Starts sending if nothing is under way. */
 void conn_out_push(struct conn *c);
 void conn_out_sent(struct conn *c, int n);

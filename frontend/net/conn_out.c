@@ -29,6 +29,11 @@ size_t conn_unsent(const struct conn *c)
     return c->out.len + c->wire.len + pending_ciphertext(c);
 }
 
+bool conn_stalled(const struct conn *c)
+{
+    return c->sending && c->loop->now_ms - c->progress_ms >= c->env->write_stall_ms / 2;
+}
+
 /* --- sending --- */
 
 static void send_wire(struct conn *c)

@@ -37,6 +37,8 @@ enum plant {
     PLANT_PENDING_UNASKED,    /* a pending delivery is activated though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,     /* a copy that another shard has refused goes without a notice */
     PLANT_OWNER_UNTOLD,       /* a failure that the sender cannot hear of is told to nobody */
+    PLANT_VANISHED_LATE,      /* the expunge that directly follows a client's MODSEQ is not reported */
+    PLANT_PASS_END,           /* a pass over an account's mailboxes counts from its last page, not from its first */
     PLANT_JOIN_SILENCE,       /* a node that does not answer counts as one without a cluster */
     PLANT_JOIN_UNNAMED,       /* the answer of another node counts for the one that was asked */
     PLANT_JOIN_ONE_SURVEY,    /* a cluster is founded after a single survey */

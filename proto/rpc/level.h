@@ -52,6 +52,7 @@
 #define LEVEL_LOCATION 9         /* nodes report their zone and host */
 #define LEVEL_APPEND 9           /* OpAppend stores several messages at once, or replaces one */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */
+#define LEVEL_NOTIFY 9           /* an account keeps a log of what happens to its folders */
 #define LEVEL_NOTICES 9      /* mail that is given up is reported to its sender, or to the account that it was for */
 #define LEVEL_PUBLIC 9       /* the directory keeps the public host name, ports and SPF terms */
 #define LEVEL_SRS_SENDERS 9  /* the directory keeps senders that do not fit into an SRS address */

@@ -114,6 +114,8 @@
     X(KEPT, kept, 170, ReadKept, ReadKeptResult)                                                                       \
     X(POP3_LOCK, pop3_lock, 176, ReadPop3Lock, ReadPop3LockResult)                                                     \
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
+    X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \
+    X(SUBSCRIBED, subscribed, 179, ReadSubscribed, ReadSubscribedResult)                                               \
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult)                                                       \
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult)                                         \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \
@@ -164,6 +166,8 @@
     X(SORT_KEYS)                                                                                                       \
     X(POP3_LOCK)                                                                                                       \
     X(WATCH)                                                                                                           \
+    X(FOLDER_CHANGES)                                                                                                  \
+    X(SUBSCRIBED)                                                                                                      \
     X(MARKS)                                                                                                           \
     X(SESSIONS)                                                                                                        \
     X(SESSION_CHANGES)                                                                                                 \

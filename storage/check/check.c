@@ -43,6 +43,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_ROW:
     case ACCOUNT_SECRET:
     case ACCOUNT_DEDUPE:
+    case ACCOUNT_FOLDER_LOG:
     case ACCOUNT_DUP_RECORDS:
     case ACCOUNT_DUP_RECORD_TIMES:
     case ACCOUNT_MAILBOXES:

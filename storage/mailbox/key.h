@@ -54,6 +54,7 @@ enum account_table {
     ACCOUNT_QUEUED_BYTES = 'B',
     ACCOUNT_SECRET = 'C',
     ACCOUNT_DEDUPE = 'D',           /* bucket(4) request id(16) piece(2) */
+    ACCOUNT_FOLDER_LOG = 'E',       /* one row, and modseq(8) ordinal(4) piece(2) */
     ACCOUNT_SCHEDULED = 'F',        /* one row */
     ACCOUNT_HOLD = 'H',             /* one row */
     ACCOUNT_INDEX_OFF = 'I',        /* one row */

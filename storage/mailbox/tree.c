@@ -101,6 +101,12 @@ static enum err node_up(const struct store *s, struct account_id a, uint32_t nod
     return OK;
 }
 
+enum err tree_parent(const struct store *s, struct account_id a, uint32_t node, uint32_t *out)
+{
+    struct slice name;
+    return node_up(s, a, node, out, &name);
+}
+
 enum err tree_path(const struct store *s, struct account_id a, uint32_t node, struct buf *out)
 {
     struct slice part[NAME_DEPTH_MAX];

@@ -29,6 +29,8 @@ MUST_CHECK enum err tree_descend(const struct store *s, struct account_id a, con
 MUST_CHECK enum err tree_find(const struct store *s, struct account_id a, const struct name_path *path,
                               struct tree_entry *out, uint32_t *out_parent);
 MUST_CHECK enum err tree_has_children(const struct store *s, struct account_id a, uint32_t node, bool *out);
+/* 0 for a folder at the top. ERR_CORRUPT when there is no such node. */
+MUST_CHECK enum err tree_parent(const struct store *s, struct account_id a, uint32_t node, uint32_t *out);
 /* Appends the full name of a node. ERR_CORRUPT when the way up does not end. */
 MUST_CHECK enum err tree_path(const struct store *s, struct account_id a, uint32_t node, struct buf *out);
 /* Is `node` `under`, or below it? */
