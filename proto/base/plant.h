@@ -37,6 +37,10 @@ enum plant {
     PLANT_PENDING_UNASKED,    /* a pending delivery is activated though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,     /* a copy that another shard has refused goes without a notice */
     PLANT_OWNER_UNTOLD,       /* a failure that the sender cannot hear of is told to nobody */
+    PLANT_CROSS_UNCLAIMED,    /* a MOVE takes messages that a cross copy is moving */
+    PLANT_CROSS_NO_RECEIPT,   /* a target forgets a cross copy as soon as it has committed it */
+    PLANT_CROSS_HEEDLESS,     /* a source expunges what the target has refused */
+    PLANT_CROSS_RIGHTS_ONCE,  /* a target checks the rights only when it makes the receipt */
     PLANT_VANISHED_LATE,      /* the expunge that directly follows a client's MODSEQ is not reported */
     PLANT_PASS_END,           /* a pass over an account's mailboxes counts from its last page, not from its first */
     PLANT_JOIN_SILENCE,       /* a node that does not answer counts as one without a cluster */

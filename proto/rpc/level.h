@@ -55,6 +55,7 @@
 #define LEVEL_NOTIFY 9           /* an account keeps a log of what happens to its folders */
 #define LEVEL_NOTICES 9      /* mail that is given up is reported to its sender, or to the account that it was for */
 #define LEVEL_PUBLIC 9       /* the directory keeps the public host name, ports and SPF terms */
+#define LEVEL_CROSS_COPY 9   /* COPY and MOVE between accounts; scripts file into shares */
 #define LEVEL_SRS_SENDERS 9  /* the directory keeps senders that do not fit into an SRS address */
 #define LEVEL_MANY_NODES 9   /* more than 16 nodes, and nodes without a replica of the directory */
 #define LEVEL_LOCAL_RELAYS 9 /* nodes know ReadQueueTake.local_only */

@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include "proto/schema/abuse.pb-c.h"
+#include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"

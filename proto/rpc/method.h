@@ -55,6 +55,11 @@
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
+    X(CROSS_COPY_OPEN, cross_copy_open, 72, OpCrossCopyOpen, NONE)                                                     \
+    X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end))                                      \
+    X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end))                                      \
+    X(CROSS_COPY_START, cross_copy_start, 75, OpCrossCopyStart, NONE)                                                  \
+    X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end))                             \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
     X(MOVE_START, move_start, 96, OpMoveStart, NONE)                                                                   \
@@ -112,6 +117,7 @@
     X(SEARCH, search, 165, ReadSearch, ReadSearchResult)                                                               \
     X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult)                                                     \
     X(KEPT, kept, 170, ReadKept, ReadKeptResult)                                                                       \
+    X(CROSS_COPY, cross_copy, 171, ReadCrossCopy, ReadCrossCopyResult)                                                 \
     X(POP3_LOCK, pop3_lock, 176, ReadPop3Lock, ReadPop3LockResult)                                                     \
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
     X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \
@@ -149,6 +155,10 @@
     X(EXPUNGE)                                                                                                         \
     X(COPY)                                                                                                            \
     X(MOVE)                                                                                                            \
+    X(CROSS_COPY_OPEN)                                                                                                 \
+    X(CROSS_COPY_START)                                                                                                \
+    X(CROSS_COPY_END)                                                                                                  \
+    X(CROSS_COPY)                                                                                                      \
     X(STAGE_BEGIN)                                                                                                     \
     X(STAGE_CHUNK)                                                                                                     \
     X(STAGE_ABORT)                                                                                                     \

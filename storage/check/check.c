@@ -12,6 +12,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_ACCOUNTS:
     case SHARD_BODY_REFS:
     case SHARD_COPIES:
+    case SHARD_CROSS_COPIES:
     case SHARD_DIRECTORY:
     case SHARD_ABUSE:
     case SHARD_HANDOFFS:
@@ -54,6 +55,9 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_SCRIPT_DATA:
     case ACCOUNT_SCRIPT_ON:
     case ACCOUNT_EMAILS:
+    case ACCOUNT_CROSS_COPIES:
+    case ACCOUNT_RECEIPTS:
+    case ACCOUNT_RECEIPT_EMAILS:
     case ACCOUNT_KEYWORDS:
     case ACCOUNT_MESSAGES:
     case ACCOUNT_ANNOTATIONS:

@@ -46,6 +46,7 @@ enum shard_table {
     SHARD_STAGED = 's',        /* index(8) */
     SHARD_STAGED_MAIL = 'S',   /* index(8) piece(2) */
     SHARD_TRACES = 't',        /* storage/queue/trace.h */
+    SHARD_CROSS_COPIES = 'x',  /* account(8): the account has rows in ACCOUNT_CROSS_COPIES */
 };
 
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */
@@ -70,6 +71,9 @@ enum account_table {
     ACCOUNT_DUP_RECORDS = 'X',      /* [key(16)] */
     ACCOUNT_DUP_RECORD_TIMES = 'Y', /* ms(8) key(16) */
     ACCOUNT_EMAILS = 'e',           /* email(8) [piece(1)] */
+    ACCOUNT_CROSS_COPIES = 'f',     /* id(16) piece(2) */
+    ACCOUNT_RECEIPTS = 'i',         /* id(16) piece(2) */
+    ACCOUNT_RECEIPT_EMAILS = 'j',   /* id(16) uid(4) */
     ACCOUNT_KEYWORDS = 'k',         /* mailbox(4) keyword(2) */
     ACCOUNT_MESSAGES = 'm',         /* mailbox(4) uid(4) */
     ACCOUNT_ANNOTATIONS = 'n',      /* one row, and node(4) name 0 piece(2) */
