@@ -212,20 +212,31 @@ static enum err stage_chunk(struct upload *u, struct commit_shard *h)
     return OK;
 }
 
-static void stage_abort(const struct upload *u, struct commit_shard *h)
+static enum err abort_call(struct backend *b, const struct commit_shard *h)
 {
-    if (h->staged_index == 0) {
-        return;
-    }
     Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
     struct backend_request req = commit_shard_request(h, METHOD_STAGE_ABORT, &op.base);
     SCOPED_ARENA(arena, ARENA_BYTES);
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
     op.staged_index = h->staged_index;
-    /* If it fails, storage purges the reservation when it expires. */
-    (void)!backend_call(u->backend, &req, &arena, &reply);
-    h->staged_index = 0;
+    return backend_call(b, &req, &arena, &reply);
+}
+
+static void stage_abort(const struct upload *u, struct commit_shard *h)
+{
+    if (h->staged_index != 0) {
+        (void)!abort_call(u->backend, h); /* if it fails, storage purges the reservation when it expires */
+        h->staged_index = 0;
+    }
+}
+
+void upload_abort_staged(struct backend *b, const struct upload_commit_shard *at, const uint64_t *staged, size_t n)
+{
+    enum err e = OK;
+    for (size_t i = 0; i < n && e == OK; i++) {
+        e = abort_call(b, &(struct commit_shard){.at = *at, .staged_index = staged[i]});
+    }
 }
 
 /* --- all commit shards --- */

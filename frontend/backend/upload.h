@@ -60,6 +60,8 @@ MUST_CHECK enum err upload_commit(struct upload *u, uint32_t commit_shard, const
                                   struct arena *arena, struct backend_reply *out);
 /* Also aborts what was staged and not committed. Takes NULL. */
 void upload_free(struct upload *u);
+/* Drops messages that were committed with OpAppend.stage. It stops at the first error: the others expire. */
+void upload_abort_staged(struct backend *b, const struct upload_commit_shard *at, const uint64_t *staged, size_t n);
 
 #ifdef __cplusplus
 }

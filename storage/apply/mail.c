@@ -1,3 +1,4 @@
+#include "proto/base/scope.h"
 #include "proto/pack/blob.h"
 #include "storage/apply/op.h"
 #include "storage/apply/staging.h"
@@ -19,6 +20,17 @@ static enum err check_attachment(struct op_context *ox, uint32_t size, struct op
     return OK;
 }
 
+/* The body of a staged message goes with that message only. */
+static enum err check_no_message(const struct op_context *ox, uint64_t index)
+{
+    SCOPED_BUF(request, SIZE_MAX / 2);
+    enum err e = stage_mail_get(&ox->store, index, &request);
+    if (e == OK) {
+        return ERR_INVAL;
+    }
+    return store_optional(e);
+}
+
 static enum err check_staged(struct op_context *ox, const Pb__BodySource *source, const uint64_t *accounts, size_t n,
                              struct op_body *out)
 {
@@ -34,6 +46,7 @@ static enum err check_staged(struct op_context *ox, const Pb__BodySource *source
     if (source->size == 0 || source->size != row.staged || ox->body_bytes != 0 || out->ref.blob) {
         return ERR_INVAL;
     }
+    TRY(check_no_message(ox, source->staged_index));
     out->ref.index = source->staged_index;
     out->staged_index = source->staged_index;
     out->staged = row;
@@ -72,6 +85,24 @@ static enum err check_body(struct op_context *ox, const Pb__BodySource *source, 
     return check_staged(ox, source, accounts, n, out);
 }
 
+static struct op_mail mail_of(struct op_mail_request req)
+{
+    return (struct op_mail){.body.ref = {.blob = (req.packed & PACKED_BODY) != 0, .bytes = req.body->size},
+                            .packed = (uint16_t)req.packed,
+                            .record = pb_slice(req.record)};
+}
+
+static enum err check_fields(struct op_mail_request req, struct op_mail *out)
+{
+    if (out->record.n > RECORD_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    if ((req.packed & PACKED_RECORD) != 0) {
+        return check_threading(pb_slice(req.threading), out);
+    }
+    return check_record(out->record, req.body->size, out);
+}
+
 enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const uint64_t *accounts, size_t n_accounts,
                        struct op_mail *out)
 {
@@ -81,17 +112,21 @@ enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const 
     if (req.body == NULL || (req.packed & ~PACKED_ALL) != 0) {
         return ERR_INVAL;
     }
-    *out = (struct op_mail){.body.ref = {.blob = (req.packed & PACKED_BODY) != 0, .bytes = req.body->size},
-                            .packed = (uint16_t)req.packed,
-                            .record = pb_slice(req.record)};
+    *out = mail_of(req);
     TRY(check_body(ox, req.body, accounts, n_accounts, &out->body));
-    if (out->record.n > RECORD_BYTES_MAX) {
-        return ERR_LIMIT;
+    return check_fields(req, out);
+}
+
+enum err op_mail_staged(struct op_mail_request req, uint64_t index, const struct stage_row *row, struct op_mail *out)
+{
+    if (req.body == NULL) {
+        return ERR_CORRUPT;
     }
-    if ((req.packed & PACKED_RECORD) != 0) {
-        return check_threading(pb_slice(req.threading), out);
-    }
-    return check_record(out->record, req.body->size, out);
+    *out = mail_of(req);
+    out->body.ref.index = index;
+    out->body.staged_index = index;
+    out->body.staged = *row;
+    return check_fields(req, out);
 }
 
 enum err op_body_use(struct op_context *ox, struct op_body *b)

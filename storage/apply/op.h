@@ -220,6 +220,9 @@ struct op_mail_request {
  * record), ERR_NOTFOUND (no such reservation of one of the accounts), ERR_LIMIT. */
 MUST_CHECK enum err op_mail_check(struct op_context *ox, struct op_mail_request req, const uint64_t *accounts,
                                   size_t n_accounts, struct op_mail *out);
+/* The mail of a staged message (staging.h), whose request has passed that check before. */
+MUST_CHECK enum err op_mail_staged(struct op_mail_request req, uint64_t index, const struct stage_row *row,
+                                   struct op_mail *out);
 /* Stores the mail as the email of this number, with a reference to the body. row: the ids and the threads. */
 MUST_CHECK enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
                                 struct email_row row);

@@ -34,6 +34,14 @@ enum err quota_check(const struct op_account *a, uint64_t messages, uint64_t byt
     return OK;
 }
 
+enum err quota_check_replace(const struct op_account *a, uint64_t old_bytes, uint64_t new_bytes)
+{
+    if (new_bytes > old_bytes && !fits(a->row.used_bytes, new_bytes - old_bytes, a->row.quota_bytes)) {
+        return ERR_QUOTA;
+    }
+    return OK;
+}
+
 enum err quota_check_delivery(const struct op_context *ox, const struct op_account *a, uint64_t messages,
                               uint64_t bytes)
 {

@@ -20,6 +20,8 @@ static inline bool quota_is_full(const struct account_row *row)
 
 /* All of it has to fit. */
 MUST_CHECK enum err quota_check(const struct op_account *a, uint64_t messages, uint64_t bytes);
+/* One message takes the place of another: only what it is larger by has to fit. */
+MUST_CHECK enum err quota_check_replace(const struct op_account *a, uint64_t old_bytes, uint64_t new_bytes);
 /* A delivery is taken unless the mailbox is full already. */
 MUST_CHECK enum err quota_check_delivery(const struct op_context *ox, const struct op_account *a, uint64_t messages,
                                          uint64_t bytes);

@@ -9,6 +9,12 @@ static void stage_key(struct key *k, const struct store *s, uint64_t index)
     key_u64(k, index);
 }
 
+static void stage_mail_key(struct key *k, const struct store *s, uint64_t index)
+{
+    key_shard(k, s, SHARD_STAGED_MAIL);
+    key_u64(k, index);
+}
+
 enum err stage_get(const struct store *s, uint64_t index, struct stage_row *out)
 {
     struct key k;
@@ -34,6 +40,20 @@ static enum err stage_payers(struct op_context *ox, uint64_t account, struct op_
 static size_t payer_count(struct op_account *const payer[2])
 {
     return payer[0] == payer[1] ? 1 : 2;
+}
+
+enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t size)
+{
+    const struct stage_row row = {.account = account, .entry_ms = ox->head.entry_ms, .size = size};
+    struct op_account *payer[2];
+    TRY(stage_payers(ox, account, payer));
+    TRY(stage_put(&ox->store, ox->pos.index, &row));
+    for (size_t i = 0; i < payer_count(payer); i++) {
+        payer[i]->row.uploads++;
+        payer[i]->dirty = true;
+    }
+    ox->changed = true;
+    return OK;
 }
 
 static enum err has_room(const struct stage_row *row, struct op_account *const payer[2], uint32_t bytes)
@@ -96,6 +116,8 @@ enum err stage_release(struct op_context *ox, uint64_t index, const struct stage
     }
     stage_key(&k, &ox->store, index);
     TRY(store_del_must(&ox->store, &k));
+    stage_mail_key(&k, &ox->store, index);
+    TRY(store_del_long(&ox->store, &k));
     for (size_t i = 0; i < payer_count(payer); i++) {
         payer[i]->row.staged_bytes -= row->staged;
         payer[i]->row.uploads--;
@@ -109,4 +131,35 @@ enum err stage_kill(struct op_context *ox, uint64_t index, const struct stage_ro
 {
     TRY(stage_release(ox, index, row));
     return repl_body_kill(ox->store.t, ox->store.prefix, index, 0, ox->head.entry_ms);
+}
+
+enum err stage_mail_room(struct op_context *ox, uint64_t account, uint32_t bytes)
+{
+    struct op_account *payer[2];
+    TRY(stage_payers(ox, account, payer));
+    const struct account_row *own = &payer[0]->row;
+    const struct account_row *shard = &payer[1]->row;
+    if (own->uploads >= STAGE_ACCOUNT_UPLOADS_MAX / 2 || own->staged_bytes + bytes > STAGE_ACCOUNT_BYTES_MAX / 2 ||
+        shard->uploads >= STAGE_SHARD_UPLOADS_MAX / 2 || shard->staged_bytes + bytes > STAGE_SHARD_BYTES_MAX / 2) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+enum err stage_mail_put(const struct store *s, uint64_t index, struct slice request)
+{
+    struct stage_row row;
+    struct key k;
+    TRY(store_required(stage_get(s, index, &row)));
+    row.size = row.staged;
+    TRY(stage_put(s, index, &row));
+    stage_mail_key(&k, s, index);
+    return store_put_long(s, &k, request);
+}
+
+enum err stage_mail_get(const struct store *s, uint64_t index, struct buf *out_request)
+{
+    struct key k;
+    stage_mail_key(&k, s, index);
+    return store_get_long(s, &k, out_request);
 }

@@ -3,7 +3,10 @@
  * consumes the reservation. Unused ones are killed by OpStageAbort, or by OpPurge an hour after they were made. What
  * chunks have brought is budgeted per account and per shard; reserving costs nothing (a client that declares much and
  * sends little would keep out everybody else's mail), so reservations are counted as well. Offsets, sizes and budgets
- * count octets of the mail, also where a chunk is a blob. */
+ * count octets of the mail, also where a chunk is a blob.
+ *
+ * A staged message is a reservation with a whole body, and beside it the OpAppend that describes the message. A later
+ * OpAppend stores several of them at once. Its body may also be the attachment of the entry that has staged it. */
 #ifndef STORAGE_APPLY_STAGING_H
 #define STORAGE_APPLY_STAGING_H
 
@@ -37,6 +40,8 @@ static inline bool stage_expired(const struct stage_row *row, uint64_t entry_ms)
 {
     return entry_ms > row->entry_ms && entry_ms - row->entry_ms > STAGE_LIFETIME_MS;
 }
+/* Reserves this entry's index, for a body of up to `size` octets. Only in commit. */
+MUST_CHECK enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t size);
 /* For the leader, before it proposes a chunk: its order, size and budget. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err stage_check_chunk(struct op_context *ox, uint64_t account, uint64_t index, uint32_t offset,
                                       uint32_t chunk_bytes);
@@ -47,6 +52,14 @@ MUST_CHECK enum err stage_charge(struct op_context *ox, uint64_t index, uint32_t
 MUST_CHECK enum err stage_release(struct op_context *ox, uint64_t index, const struct stage_row *row);
 /* Ends it and kills the body. */
 MUST_CHECK enum err stage_kill(struct op_context *ox, uint64_t index, const struct stage_row *row);
+
+/* Whether the account may stage one more message, of which `bytes` are not charged yet. ERR_LIMIT. Messages get half of
+ * each budget: they are cheap for a client to pile up, and large mail must still arrive. */
+MUST_CHECK enum err stage_mail_room(struct op_context *ox, uint64_t account, uint32_t bytes);
+/* Makes a staged message of a reservation, which takes no further chunk then. request: a packed OpAppend. */
+MUST_CHECK enum err stage_mail_put(const struct store *s, uint64_t index, struct slice request);
+/* Appends that request. ERR_NOTFOUND: there is no such reservation, or it is no message. */
+MUST_CHECK enum err stage_mail_get(const struct store *s, uint64_t index, struct buf *out_request);
 
 #ifdef __cplusplus
 }

@@ -103,6 +103,33 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
     return OK;
 }
 
+/* It runs after staged_row, which has counted the reservation. */
+static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    ProtobufCMessage *m;
+    SCOPED_BUF(request, SIZE_MAX / 2);
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    (void)value;
+    struct counted *upload = rest.n == 10 ? counts_find(&r->uploads, get_be64(rest.p), 0) : NULL;
+    if (upload == NULL) {
+        check_problem_row(r, prefix, rest, "a staged message without its reservation");
+        return OK;
+    }
+    TRY(store_optional(stage_mail_get(&r->store, upload->a, &request)));
+    enum err e = pb_unpack(&pb__op_append__descriptor, buf_slice(&request), &arena, &m);
+    if (e == ERR_NOMEM) {
+        return e;
+    }
+    const Pb__OpAppend *op = e == OK ? (const Pb__OpAppend *)m : NULL;
+    if (op == NULL || op->body == NULL || op->body->size != upload->value) {
+        check_problem_row(r, prefix, rest, "a staged message that cannot be read, or has another size than its body");
+        return OK;
+    }
+    upload->blob = (op->packed & PACKED_BODY) != 0;
+    return OK;
+}
+
 static enum err copy_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_run *r = ctx;
@@ -328,9 +355,9 @@ enum err check_shard_rows(struct check_run *r)
         enum shard_table table;
         enum err (*row)(void *ctx, const struct key *prefix, struct slice rest, struct slice value);
     } walks[] = {
-        {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},        {SHARD_STAGED, staged_row},
-        {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check}, {SHARD_MOVES, move_row_check},
-        {SHARD_PURGE, purge_row},
+        {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},         {SHARD_STAGED, staged_row},
+        {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check},  {SHARD_MOVES, move_row_check},
+        {SHARD_PURGE, purge_row},      {SHARD_STAGED_MAIL, staged_mail_row},
     };
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {
         struct key prefix;

@@ -10,10 +10,10 @@ struct plan {
 };
 
 /* A delivery checks the quota of each recipient by itself. The account that the body is staged for is only one of them.
- */
+ * A REPLACE checks the difference. */
 static bool has_own_quota_check(const struct op_context *ox, const Pb__OpStageBegin *req)
 {
-    return req->away && ox->head.level >= LEVEL_COPIES_WAIT;
+    return (req->away && ox->head.level >= LEVEL_COPIES_WAIT) || (req->replaces && ox->head.level >= LEVEL_APPEND);
 }
 
 static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStageBegin *req, const struct plan *p)
@@ -68,17 +68,9 @@ static enum err stage_begin_prepare(struct op_context *ox, const void *request, 
 static enum err stage_begin_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpStageBegin *req = request;
-    struct plan *p = plan;
     Pb__OpStageBeginResult answer = PB__OP_STAGE_BEGIN_RESULT__INIT;
-    struct stage_row row = {.account = req->account, .entry_ms = ox->head.entry_ms, .size = req->size};
-    TRY(stage_put(&ox->store, ox->pos.index, &row));
-    p->account->row.uploads++;
-    p->account->dirty = true;
-    if (p->shard != p->account) {
-        p->shard->row.uploads++;
-        p->shard->dirty = true;
-    }
-    ox->changed = true;
+    (void)plan;
+    TRY(stage_reserve(ox, req->account, req->size));
     answer.staged_index = ox->pos.index;
     return pb_pack(&answer.base, result);
 }
@@ -87,6 +79,8 @@ STORAGE_OP(stage_begin) = {
     .method = METHOD_STAGE_BEGIN,
     .grows = true,
     .gate = OP_GATE_AWAY,
+    .level = LEVEL_APPEND,
+    .level_field = 5, /* replaces */
     .plan_bytes = sizeof(struct plan),
     .prepare = stage_begin_prepare,
     .commit = stage_begin_commit,

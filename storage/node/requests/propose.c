@@ -73,38 +73,8 @@ static enum err check_bytes(const struct proposer *p, const struct rpc_request *
     return storage_packed_check(r->head.method, r->meta, r->attach);
 }
 
-/* Whether what an operation expunges can be brought back (deploy/docs/adr/0007). Not above the disk watermark. */
-static bool keeps_expunged(const struct proposer *p, unsigned method)
-{
-    struct volume_stats v;
-    bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
-                    method == METHOD_ACCOUNT_REMOVE;
-    if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
-        return false;
-    }
-    volume_stats(p->node->volume, &v);
-    return !v.above_watermark;
-}
-
-static void entry_fill(const struct proposer *p, struct node_write *w, const struct entry_head *from, struct slice op)
-{
-    const struct node_common *n = p->node;
-    struct entry_head h = *from;
-    h.level = node_table_level(p->cluster->table);
-    h.entry_ms = clock_wall_ms(n->clock);
-    h.keep = keeps_expunged(p, h.method);
-    h.warnings = n->warnings;
-    rng_fill(n->rng, h.random, sizeof(h.random));
-    entry_head_encode(&h, w->data);
-    if (op.n > 0) {
-        memcpy(w->data + ENTRY_HEAD_BYTES, op.p, op.n);
-    }
-    w->p.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
-}
-
-/* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all OpDeliver and
- * OpSend have).
- */
+/* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all that
+ * the messages below have). */
 static bool has_field(struct slice message, uint64_t field)
 {
     struct reader r = reader_make(message);
@@ -122,11 +92,42 @@ static bool has_field(struct slice message, uint64_t field)
 }
 
 #define DELIVER_FIELD_HANDOFFS 5 /* proto/schema/op.proto */
+#define APPEND_FIELD_REPLACE_UID 15
 #define SEND_FIELD_SETTLES 12
 #define CLUSTER_FIELD_LEVEL 1
 #define RESTORE_FIELD_DATA 5
 #define RESULT_FIELD_HANDED_OFF 2
 #define RESULT_FIELD_PENDING_ID 5
+
+/* Whether what an operation expunges can be brought back (deploy/docs/adr/0007). Not above the disk watermark. */
+static bool keeps_expunged(const struct proposer *p, unsigned method, struct slice op)
+{
+    struct volume_stats v;
+    bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
+                    method == METHOD_ACCOUNT_REMOVE ||
+                    (method == METHOD_APPEND && has_field(op, APPEND_FIELD_REPLACE_UID));
+    if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
+        return false;
+    }
+    volume_stats(p->node->volume, &v);
+    return !v.above_watermark;
+}
+
+static void entry_fill(const struct proposer *p, struct node_write *w, const struct entry_head *from, struct slice op)
+{
+    const struct node_common *n = p->node;
+    struct entry_head h = *from;
+    h.level = node_table_level(p->cluster->table);
+    h.entry_ms = clock_wall_ms(n->clock);
+    h.keep = keeps_expunged(p, h.method, op);
+    h.warnings = n->warnings;
+    rng_fill(n->rng, h.random, sizeof(h.random));
+    entry_head_encode(&h, w->data);
+    if (op.n > 0) {
+        memcpy(w->data + ENTRY_HEAD_BYTES, op.p, op.n);
+    }
+    w->p.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
+}
 
 /* Their requests and results have the same numbers for what concerns handoffs. */
 static bool makes_handoffs(unsigned method)
