@@ -22,6 +22,7 @@
 #include "proto/rpc/method.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/rights.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -66,11 +67,14 @@ struct account_ref {
     struct shard_id shard;
     uint64_t version; /* of the credentials, when they were verified; 0: not said */
     char name[256];   /* canonical "alice@example.test" */
+    /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */
+    const struct account_ref *actor;
 };
 
 struct backend_request {
     struct shard_id shard;
     struct account_id account;
+    const struct account_ref *actor; /* as in an account_ref */
     enum method method;
     const ProtobufCMessage *message; /* the method's request; NULL = empty */
     struct slice attach;
@@ -105,6 +109,10 @@ void backend_reply_fini(struct backend_reply *r);
 MUST_CHECK enum err backend_account_call(struct backend *b, struct account_ref *a, enum method m,
                                          const ProtobufCMessage *message, struct slice attach, struct arena *arena,
                                          struct backend_reply *out);
+
+/* A guest as storage is told of it. The domain points into the reference. */
+MUST_CHECK enum err backend_actor(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                                  Pb__Actor *out);
 
 /* Shorthand for a background job that asks again in its next round anyway: `once`, for two seconds at most. The reply
  * lies in the arena; out may be NULL. */

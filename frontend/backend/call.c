@@ -10,6 +10,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/actor.h"
 
 #define RETRY_FIRST_MS UINT64_C(10)
 #define RETRY_MAX_MS 200
@@ -254,15 +255,36 @@ enum err backend_require(struct backend *b, enum feature feature, void *caller)
 
 static enum feature feature_of_request(const struct backend_request *req)
 {
-    return (enum feature)u32_max(req->needs, feature_of_method(req->method));
+    const enum feature of_actor = req->actor == NULL ? FEATURE_NONE : FEATURE_SHARES;
+    return (enum feature)u32_max(u32_max(req->needs, of_actor), feature_of_method(req->method));
 }
 
 /* --- the call --- */
 
+/* Appends the actor, if there is one, and the message. */
+static enum err meta_append(const struct call *c, struct buf *out)
+{
+    struct slice message;
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX); /* a command may make millions of calls with one arena */
+    if (c->req->actor != NULL) {
+        Pb__Actor actor;
+        TRY(backend_actor(c->backend, c->req->actor, &scratch, &actor));
+        TRY(actor_pack(&actor, out));
+    }
+    TRY(backend_request_pack(c->req->message, &scratch, &message));
+    return buf_append_slice(out, message);
+}
+
 static enum err call_nodes(struct call *c, struct arena *arena)
 {
+    SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
     TRY(backend_require(c->backend, feature_of_request(c->req), NULL));
-    TRY(backend_request_pack(c->req->message, arena, &c->attempt.call.meta));
+    if (c->req->actor == NULL) {
+        TRY(backend_request_pack(c->req->message, arena, &c->attempt.call.meta));
+    } else {
+        TRY(meta_append(c, &meta));
+        c->attempt.call.meta = buf_slice(&meta);
+    }
     return call_run(c);
 }
 
@@ -271,15 +293,12 @@ static enum err call_nodes(struct call *c, struct arena *arena)
 static enum err call_gateway(struct call *c)
 {
     const enum feature feature = feature_of_request(c->req);
-    struct slice message;
-    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX); /* a command may make millions of calls with one arena */
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
     enum err e = backend_require(c->backend, feature, c->req->caller);
     c->out_of_time = is_temporary(c, e);
     TRY(e);
     TRY(c->backend->gateway.hooks->before(caller_of(c), c->req, &meta));
-    TRY(backend_request_pack(c->req->message, &scratch, &message));
-    TRY(buf_append_slice(&meta, message));
+    TRY(meta_append(c, &meta));
     c->attempt.call.meta = buf_slice(&meta);
     c->attempt.call.head.forward = true;
     for (unsigned tries = 1;; tries++) {
@@ -326,7 +345,7 @@ enum err backend_account_call(struct backend *b, struct account_ref *a, enum met
                               struct slice attach, struct arena *arena, struct backend_reply *out)
 {
     struct backend_request req = {
-        .shard = a->shard, .account = a->id, .method = m, .message = message, .attach = attach};
+        .shard = a->shard, .account = a->id, .actor = a->actor, .method = m, .message = message, .attach = attach};
     enum err e = backend_call(b, &req, arena, out);
     if (out->shard.v != 0) {
         a->shard = out->shard;

@@ -65,8 +65,11 @@ static enum err check_folder(struct folder_search *s, const Pb__MailboxInfo *m)
 static enum err check_page(struct folder_search *s, uint32_t *io_from)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    const struct backend_request call = {
-        .shard = s->account->shard, .account = s->account->id, .method = METHOD_MAILBOXES, .message = &req.base};
+    const struct backend_request call = {.shard = s->account->shard,
+                                         .account = s->account->id,
+                                         .actor = s->account->actor,
+                                         .method = METHOD_MAILBOXES,
+                                         .message = &req.base};
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, PAGE_BYTES_MAX);
     req.account = s->account->id.v;

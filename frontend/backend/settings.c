@@ -6,7 +6,6 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define KEEP_MS 2000
 #define KEY_BYTES_MAX 512
 #define WRITE_ARENA_BYTES (1024 * 1024)
 
@@ -54,7 +53,7 @@ static enum err settings_query(struct backend *b, Pb__SettingKind kind, const ch
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     }
     reply_cache_put(b->settings, key, reply.raw.meta,
-                    (uint32_t)u64_minus(as_of_ms + KEEP_MS, clock_mono_ms(clock_system())));
+                    (uint32_t)u64_minus(as_of_ms + SETTINGS_KEEP_MS, clock_mono_ms(clock_system())));
     *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
     return OK;
 }

@@ -10,6 +10,8 @@
 extern "C" {
 #endif
 
+#define SETTINGS_KEEP_MS 2000 /* so long after a change, no cache has what was before */
+
 /* *out is NULL when there is none. */
 MUST_CHECK enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                                  const Pb__Setting **out);

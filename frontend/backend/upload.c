@@ -148,6 +148,7 @@ static struct backend_request commit_shard_request(const struct commit_shard *h,
 {
     return (struct backend_request){.shard = h->at.shard,
                                     .account = h->at.account,
+                                    .actor = h->at.actor,
                                     .method = m,
                                     .message = message,
                                     .pinned = h->staged_index != 0 || h->at.pinned};
@@ -220,6 +221,7 @@ static enum err abort_call(struct backend *b, const struct commit_shard *h)
     SCOPED_REPLY(reply);
     op.account = h->at.account.v;
     op.staged_index = h->staged_index;
+    req.actor = NULL; /* the upload also ends for a guest who has lost its rights */
     return backend_call(b, &req, &arena, &reply);
 }
 

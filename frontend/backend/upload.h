@@ -20,6 +20,7 @@ struct upload;
 struct upload_commit_shard {
     struct shard_id shard;
     struct account_id account;
+    const struct account_ref *actor; /* as in an account_ref; it outlives the upload */
     /* The mail stays in this shard also if the account moves: storage hands it on. Otherwise it follows the account
      * until it is staged. */
     bool stays;

@@ -42,6 +42,7 @@
 #define LEVEL_REPLICA_READS 9    /* any replica of the directory answers RESOLVE and SETTINGS */
 #define LEVEL_SESSION_CHANGES 9  /* nodes know SESSION_CHANGES */
 #define LEVEL_PURGE_IDLE 9       /* one OpPurge drops the old records of many idle accounts */
+#define LEVEL_SHARES 9           /* users have rights on other users' folders, and a request may have an actor */
 #define LEVEL_NAME_FORMS 9       /* a mailbox's name is also looked up in its other normal forms */
 #define LEVEL_SORT 9             /* nodes know SORT_KEYS */
 #define LEVEL_GROWTH 9           /* shards are added and split; a row for each shard counts its accounts */

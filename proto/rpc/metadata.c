@@ -33,3 +33,8 @@ bool metadata_name_is_within(struct slice name, struct slice top, uint32_t depth
     }
     return levels <= depth;
 }
+
+bool metadata_name_is_shared(struct slice name)
+{
+    return slice_istarts_with(name, "/shared/");
+}

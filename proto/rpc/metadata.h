@@ -22,6 +22,8 @@ extern "C" {
 /* Names the script that runs at a mailbox's events (RFC 6785, 2.3.1). */
 #define METADATA_SCRIPT_ENTRY "/shared/imapsieve/script"
 
+/* Whether a guest may read the entry: private ones are the owner's. */
+bool metadata_name_is_shared(struct slice name);
 /* A name that an entry can have (RFC 5464, 3.2), in any case. */
 bool metadata_name_is_valid(struct slice name);
 /* Such a name, or one of the two roots "/private" and "/shared". */

@@ -15,6 +15,7 @@
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/report.pb-c.h"
 #include "proto/schema/restore.pb-c.h"
+#include "proto/schema/rights.pb-c.h"
 #include "proto/schema/script.pb-c.h"
 #include "proto/schema/session.pb-c.h"
 #include "proto/schema/setting.pb-c.h"

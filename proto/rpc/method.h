@@ -43,6 +43,8 @@
     X(MAILBOX_SUBSCRIBE, mailbox_subscribe, 35, OpMailboxSubscribe, NONE)                                              \
     X(RECENT_CLAIM, recent_claim, 36, OpRecentClaim, RESULT(recent_claim))                                             \
     X(METADATA_SET, metadata_set, 37, OpMetadataSet, NONE)                                                             \
+    X(RIGHTS_SET, rights_set, 38, OpRightsSet, RESULT(rights_set))                                                     \
+    X(SHARE_POINTER_SET, share_pointer_set, 39, OpSharePointerSet, RESULT(share_pointer_set))                          \
     X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver))                                                                \
     X(APPEND, append, 49, OpAppend, RESULT(append))                                                                    \
     X(STORE, store, 50, OpStore, RESULT(store))                                                                        \
@@ -95,6 +97,9 @@
     X(DMARC_COUNTS, dmarc_counts, 135, ReadDmarcCounts, ReadDmarcCountsResult)                                         \
     X(GUARD_COUNT, guard_count, 136, ReadGuardCount, ReadGuardCountResult)                                             \
     X(GUARD_RECALL, guard_recall, 137, ReadGuardRecall, ReadGuardRecallResult)                                         \
+    X(RIGHTS, rights, 138, ReadRights, ReadRightsResult)                                                               \
+    X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult)                                 \
+    X(LOCATE, locate, 140, ReadLocate, ReadLocateResult)                                                               \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
@@ -147,6 +152,11 @@
     X(MAILBOX_SUBSCRIBE)                                                                                               \
     X(METADATA_SET)                                                                                                    \
     X(METADATA)                                                                                                        \
+    X(RIGHTS_SET)                                                                                                      \
+    X(SHARE_POINTER_SET)                                                                                               \
+    X(RIGHTS)                                                                                                          \
+    X(SHARE_POINTERS)                                                                                                  \
+    X(LOCATE)                                                                                                          \
     X(RECENT_CLAIM)                                                                                                    \
     X(DELIVER)                                                                                                         \
     X(QUOTA_WARN)                                                                                                      \

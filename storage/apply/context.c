@@ -43,9 +43,35 @@ void op_context_fini(struct op_context *ox)
     }
 }
 
+/* Below the level no leader proposes a request with an actor, and older replicas would skip that field. */
+static enum err op_access(struct op_context *ox, const struct storage_op *op, const void *req)
+{
+    if (ox->head.level < LEVEL_SHARES) {
+        return OK;
+    }
+    enum err e = access_check(&ox->store, &op->access, req, ox->arena, &ox->guest);
+    if (e == ERR_UNAVAILABLE || e == ERR_MOVED) {
+        ox->unrecorded = true;
+    }
+    return e;
+}
+
+enum err op_finish_again(struct op_context *ox, const struct storage_op *op, const void *req, struct buf *result)
+{
+    enum err e = op_access(ox, op, req);
+    if (e == OK) {
+        return op->finish(ox, req, result);
+    }
+    if (op_error_is_fatal(e)) {
+        return e;
+    }
+    return OK;
+}
+
 enum err op_prepare(struct op_context *ox, const struct storage_op *op, const void *req, void **out_plan)
 {
     *out_plan = NULL;
+    TRY(op_access(ox, op, req));
     if (op->plan_bytes > 0) {
         *out_plan = arena_zalloc(ox->arena, op->plan_bytes);
         if (*out_plan == NULL) {
@@ -275,6 +301,25 @@ enum err op_strings(struct op_context *ox, char *const *strings, size_t n, struc
         s[i] = slice_str(strings[i]);
     }
     *out = s;
+    return OK;
+}
+
+/* --- guests --- */
+
+void op_mask_flags(uint32_t rights, struct flagset *io)
+{
+    io->bits &= rights_flags(rights);
+}
+
+enum err op_guest_may_stage(const struct op_context *ox)
+{
+    bool may = true;
+    if (ox->guest != NULL) {
+        TRY(guest_has_anywhere(&ox->store, ox->guest, RIGHT_INSERT | RIGHT_POST, &may));
+    }
+    if (!may) {
+        return ERR_NOTFOUND;
+    }
     return OK;
 }
 

@@ -28,7 +28,7 @@ static enum err plan_keywords(struct op_context *ox, struct op_copying *c)
     uint16_t used[KEYWORDS_MAX];
     struct keyword_table table;
     size_t n = keywords_used(&c->rows, used);
-    if (n == 0) {
+    if (n == 0 || (c->rights & RIGHT_WRITE) == 0) {
         return OK;
     }
     struct slice *names = arena_calloc(ox->arena, n, sizeof(*names));
@@ -62,6 +62,7 @@ enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t m
     }
     TRY(e);
     TRY(op_mailbox_named(ox, a, to, &c->to));
+    TRY(guest_rights(&ox->store, ox->guest, c->to->row.node, &c->rights));
     TRY(op_uids(ox, uids, &set));
     TRY(op_rows_collect(ox, c->from, set, &c->rows));
     if (!c->moving && c->rows.n > 0) {
@@ -73,8 +74,9 @@ enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t m
 
 static void map_flags(const struct op_copying *c, const struct flagset *in, struct flagset *out)
 {
-    flagset_init(out, in->bits);
-    if ((in->bits & ~FLAG_SYSTEM_MASK) == 0) {
+    const uint64_t bits = in->bits & rights_flags(c->rights);
+    flagset_init(out, bits);
+    if ((bits & ~FLAG_SYSTEM_MASK) == 0) {
         return;
     }
     uint16_t end = (in->bits & FLAG_OVERFLOW) != 0 ? KEYWORDS_MAX : FLAG_KEYWORDS_MAX;
@@ -118,7 +120,7 @@ enum err op_copying_result(struct op_context *ox, const struct op_copying *c, ui
     TRY(op_pack_uids(ox, source, &answer.source_uids));
     TRY(op_pack_uids(ox, dest, &answer.dest_uids));
     answer.to_mailbox = c->to->id;
-    answer.uidvalidity = c->to->row.uidvalidity;
+    answer.uidvalidity = (c->rights & RIGHT_READ) != 0 ? c->to->row.uidvalidity : 0; /* RFC 4315, 3 */
     answer.modseq = c->to->account->modseq;
     return pb_pack(&answer.base, result);
 }

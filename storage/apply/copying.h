@@ -13,6 +13,7 @@ struct op_copying {
     bool moving;
     struct op_mailbox *from;
     struct op_mailbox *to;
+    uint32_t rights; /* on `to`: the copies have only the flags that these may set */
     struct op_rows rows;
     struct op_keywords keywords; /* to be known in `to` */
     uint16_t map[KEYWORDS_MAX];  /* number in `from` -> in `to` */

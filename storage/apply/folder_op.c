@@ -1,5 +1,7 @@
 #include "storage/apply/folder_op.h"
 
+#include "storage/mailbox/rights.h"
+
 /* Never reused, also across DELETE and CREATE: RFC 3501, 2.3.1.1. */
 static uint32_t next_uidvalidity(const struct op_context *ox, struct account_row *acct)
 {
@@ -24,6 +26,22 @@ enum err folder_room(const struct op_context *ox, const struct op_account *a, si
         return ERR_LIMIT;
     }
     return OK;
+}
+
+enum err folder_may_make(struct op_context *ox, const struct op_account *a, uint32_t parent, size_t n, size_t *io_rows)
+{
+    uint32_t rights;
+    TRY(guest_rights(&ox->store, ox->guest, parent, &rights));
+    if ((rights & RIGHT_CREATE) == 0) {
+        return ERR_PERM;
+    }
+    return rights_copy_check((struct rights_place){&ox->store, a->id, parent}, n, ox->arena, io_rows);
+}
+
+/* The node of INBOX keeps its rights when RENAME gives it a fresh mailbox. */
+static bool name_is_inbox_at(uint32_t parent, struct slice name)
+{
+    return parent == 0 && slice_eq_str(name, "INBOX");
 }
 
 enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name, uint32_t node,
@@ -52,6 +70,9 @@ enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t paren
     row.summarized = ox->head.level >= LEVEL_SUMMARIES ? SUMMARY_WHOLE : 0;
     struct tree_entry entry = {.node = node, .mailbox = id};
     TRY(tree_put(&ox->store, a->id, parent, name, entry));
+    if (ox->head.level >= LEVEL_SHARES && !name_is_inbox_at(parent, name)) {
+        TRY(rights_copy_all((struct rights_place){&ox->store, a->id, parent}, node, ox->arena));
+    }
     TRY(op_mailbox_add(ox, a, id, &row, out));
     (*out)->dirty = true;
     return OK;

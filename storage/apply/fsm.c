@@ -190,6 +190,9 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     if (op->finish == NULL || get_le32(buf_slice(&f->value).p) != OK) {
         return OK;
     }
+    if (found) {
+        return op_finish_again(ox, op, req, &f->value);
+    }
     return op->finish(ox, req, &f->value);
 }
 

@@ -21,6 +21,7 @@
 #include "replication/group.h"
 #include "storage/apply/entry.h"
 #include "storage/apply/staging.h"
+#include "storage/mailbox/access.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/message.h"
 #include "storage/mailbox/name.h"
@@ -63,9 +64,10 @@ struct op_context {
     struct repl_position pos; /* zero in a precheck */
     uint32_t body_bytes;      /* of the attachment, stored as body (pos.index, 0) */
     struct arena *arena;
-    bool precheck;  /* only prepare runs */
-    bool changed;   /* commit changed something */
-    bool body_used; /* something refers to the attachment now */
+    const struct guest *guest; /* NULL: the request is the owner's */
+    bool precheck;             /* only prepare runs */
+    bool changed;              /* commit changed something */
+    bool body_used;            /* something refers to the attachment now */
     /* The answer is not recorded for retries (dedupe.h): a late duplicate does no harm, whatever happens until then. */
     bool unrecorded;
     uint64_t ids; /* given by op_new_id so far */
@@ -99,6 +101,7 @@ struct storage_op {
     uint32_t level_field;
     /* May be NULL. Replaces both where the level depends on what a field holds. */
     uint8_t (*level_of)(struct slice request);
+    struct access_rule access; /* what a guest needs; it is checked before prepare */
     /* What prepare leaves for commit, a structure of the operation's own: it is zero at first, and NULL when there are
      * no bytes of it. */
     size_t plan_bytes;
@@ -175,6 +178,18 @@ static inline uint32_t op_shards_max(const struct op_context *ox)
 }
 /* Packs a set as the bytes of a result field (arena memory). */
 MUST_CHECK enum err op_pack_uids(struct op_context *ox, const struct uidset *set, ProtobufCBinaryData *out);
+
+/* --- guests (context.c) --- */
+
+/* The rights on the folder of the descriptor's need with this number. */
+static inline uint32_t op_rights(const struct op_context *ox, size_t need)
+{
+    return ox->guest == NULL ? RIGHTS_ALL : ox->guest->rights[need];
+}
+/* Clears the flags and keywords that these rights may not change. */
+void op_mask_flags(uint32_t rights, struct flagset *io);
+/* An upload names no folder yet. ERR_NOTFOUND: the guest may add mail to none. */
+MUST_CHECK enum err op_guest_may_stage(const struct op_context *ox);
 
 /* --- limits (context.c) --- */
 

@@ -16,8 +16,12 @@ void op_context_init(struct op_context *ox, struct kv_txn *t, const uint8_t pref
 /* Frees the sets; the arena is the caller's. */
 void op_context_fini(struct op_context *ox);
 
-/* Runs the operation's prepare. *out_plan is for its commit. */
+/* Checks a guest's rights, and runs the operation's prepare. *out_plan is for its commit. */
 MUST_CHECK enum err op_prepare(struct op_context *ox, const struct storage_op *op, const void *req, void **out_plan);
+
+/* Runs the operation's finish for a request that was answered before, unless its guest has lost the right since. */
+MUST_CHECK enum err op_finish_again(struct op_context *ox, const struct storage_op *op, const void *req,
+                                    struct buf *result);
 
 /* Which account keeps the request's dedupe record: the one it is about, or account 0 when that does not exist. */
 MUST_CHECK enum err op_dedupe_owner(struct op_context *ox, struct op_account **out);

@@ -2,6 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/actor.h"
 #include "proto/rpc/level.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/fsm.h"
@@ -31,7 +32,7 @@ static enum err answer_retry(struct op_context *ox, const struct storage_op *op,
     if (get_le32(buf_slice(result).p + len) != OK) {
         return OK;
     }
-    return op->finish(ox, req, result);
+    return op_finish_again(ox, op, req, result);
 }
 
 static enum err precheck_run(struct op_context *ox, const struct storage_op *op, struct slice op_bytes, bool *out_done,
@@ -107,7 +108,7 @@ uint32_t op_highest_field(struct slice message)
     return r.failed || highest > UINT32_MAX ? UINT32_MAX : (uint32_t)highest;
 }
 
-uint8_t storage_op_level(unsigned method, struct slice request)
+static uint8_t descriptor_level(unsigned method, struct slice request)
 {
     const struct storage_op *op = storage_op_find(method);
     if (op != NULL && op->level_of != NULL) {
@@ -120,4 +121,13 @@ uint8_t storage_op_level(unsigned method, struct slice request)
         return LEVEL_FIRST;
     }
     return op->level;
+}
+
+uint8_t storage_op_level(unsigned method, struct slice request)
+{
+    const uint8_t level = descriptor_level(method, request);
+    if (level < LEVEL_SHARES && actor_is_in_front(request)) {
+        return LEVEL_SHARES;
+    }
+    return level;
 }

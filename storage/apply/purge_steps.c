@@ -196,6 +196,7 @@ static enum err remove_rest(struct op_context *ox, struct account_id a, bool *ou
     static const enum account_table tables[] = {ACCOUNT_NODES,       ACCOUNT_SUBSCRIBED,  ACCOUNT_TREE,
                                                 ACCOUNT_ANNOTATIONS, ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES,
                                                 ACCOUNT_SCRIPT_ON,   ACCOUNT_SCRIPTS,     ACCOUNT_SCRIPT_DATA,
+                                                ACCOUNT_RIGHTS,      ACCOUNT_GRANTEES,    ACCOUNT_SHARE_POINTERS,
                                                 ACCOUNT_SECRET};
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;

@@ -26,7 +26,9 @@ enum err op_script_event(struct op_context *ox, const struct op_mailbox *m, Pb__
     struct annotation_place at = {.store = &ox->store, .account = m->account->id, .node = m->row.node};
     SCOPED_BUF(script, SIZE_MAX / 2);
     SCOPED_BUF(mailbox, SIZE_MAX / 2);
-    TRY(script_named(at, &script));
+    if (ox->guest == NULL) {
+        TRY(script_named(at, &script));
+    }
     if (script.len == 0 || script.len > SCRIPT_NAME_BYTES_MAX || slice_find(buf_slice(&script), 0) < script.len) {
         *out = NULL;
         return OK;

@@ -61,6 +61,9 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_KEYWORDS:
     case ACCOUNT_MESSAGES:
     case ACCOUNT_ANNOTATIONS:
+    case ACCOUNT_RIGHTS:
+    case ACCOUNT_GRANTEES:
+    case ACCOUNT_SHARE_POINTERS:
     case ACCOUNT_OVERFLOW:
     case ACCOUNT_EMAIL_REFS:
     case ACCOUNT_THREADS:

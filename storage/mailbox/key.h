@@ -57,12 +57,15 @@ enum account_table {
     ACCOUNT_DEDUPE = 'D',           /* bucket(4) request id(16) piece(2) */
     ACCOUNT_FOLDER_LOG = 'E',       /* one row, and modseq(8) ordinal(4) piece(2) */
     ACCOUNT_SCHEDULED = 'F',        /* one row */
+    ACCOUNT_GRANTEES = 'G',         /* grantee(8) */
     ACCOUNT_HOLD = 'H',             /* one row */
     ACCOUNT_INDEX_OFF = 'I',        /* one row */
     ACCOUNT_SEND_COUNTS = 'L',      /* one row */
     ACCOUNT_MAILBOXES = 'M',        /* mailbox(4) */
     ACCOUNT_NODES = 'N',            /* node(4) */
+    ACCOUNT_SHARE_POINTERS = 'P',   /* owner(8) */
     ACCOUNT_QUEUED = 'Q',           /* email(8) piece(2) */
+    ACCOUNT_RIGHTS = 'R',           /* one row, and node(4) grantee(8) */
     ACCOUNT_SUBSCRIBED = 'S',       /* name hash(8) sequence(1) */
     ACCOUNT_TREE = 'T',             /* parent node(4) name */
     ACCOUNT_SCRIPTS = 'U',          /* version(8) */

@@ -8,8 +8,10 @@
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/name.h"
+#include "storage/mailbox/rights.h"
 #include "storage/mailbox/script.h"
 #include "storage/mailbox/secret.h"
+#include "storage/mailbox/share_pointer.h"
 #include "storage/mailbox/summary.h"
 
 /* --- the source's row --- */
@@ -196,6 +198,9 @@ static const struct {
     {ACCOUNT_MESSAGES, 8, 8, sizeof(struct message_row), sizeof(struct message_row)},
     {ACCOUNT_OVERFLOW, 8, 8, FLAG_OVERFLOW_BYTES, FLAG_OVERFLOW_BYTES + FLAG_OVERFLOW_MORE_BYTES},
     {ACCOUNT_ANNOTATIONS, 0, 4 + METADATA_NAME_BYTES_MAX + 3, 0, KV_CHUNK_BYTES},
+    {ACCOUNT_RIGHTS, 0, RIGHTS_KEY_BYTES, RIGHTS_VALUE_BYTES, sizeof(struct rights_totals)},
+    {ACCOUNT_GRANTEES, 8, 8, GRANTEE_HEAD_BYTES, GRANTEE_HEAD_BYTES + SECRET_NAME_BYTES_MAX},
+    {ACCOUNT_SHARE_POINTERS, 8, 8, SHARE_POINTER_HEAD_BYTES + 1, SHARE_POINTER_HEAD_BYTES + SECRET_NAME_BYTES_MAX},
     {ACCOUNT_KEYWORD_USES, 6, 6, 4, 4},
     {ACCOUNT_EMAIL_REFS, 8, 8, 4, 4},
     {ACCOUNT_THREADS, 16, 16, 20, 20},
@@ -227,6 +232,11 @@ static bool row_readable(struct slice key, struct slice value)
     if (key.p[0] == ACCOUNT_DUP_RECORDS) { /* the total, or a duplicate record */
         return (key.n == 1 && value.n == 4) ||
                (key.n == 1 + OUTCOME_KEY_BYTES && value.n == sizeof(struct dup_record_row));
+    }
+    if (key.p[0] == ACCOUNT_RIGHTS) { /* the totals, or a right */
+        struct rights_row row;
+        return (key.n == 1 && value.n == sizeof(struct rights_totals)) ||
+               rights_decode(slice_sub(key, 1, key.n), value, &row) == OK;
     }
     if (key.p[0] == ACCOUNT_SCRIPTS) {
         return get_be64(key.p + 1) != 0 && script_row_is_valid(value);

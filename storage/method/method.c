@@ -35,17 +35,18 @@ enum err storage_method_run(struct read_context *rc, unsigned method, struct sli
                             struct buf *attach)
 {
     ProtobufCMessage *req;
+    const struct store s = method_store(rc);
     const struct storage_method *m = method_find(method);
     if (m == NULL || m->volume) {
         return ERR_UNSUPPORTED;
     }
     if (!m->local) {
-        const struct store s = method_store(rc);
         TRY(restoring_gate(&s, method));
     }
     if (m->check != NULL) {
         TRY(m->check(req_meta));
     }
     TRY(pb_unpack(method_info(method)->request, req_meta, rc->arena, &req));
+    TRY(access_check(&s, &m->access, req, rc->arena, &rc->guest));
     return m->run(rc, req, meta, attach);
 }

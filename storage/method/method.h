@@ -15,6 +15,7 @@ extern "C" {
 #endif
 
 struct abuse_sums;
+struct guest;
 struct node_info;
 struct pop3_locks;
 struct verified_table;
@@ -37,6 +38,7 @@ struct read_context {
     struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */
+    const struct guest *guest;      /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
     struct text_use *text;          /* the call's; storage/text/text_index.h */
 };
 

@@ -6,6 +6,7 @@
 
 #include "proto/rpc/flags.h"
 #include "proto/schema/read.pb-c.h"
+#include "storage/mailbox/access.h"
 #include "storage/mailbox/info.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/message.h"
@@ -23,9 +24,10 @@ extern "C" {
 /* All that storage says of a method. Its number, name and messages are in its row of proto/rpc/method.h. */
 struct storage_method {
     enum method method;
-    bool local;      /* storage_method_local */
-    bool volume;     /* storage_method_volume: run is NULL */
-    bool by_replica; /* storage_method_by_replica */
+    bool local;                /* storage_method_local */
+    bool volume;               /* storage_method_volume: run is NULL */
+    bool by_replica;           /* storage_method_by_replica */
+    struct access_rule access; /* what a guest needs; it is checked before run */
     /* May be NULL. Looks at the packed request before it is unpacked (nesting). */
     enum err (*check)(struct slice packed);
     /* req: the unpacked request message. Appends the packed reply message to meta and raw bytes to attach. */

@@ -16,7 +16,7 @@
 struct message {
     const Pb__OpAppend *req;
     struct op_mail mail;
-    uint16_t *keywords; /* for each of req->keywords its place in the plan's */
+    uint16_t *keywords; /* for each of req->keywords its place in the plan's; NULL: it gets none */
 };
 
 struct plan {
@@ -82,6 +82,21 @@ static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, si
     return OK;
 }
 
+/* RFC 8508, 4.1 */
+static enum err replace_allowed(const struct op_context *ox, const struct op_mailbox *m)
+{
+    const uint32_t needed = RIGHT_READ | RIGHT_MARK_DELETED | RIGHT_EXPUNGE;
+    uint32_t rights;
+    TRY(guest_rights(&ox->store, ox->guest, m->row.node, &rights));
+    if ((rights & RIGHTS_VISIBLE) == 0) {
+        return ERR_EXPUNGED; /* as for a mailbox that is gone */
+    }
+    if ((rights & needed) != needed) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
 static enum err plan_replaced(struct op_context *ox, const Pb__OpAppend *req, struct plan *p)
 {
     struct uidset *uid = op_set(ox);
@@ -90,6 +105,7 @@ static enum err plan_replaced(struct op_context *ox, const Pb__OpAppend *req, st
         return ERR_EXPUNGED;
     }
     TRY(e);
+    TRY(replace_allowed(ox, p->replaced_in));
     TRY(uidset_add(uid, req->replace_uid));
     TRY(op_rows_collect(ox, p->replaced_in, uid, &p->replaced));
     if (p->replaced.n == 0) {
@@ -143,7 +159,7 @@ static enum err plan_keywords(struct op_context *ox, struct plan *p)
     for (size_t i = 0; i < p->n; i++) {
         total += p->messages[i].req->n_keywords;
     }
-    if (total == 0) {
+    if (total == 0 || (op_rights(ox, 0) & RIGHT_WRITE) == 0) {
         return OK;
     }
     if (total > STAGED_KEYWORDS_MAX) {
@@ -215,7 +231,8 @@ static enum err commit_message(struct op_context *ox, const struct plan *p, stru
     struct mailbox_work w = op_work(ox, p->mailbox);
     TRY(op_mail_email(ox, &m->mail, p->mailbox->account, &row.email, out_emailid));
     flagset_init(&flags, req->flags);
-    for (size_t k = 0; k < req->n_keywords; k++) {
+    op_mask_flags(op_rights(ox, 0), &flags);
+    for (size_t k = 0; m->keywords != NULL && k < req->n_keywords; k++) {
         flagset_add_keyword(&flags, p->keywords.numbers[m->keywords[k]]);
     }
     return message_add(&w, &row, &flags, out_uid);
@@ -238,7 +255,7 @@ static enum err append_commit(struct op_context *ox, const void *request, void *
     }
     TRY(op_script_event(ox, p->mailbox, &answer.event));
     answer.mailbox = p->mailbox->id;
-    answer.uidvalidity = p->mailbox->row.uidvalidity;
+    answer.uidvalidity = (op_rights(ox, 0) & RIGHT_READ) != 0 ? p->mailbox->row.uidvalidity : 0; /* RFC 4315, 3 */
     answer.email_objectid = pb_bytes(slice_make(emailid, sizeof(emailid)));
     return pb_pack(&answer.base, result);
 }
@@ -257,6 +274,7 @@ STORAGE_OP(append) = {
     .grows = true,
     .takes_body = true,
     .level_of = append_level,
+    .access = {.needs = {{.name = "mailbox", .all = RIGHT_INSERT}}},
     .plan_bytes = sizeof(struct plan),
     .prepare = append_prepare,
     .commit = append_commit,

@@ -22,6 +22,10 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     if (row->key.p[0] == ACCOUNT_ANNOTATIONS) {
         return ox->head.level < LEVEL_METADATA;
     }
+    if (row->key.p[0] == ACCOUNT_RIGHTS || row->key.p[0] == ACCOUNT_GRANTEES ||
+        row->key.p[0] == ACCOUNT_SHARE_POINTERS) {
+        return ox->head.level < LEVEL_SHARES;
+    }
     if (row->key.p[0] == ACCOUNT_SUBSCRIBED) { /* lower levels refuse the longest names */
         return row->value.n > KV_CHUNK_BYTES && ox->head.level < LEVEL_SIEVE;
     }

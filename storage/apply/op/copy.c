@@ -102,6 +102,9 @@ static enum err copy_commit(struct op_context *ox, const void *request, void *pl
 
 STORAGE_OP(copy) = {
     .method = METHOD_COPY,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .missing = ERR_STALE},
+                         {.name = "to", .all = RIGHT_INSERT}},
+               .unless = "undo"}, /* only the session that began the copy knows its id */
     .grows = true,
     .plan_bytes = sizeof(struct plan),
     .prepare = copy_prepare,

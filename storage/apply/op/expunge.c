@@ -17,6 +17,9 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
         (req->pop3_term != ox->pos.term || (req->pop3_shard != 0 && req->pop3_shard != ox->head.shard.v))) {
         return ERR_STALE;
     }
+    if (!req->only_deleted && (op_rights(ox, 0) & RIGHT_MARK_DELETED) == 0) {
+        return ERR_PERM;
+    }
     TRY(op_own_account(ox, req->account, &a));
     TRY(op_mailbox(ox, a, req->mailbox, &p->mailbox));
     TRY(op_uids(ox, req->uids, &uids));
@@ -45,6 +48,7 @@ static enum err expunge_commit(struct op_context *ox, const void *request, void 
 
 STORAGE_OP(expunge) = {
     .method = METHOD_EXPUNGE,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ | RIGHT_EXPUNGE}}},
     .plan_bytes = sizeof(struct plan),
     .prepare = expunge_prepare,
     .commit = expunge_commit,

@@ -7,6 +7,24 @@ struct plan {
     struct folder_place place;
 };
 
+/* A guest hears that a folder exists only where it could make one. */
+static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *req, const struct plan *p)
+{
+    const struct folder_place *place = &p->place;
+    const bool has_node = place->depth == place->path.n;
+    const bool exists = folder_place_has_mailbox(place);
+    const size_t makes = has_node ? !exists : place->path.n - place->depth;
+    size_t rows = 0;
+    if (ox->guest != NULL && req->special_use != SPECIAL_USE_NONE) {
+        return ERR_PERM;
+    }
+    TRY(folder_may_make(ox, p->account, has_node ? place->parent : place->at.node, makes, &rows));
+    if (exists) {
+        return ERR_EXISTS;
+    }
+    return OK;
+}
+
 static enum err mailbox_create_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMailboxCreate *req = request;
@@ -17,9 +35,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
-    if (folder_place_has_mailbox(&p->place)) {
-        return ERR_EXISTS;
-    }
+    TRY(check_place(ox, req, p));
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
@@ -38,6 +54,7 @@ static enum err mailbox_create_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(mailbox_create) = {
     .method = METHOD_MAILBOX_CREATE,
+    .access = {.filters = true},
     .grows = true,
     .plan_bytes = sizeof(struct plan),
     .prepare = mailbox_create_prepare,

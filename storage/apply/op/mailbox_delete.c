@@ -3,6 +3,7 @@
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/annotation.h"
+#include "storage/mailbox/rights.h"
 
 struct plan {
     struct op_account *account;
@@ -84,6 +85,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
     (void)result;
     (void)op_modseq(ox, p->account);
     TRY(annotation_drop_all((struct annotation_place){&ox->store, p->account->id, p->at.node}));
+    TRY(rights_drop_all((struct rights_place){&ox->store, p->account->id, p->at.node}, ox->arena));
     if (p->has_children) {
         struct tree_entry bare = {.node = p->at.node, .mailbox = 0};
         TRY(tree_put(&ox->store, p->account->id, p->parent, name, bare));
@@ -99,6 +101,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(mailbox_delete) = {
     .method = METHOD_MAILBOX_DELETE,
+    .access = {.needs = {{.name = "name", .all = RIGHT_DELETE}}},
     .plan_bytes = sizeof(struct plan),
     .prepare = mailbox_delete_prepare,
     .commit = mailbox_delete_commit,

@@ -1,10 +1,11 @@
 /* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays. Missing parents of the new
  * name become mailboxes. RENAME INBOX (RFC 3501, 6.3.5): its mailbox takes the new name, a fresh one becomes INBOX,
- * INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1). ERR_NOTFOUND, ERR_EXISTS, ERR_INVAL
- * (below itself), ERR_LIMIT (too deep, too many). */
+ * INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and its rights. ERR_NOTFOUND,
+ * ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
 #include "proto/base/scope.h"
 #include "storage/apply/folder_op.h"
 #include "storage/mailbox/annotation.h"
+#include "storage/mailbox/rights.h"
 
 struct plan {
     struct op_account *account;
@@ -49,11 +50,14 @@ static enum err check_subtree(struct op_context *ox, const struct plan *p)
 static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
 {
     uint32_t to_parent;
+    size_t rights_rows = 0;
     TRY(tree_find(&ox->store, p->account->id, &p->from, &p->node, &p->parent));
     TRY(tree_descend(&ox->store, p->account->id, &p->to, &p->to_depth, &p->to_at, &to_parent));
     if (p->to_depth == p->to.n) {
+        TRY(folder_may_make(ox, p->account, to_parent, 0, &rights_rows));
         return ERR_EXISTS;
     }
+    TRY(folder_may_make(ox, p->account, p->to_at.node, p->to.n - p->to_depth - 1, &rights_rows));
     /* Room for the missing parents and the new INBOX. Entries of lower levels ask for more than that. */
     size_t makes = p->to.n - p->to_depth - 1 + name_is_inbox(&p->from);
     if (ox->head.level < LEVEL_RENAME_ROOM) {
@@ -62,6 +66,8 @@ static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
     TRY(folder_room(ox, p->account, makes));
     if (name_is_inbox(&p->from)) {
         TRY(annotation_copy_check((struct annotation_place){&ox->store, p->account->id, p->node.node}));
+        TRY(rights_copy_check((struct rights_place){&ox->store, p->account->id, p->node.node}, 1, ox->arena,
+                              &rights_rows));
         return op_mailbox(ox, p->account, p->account->row.inbox, &p->inbox);
     }
     return check_subtree(ox, p);
@@ -112,6 +118,7 @@ static enum err rename_inbox(struct op_context *ox, struct plan *p, uint32_t par
     TRY(tree_put(&ox->store, a->id, parent, p->to.part[p->to.n - 1], moved));
     TRY(folder_make(ox, a, p->parent, p->from.part[0], p->node.node, SPECIAL_USE_NONE, &fresh));
     a->row.inbox = fresh->id;
+    TRY(rights_copy_all((struct rights_place){&ox->store, a->id, p->node.node}, moved.node, ox->arena));
     return annotation_copy_all((struct annotation_place){&ox->store, a->id, p->node.node}, moved.node);
 }
 
@@ -131,6 +138,7 @@ static enum err mailbox_rename_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(mailbox_rename) = {
     .method = METHOD_MAILBOX_RENAME,
+    .access = {.needs = {{.name = "from", .all = RIGHT_DELETE}}},
     .grows = true,
     .plan_bytes = sizeof(struct plan),
     .prepare = mailbox_rename_prepare,

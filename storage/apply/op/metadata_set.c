@@ -33,6 +33,18 @@ static enum err changes_check(const Pb__OpMetadataSet *req, struct plan *p)
     return OK;
 }
 
+/* A guest has no private entries, and does not choose the script that runs as the owner. */
+static enum err guest_changes_check(const Pb__OpMetadataSet *req)
+{
+    for (size_t i = 0; i < req->n_changes; i++) {
+        const struct slice name = slice_str(req->changes[i]->name);
+        if (!metadata_name_is_shared(name) || slice_ieq_str(name, METADATA_SCRIPT_ENTRY)) {
+            return ERR_PERM;
+        }
+    }
+    return OK;
+}
+
 static void use_change(struct plan *p, int entries, int bytes)
 {
     p->totals.entries += (uint32_t)entries;
@@ -84,6 +96,9 @@ static enum err metadata_set_prepare(struct op_context *ox, const void *request,
     TRY(op_name_spell(ox, a, slice_str(req->mailbox), &mailbox));
     TRY(annotation_place_find(&p->at, mailbox));
     TRY(changes_check(req, p));
+    if (ox->guest != NULL) {
+        TRY(guest_changes_check(req));
+    }
     return changes_fit(req, p);
 }
 
@@ -106,6 +121,7 @@ static enum err metadata_set_commit(struct op_context *ox, const void *request, 
 
 STORAGE_OP(metadata_set) = {
     .method = METHOD_METADATA_SET,
+    .access = {.needs = {{.name = "mailbox", .all = RIGHT_LOOKUP | RIGHT_WRITE}}},
     .grows = true,
     .level = LEVEL_METADATA,
     .plan_bytes = sizeof(struct plan),

@@ -26,6 +26,9 @@ static enum err move_commit(struct op_context *ox, const void *request, void *pl
 
 STORAGE_OP(move) = {
     .method = METHOD_MOVE, /* does not grow: most clients delete by moving to the trash */
+    .access =
+        {.needs = {{.id = "mailbox", .all = RIGHT_READ | RIGHT_MARK_DELETED | RIGHT_EXPUNGE, .missing = ERR_STALE},
+                   {.name = "to", .all = RIGHT_INSERT}}},
     .plan_bytes = sizeof(struct op_copying),
     .prepare = move_prepare,
     .commit = move_commit,

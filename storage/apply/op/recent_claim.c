@@ -33,6 +33,7 @@ static enum err recent_claim_commit(struct op_context *ox, const void *request, 
 
 STORAGE_OP(recent_claim) = {
     .method = METHOD_RECENT_CLAIM,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .any = RIGHTS_READ_WRITE}}},
     .plan_bytes = sizeof(struct plan),
     .prepare = recent_claim_prepare,
     .commit = recent_claim_commit,

@@ -60,6 +60,7 @@ static enum err stage_begin_prepare(struct op_context *ox, const void *request, 
 {
     const Pb__OpStageBegin *req = request;
     struct plan *p = plan;
+    TRY(op_guest_may_stage(ox));
     TRY(own_account(ox, req, &p->account));
     TRY(op_account_any(ox, 0, &p->shard));
     return stage_begin_check(ox, req, p);
@@ -77,6 +78,7 @@ static enum err stage_begin_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_begin) = {
     .method = METHOD_STAGE_BEGIN,
+    .access = {.filters = true},
     .grows = true,
     .gate = OP_GATE_AWAY,
     .level = LEVEL_APPEND,

@@ -12,6 +12,7 @@ static enum err stage_chunk_prepare(struct op_context *ox, const void *request, 
     if (!ox->precheck) {
         return ERR_UNSUPPORTED;
     }
+    TRY(op_guest_may_stage(ox));
     return stage_check_chunk(ox, req->account, req->staged_index, req->offset,
                              repl_piece_span(ox->body_bytes, req->raw_bytes));
 }
@@ -27,6 +28,7 @@ static enum err stage_chunk_commit(struct op_context *ox, const void *request, v
 
 STORAGE_OP(stage_chunk) = {
     .method = METHOD_STAGE_CHUNK,
+    .access = {.filters = true},
     .grows = true,
     .takes_body = true,
     .level = LEVEL_PACKED,

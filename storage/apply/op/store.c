@@ -31,7 +31,7 @@ static enum err store_check(struct op_context *ox, const Pb__OpStore *req, struc
     struct op_account *a;
     struct uidset *uids;
     struct slice *names;
-    bool make = req->mode != PB__OP_STORE__MODE__REMOVE;
+    bool make = req->mode != PB__OP_STORE__MODE__REMOVE && (op_rights(ox, 0) & RIGHT_WRITE) != 0;
     if (req->mode > PB__OP_STORE__MODE__REMOVE) {
         return ERR_INVAL;
     }
@@ -51,7 +51,8 @@ static enum err store_prepare(struct op_context *ox, const void *request, void *
     return store_check(ox, request, p);
 }
 
-static void new_flags(const Pb__OpStore *req, const struct flagset *given, struct flagset *io)
+/* given: without the flags that the rights may not change. A message keeps those. */
+static void new_flags(const Pb__OpStore *req, uint32_t rights, const struct flagset *given, struct flagset *io)
 {
     switch (req->mode) {
     case PB__OP_STORE__MODE__ADD:
@@ -62,7 +63,8 @@ static void new_flags(const Pb__OpStore *req, const struct flagset *given, struc
         return;
     case PB__OP_STORE__MODE__REPLACE:
     case _PB__OP_STORE__MODE_IS_INT_SIZE:
-        *io = *given;
+        op_mask_flags(~rights, io);
+        flagset_union(io, given);
         return;
     }
 }
@@ -106,10 +108,11 @@ static enum err change_rows(struct op_context *ox, const Pb__OpStore *req, struc
     for (size_t i = 0; i < p->keywords.n; i++) {
         flagset_add_keyword(&given, p->keywords.numbers[i]);
     }
+    op_mask_flags(op_rights(ox, 0), &given);
     for (size_t i = 0; i < p->rows.n; i++) {
         struct op_row *r = &p->rows.list[i];
         struct flagset want = r->flags;
-        new_flags(req, &given, &want);
+        new_flags(req, op_rights(ox, 0), &given, &want);
         if (flagset_eq(&want, &r->flags)) {
             continue;
         }
@@ -227,6 +230,7 @@ static enum err store_finish(struct op_context *ox, const void *request, struct 
 
 STORAGE_OP(store) = {
     .method = METHOD_STORE,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ, .any = RIGHT_SEEN | RIGHT_WRITE | RIGHT_MARK_DELETED}}},
     .plan_bytes = sizeof(struct plan),
     .prepare = store_prepare,
     .commit = store_commit,

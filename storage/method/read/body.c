@@ -26,5 +26,6 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
 
 STORAGE_METHOD(body) = {
     .method = METHOD_BODY,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .run = body_run,
 };

@@ -342,5 +342,6 @@ static enum err fetch_run(struct read_context *rc, const ProtobufCMessage *reque
 
 STORAGE_METHOD(fetch) = {
     .method = METHOD_FETCH,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .run = fetch_run,
 };

@@ -1,4 +1,7 @@
-/* ReadMailboxes: the folder list in pages, or one mailbox (STATUS). ERR_NOTFOUND, ERR_INVAL. */
+/* ReadMailboxes: the folder list in pages, or one mailbox (STATUS). A guest is told of the one if it has a right
+ * that MYRIGHTS or Sieve's fileinto needs. ERR_NOTFOUND, ERR_INVAL. */
+#include "storage/mailbox/guest_info.h"
+#include "storage/mailbox/share_pointer.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/method/read.h"
 
@@ -11,7 +14,15 @@ static enum err list_all(struct read_context *rc, const struct store *s, const P
         .skip = req->after.len == 0 ? req->from : 0,
         .bytes_max = REPLY_BYTES_MAX - INFO_PLACE_BYTES_MAX,
     };
-    TRY(info_list(s, (struct account_id){req->account}, acct, rc->arena, &page));
+    const struct account_id a = {req->account};
+    bool has_pointers = false;
+    if (rc->guest != NULL) {
+        TRY(guest_info_list(s, rc->guest, acct, rc->arena, &page));
+    } else {
+        TRY(info_list(s, a, acct, rc->arena, &page));
+        TRY(share_pointers_exist(s, a, &has_pointers));
+    }
+    answer->has_pointers = has_pointers;
     answer->mailboxes = page.list;
     answer->n_mailboxes = page.n;
     if (page.last.n > 0) {
@@ -28,6 +39,7 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
     struct name_path path;
     struct tree_entry entry;
     uint32_t parent;
+    uint32_t rights;
     struct slice name;
     struct mailbox_row *row = arena_alloc(rc->arena, sizeof(*row));
     Pb__MailboxInfo *info = arena_alloc(rc->arena, sizeof(*info));
@@ -41,6 +53,10 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
     TRY(spelling_find(s, a, slice_str(req->name), rc->arena, &name));
     TRY(name_split(name, &path));
     TRY(tree_find(s, a, &path, &entry, &parent));
+    TRY(guest_rights(s, rc->guest, entry.node, &rights));
+    if ((rights & (RIGHTS_MYRIGHTS | RIGHT_POST)) == 0) {
+        return ERR_NOTFOUND;
+    }
     if (entry.mailbox == 0) {
         info->noselect = true;
         info->name = arena_slice_str(rc->arena, name);
@@ -50,7 +66,11 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
         return OK;
     }
     TRY(mailbox_get_live(s, a, entry.mailbox, row));
-    return info_fill(s, a, entry.mailbox, row, rc->arena, info);
+    TRY(info_fill(s, a, entry.mailbox, row, rc->arena, info));
+    if (rc->guest != NULL) {
+        guest_info_mask(rights, info);
+    }
+    return OK;
 }
 
 static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
@@ -74,5 +94,6 @@ static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *r
 
 STORAGE_METHOD(mailboxes) = {
     .method = METHOD_MAILBOXES,
+    .access = {.filters = true},
     .run = mailboxes_run,
 };

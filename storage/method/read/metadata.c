@@ -9,6 +9,9 @@
 /* A page that has reached this size takes no further entry, so the largest one always fits. */
 #define PAGE_FULL_BYTES (REPLY_BYTES_MAX - METADATA_VALUE_BYTES_MAX - METADATA_NAME_BYTES_MAX - ENTRY_TAGS_BYTES)
 
+/* RFC 5464, 3.3 */
+#define METADATA_RIGHTS (RIGHT_READ | RIGHT_SEEN | RIGHT_WRITE | RIGHT_INSERT | RIGHT_POST)
+
 static enum err metadata_request_check(const Pb__ReadMetadata *req)
 {
     if (req->n_names == 0 || req->n_names > METADATA_NAMES_MAX || strlen(req->after) > METADATA_NAME_BYTES_MAX) {
@@ -73,7 +76,7 @@ static enum err entries_append(struct read_context *rc, struct annotation_place 
     enum err e;
     more.more = true;
     while ((e = annotation_next(at, start, name, &name)) == OK) {
-        if (!entry_is_wanted(req, name)) {
+        if (!entry_is_wanted(req, name) || (rc->guest != NULL && !metadata_name_is_shared(name))) {
             continue;
         }
         if (meta->len >= PAGE_FULL_BYTES) {
@@ -102,5 +105,6 @@ static enum err metadata_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(metadata) = {
     .method = METHOD_METADATA,
+    .access = {.needs = {{.name = "mailbox", .all = RIGHT_LOOKUP, .any = METADATA_RIGHTS}}},
     .run = metadata_run,
 };

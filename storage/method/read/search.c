@@ -72,6 +72,7 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
 
 STORAGE_METHOD(search) = {
     .method = METHOD_SEARCH,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .check = search_check_depth,
     .run = method_search_run,
 };

@@ -1,6 +1,7 @@
 /* ReadSelect: all that SELECT answers with, the UIDs as runs, a page at a time. Each page is read from its own
  * snapshot: ReadSync since the first page's HIGHESTMODSEQ finds later changes. ERR_NOTFOUND (also \NoSelect). */
 #include "proto/base/scope.h"
+#include "storage/mailbox/guest_info.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
@@ -74,6 +75,9 @@ static enum err fill_mailbox(struct read_context *rc, const struct store *s, con
     struct account_id a = {req->account};
     struct keyword_table table;
     TRY(info_fill(s, a, mailbox, row, rc->arena, answer->info));
+    if (rc->guest != NULL) {
+        guest_info_mask(rc->guest->rights[0], answer->info);
+    }
     TRY(keyword_table_get(s, a, mailbox, row->keywords, rc->arena, &table));
     answer->keywords = table.names;
     answer->n_keywords = table.n;
@@ -102,5 +106,6 @@ static enum err select_run(struct read_context *rc, const ProtobufCMessage *requ
 
 STORAGE_METHOD(select) = {
     .method = METHOD_SELECT,
+    .access = {.needs = {{.id = "mailbox", .name = "name", .all = RIGHT_READ}}},
     .run = select_run,
 };

@@ -230,5 +230,6 @@ static enum err sort_keys_run(struct read_context *rc, const ProtobufCMessage *r
 
 STORAGE_METHOD(sort_keys) = {
     .method = METHOD_SORT_KEYS,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .run = sort_keys_run,
 };

@@ -5,6 +5,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/mailbox/changes.h"
+#include "storage/mailbox/guest_info.h"
 #include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
 
@@ -157,6 +158,10 @@ static enum err sync_fill(struct read_context *rc, struct sync *y, Pb__ReadSyncR
     y->upto = y->row->modseq;
     TRY(keyword_table_get(y->store, y->account, y->mailbox, y->row->keywords, rc->arena, &table));
     TRY(info_fill(y->store, y->account, y->mailbox, y->row, rc->arena, answer->info));
+    if (rc->guest != NULL) {
+        answer->rights = rc->guest->rights[0];
+        guest_info_mask(answer->rights, answer->info);
+    }
     answer->keywords = table.names;
     answer->n_keywords = table.n;
     answer->uidnext = y->row->uidnext;
@@ -199,5 +204,6 @@ static enum err sync_run(struct read_context *rc, const ProtobufCMessage *reques
 
 STORAGE_METHOD(sync) = {
     .method = METHOD_SYNC,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .run = sync_run,
 };

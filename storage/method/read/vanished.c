@@ -76,5 +76,6 @@ static enum err vanished_run(struct read_context *rc, const ProtobufCMessage *re
 
 STORAGE_METHOD(vanished) = {
     .method = METHOD_VANISHED,
+    .access = {.needs = {{.id = "mailbox", .all = RIGHT_READ}}},
     .run = vanished_run,
 };

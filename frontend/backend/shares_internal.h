@@ -1,0 +1,52 @@
+/* Shared by the files behind shares.h. */
+#ifndef FRONTEND_BACKEND_SHARES_INTERNAL_H
+#define FRONTEND_BACKEND_SHARES_INTERNAL_H
+
+#include "frontend/backend/shares.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct pointer_list {
+    Pb__AccountPointer **list;
+    size_t n;
+};
+
+struct share_grantee {
+    const struct account_ref *user; /* NULL: anyone */
+    const char *domain;             /* the owner's */
+};
+
+/* --- shares_owners.c --- */
+
+/* domain: as in ReadLocate. The result has as many accounts as were given. */
+MUST_CHECK enum err shares_locate(struct backend *b, struct pointer_list accounts, const char *domain,
+                                  struct arena *arena, const Pb__ReadLocateResult **out);
+/* False: the account does not exist, and only its id is of use. */
+bool shares_ref(const Pb__AccountPointer *located, struct account_ref *out);
+bool shares_in_domain(const char *address, const char *domain);
+/* The user who has the address, in whatever domain. ERR_NOTFOUND. */
+MUST_CHECK enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena,
+                                     struct account_ref *out);
+
+/* --- shares_pointers.c. These call as the owner, whatever actor its reference has. --- */
+
+uint64_t shares_grantee_id(const struct share_grantee *g);
+MUST_CHECK enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                                         struct pointer_list *out);
+/* grantee 0: all. */
+MUST_CHECK enum err shares_grantees_read(struct backend *b, const struct account_ref *owner, uint64_t grantee,
+                                         struct arena *arena, const Pb__ReadRightsResult **out);
+/* ERR_LIMIT only if no pointer that leads to nothing can make room. ERR_LOCKED, ERR_NOTFOUND (the grantee). */
+MUST_CHECK enum err shares_pointer_put(struct backend *b, const struct share_grantee *g,
+                                       const struct account_ref *owner, uint64_t generation);
+/* Drops the pointer if it is of a lower generation. */
+MUST_CHECK enum err shares_pointer_drop(struct backend *b, const struct share_grantee *g,
+                                        const struct account_ref *owner, uint64_t generation);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_SHARES_INTERNAL_H */

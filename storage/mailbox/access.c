@@ -1,0 +1,224 @@
+#include "storage/mailbox/access.h"
+
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/actor.h"
+#include "storage/mailbox/pb.h"
+#include "storage/mailbox/rights.h"
+#include "storage/mailbox/row.h"
+#include "storage/mailbox/secret.h"
+#include "storage/mailbox/spelling.h"
+
+/* --- a guest's rights --- */
+
+static enum err is_grantee(const struct store *s, struct account_id owner, uint64_t grantee, bool *out)
+{
+    struct grantee_row row;
+    enum err e = grantee_get(s, owner, grantee, &row);
+    *out = e == OK;
+    return store_optional(e);
+}
+
+static enum err guest_fill(const struct store *s, struct guest *g)
+{
+    struct account_row row;
+    struct secret secret;
+    enum err e = account_get_live(s, g->owner, &row);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    TRY(store_required(secret_get(s, g->owner, &secret)));
+    if (g->actor->account == 0 || g->actor->account == GRANTEE_ANYONE ||
+        !slice_ieq_str(mail_address_split(secret.name).domain, g->actor->domain)) {
+        return OK;
+    }
+    if (g->actor->anyone) {
+        TRY(is_grantee(s, g->owner, GRANTEE_ANYONE, &g->as_anyone));
+    }
+    return is_grantee(s, g->owner, g->actor->account, &g->by_name);
+}
+
+static enum err guest_make(const struct store *s, struct account_id owner, const Pb__Actor *actor, struct arena *arena,
+                           struct guest **out)
+{
+    if (actor->account == owner.v && owner.v != 0) {
+        *out = NULL;
+        return OK;
+    }
+    struct guest *g = arena_zalloc(arena, sizeof(*g));
+    if (g == NULL) {
+        return ERR_NOMEM;
+    }
+    g->actor = actor;
+    g->owner = owner;
+    TRY(guest_fill(s, g));
+    *out = g;
+    return OK;
+}
+
+enum err guest_new(const struct store *s, struct account_id owner, const Pb__Actor *actor, struct arena *arena,
+                   const struct guest **out)
+{
+    struct guest *g;
+    TRY(guest_make(s, owner, actor, arena, &g));
+    *out = g;
+    return OK;
+}
+
+enum err guest_rights(const struct store *s, const struct guest *g, uint32_t node, uint32_t *out)
+{
+    if (g == NULL) {
+        *out = RIGHTS_ALL;
+        return OK;
+    }
+    const struct rights_place at = {.store = s, .account = g->owner, .node = node};
+    *out = 0;
+    if (g->by_name) {
+        TRY(rights_get(at, g->actor->account, out));
+    }
+    if (*out == 0 && g->as_anyone) {
+        return rights_get(at, GRANTEE_ANYONE, out);
+    }
+    return OK;
+}
+
+static bool is_row_of(const struct guest *g, const struct rights_row *row)
+{
+    return (g->by_name && row->grantee == g->actor->account) || (g->as_anyone && row->grantee == GRANTEE_ANYONE);
+}
+
+enum err guest_has_anywhere(const struct store *s, const struct guest *g, uint32_t any, bool *out)
+{
+    struct rights_row row;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    *out = false;
+    enum err e = rights_scan_open(&sc, (struct rights_place){.store = s, .account = g->owner}, &row);
+    for (; e == OK && !*out; e = rights_scan_next(&sc, &row)) {
+        uint32_t rights = 0;
+        if (is_row_of(g, &row) && (row.rights & any) != 0) {
+            TRY(guest_rights(s, g, row.node, &rights));
+        }
+        *out = (rights & any) != 0;
+    }
+    return store_optional(e);
+}
+
+/* --- the fields of a request --- */
+
+/* A descriptor that names no such field is a programmer's error. */
+static const void *field_of(const ProtobufCMessage *request, const char *name, ProtobufCType type)
+{
+    const ProtobufCFieldDescriptor *f = protobuf_c_message_descriptor_get_field_by_name(request->descriptor, name);
+    ASSERT(f != NULL && f->type == type && f->label != PROTOBUF_C_LABEL_REPEATED);
+    return (const char *)request + f->offset;
+}
+
+static uint64_t number_of(const ProtobufCMessage *request, const char *name)
+{
+    return *(const uint64_t *)field_of(request, name, PROTOBUF_C_TYPE_UINT64);
+}
+
+static enum err node_by_name(const struct store *s, struct account_id owner, const char *name, struct arena *arena,
+                             uint32_t *out)
+{
+    struct slice spelled;
+    struct name_path path;
+    struct tree_entry entry;
+    uint32_t parent;
+    TRY(spelling_find(s, owner, slice_str(name), arena, &spelled));
+    TRY(name_split(spelled, &path));
+    TRY(tree_find(s, owner, &path, &entry, &parent));
+    *out = entry.node;
+    return OK;
+}
+
+static enum err node_of(const struct store *s, struct account_id owner, const struct access_need *need,
+                        const ProtobufCMessage *request, struct arena *arena, uint32_t *out)
+{
+    struct mailbox_row row;
+    const uint64_t id = need->id == NULL ? 0 : number_of(request, need->id);
+    if (id == 0 && need->name != NULL) {
+        return node_by_name(s, owner, *(char *const *)field_of(request, need->name, PROTOBUF_C_TYPE_STRING), arena,
+                            out);
+    }
+    TRY(mailbox_get_live(s, owner, id, &row));
+    *out = row.node;
+    return OK;
+}
+
+/* --- the check --- */
+
+static bool need_is_set(const struct access_need *need)
+{
+    return need->id != NULL || need->name != NULL;
+}
+
+static enum err missing_error(const struct access_need *need)
+{
+    if (need->missing == OK) {
+        return ERR_NOTFOUND;
+    }
+    return need->missing;
+}
+
+static enum err need_check(const struct store *s, const struct guest *g, const struct access_need *need,
+                           const ProtobufCMessage *request, struct arena *arena, uint32_t *out_rights)
+{
+    uint32_t node = 0;
+    enum err e = node_of(s, g->owner, need, request, arena, &node);
+    if (e == ERR_NOTFOUND) {
+        return missing_error(need);
+    }
+    TRY(e);
+    TRY(guest_rights(s, g, node, out_rights));
+    if (*out_rights != 0 && (*out_rights & need->all) == need->all &&
+        (need->any == 0 || (*out_rights & need->any) != 0)) {
+        return OK;
+    }
+    if ((*out_rights & RIGHTS_VISIBLE) != 0) {
+        return ERR_PERM;
+    }
+    return missing_error(need);
+}
+
+static enum err rule_check(const struct store *s, const struct access_rule *rule, const ProtobufCMessage *request,
+                           struct arena *arena, struct guest *g)
+{
+    if (rule->unless != NULL && *(const protobuf_c_boolean *)field_of(request, rule->unless, PROTOBUF_C_TYPE_BOOL)) {
+        return OK;
+    }
+    if (!g->by_name && !g->as_anyone && !rule->strangers) {
+        return missing_error(&rule->needs[0]);
+    }
+    for (size_t i = 0; i < ACCESS_NEEDS_MAX && need_is_set(&rule->needs[i]); i++) {
+        TRY(need_check(s, g, &rule->needs[i], request, arena, &g->rights[i]));
+    }
+    return OK;
+}
+
+bool access_is_open(const struct access_rule *rule)
+{
+    return rule->filters || need_is_set(&rule->needs[0]);
+}
+
+enum err access_check(const struct store *s, const struct access_rule *rule, const ProtobufCMessage *request,
+                      struct arena *arena, const struct guest **out)
+{
+    struct slice packed;
+    ProtobufCMessage *actor;
+    struct guest *g;
+    *out = NULL;
+    if (!actor_find(request, &packed)) {
+        return OK;
+    }
+    if (!access_is_open(rule)) {
+        return ERR_PERM;
+    }
+    TRY(pb_unpack(&pb__actor__descriptor, packed, arena, &actor));
+    TRY(guest_make(s, (struct account_id){number_of(request, "account")}, (const Pb__Actor *)(void *)actor, arena, &g));
+    if (g != NULL) {
+        TRY(rule_check(s, rule, request, arena, g));
+    }
+    *out = g;
+    return OK;
+}
