@@ -81,6 +81,7 @@ struct imap_command {
     struct imap_reply reply;
     enum imap_error_about about;
     bool condstore; /* an enabling command of RFC 7162, 3.1 */
+    bool saves;     /* it has the option SAVE (RFC 5182) */
 };
 
 enum imap_parsed {

@@ -60,6 +60,10 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
     if (!s->ended && (cmd->descriptor->flags & IMAP_CMD_NO_SYNC) == 0) {
         imap_sync_after(s, cmd);
     }
+    /* RFC 5182, 2.1. Otherwise a command that was sent behind the search would act on an earlier result. */
+    if (cmd->saves && cmd->reply.status == IMAP_STATUS_NO && s->view != NULL) {
+        imap_view_unsave(s->view);
+    }
     if (!cmd->reply.silent) {
         imap_write_reply(s, cmd->tag, cmd->descriptor, &cmd->reply);
         dispatch_count(s, cmd->reply.status);

@@ -1,5 +1,8 @@
 #include "frontend/imap/imap_search.h"
 
+#include "frontend/imap/imap_sync.h"
+#include "frontend/net/fiber.h"
+#include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
@@ -7,38 +10,59 @@
 #define BUDGET_MS 500
 #define ROUNDS_MAX 100000
 
-/* search-return-opts = SP "RETURN" SP "(" [opt *(SP opt)] ")" (RFC 4731) */
-static bool parse_return(struct imap_cursor *c, struct imap_search *s)
+static bool parse_return_option(struct imap_cursor *c, struct imap_return *r)
 {
-    s->extended = true;
+    const struct {
+        const char *word;
+        bool *wanted;
+    } options[] = {{"MIN", &r->min}, {"MAX", &r->max}, {"ALL", &r->all}, {"COUNT", &r->count}, {"SAVE", &r->save}};
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        if (imap_take_word(c, options[i].word)) {
+            *options[i].wanted = true;
+            return true;
+        }
+    }
+    if (imap_take_word(c, "PARTIAL")) {
+        return imap_parse_partial_range(c, &r->partial);
+    }
+    return imap_parse_fail(c, "Unknown SEARCH return option");
+}
+
+/* search-return-opts = SP "RETURN" SP "(" [opt *(SP opt)] ")" (RFC 4731) */
+bool imap_parse_return(struct imap_cursor *c, struct imap_return *out)
+{
+    if (!imap_take_word(c, "RETURN")) {
+        return true;
+    }
+    out->extended = true;
     if (!imap_parse_sp(c) || !imap_parse_char(c, '(')) {
         return false;
     }
     if (imap_take(c, ')')) {
-        s->want_all = true;
+        out->all = true;
         return imap_parse_sp(c);
     }
     do {
-        if (imap_take_word(c, "MIN")) {
-            s->want_min = true;
-        } else if (imap_take_word(c, "MAX")) {
-            s->want_max = true;
-        } else if (imap_take_word(c, "ALL")) {
-            s->want_all = true;
-        } else if (imap_take_word(c, "COUNT")) {
-            s->want_count = true;
-        } else {
-            return imap_parse_fail(c, "Unknown SEARCH return option");
+        if (!parse_return_option(c, out)) {
+            return false;
         }
     } while (imap_take(c, ' '));
+    if (out->all && out->partial.first != 0) {
+        return imap_parse_fail(c, "ALL and PARTIAL exclude each other");
+    }
     return imap_parse_char(c, ')') && imap_parse_sp(c);
 }
 
-static bool parse_charset(struct imap_cursor *c, struct imap_search *s)
+bool imap_parse_search_charset(struct imap_cursor *c, struct imap_search *s)
 {
     struct slice name;
-    if (!imap_parse_sp(c) || !imap_parse_astring(c, &name) || !imap_parse_sp(c)) {
+    if (!imap_parse_astring(c, &name) || !imap_parse_sp(c)) {
         return false;
+    }
+    /* RFC 9755, 3 forbids a charset after ENABLE. Clients name one all the same, so only a conflict is refused. */
+    if ((c->enabled & IMAP_ENABLED_UTF8) != 0) {
+        return slice_ieq_str(name, "UTF-8") || slice_ieq_str(name, "US-ASCII") ||
+               imap_parse_fail(c, "The charset is UTF-8 after ENABLE UTF8=ACCEPT");
     }
     s->charset = arena_slice_str(c->arena, name);
     if (s->charset == NULL) {
@@ -51,19 +75,16 @@ static bool parse_charset(struct imap_cursor *c, struct imap_search *s)
 
 bool imap_parse_search(struct imap_cursor *c, struct imap_search *out)
 {
-    if (!imap_parse_sp(c)) {
+    if (!imap_parse_sp(c) || !imap_parse_return(c, &out->returns)) {
         return false;
     }
-    if (imap_take_word(c, "RETURN") && !parse_return(c, out)) {
-        return false;
-    }
-    if (imap_take_word(c, "CHARSET") && !parse_charset(c, out)) {
+    if (imap_take_word(c, "CHARSET") && !(imap_parse_sp(c) && imap_parse_search_charset(c, out))) {
         return false;
     }
     return imap_parse_search_keys(c, out, &out->key) && imap_parse_end(c);
 }
 
-static enum err resolve_ref(const struct imap_search_ref *ref, const struct imap_view *v, struct arena *arena)
+static enum err resolve_set(const struct imap_search_ref *ref, const struct imap_view *v, struct arena *arena)
 {
     SCOPED_UIDSET(uids);
     SCOPED_UIDSET(compact);
@@ -76,12 +97,37 @@ static enum err resolve_ref(const struct imap_search_ref *ref, const struct imap
     return imap_put_uids(&compact, arena, &ref->key->uids);
 }
 
-enum err imap_search_resolve(const struct imap_search *search, const struct imap_view *v, struct arena *arena)
+enum err imap_search_resolve(const struct imap_search *search, const struct imap_view *v, int64_t now_s,
+                             struct arena *arena)
 {
     for (const struct imap_search_ref *r = search->refs; r != NULL; r = r->next) {
-        TRY(resolve_ref(r, v, arena));
+        /* RFC 5032, 2: a message of exactly this age is both older and younger. */
+        if (r->kind == IMAP_SEARCH_OLDER) {
+            r->key->from_s = INT64_MIN;
+            r->key->to_s = now_s - r->age_s + 1;
+        } else if (r->kind == IMAP_SEARCH_YOUNGER) {
+            r->key->from_s = now_s - r->age_s;
+            r->key->to_s = INT64_MAX;
+        } else {
+            TRY(resolve_set(r, v, arena));
+            fiber_yield();
+        }
     }
     return OK;
+}
+
+/* The view takes in new messages first, so that the search covers everything acknowledged before the command. Sequence
+ * numbers in the keys are those from before any EXPUNGE response, also in UID SEARCH (RFC 9051, 5.5). */
+enum err imap_search_begin(struct imap_session *s, const struct imap_command *cmd, const struct imap_search *search)
+{
+    if (search->bad_charset) {
+        return ERR_CHARSET;
+    }
+    TRY(imap_sync(s, cmd->uid && !search->has_numbers));
+    if (s->ended) {
+        return OK;
+    }
+    return imap_search_resolve(search, s->view, clock_wall_s(clock_system()), cmd->arena);
 }
 
 /* One step: storage answers within the budget and says where to go on. */
@@ -128,76 +174,23 @@ enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uid
     return imap_search_mailbox(s, imap_selected_account(s), s->view->mailbox, key, out, out_modseq);
 }
 
-/* "* SEARCH 2 84 882 (MODSEQ 917162500)" */
-static void format_plain(struct imap_out *o, const struct imap_search *search, const struct uidset *numbers,
-                         uint64_t modseq)
+static bool is_all(const Pb__SearchKey *key)
 {
-    imap_out_str(o, "* SEARCH");
-    for (size_t i = 0; i < numbers->n; i++) {
-        const struct uidset_run *r = &numbers->runs[i];
-        for (uint64_t v = r->first; v <= r->last; v++) {
-            imap_out_char(o, ' ');
-            imap_out_u64(o, v);
-        }
+    while (key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 1) {
+        key = key->children[0];
     }
-    if (search->has_modseq && numbers->n > 0) {
-        imap_out_str(o, " (MODSEQ ");
-        imap_out_u64(o, modseq);
-        imap_out_char(o, ')');
-    }
-    imap_out_str(o, "\r\n");
+    return key->op == PB__SEARCH_KEY__OP__ALL;
 }
 
-static void out_item(struct imap_out *o, const char *name, uint64_t value)
+enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,
+                          uint64_t *out_modseq)
 {
-    imap_out_char(o, ' ');
-    imap_out_str(o, name);
-    imap_out_char(o, ' ');
-    imap_out_u64(o, value);
-}
-
-static void out_all(struct imap_out *o, const struct uidset *numbers)
-{
-    imap_out_str(o, " ALL ");
-    for (size_t i = 0; i < numbers->n; i++) {
-        if (i > 0) {
-            imap_out_char(o, ',');
-        }
-        imap_out_u64(o, numbers->runs[i].first);
-        if (numbers->runs[i].last != numbers->runs[i].first) {
-            imap_out_char(o, ':');
-            imap_out_u64(o, numbers->runs[i].last);
-        }
+    if (is_all(search->key)) { /* the view is up to date, so it has the answer */
+        *out_modseq = 0;
+        TRY(uidset_copy(out, &s->view->uids));
+        return uidset_subtract(out, &s->view->gone);
     }
-}
-
-/* esearch-response = "ESEARCH" [search-correlator] [SP "UID"] *(SP search-return-data) (RFC 4466) */
-void imap_search_format(struct imap_out *o, const struct imap_search *search, struct slice tag, bool uid,
-                        const struct uidset *numbers, uint64_t modseq)
-{
-    if (!search->extended) {
-        format_plain(o, search, numbers, modseq);
-        return;
-    }
-    imap_out_str(o, "* ESEARCH (TAG ");
-    imap_out_string(o, tag);
-    imap_out_str(o, uid ? ") UID" : ")");
-    if (numbers->n > 0) {
-        if (search->want_min) {
-            out_item(o, "MIN", numbers->runs[0].first);
-        }
-        if (search->want_max) {
-            out_item(o, "MAX", uidset_max(numbers));
-        }
-        if (search->want_all) {
-            out_all(o, numbers);
-        }
-    }
-    if (search->want_count) {
-        out_item(o, "COUNT", uidset_count(numbers));
-    }
-    if (search->has_modseq && numbers->n > 0) {
-        out_item(o, "MODSEQ", modseq);
-    }
-    imap_out_str(o, "\r\n");
+    SCOPED_UIDSET(found);
+    TRY(imap_search_uids(s, search->key, &found, out_modseq));
+    return uidset_intersect(out, &found, &s->view->uids);
 }

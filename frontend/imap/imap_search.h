@@ -1,8 +1,10 @@
-/* SEARCH: the grammar of RFC 3501, 6.4.4 (and MODSEQ, SAVEDATE, OBJECTID keys) compiled to Pb.SearchKey, which storage
- * evaluates. Parsing is pure; sequence sets and \Recent wait for the view. */
+/* SEARCH: the grammar of RFC 3501, 6.4.4 (and the keys of MODSEQ, SAVEDATE, OBJECTID and WITHIN) compiled to
+ * Pb.SearchKey, which storage evaluates. Parsing is pure; sequence sets and \Recent wait for the view, ages for the
+ * clock. imap_esearch.h writes the answer. */
 #ifndef FRONTEND_IMAP_IMAP_SEARCH_H
 #define FRONTEND_IMAP_IMAP_SEARCH_H
 
+#include "frontend/imap/imap_partial.h"
 #include "frontend/imap/imap_session.h"
 
 #ifdef __cplusplus
@@ -11,14 +13,32 @@ extern "C" {
 
 #define IMAP_SEARCH_KEYS_MAX 1000
 
-enum imap_search_kind { IMAP_SEARCH_SEQS, IMAP_SEARCH_UIDS, IMAP_SEARCH_RECENT };
+enum imap_search_kind {
+    IMAP_SEARCH_SEQS,
+    IMAP_SEARCH_UIDS,
+    IMAP_SEARCH_RECENT,
+    IMAP_SEARCH_OLDER,
+    IMAP_SEARCH_YOUNGER
+};
 
-/* A key whose UIDs are known when the command runs. */
+/* A key whose UIDs or times are known when the command runs. */
 struct imap_search_ref {
     struct imap_search_ref *next;
     Pb__SearchKey *key;
     enum imap_search_kind kind;
     struct imap_set set;
+    uint32_t age_s;
+};
+
+/* The options of RETURN (RFC 4731, 5182, 9394). */
+struct imap_return {
+    bool extended; /* the response is ESEARCH */
+    bool min;
+    bool max;
+    bool all;
+    bool count;
+    bool save;
+    struct imap_partial partial;
 };
 
 struct imap_search {
@@ -27,22 +47,32 @@ struct imap_search {
     const char *charset; /* NULL: US-ASCII or UTF-8 */
     bool bad_charset;    /* NO [BADCHARSET] */
     bool has_modseq;
+    bool needs_view;  /* a key has a set, or is about \Recent */
+    bool has_numbers; /* a key has sequence numbers */
     size_t n_keys;
-    bool extended; /* RFC 4731: RETURN was there */
-    bool want_min;
-    bool want_max;
-    bool want_all;
-    bool want_count;
+    struct imap_return returns;
 };
 
-/* [SP "RETURN" ...] SP [CHARSET ...] search-key *(SP search-key), up to the end. */
+/* SP ["RETURN" ...] ["CHARSET" ...] search-key *(SP search-key), up to the end. *out begins as zeros. */
 bool imap_parse_search(struct imap_cursor *c, struct imap_search *out);
-/* Only the keys, as one (imap_search_keys.c). */
+/* Its pieces. "RETURN" SP "(" options ")" SP, if that is next. */
+bool imap_parse_return(struct imap_cursor *c, struct imap_return *out);
+/* charset SP */
+bool imap_parse_search_charset(struct imap_cursor *c, struct imap_search *s);
+/* The keys, as one (imap_search_keys.c). */
 bool imap_parse_search_keys(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out);
 
-/* Puts the UIDs into the refs. */
-MUST_CHECK enum err imap_search_resolve(const struct imap_search *search, const struct imap_view *v,
+/* Puts the UIDs and times into the refs. now_s: seconds since the epoch. Yields (fiber.h). */
+MUST_CHECK enum err imap_search_resolve(const struct imap_search *search, const struct imap_view *v, int64_t now_s,
                                         struct arena *arena);
+
+/* The first step of a command that searches the selected mailbox: brings the view up to date, and resolves the refs in
+ * it. ERR_CHARSET. The session may have ended afterwards. */
+MUST_CHECK enum err imap_search_begin(struct imap_session *s, const struct imap_command *cmd,
+                                      const struct imap_search *search);
+/* The second step: the UIDs of the view that match. *out_modseq: their highest, if the search has a MODSEQ key. */
+MUST_CHECK enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,
+                                     uint64_t *out_modseq);
 
 /* All UIDs that storage finds in the selected mailbox, and the greatest modseq of them. */
 MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out,
@@ -50,10 +80,6 @@ MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key,
 /* The same in any mailbox. */
 MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
                                         Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq);
-
-/* Untagged SEARCH or ESEARCH for the numbers found (UIDs or sequence numbers). */
-void imap_search_format(struct imap_out *o, const struct imap_search *search, struct slice tag, bool uid,
-                        const struct uidset *numbers, uint64_t modseq);
 
 #ifdef __cplusplus
 }

@@ -43,7 +43,7 @@ struct key_row {
     Pb__SearchKey__Op op;
     uint64_t set;       /* flags that a message must have */
     uint64_t clear;     /* flags that it must not have */
-    enum key_days days; /* for keys with a date */
+    enum key_days days; /* for keys with a date or an age */
     char *header;       /* the header field that the key is about */
     bool negate;
 };
@@ -141,34 +141,45 @@ static bool key_date(struct imap_cursor *c, struct imap_search *s, const struct 
     return true;
 }
 
-static bool add_ref(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey *key, enum imap_search_kind kind,
-                    const struct imap_set *set)
+/* Keeps a copy of the ref. */
+static bool add_ref(struct imap_cursor *c, struct imap_search *s, struct imap_search_ref ref)
 {
-    struct imap_search_ref *ref = arena_zalloc(c->arena, sizeof(*ref));
-    if (ref == NULL) {
-        return imap_parse_nomem(c);
+    ref.next = s->refs;
+    s->refs = arena_dup(c->arena, &ref, sizeof(ref));
+    return s->refs != NULL || imap_parse_nomem(c);
+}
+
+static bool add_set(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey *key, enum imap_search_kind kind)
+{
+    struct imap_search_ref ref = {.key = key, .kind = kind};
+    if (kind != IMAP_SEARCH_RECENT && !imap_parse_set(c, &ref.set)) {
+        return false;
     }
-    ref->key = key;
-    ref->kind = kind;
-    if (set != NULL) {
-        ref->set = *set;
+    s->needs_view = true;
+    s->has_numbers = s->has_numbers || (kind == IMAP_SEARCH_SEQS && !ref.set.saved);
+    return add_ref(c, s, ref);
+}
+
+/* ("OLDER" / "YOUNGER") SP nz-number (RFC 5032) */
+static bool key_age(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
+{
+    struct imap_search_ref ref = {.key = key, .kind = IMAP_SEARCH_YOUNGER};
+    if (row->days == DAYS_BEFORE) {
+        ref.kind = IMAP_SEARCH_OLDER;
     }
-    ref->next = s->refs;
-    s->refs = ref;
-    return true;
+    return imap_parse_sp(c) && imap_parse_nz_number(c, &ref.age_s) && add_ref(c, s, ref);
 }
 
 static bool key_uid(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
 {
-    struct imap_set set;
     (void)row;
-    return imap_parse_sp(c) && imap_parse_set(c, &set) && add_ref(c, s, key, IMAP_SEARCH_UIDS, &set);
+    return imap_parse_sp(c) && add_set(c, s, key, IMAP_SEARCH_UIDS);
 }
 
 static bool key_recent(struct imap_cursor *c, struct imap_search *s, const struct key_row *row, Pb__SearchKey *key)
 {
     (void)row;
-    return add_ref(c, s, key, IMAP_SEARCH_RECENT, NULL);
+    return add_set(c, s, key, IMAP_SEARCH_RECENT);
 }
 
 /* NEW = RECENT UNSEEN */
@@ -176,7 +187,7 @@ static bool key_new(struct imap_cursor *c, struct imap_search *s, const struct k
 {
     Pb__SearchKey *children[2] = {new_key(c, s, PB__SEARCH_KEY__OP__UIDS), NULL};
     (void)row;
-    if (children[0] == NULL || !add_ref(c, s, children[0], IMAP_SEARCH_RECENT, NULL)) {
+    if (children[0] == NULL || !add_set(c, s, children[0], IMAP_SEARCH_RECENT)) {
         return false;
     }
     children[1] = new_key(c, s, PB__SEARCH_KEY__OP__FLAGS);
@@ -265,6 +276,7 @@ static const struct key_row rows[] = {
     {"NEW", key_new, OP(AND)},
     {"NOT", key_not, OP(NOT)},
     {"OLD", key_recent, OP(UIDS), .negate = true},
+    {"OLDER", key_age, OP(INTERNAL), .days = DAYS_BEFORE},
     {"ON", key_date, OP(INTERNAL)},
     {"OR", key_or, OP(OR)},
     {"RECENT", key_recent, OP(UIDS)},
@@ -289,6 +301,7 @@ static const struct key_row rows[] = {
     {"UNFLAGGED", key_plain, OP(FLAGS), .clear = FLAG_FLAGGED},
     {"UNKEYWORD", key_keyword, OP(KEYWORD), .negate = true},
     {"UNSEEN", key_plain, OP(FLAGS), .clear = FLAG_SEEN},
+    {"YOUNGER", key_age, OP(INTERNAL), .days = DAYS_SINCE},
 };
 
 static const struct key_row *find_row(struct slice name)
@@ -326,10 +339,9 @@ static bool parse_named(struct imap_cursor *c, struct imap_search *s, Pb__Search
 
 static bool parse_seqs(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey **out)
 {
-    struct imap_set set;
     Pb__SearchKey *key = new_key(c, s, OP(UIDS));
     *out = key;
-    return key != NULL && imap_parse_set(c, &set) && add_ref(c, s, key, IMAP_SEARCH_SEQS, &set);
+    return key != NULL && add_set(c, s, key, IMAP_SEARCH_SEQS);
 }
 
 /* search-key *(SP search-key), all of which must hold. */
@@ -378,7 +390,7 @@ static bool parse_key(struct imap_cursor *c, struct imap_search *s, Pb__SearchKe
     uint8_t ch = imap_peek(c);
     if (imap_take(c, '(')) {
         ok = parse_and(c, s, out) && imap_parse_char(c, ')');
-    } else if (ch == '*' || imap_is_digit(ch)) {
+    } else if (ch == '*' || ch == '$' || imap_is_digit(ch)) {
         ok = parse_seqs(c, s, out);
     } else {
         ok = parse_named(c, s, out);

@@ -16,7 +16,7 @@ void imap_view_init(struct imap_view *v)
     uidset_init(&v->claimed);
 }
 
-static void drop_saved(struct imap_view *v)
+void imap_view_unsave(struct imap_view *v)
 {
     if (v->saved != NULL) {
         uidset_fini(v->saved);
@@ -27,8 +27,8 @@ static void drop_saved(struct imap_view *v)
 
 enum err imap_view_save(struct imap_view *v, const struct uidset *uids)
 {
-    drop_saved(v);
-    if (uids == NULL || uids->n == 0) {
+    imap_view_unsave(v);
+    if (uids->n == 0) {
         return OK;
     }
     v->saved = mem_zalloc(sizeof(*v->saved));
@@ -41,7 +41,7 @@ enum err imap_view_save(struct imap_view *v, const struct uidset *uids)
 
 void imap_view_fini(struct imap_view *v)
 {
-    drop_saved(v);
+    imap_view_unsave(v);
     imap_view_own_prune(v, UINT64_MAX);
     mem_free(v->own);
     uidset_fini(&v->uids);

@@ -90,8 +90,9 @@ MUST_CHECK enum err imap_view_compact(const struct imap_view *v, const struct ui
 
 /* --- changes --- */
 MUST_CHECK enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids);
-/* Makes these UIDs "$"; NULL makes it empty. So does an error. */
+/* Makes these UIDs "$". After an error it is empty, as after imap_view_unsave. */
 MUST_CHECK enum err imap_view_save(struct imap_view *v, const struct uidset *uids);
+void imap_view_unsave(struct imap_view *v);
 /* Marks those of `vanished` that are in the view; they keep their numbers. */
 MUST_CHECK enum err imap_view_vanish(struct imap_view *v, const struct uidset *vanished);
 /* Takes out what is gone: the caller has told the client. */

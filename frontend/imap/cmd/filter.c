@@ -5,6 +5,7 @@
 #include "frontend/imap/imap_sync.h"
 #include "frontend/sieve_host/script_store.h"
 #include "frontend/sieve_host/script_slot.h"
+#include "proto/base/clock.h"
 #include "proto/base/scope.h"
 
 enum filter_source { FILTER_DELIVERY, FILTER_PERSONAL, FILTER_GLOBAL, FILTER_SCRIPT };
@@ -50,7 +51,7 @@ static bool filter_parse(struct imap_cursor *c, struct imap_command *cmd)
         return false;
     }
     cmd->condstore = a->search.has_modseq;
-    return !a->search.extended || imap_parse_fail(c, "FILTER has no RETURN options");
+    return !a->search.returns.extended || imap_parse_fail(c, "FILTER has no RETURN options");
 }
 
 struct filtering {
@@ -219,7 +220,7 @@ static enum err filter_run(struct imap_session *s, struct imap_command *cmd)
     if (s->ended) {
         return OK;
     }
-    TRY(imap_search_resolve(&a->search, s->view, cmd->arena));
+    TRY(imap_search_resolve(&a->search, s->view, clock_wall_s(clock_system()), cmd->arena));
     return filter_matches(&f, &a->search);
 }
 
