@@ -27,6 +27,7 @@ struct imap_error {
 #define IMAP_LIMITS_LIST "A limit was exceeded: the time for matching patterns; use fewer or simpler ones"
 #define IMAP_LIMITS_SEARCH                                                                                             \
     "A limit was exceeded: 0.9 seconds for one message, or the size of the search; use fewer keys"
+#define IMAP_LIMITS_MULTISEARCH "A limit was exceeded: 20000 mailboxes, or those of SEARCH; use fewer mailboxes or keys"
 #define IMAP_LIMITS_SELECT "A limit was exceeded: 4 million separate ranges of UIDs in a mailbox"
 
 /* e is not OK. Static strings. */

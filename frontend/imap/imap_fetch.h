@@ -4,6 +4,7 @@
 
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_flag.h"
+#include "frontend/imap/imap_partial.h"
 #include "frontend/imap/imap_session.h"
 
 #ifdef __cplusplus
@@ -14,6 +15,7 @@ extern "C" {
 
 struct imap_fetch {
     struct imap_set set;
+    struct imap_partial partial;
     struct imap_fetch_arg args[IMAP_FETCH_ARGS_MAX];
     size_t n;
     uint32_t columns;

@@ -44,6 +44,7 @@ static enum err whole_make(struct imap_fetch_run *run, const struct imap_full_re
     SCOPED_BUF(record, SIZE_MAX / 4);
     uint32_t size = 0;
     limits.pause = fiber_yield;
+    limits.rev1 = !key->rev2;
     TRY(msg_parser_new(&limits, &p));
     do {
         TRY(feed_chunk(run, key->uid, p, &size));
@@ -79,6 +80,7 @@ enum err imap_full_record_use(struct imap_fetch_run *run, uint32_t uid, enum ima
 {
     struct imap_full_record_key key = {
         .account = imap_selected_account(run->s)->id.v, .mailbox = run->view->mailbox.v, .uid = uid};
+    key.rev2 = run->out->rev2;
     return find_or_make(run, &key, part, fn, ctx);
 }
 

@@ -36,7 +36,7 @@ static struct kept *pool_find(const struct imap_full_record_key *key, enum imap_
     for (size_t i = 0; i < IMAP_FULL_RECORD_RECORDS_MAX; i++) {
         struct kept *k = &pool.kept[i];
         if (k->bytes != NULL && k->part >= part && k->key.uid == key->uid && k->key.mailbox == key->mailbox &&
-            k->key.account == key->account) {
+            k->key.account == key->account && k->key.rev2 == key->rev2) {
             return k;
         }
     }

@@ -22,6 +22,7 @@ struct imap_full_record_key {
     uint64_t account;
     uint64_t mailbox;
     uint32_t uid;
+    bool rev2; /* the record describes message/global with its parts (imap_structure.h) */
 };
 
 /* False when there is no such record. *out_err: what fn gave. */

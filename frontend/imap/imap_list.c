@@ -153,6 +153,22 @@ static void out_line(struct lister *ls, const struct entry *e, bool is_selected)
     }
 }
 
+void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const char *oldname)
+{
+    static const struct imap_list extended = {.extended = true, .return_subscribed = true};
+    struct lister ls = {.l = &extended, .out = o};
+    imap_out_str(o, "* LIST (");
+    attributes(&ls, m);
+    imap_out_str(o, ") \"/\" ");
+    imap_out_mailbox(o, m->name);
+    if (oldname != NULL) {
+        imap_out_str(o, " (\"OLDNAME\" (");
+        imap_out_mailbox(o, oldname);
+        imap_out_str(o, "))");
+    }
+    imap_out_str(o, "\r\n");
+}
+
 static bool is_below(struct slice name, struct slice parent)
 {
     return name.n > parent.n && name.p[parent.n] == '/' && memcmp(name.p, parent.p, parent.n) == 0;

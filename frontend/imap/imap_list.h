@@ -35,6 +35,9 @@ bool imap_parse_list(struct imap_cursor *c, struct imap_list *l);
 MUST_CHECK enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n,
                                      struct arena *arena, struct imap_out *out);
 
+/* A LIST response that no LIST asked for. m->name: as the client knows it. oldname (RFC 9051, 6.3.9.7) may be NULL. */
+void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const char *oldname);
+
 /* Asks storage and writes the responses. */
 MUST_CHECK enum err imap_list_run(struct imap_session *s, const struct imap_list *l);
 

@@ -113,3 +113,13 @@ bool imap_mailbox_filter_has(const struct imap_mailbox_filter *f, const char *na
     }
     UNREACHABLE();
 }
+
+bool imap_mailbox_filter_meets(const struct imap_mailbox_filter *f, const char *path)
+{
+    for (size_t i = 0; i < f->n_names && f->kind != IMAP_FILTER_MAILBOXES; i++) {
+        if (root_has(IMAP_FILTER_SUBTREE, f->names[i], path) || root_has(IMAP_FILTER_SUBTREE, path, f->names[i])) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -35,6 +35,8 @@ bool imap_parse_mailbox_filter(struct imap_cursor *c, struct imap_mailbox_filter
 /* Whether the filter takes in a mailbox. name: as the client knows it, in UTF-8. own: it is no other user's. False for
  * the two kinds that mean the selected mailbox. The cost grows with the number of names. */
 bool imap_mailbox_filter_has(const struct imap_mailbox_filter *f, const char *name, bool own, bool subscribed);
+/* Whether the filter is a subtree that may have mailboxes below this name. */
+bool imap_mailbox_filter_meets(const struct imap_mailbox_filter *f, const char *path);
 
 #ifdef __cplusplus
 }

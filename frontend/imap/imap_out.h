@@ -20,6 +20,7 @@ struct imap_out {
     uint8_t *base; /* IMAP_OUT_BYTES, NULL until the first byte */
     size_t used;
     enum err err;   /* sticks */
+    bool rev2;      /* the session has IMAP_ENABLED_REV2 */
     bool utf8;      /* the session has IMAP_ENABLED_UNICODE */
     uint64_t total; /* bytes given to the sink since the start, for the log */
 };

@@ -46,3 +46,14 @@ enum err imap_span_add(const struct uidset *set, struct imap_span span, struct u
     TRY(uidset_intersect(&members, set, &bounds));
     return uidset_union(io, &members);
 }
+
+enum err imap_partial_keep(const struct imap_partial *p, const struct uidset *gone, struct uidset *io)
+{
+    if (p->first == 0) {
+        return OK;
+    }
+    SCOPED_UIDSET(kept);
+    TRY(uidset_subtract(io, gone));
+    TRY(imap_span_add(io, imap_partial_span(p, uidset_count(io)), &kept));
+    return uidset_copy(io, &kept);
+}

@@ -30,6 +30,9 @@ struct imap_span imap_partial_span(const struct imap_partial *p, uint32_t n);
 
 /* Adds the members of `set` at these positions to *io. */
 MUST_CHECK enum err imap_span_add(const struct uidset *set, struct imap_span span, struct uidset *io);
+/* For UID FETCH: leaves in *io only the UIDs that the range asks for, where those in `gone` do not count. Without a
+ * range it changes nothing. */
+MUST_CHECK enum err imap_partial_keep(const struct imap_partial *p, const struct uidset *gone, struct uidset *io);
 
 #ifdef __cplusplus
 }

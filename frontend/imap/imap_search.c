@@ -3,12 +3,8 @@
 #include "frontend/imap/imap_sync.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
-
-#define BUDGET_MS 500
-#define ROUNDS_MAX 100000
 
 static bool parse_return_option(struct imap_cursor *c, struct imap_return *r)
 {
@@ -128,50 +124,6 @@ enum err imap_search_begin(struct imap_session *s, const struct imap_command *cm
         return OK;
     }
     return imap_search_resolve(search, s->view, clock_wall_s(clock_system()), cmd->arena);
-}
-
-/* One step: storage answers within the budget and says where to go on. */
-static enum err search_step(struct imap_session *s, struct account_ref *account, Pb__ReadSearch *req,
-                            struct uidset *out, uint64_t *io_modseq)
-{
-    SCOPED_REPLY(reply);
-    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_UIDSET(found);
-    TRY(imap_call(s, account, METHOD_SEARCH, &req->base, &arena, &reply));
-    const Pb__ReadSearchResult *r = (const Pb__ReadSearchResult *)reply.message;
-    TRY(imap_get_uids(&r->uids, &found));
-    TRY(uidset_union(out, &found));
-    if (r->next_uid != 0 && r->next_uid <= req->from_uid) {
-        return ERR_CORRUPT; /* it would never end */
-    }
-    *io_modseq = u64_max(r->modseq, *io_modseq);
-    req->from_uid = r->next_uid;
-    return OK;
-}
-
-enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
-                             Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
-{
-    Pb__ReadSearch req = PB__READ_SEARCH__INIT;
-    req.account = account->id.v;
-    req.mailbox = mailbox.v;
-    req.key = key;
-    req.budget_ms = BUDGET_MS;
-    uint64_t modseq = 0;
-    uidset_clear(out);
-    for (unsigned i = 0; i < ROUNDS_MAX; i++) {
-        TRY(search_step(s, account, &req, out, &modseq));
-        if (req.from_uid == 0) {
-            *out_modseq = modseq;
-            return OK;
-        }
-    }
-    return ERR_LIMIT;
-}
-
-enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq)
-{
-    return imap_search_mailbox(s, imap_selected_account(s), s->view->mailbox, key, out, out_modseq);
 }
 
 static bool is_all(const Pb__SearchKey *key)

@@ -2,6 +2,7 @@
 
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_objectid.h"
+#include "frontend/imap/imap_oldname.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
@@ -168,6 +169,7 @@ static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult 
     s->view = v;
     imap_session_enter(s, IMAP_STATE_SELECTED);
     select_respond(s, r);
+    imap_oldname_selected(s, r->info, name);
     return OK;
 }
 

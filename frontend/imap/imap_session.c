@@ -26,6 +26,7 @@ const struct imap_limits imap_limits_default = {
     .set_ranges_max = 20000,
     .errors_max = 20,
     .auth_failures_max = 5,
+    .search_mailboxes_max = 20000,
 };
 
 #define DEFAULT(field, value) (field) = (field) == 0 ? (value) : (field)
@@ -40,6 +41,7 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
     DEFAULT(cfg->limits.set_ranges_max, d->set_ranges_max);
     DEFAULT(cfg->limits.errors_max, d->errors_max);
     DEFAULT(cfg->limits.auth_failures_max, d->auth_failures_max);
+    DEFAULT(cfg->limits.search_mailboxes_max, d->search_mailboxes_max);
     cfg->shared_prefix = cfg->shared_prefix == NULL ? "Other Users" : cfg->shared_prefix;
     DEFAULT(cfg->login_ms, 60000);
     DEFAULT(cfg->idle_ms, 30 * 60000);
@@ -65,7 +67,7 @@ void imap_session_forget(struct imap_session *s)
     s->target.v = 0;
     conn_handle_detach(s->conn);
     s->enabled = 0;
-    s->out.utf8 = false;
+    imap_session_enable(s, 0); /* the output follows the bits */
     s->state = IMAP_STATE_NOT_AUTHENTICATED;
     s->login_by_ms = loop_mono_ms(conn_loop(s->conn)) + 3 * s->cfg->login_ms;
     imap_frame_limit(&s->frame, s->cfg->limits.prelogin_bytes_max);

@@ -159,7 +159,7 @@ static bool may_have_global(struct slice text)
 void imap_structure_write(struct imap_out *o, struct slice text)
 {
     struct walk w = {.out = o, .from = text.p, .p = text.p, .end = text.p + text.n};
-    if (may_have_global(text)) {
+    if (!o->rev2 && may_have_global(text)) {
         structure_body(&w, 0);
     }
     imap_out_slice(o, slice_make(w.from, (size_t)(w.end - w.from)));

@@ -26,6 +26,7 @@ function imap(user, secure) {
         auth: { user: user.address, pass: user.password },
         tls: { ca },
         logger: false,
+        disableIMAP4rev2: !setup.rev2,
     });
 }
 
@@ -81,7 +82,10 @@ await assert.rejects(transport(true).sendMail({ from: alice.address, to: 'nobody
 
 const client = imap(bob, false);
 await client.connect();
-await client.mailboxCreate(['Archiv', 'Jahr 2026']);
+assert.ok(client.enabled.has('UTF8=ACCEPT'));
+assert.equal(client.enabled.has('IMAP4REV2'), setup.rev2);
+const folder = 'Archiv/Küche & Bad';
+await client.mailboxCreate(folder.split('/'));
 const lock = await client.getMailboxLock('INBOX');
 const messages = await client.fetchAll('1:*', { uid: true, envelope: true, bodyStructure: true, flags: true, size: true, source: true });
 assert.equal(messages.length, 2);
@@ -98,19 +102,24 @@ const uid = messages[0].uid;
 assert.ok(await client.messageFlagsAdd(uid, ['\\Flagged', 'work'], { uid: true }));
 assert.deepEqual(await client.search({ flagged: true }, { uid: true }), [uid]);
 assert.deepEqual(await client.search({ subject: 'Grüße' }, { uid: true }), messages.map((m) => m.uid));
-const copied = await client.messageCopy(uid, 'Archiv/Jahr 2026', { uid: true });
+const copied = await client.messageCopy(uid, folder, { uid: true });
 assert.equal(copied.uidMap.get(uid), 1);
-const moved = await client.messageMove(messages[1].uid, 'Archiv/Jahr 2026', { uid: true });
+const moved = await client.messageMove(messages[1].uid, folder, { uid: true });
 assert.equal(moved.uidMap.size, 1);
-await client.append('Archiv/Jahr 2026', await bytes(Readable.from([Buffer.from('Subject: appended\r\n\r\nx\r\n')])), ['\\Seen']);
+await client.append(folder, await bytes(Readable.from([Buffer.from('Subject: appended\r\n\r\nx\r\n')])), ['\\Seen']);
 assert.ok(await client.messageDelete(uid, { uid: true }));
 lock.release();
-const status = await client.status('Archiv/Jahr 2026', { messages: true, unseen: true, uidNext: true });
+const status = await client.status(folder, { messages: true, unseen: true, uidNext: true });
 assert.equal(status.messages, 3);
 assert.equal(status.uidNext, 4);
 const names = (await client.list()).map((b) => b.path);
-assert.ok(names.includes('Archiv/Jahr 2026'), names.join());
-await client.mailboxDelete('Archiv/Jahr 2026');
+assert.ok(names.includes(folder), names.join());
+await client.mailboxRename(folder, 'Büro');
+assert.equal((await client.mailboxOpen('Büro')).exists, 3);
+assert.deepEqual(await client.search({ all: true }), [1, 2, 3]);
+assert.deepEqual(await client.search({ subject: 'nowhere' }), []);
+assert.deepEqual(await client.search({ seen: true, since: new Date(Date.now() - 3600000) }, { uid: true }), [3]);
+await client.mailboxDelete('Büro');
 await client.logout();
 await watcher.logout();
 console.log('all done');

@@ -19,8 +19,14 @@ class Node(case.ServerCase):
     settings = {"auth.insecure": "false"}
 
     def test_nodemailer_sends_and_imapflow_reads_it_while_idling(self):
-        setup = {"ca": self.server.ca, "ports": self.server.ports, "modules": MODULES,
-                 "users": {u: {"address": self.address(u), "password": self.password(u)} for u in self.users}}
+        self.run_clients("bob", rev2=True)
+
+    def test_the_same_in_imap4rev1(self):
+        self.run_clients("carol", rev2=False)
+
+    def run_clients(self, reader, rev2):
+        users = {role: {"address": self.address(u), "password": self.password(u)} for role, u in (("alice", "alice"), ("bob", reader))}
+        setup = {"ca": self.server.ca, "ports": self.server.ports, "modules": MODULES, "users": users, "rev2": rev2}
         r = subprocess.run(["node", os.path.join(HERE, "node_clients.mjs")], input=json.dumps(setup), stdout=subprocess.PIPE,
                            stderr=subprocess.STDOUT, text=True, timeout=150)
         self.assertEqual(r.returncode, 0, r.stdout)

@@ -1,11 +1,12 @@
 /* The IMAP stream as a client sends it: framing, then every command's grammar. The input chooses where the stream is
- * cut, and each cut must give the same commands. Also mailbox names in modified UTF-7. */
+ * cut, and each cut must give the same commands. Also mailbox names in modified UTF-7 and in UTF-8. */
 #include <cstdint>
 #include <cstdlib>
 #include <string>
 
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
+#include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_utf7.h"
 
 namespace
@@ -13,12 +14,12 @@ namespace
 
 const size_t LIMIT = 8192;
 
-void parse(struct slice text, imap_state state)
+void parse(struct slice text, imap_state state, unsigned enabled = 0)
 {
     struct arena arena;
     imap_command cmd;
     arena_init(&arena, 8 << 20);
-    imap_parsed got = imap_command_parse(text, state, 0, &imap_limits_default, &arena, &cmd);
+    imap_parsed got = imap_command_parse(text, state, enabled, &imap_limits_default, &arena, &cmd);
     if (got != IMAP_PARSED_OK && cmd.reply.text == nullptr) {
         abort(); /* a refusal has a reason */
     }
@@ -54,6 +55,7 @@ std::string run(const uint8_t *data, size_t size, size_t piece, bool parse_them)
             log += std::to_string(status) + ":" + std::string(reinterpret_cast<const char *>(text.p), text.n) + "\n";
             if (parse_them) {
                 parse(text, IMAP_STATE_SELECTED);
+                parse(text, IMAP_STATE_SELECTED, IMAP_ENABLED_UNICODE);
                 parse(text, IMAP_STATE_NOT_AUTHENTICATED);
             }
             imap_frame_next(&f);
@@ -61,6 +63,39 @@ std::string run(const uint8_t *data, size_t size, size_t piece, bool parse_them)
     }
     imap_frame_fini(&f);
     return log;
+}
+
+enum err gather(void *user, struct slice bytes)
+{
+    static_cast<std::string *>(user)->append(reinterpret_cast<const char *>(bytes.p), bytes.n);
+    return OK;
+}
+
+/* A name that a session of one encoding has sent comes back the same from a session of either encoding. */
+void name_between_sessions(struct slice text, unsigned sender, unsigned reader)
+{
+    struct arena arena;
+    imap_cursor c;
+    char *sent;
+    char *again;
+    arena_init(&arena, 1 << 20);
+    imap_cursor_init(&c, text, &arena, &imap_limits_default);
+    c.enabled = sender;
+    if (imap_parse_pattern(&c, &sent) && strpbrk(sent, "\r\n") == nullptr) {
+        std::string wire;
+        imap_out o;
+        imap_out_init(&o, gather, &wire);
+        o.utf8 = reader != 0;
+        imap_out_mailbox(&o, sent);
+        imap_out_flush(&o);
+        imap_out_release(&o);
+        imap_cursor_init(&c, slice_make(wire.data(), wire.size()), &arena, &imap_limits_default);
+        c.enabled = reader;
+        if (!imap_parse_pattern(&c, &again) || !imap_parse_end(&c) || strcmp(sent, again) != 0) {
+            abort();
+        }
+    }
+    arena_fini(&arena);
 }
 
 /* If a name decodes, encoding the result gives the name again. */
@@ -91,6 +126,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (run(data + 1, size - 1, size, true) != run(data + 1, size - 1, piece, false)) {
         abort();
     }
-    name(slice_make(data + 1, size - 1 < 1000 ? size - 1 : 1000));
+    struct slice start = slice_make(data + 1, size - 1 < 800 ? size - 1 : 800);
+    name(start);
+    name_between_sessions(start, IMAP_ENABLED_UTF8, 0);
+    name_between_sessions(start, 0, IMAP_ENABLED_UTF8);
     return 0;
 }

@@ -1,10 +1,11 @@
 #include "frontend/imap/imap_objectid.h"
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_oldname.h"
 #include "proto/base/scope.h"
 #include "frontend/backend/folders.h"
 #include "proto/rpc/flags.h"
 
 struct create_args {
+    char *given;
     char *name;
     uint32_t special_use;
     bool bad_use; /* a special use that is unknown or comes twice */
@@ -53,7 +54,7 @@ static bool create_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &a->name)) {
+    if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &a->given) || !imap_new_name(c, a->given, &a->name)) {
         return false;
     }
     if (imap_take(c, ' ') && !parse_use(c, a)) {
@@ -77,6 +78,7 @@ static enum err create_run(struct imap_session *s, struct imap_command *cmd)
     SCOPED_REPLY(reply);
     TRY(imap_call(s, at.account, METHOD_MAILBOX_CREATE, &req.base, cmd->arena, &reply));
     const Pb__OpMailboxCreateResult *r = (const Pb__OpMailboxCreateResult *)reply.message;
+    imap_oldname_announce(s, a->given, a->name);
     char id[IMAP_OBJECTID_TEXT_BYTES];
     imap_objectid_text('F', slice_make(r->mailbox_objectid.data, r->mailbox_objectid.len), id);
     return imap_ok(cmd, arena_printf(cmd->arena, "MAILBOXID (%s)", id), NULL); /* RFC 8474, 4.1 */

@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_oldname.h"
 #include "proto/base/scope.h"
 
 /* delete = "DELETE" SP mailbox */
@@ -11,7 +11,9 @@ static enum err delete_run(struct imap_session *s, struct imap_command *cmd)
     req.name = (char *)(uintptr_t)at.name;
     s->dirty = true; /* it may be the selected one */
     SCOPED_REPLY(reply);
-    return imap_call(s, at.account, METHOD_MAILBOX_DELETE, &req.base, cmd->arena, &reply);
+    TRY(imap_call(s, at.account, METHOD_MAILBOX_DELETE, &req.base, cmd->arena, &reply));
+    imap_oldname_announce(s, cmd->args, cmd->args);
+    return OK;
 }
 
 IMAP_CMD(delete) = {

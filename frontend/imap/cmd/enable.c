@@ -1,3 +1,4 @@
+#include "frontend/imap/imap_capability.h"
 #include "frontend/imap/imap_session.h"
 
 struct extension {
@@ -60,7 +61,7 @@ static enum err enable_run(struct imap_session *s, struct imap_command *cmd)
     unsigned bits = 0;
     imap_out_str(&s->out, "* ENABLED");
     for (size_t i = 0; i < a->n; i++) {
-        if (a->asked[i]->bits == IMAP_ENABLED_CONDSTORE) { /* the others are not announced */
+        if (imap_offers(s, a->asked[i]->name)) {
             imap_out_char(&s->out, ' ');
             imap_out_str(&s->out, a->asked[i]->name);
             bits |= a->asked[i]->bits;
@@ -74,7 +75,7 @@ static enum err enable_run(struct imap_session *s, struct imap_command *cmd)
 /* Clients must not enable with a mailbox selected, but some do, and RFC 5161 lets a server accept it. */
 IMAP_CMD(enable) = {
     .name = "ENABLE",
-    .capability = "ENABLE",
+    .capability = "ENABLE UTF8=ACCEPT IMAP4rev2",
     .states = IMAP_STATES_LOGGED_IN,
     .parse = enable_parse,
     .run = enable_run,

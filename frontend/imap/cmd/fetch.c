@@ -12,6 +12,12 @@ static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
         return false;
     }
     do {
+        if (imap_take_word(c, "PARTIAL")) { /* RFC 9394, 3.3 */
+            if (!imap_parse_partial_range(c, &f->partial)) {
+                return false;
+            }
+            continue;
+        }
         if (!imap_take_word(c, "CHANGEDSINCE")) {
             return imap_parse_fail(c, "Unknown FETCH modifier");
         }
@@ -20,7 +26,7 @@ static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
         }
         f->has_changed_since = true;
     } while (imap_take(c, ' '));
-    return imap_parse_char(c, ')') && imap_fetch_add(c, f, &imap_fetch_modseq);
+    return imap_parse_char(c, ')') && (!f->has_changed_since || imap_fetch_add(c, f, &imap_fetch_modseq));
 }
 
 /* fetch = "FETCH" SP sequence-set SP (macro / items) [SP "(" modifiers ")"] */
@@ -39,6 +45,9 @@ static bool fetch_parse(struct imap_cursor *c, struct imap_command *cmd)
     }
     if (imap_take(c, ' ') && !parse_modifiers(c, f)) {
         return false;
+    }
+    if (f->partial.first != 0 && !cmd->uid) {
+        return imap_parse_fail(c, "PARTIAL needs UID FETCH");
     }
     cmd->condstore = f->condstore;
     return imap_parse_end(c);
@@ -89,6 +98,7 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
     struct imap_fetch_run run = {.s = s, .out = &s->out, .view = s->view};
     SCOPED_UIDSET(uids);
     TRY(imap_resolve(s, cmd, &f->set, &uids));
+    TRY(imap_partial_keep(&f->partial, &s->view->gone, &uids));
     TRY(imap_fetch_messages(&run, f, &uids, &missing));
     return fetch_announce(s, cmd, &run, missing);
 }

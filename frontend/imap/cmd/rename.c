@@ -1,4 +1,4 @@
-#include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_oldname.h"
 #include "proto/base/scope.h"
 
 struct rename_args {
@@ -15,7 +15,7 @@ static bool rename_parse(struct imap_cursor *c, struct imap_command *cmd)
     }
     cmd->args = a;
     return imap_parse_sp(c) && imap_parse_mailbox(c, &a->from) && imap_parse_sp(c) && imap_parse_mailbox(c, &a->to) &&
-           imap_parse_end(c);
+           imap_new_name(c, a->to, &a->to) && imap_parse_end(c);
 }
 
 static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
@@ -28,7 +28,9 @@ static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
     /* If INBOX is renamed and selected, the session has to go over to the new one (ARCHITECTURE, 5). */
     s->dirty = true;
     SCOPED_REPLY(reply);
-    return imap_call(s, &s->account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply);
+    TRY(imap_call(s, &s->account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply));
+    imap_oldname_announce(s, a->from, a->to);
+    return OK;
 }
 
 IMAP_CMD(rename) = {

@@ -88,6 +88,7 @@ class ImapEvery : public SessionTest
             ASSERT_EQ(0u, run(*c, "SELECT INBOX").find("OK "));
         }
     }
+    imap_server_config cfg_ = {};
 
   private:
     void add_user()
@@ -104,8 +105,19 @@ class ImapEvery : public SessionTest
         arena_fini(&mem);
     }
     struct server *imap_ = nullptr;
-    imap_server_config cfg_ = {};
 };
+
+TEST_F(ImapEvery, EsearchEndsAtItsLimitOfMailboxes)
+{
+    cfg_.limits.search_mailboxes_max = 1;
+    serve(&imap_proto);
+    std::unique_ptr<net_test::Client> c;
+    bring(c, IMAP_STATE_AUTHENTICATED);
+    ASSERT_EQ(0u, run(*c, "CREATE more").find("OK "));
+    EXPECT_EQ(0u, run(*c, "ESEARCH IN (personal mailboxes INBOX) ALL").find("OK "));
+    ASSERT_EQ(0u, run(*c, "APPEND more {5}").find("OK "));
+    EXPECT_EQ(0u, run(*c, "ESEARCH IN (personal) ALL").find("NO [LIMIT] "));
+}
 
 TEST_F(ImapEvery, CommandRunsInEveryState)
 {

@@ -21,6 +21,7 @@ inline const std::map<std::string, Sample> samples = {
     {"CREATE", {" a/b (USE (\\Sent))", "", nullptr}},
     {"DELETE", {" a", "", nullptr}},
     {"ENABLE", {" CONDSTORE FOO", "", nullptr}},
+    {"ESEARCH", {" IN (personal subtree (a b)) RETURN (COUNT) UNSEEN", " IN (selected-delayed) ALL", nullptr}},
     {"EXAMINE", {" INBOX", "", nullptr}},
     {"EXPUNGE", {"", " 1", " 1:5"}},
     {"FETCH", {" 1 (FLAGS BODY[])", " 1", nullptr}},

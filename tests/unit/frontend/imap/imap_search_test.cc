@@ -1,6 +1,9 @@
 #include "imap_fixture.h"
 
-#include "frontend/imap/imap_search.h"
+#include <random>
+
+#include "frontend/imap/imap_esearch.h"
+#include "frontend/imap/imap_mailbox_filter.h"
 #include "proto/rpc/flags.h"
 
 namespace
@@ -64,18 +67,55 @@ class ImapSearch : public ImapTest
     {
         search = {};
         imap_cursor c = cursor(" " + text);
+        c.enabled = enabled;
         if (!imap_parse_search(&c, &search)) {
             return std::string("bad: ") + c.reason;
         }
-        enum err e = imap_search_resolve(&search, &v, &arena);
+        enum err e = imap_search_resolve(&search, &v, 1000, &arena);
         return e == OK ? show(search.key) : err_name(e);
     }
     std::string format(bool uid, const std::vector<std::pair<uint32_t, uint32_t>> &ranges, uint64_t modseq = 0)
     {
         Uids u(ranges);
-        imap_search_format(&o.out, &search, slice_str("a1"), uid, &u.set, modseq);
+        imap_matches m = {};
+        m.uids = &u.set;
+        m.n = uidset_count(&u.set);
+        m.modseq = modseq;
+        return write(uid, m);
+    }
+    std::string sorted(bool uid, const std::vector<uint32_t> &uids)
+    {
+        imap_matches m = {};
+        m.sorted = uids.data();
+        m.n = static_cast<uint32_t>(uids.size());
+        return write(uid, m);
+    }
+    std::string write(bool uid, imap_matches m)
+    {
+        m.view = uid ? nullptr : &v;
+        imap_esearch_write(&o.out, slice_str("a1"), &search.returns, &m);
         return o.take();
     }
+    /* "$" after the command has found these UIDs, as SORT and as SEARCH would. */
+    std::string saved(const std::string &options, const std::vector<uint32_t> &uids, bool sort)
+    {
+        imap_session s = {};
+        imap_command cmd = {};
+        s.view = &v;
+        s.out.err = ERR_CLOSED;
+        EXPECT_EQ("ALL", compile("RETURN (" + options + ") ALL"));
+        Uids found;
+        for (uint32_t uid : uids) {
+            EXPECT_EQ(OK, uidset_add(&found.set, uid));
+        }
+        EXPECT_EQ(OK, sort ? imap_esearch_sorted(&s, &cmd, &search, uids.data(), uids.size(), 0)
+                           : imap_esearch_found(&s, &cmd, &search, &found.set, 0));
+        imap_set dollar = {nullptr, 0, false, true};
+        Uids out;
+        EXPECT_EQ(OK, imap_view_resolve(&v, &dollar, false, &out.set));
+        return out.text();
+    }
+    unsigned enabled = 0;
     imap_view v;
     imap_search search;
     Out o;
@@ -171,6 +211,20 @@ TEST_F(ImapSearch, BadKeysAreRefused)
                              "HEADER a",
                              "ALL  ALL",
                              "1,",
+                             "$,1",
+                             "1,$",
+                             "$Junk",
+                             "OLDER 0",
+                             "YOUNGER",
+                             "YOUNGER 4294967296",
+                             "RETURN (PARTIAL) ALL",
+                             "RETURN (PARTIAL 1) ALL",
+                             "RETURN (PARTIAL 0:5) ALL",
+                             "RETURN (PARTIAL 1:*) ALL",
+                             "RETURN (PARTIAL -1:5) ALL",
+                             "RETURN (PARTIAL 1:-5) ALL",
+                             "RETURN (PARTIAL 1:5 ALL) ALL",
+                             "RETURN (PARTIAL 1:5 PARTIAL 6:7) ALL",
                              "MODSEQ \"a\" x 5"}) {
         EXPECT_EQ("bad: ", compile(text).substr(0, 5)) << text;
     }
@@ -188,21 +242,153 @@ TEST_F(ImapSearch, TheNumberOfKeysIsBounded)
 TEST_F(ImapSearch, PlainResultsListEveryNumber)
 {
     (void)compile("ALL");
-    EXPECT_EQ("* SEARCH 2 3 4 9\r\n", format(false, {{2, 4}, {9, 9}}));
+    EXPECT_EQ("* SEARCH 2 3 4 6\r\n", format(false, {{11, 13}, {20, 20}}));
     EXPECT_EQ("* SEARCH\r\n", format(false, {}));
-    (void)compile("MODSEQ 1");
-    EXPECT_EQ("* SEARCH 2 (MODSEQ 7)\r\n", format(true, {{2, 2}}, 7));
-    EXPECT_EQ("* SEARCH\r\n", format(true, {}, 0));
+    EXPECT_EQ("* SEARCH 11 (MODSEQ 7)\r\n", format(true, {{11, 11}}, 7));
+    EXPECT_EQ("* SEARCH 4294967294 4294967295\r\n", format(true, {{UINT32_MAX - 1, UINT32_MAX}}));
+    EXPECT_EQ("* SORT 6 1 2\r\n", sorted(false, {20, 10, 11}));
+    EXPECT_EQ("* SORT\r\n", sorted(true, {}));
 }
 
 TEST_F(ImapSearch, ExtendedResultsGiveWhatWasAskedFor)
 {
     (void)compile("RETURN () ALL");
-    EXPECT_EQ("* ESEARCH (TAG \"a1\") ALL 2:4,9\r\n", format(false, {{2, 4}, {9, 9}}));
+    EXPECT_EQ("* ESEARCH (TAG \"a1\") ALL 2,4:6\r\n", format(false, {{11, 11}, {13, 14}, {20, 20}}));
     EXPECT_EQ("* ESEARCH (TAG \"a1\")\r\n", format(false, {}));
     (void)compile("RETURN (MIN MAX COUNT) MODSEQ 1");
     EXPECT_EQ("* ESEARCH (TAG \"a1\") UID MIN 2 MAX 9 COUNT 4 MODSEQ 8\r\n", format(true, {{2, 4}, {9, 9}}, 8));
-    EXPECT_EQ("* ESEARCH (TAG \"a1\") UID COUNT 0\r\n", format(true, {}, 8));
+    EXPECT_EQ("* ESEARCH (TAG \"a1\") UID COUNT 0\r\n", format(true, {}));
+    (void)compile("RETURN (SAVE) ALL");
+    EXPECT_EQ("", format(true, {{2, 4}}));
+}
+
+TEST_F(ImapSearch, SortedResultsKeepTheirOrder)
+{
+    (void)compile("RETURN (MIN MAX ALL) ALL");
+    EXPECT_EQ("* ESEARCH (TAG \"a1\") UID MIN 14 MAX 10 ALL 14,20,12:13,11,10\r\n",
+              sorted(true, {14, 20, 12, 13, 11, 10}));
+    EXPECT_EQ("* ESEARCH (TAG \"a1\") MIN 5 MAX 1 ALL 5:6,3:4,2,1\r\n", sorted(false, {14, 20, 12, 13, 11, 10}));
+    (void)compile("RETURN (PARTIAL 2:4) ALL");
+    EXPECT_EQ("* ESEARCH (TAG \"a1\") UID PARTIAL (2:4 20,12:13)\r\n", sorted(true, {14, 20, 12, 13, 11, 10}));
+}
+
+TEST_F(ImapSearch, PartialCountsFromEitherEnd)
+{
+    const std::pair<std::string, std::string> cases[] = {
+        {"1:2", "2:3"}, {"4:2", "3:4,9"},   {"3:4294967295", "4,9"},   {"5:9", "NIL"},
+        {"-1:-1", "9"}, {"-3:-1", "3:4,9"}, {"-3:-4294967295", "2:3"}, {"-5:-9", "NIL"},
+    };
+    for (const auto &[range, set] : cases) {
+        (void)compile("RETURN (COUNT PARTIAL " + range + ") ALL");
+        EXPECT_EQ("* ESEARCH (TAG \"a1\") UID PARTIAL (" + range + " " + set + ") COUNT 4\r\n",
+                  format(true, {{2, 4}, {9, 9}}));
+        EXPECT_EQ("* ESEARCH (TAG \"a1\") UID PARTIAL (" + range + " NIL) COUNT 0\r\n", format(true, {}));
+    }
+}
+
+/* A set goes by runs and a sorted list by single UIDs. In the order of the mailbox both must give the same text. */
+TEST_F(ImapSearch, RunsAndListsGiveTheSameResponse)
+{
+    std::mt19937 rng(9394);
+    Uids more;
+    for (uint32_t uid = 21; uid < 80; uid += 1 + (rng() % 4 == 0)) {
+        ASSERT_EQ(OK, uidset_add(&more.set, uid));
+    }
+    ASSERT_EQ(OK, imap_view_add(&v, &more.set));
+    for (int round = 0; round < 300; round++) {
+        std::vector<uint32_t> list;
+        std::vector<std::pair<uint32_t, uint32_t>> ranges;
+        for (uint32_t uid = 0; (uid = uidset_next(&v.uids, uid)) != 0;) {
+            if (rng() % 3 != 0) {
+                list.push_back(uid);
+                ranges.emplace_back(uid, uid);
+            }
+        }
+        std::string sign = round % 2 == 0 ? "-" : "";
+        std::string range = sign + std::to_string(1 + rng() % 50) + ":" + sign + std::to_string(1 + rng() % 50);
+        (void)compile("RETURN (MIN MAX PARTIAL " + range + ") ALL");
+        EXPECT_EQ(sorted(round % 3 == 0, list), format(round % 3 == 0, ranges)) << range;
+    }
+}
+
+/* The tables of RFC 5182, 2.4 and RFC 9394, 3.2. */
+TEST_F(ImapSearch, SaveKeepsWhatTheOptionsName)
+{
+    const char *const cases[][3] = {
+        /* options, after SEARCH, after SORT */
+        {"SAVE", "10,12:14,20", "10,12:14,20"},
+        {"SAVE MIN", "10", "13"},
+        {"SAVE MAX", "20", "12"},
+        {"SAVE MIN MAX", "10,20", "12:13"},
+        {"SAVE MIN COUNT", "10,12:14,20", "10,12:14,20"},
+        {"SAVE MAX ALL", "10,12:14,20", "10,12:14,20"},
+        {"SAVE PARTIAL 2:3", "12:13", "10,20"},
+        {"SAVE PARTIAL -2:-2 MIN", "10,14", "13:14"},
+        {"SAVE PARTIAL 2:3 COUNT", "10,12:14,20", "10,12:14,20"},
+        {"SAVE PARTIAL 6:7", "", ""},
+    };
+    for (const auto &c : cases) {
+        EXPECT_EQ(c[1], saved(c[0], {13, 20, 10, 14, 12}, false)) << c[0];
+        EXPECT_EQ(c[2], saved(c[0], {13, 20, 10, 14, 12}, true)) << c[0];
+    }
+    EXPECT_EQ("", saved("SAVE MIN MAX", {}, true));
+}
+
+TEST_F(ImapSearch, TheSavedResultIsAKeyAndLosesExpungedMessages)
+{
+    EXPECT_EQ("UIDS=", compile("$"));
+    EXPECT_EQ("11,13", saved("SAVE", {11, 13}, false));
+    EXPECT_EQ("11,13", saved("COUNT", {10}, false));
+    EXPECT_EQ("OR(UIDS=11,13 NOT(UIDS=11,13))", compile("OR $ NOT UID $"));
+    Uids gone({{11, 11}});
+    ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
+    ASSERT_EQ(OK, imap_view_drop_gone(&v));
+    EXPECT_EQ("UIDS=13", compile("($)"));
+}
+
+TEST_F(ImapSearch, AgesIncludeTheirLimit)
+{
+    EXPECT_EQ("INTERNAL[,941)", compile("OLDER 60"));
+    EXPECT_EQ("INTERNAL[940,)", compile("YOUNGER 60"));
+    EXPECT_EQ("INTERNAL[-4294966295,)", compile("YOUNGER 4294967295"));
+}
+
+TEST_F(ImapSearch, Utf8ExcludesOtherCharsets)
+{
+    enabled = IMAP_ENABLED_UTF8;
+    EXPECT_EQ("TEXT<\xc3\xa4>", compile("TEXT \"\xc3\xa4\""));
+    EXPECT_EQ("TEXT<\xc3\xa4>", compile("CHARSET utf-8 TEXT \"\xc3\xa4\""));
+    EXPECT_EQ("TEXT<\xc3\xa4>", compile("CHARSET US-ASCII TEXT \"\xc3\xa4\""));
+    EXPECT_EQ("bad: Invalid UTF-8 in a quoted string", compile("TEXT \"\xe4\""));
+    EXPECT_EQ("bad: The charset is UTF-8 after ENABLE UTF8=ACCEPT", compile("CHARSET iso-8859-1 TEXT a"));
+    enabled = IMAP_ENABLED_REV2;
+    EXPECT_EQ("TEXT<\xc3\xa4>", compile("CHARSET iso-8859-1 TEXT {1}\r\n\xe4"));
+}
+
+TEST_F(ImapSearch, MailboxFiltersGoByWholeLevels)
+{
+    const std::pair<const char *, const char *> cases[] = {
+        {"mailboxes (a inbox)", "INBOX a "},
+        {"SUBTREE a", "a a/b a/b/c "},
+        {"subtree-one a/", "a a/b "},
+        {"subtree (\"Bu&Awg-ro\" \"a%\")", "B\xc3\xbcro/x "},
+        {"selected", ""},
+    };
+    for (const auto &[text, want] : cases) {
+        imap_mailbox_filter f;
+        imap_cursor c = cursor(text);
+        ASSERT_TRUE(imap_parse_mailbox_filter(&c, &f) && imap_parse_end(&c)) << text;
+        std::string got;
+        for (const char *name : {"INBOX", "a", "ab", "a/b", "a/b/c", "B\xc3\xbcro/x"}) {
+            got += imap_mailbox_filter_has(&f, name, true, true) ? std::string(name) + " " : "";
+        }
+        EXPECT_EQ(want, got) << text;
+    }
+    for (const char *text : {"", "subtree", "subtree ()", "mailboxes (a", "all"}) {
+        imap_mailbox_filter f;
+        imap_cursor c = cursor(text);
+        EXPECT_FALSE(imap_parse_mailbox_filter(&c, &f)) << text;
+    }
 }
 
 } // namespace

@@ -1,0 +1,32 @@
+/* One search in several mailboxes (MULTISEARCH, RFC 7377). They are searched one after another as they are found, so
+ * the command keeps one page of a folder list and one mailbox's matches at a time. */
+#ifndef FRONTEND_IMAP_IMAP_MULTISEARCH_H
+#define FRONTEND_IMAP_IMAP_MULTISEARCH_H
+
+#include "frontend/imap/imap_mailbox_filter.h"
+#include "frontend/imap/imap_search.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define IMAP_MULTISEARCH_FILTERS_MAX 100
+
+struct imap_multisearch {
+    bool selected;
+    struct imap_mailbox_filter filters[IMAP_MULTISEARCH_FILTERS_MAX]; /* the others */
+    size_t n_filters;
+    size_t n_names; /* of all filters */
+    struct imap_search search;
+};
+
+/* Writes an ESEARCH response for each mailbox that has matches. If a mailbox is selected, imap_search_begin comes
+ * first. ERR_LIMIT: more than search_mailboxes_max (imap.h) of the mailboxes have messages. */
+MUST_CHECK enum err imap_multisearch_run(struct imap_session *s, const struct imap_command *cmd,
+                                         const struct imap_multisearch *a);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_MULTISEARCH_H */

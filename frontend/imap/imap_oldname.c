@@ -1,0 +1,89 @@
+#include "frontend/imap/imap_oldname.h"
+
+#include "frontend/imap/imap_list.h"
+#include "proto/base/scope.h"
+#include "proto/message/normal.h"
+#include "proto/message/utf8.h"
+
+#define LINE_SEPARATOR "\xe2\x80\xa8"
+#define PARAGRAPH_SEPARATOR "\xe2\x80\xa9"
+
+/* NULL: the arena is full. */
+static char *composed(const char *name, struct arena *arena)
+{
+    struct slice nfc;
+    if (normal_stable(arena, slice_str(name), NORMAL_NFC, &nfc) != OK) {
+        return NULL;
+    }
+    return arena_slice_str(arena, nfc);
+}
+
+bool imap_new_name(struct imap_cursor *c, char *given, char **out)
+{
+    char *name = given;
+    /* RFC 9755, 3. Storage refuses the control characters. */
+    bool separator = strstr(given, LINE_SEPARATOR) != NULL || strstr(given, PARAGRAPH_SEPARATOR) != NULL;
+    if (separator && (c->enabled & IMAP_ENABLED_UNICODE) != 0) {
+        name = arena_slice_str(c->arena, slice_str(IMAP_NO_NAME));
+    } else if ((c->enabled & IMAP_ENABLED_REV2) != 0) {
+        name = composed(given, c->arena);
+    }
+    *out = name;
+    return name != NULL || imap_parse_nomem(c);
+}
+
+/* What storage says of the name, with the client's spelling of the account. */
+static enum err describe(struct imap_session *s, const char *name, struct arena *arena, Pb__MailboxInfo *out)
+{
+    struct imap_location at;
+    TRY(imap_locate(s, name, arena, &at));
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    req.account = at.account->id.v;
+    req.name = (char *)(uintptr_t)at.name;
+    SCOPED_REPLY(reply);
+    TRY(imap_call(s, at.account, METHOD_MAILBOXES, &req.base, arena, &reply));
+    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    if (r->n_mailboxes == 0) {
+        return ERR_NOTFOUND;
+    }
+    *out = *r->mailboxes[0];
+    out->name = (char *)(uintptr_t)imap_client_name(s, at.account, out->name, arena);
+    out->has_children = out->has_children || out->noselect;
+    return OK;
+}
+
+void imap_oldname_announce(struct imap_session *s, const char *oldname, const char *name)
+{
+    bool same = strcmp(oldname, name) == 0 && utf8_is_ascii(slice_str(name));
+    if (same || !imap_enabled(s, IMAP_ENABLED_REV2)) {
+        return;
+    }
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    Pb__MailboxInfo info = PB__MAILBOX_INFO__INIT;
+    enum err e = describe(s, name, &arena, &info);
+    if (e == ERR_NOTFOUND) {
+        info.name = composed(name, &arena);
+        info.nonexistent = true;
+    } else if (e != OK) {
+        return;
+    }
+    if (info.name != NULL && strcmp(info.name, oldname) != 0) {
+        imap_list_write_one(&s->out, &info, oldname);
+    }
+}
+
+void imap_oldname_selected(struct imap_session *s, const Pb__MailboxInfo *info, const char *given)
+{
+    if (!imap_enabled(s, IMAP_ENABLED_REV2)) {
+        return;
+    }
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const char *name = imap_client_name(s, imap_selected_account(s), info->name, &arena);
+    if (name == NULL) {
+        name = given;
+    }
+    Pb__MailboxInfo listed = *info;
+    listed.name = (char *)(uintptr_t)name;
+    listed.subscribed = false; /* nobody has asked, and a share's owner does not know it */
+    imap_list_write_one(&s->out, &listed, strcmp(name, given) == 0 ? NULL : given);
+}
