@@ -9,6 +9,7 @@
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/mailbox/rights.h"
 
 /* --- accounts --- */
 
@@ -29,7 +30,7 @@ static enum err account_describe(const struct store *s, struct shard_id shard, s
                                    .state = (uint16_t)row->state,
                                    .whole = sealed || !account_is_away(row->state),
                                    .moving = leaves || row->state == ACCOUNT_ARRIVING || row->state == ACCOUNT_ARRIVED};
-    return OK;
+    return grantee_last(s, a, &out->last_grantee);
 }
 
 enum err restoring_account_get(const struct store *s, struct shard_id shard, struct account_id a,

@@ -17,11 +17,12 @@ extern "C" {
 struct restoring_account {
     uint64_t account;
     uint64_t modseq;
-    uint32_t shard;     /* that has this */
-    uint32_t elsewhere; /* the shard to which it would send the account's mail; 0: none */
-    uint16_t state;     /* enum account_state */
-    uint16_t whole;     /* 1: all rows of the account are here, as they were at some moment */
-    uint32_t moving;    /* 1: it has a row of a move or of an arrival */
+    uint64_t last_grantee; /* the highest id that has rights on its folders */
+    uint32_t shard;        /* that has this */
+    uint32_t elsewhere;    /* the shard to which it would send the account's mail; 0: none */
+    uint16_t state;        /* enum account_state */
+    uint16_t whole;        /* 1: all rows of the account are here, as they were at some moment */
+    uint32_t moving;       /* 1: it has a row of a move or of an arrival */
 };
 
 /* The account is to live in that shard. */

@@ -8,6 +8,7 @@
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/plant.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/apply/restoring_settle.h"
@@ -267,19 +268,24 @@ static enum err names_check(struct settling *x, struct arena *arena, struct buf 
     }
 }
 
-/* A shard that was saved later may have accounts that the directory has not heard of. Their ids are not given again. */
+/* A shard that was saved later may have accounts that the directory has not heard of. Their ids are not given again,
+ * nor are those that only rights name: a new user would inherit these. */
 static enum err next_account_raise(struct settling *x)
 {
-    struct restoring_account last;
+    uint64_t last = 0;
     struct dir_counts counts;
     struct store s;
-    memcpy(&last, x->accounts.base + x->accounts.len - sizeof(last), sizeof(last));
+    for (size_t at = 0; at < x->accounts.len; at += sizeof(struct restoring_account)) {
+        struct restoring_account a;
+        memcpy(&a, x->accounts.base + at, sizeof(a));
+        last = u64_max(last, u64_max(a.account, a.last_grantee));
+    }
     TRY(backup_shard_store(x->directory, &s));
     TRY(dir_counts_get(&s, x->directory->out->level, &counts));
-    if (counts.next_account > last.account) {
+    if (counts.next_account > last) {
         return OK;
     }
-    counts.next_account = last.account + 1;
+    counts.next_account = last + 1;
     return dir_counts_put(&s, &counts);
 }
 

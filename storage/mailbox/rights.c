@@ -45,6 +45,25 @@ enum err grantee_get(const struct store *s, struct account_id a, uint64_t grante
     return grantee_decode(value, out);
 }
 
+enum err grantee_last(const struct store *s, struct account_id a, uint64_t *out)
+{
+    struct key k;
+    struct slice rest;
+    struct slice value;
+    enum err e;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    *out = 0;
+    key_account(&k, s, a, ACCOUNT_GRANTEES);
+    TRY(scan_open(&sc, s, &k));
+    while ((e = scan_prev(&sc, &rest, &value)) == OK) {
+        if (rest.n == sizeof(uint64_t) && get_be64(rest.p) != GRANTEE_ANYONE) {
+            *out = get_be64(rest.p);
+            return OK;
+        }
+    }
+    return store_optional(e);
+}
+
 /* The address may lie in the store. */
 static enum err grantee_put(const struct store *s, struct account_id a, uint64_t grantee, const struct grantee_row *row)
 {

@@ -41,6 +41,8 @@ struct grantee_row {
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err grantee_get(const struct store *s, struct account_id a, uint64_t grantee, struct grantee_row *out);
 MUST_CHECK enum err grantee_decode(struct slice value, struct grantee_row *out);
+/* The highest id of an account among the grantees; 0: there is none. */
+MUST_CHECK enum err grantee_last(const struct store *s, struct account_id a, uint64_t *out);
 
 /* 0 if there are none. */
 MUST_CHECK enum err rights_get(struct rights_place at, uint64_t grantee, uint32_t *out);

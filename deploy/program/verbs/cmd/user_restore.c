@@ -1,11 +1,13 @@
 /* The name, the settings and the forward come first, and the account last. So an account that lives has all of them,
  * and until then the command can be repeated. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
+#include "deploy/program/verbs/users/share.h"
 #include "storage/directory/directory.h"
 
 #define LOCKED_TRIES 600
@@ -143,6 +145,16 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
     return e;
 }
 
+/* Its rights have come back with it. The domain may have dropped its pointer meanwhile, or be another one. */
+static void shares_restore(struct verb *v, const struct restoring *r)
+{
+    struct account_ref owner = {.id = {r->found->account}, .shard = r->shard};
+    snprintf(owner.name, sizeof(owner.name), "%s", r->name);
+    if (verb_share_announce(v, &owner) != OK) {
+        verb_warn_on(v, r->name, "if it shares with anyone, repeat one `pillarbox ctl share add` to have that listed");
+    }
+}
+
 static enum err user_restore_run(struct verb *v)
 {
     const char *as = verb_text_or(v, "as", verb_text(v, "address"));
@@ -155,6 +167,7 @@ static enum err user_restore_run(struct verb *v)
         return verb_missing(v, e, as, VERB_NO_DOMAIN);
     }
     TRY(e);
+    shares_restore(v, &r);
     VERB_FIELDS(v, {"user", .text = as}, {"account", .number = r.found->account},
                 {"messages", .number = r.found->used_messages});
     verb_say(v, "%s is back, with its password, its quota and %" PRIu64 " messages", as, r.found->used_messages);

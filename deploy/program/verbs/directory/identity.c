@@ -92,3 +92,50 @@ enum err verb_identity_change(struct verb *v, verb_identity_edit edit)
     TRY(verb_account_find(v, verb_text(v, "user"), &account));
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, &change);
 }
+
+/* --- one grant, for other verbs --- */
+
+static enum err grant_put(struct verb *v, Pb__Identities *identities, char *address, size_t at)
+{
+    (void)v;
+    if (at < identities->n_grants) {
+        return ERR_EXISTS;
+    }
+    identities->grants[identities->n_grants++] = address;
+    return OK;
+}
+
+static enum err grant_drop(struct verb *v, Pb__Identities *identities, char *address, size_t at)
+{
+    (void)v;
+    (void)address;
+    if (at == identities->n_grants) {
+        return ERR_EXISTS;
+    }
+    identities->n_grants--;
+    memmove(&identities->grants[at], &identities->grants[at + 1], (identities->n_grants - at) * sizeof(char *));
+    return OK;
+}
+
+/* An edit says by ERR_EXISTS that there is nothing to do. */
+static enum err grant_change(struct verb *v, const char *user, const char *address, verb_identity_edit edit)
+{
+    char *grant;
+    struct grants_change change = {.addresses = {&grant, 1}, .edit = edit};
+    TRY(grant_parse(v, address, &grant));
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, user, grants_edit, &change);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
+enum err verb_identity_grant(struct verb *v, const char *user, const char *address)
+{
+    return grant_change(v, user, address, grant_put);
+}
+
+enum err verb_identity_revoke(struct verb *v, const char *user, const char *address)
+{
+    return grant_change(v, user, address, grant_drop);
+}

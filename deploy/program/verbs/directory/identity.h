@@ -12,5 +12,8 @@ extern const struct verb_param verb_identity_params[];
 typedef enum err (*verb_identity_edit)(struct verb *v, Pb__Identities *identities, char *address, size_t at);
 /* Runs a verb that has these parameters: the edit for each address, and then stores the result. */
 MUST_CHECK enum err verb_identity_change(struct verb *v, verb_identity_edit edit);
+/* One grant of a user, whose name is as it is stored. Nothing is written if it is so already. */
+MUST_CHECK enum err verb_identity_grant(struct verb *v, const char *user, const char *address);
+MUST_CHECK enum err verb_identity_revoke(struct verb *v, const char *user, const char *address);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H */

@@ -9,6 +9,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/share.h"
 
 /* --- names --- */
 
@@ -255,7 +256,8 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
     void *user = (void *)(uintptr_t)r;
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
-    return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
+    TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user));
+    return verb_share_follow(v, mail_address_domain(r->from), mail_address_domain(r->to));
 }
 
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)

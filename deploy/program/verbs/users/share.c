@@ -1,0 +1,193 @@
+#include "deploy/program/verbs/users/share.h"
+
+#include <stdio.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "proto/message/mail_address.h"
+
+/* These words come first, since each is also made of letters that are rights. */
+static const struct {
+    const char *word;
+    uint32_t rights;
+} presets[] = {
+    {"read", VERB_RIGHTS_READ},
+    {"write", VERB_RIGHTS_WRITE},
+    {"all", RIGHTS_ALL},
+};
+
+enum err verb_rights_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    uint32_t rights = 0;
+    for (size_t i = 0; i < sizeof(presets) / sizeof(presets[0]); i++) {
+        if (strcmp(text, presets[i].word) == 0) {
+            *out = presets[i].rights;
+            return OK;
+        }
+    }
+    if (!rights_parse(slice_str(text), &rights) || rights == 0) {
+        return verb_refuse(v, p->name, "--rights takes read, write, all, or letters of lrswipkxtea");
+    }
+    *out = rights;
+    return OK;
+}
+
+uint32_t verb_rights(const struct verb *v, uint32_t otherwise)
+{
+    if (!verb_given(v, "rights")) {
+        return otherwise;
+    }
+    return (uint32_t)verb_number(v, "rights");
+}
+
+/* --- users --- */
+
+enum err verb_share_user(struct verb *v, const char *address, struct account_ref *out)
+{
+    const Pb__ResolvedTarget *user;
+    TRY(verb_require(v, FEATURE_SHARES));
+    TRY(verb_user_find(v, address, &user));
+    *out = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
+    if (snprintf(out->name, sizeof(out->name), "%s", user->name) >= (int)sizeof(out->name)) {
+        return verb_fail_on(v, ERR_LIMIT, NULL, address, "the address is too long for a user who shares");
+    }
+    return OK;
+}
+
+enum err verb_share_grantee(struct verb *v, const char *owner, const char *given, const char **out)
+{
+    const Pb__ResolvedTarget *user;
+    if (slice_ieq_str(slice_str(given), GRANTEE_ANYONE_NAME)) {
+        *out = GRANTEE_ANYONE_NAME;
+        return OK;
+    }
+    if (!mail_address_has_at(slice_str(given))) {
+        given = arena_printf(&v->arena, "%s@%s", given, mail_address_domain(owner));
+    }
+    if (given == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_user_find(v, given, &user));
+    *out = user->name;
+    return OK;
+}
+
+/* --- a change --- */
+
+struct share_audit {
+    struct verb *verb;
+    const struct account_ref *owner;
+    const struct share_change *change;
+    uint32_t before; /* on the folder itself */
+};
+
+static const char *share_words(struct verb *v, const struct share_change *change, uint32_t rights)
+{
+    char letters[RIGHTS_TEXT_BYTES];
+    if (rights == 0 && !change->subtree) {
+        return "";
+    }
+    return arena_printf(&v->arena, "grantee=%s rights=%s %s=%s", change->identifier,
+                        rights_format(rights, false, letters), change->subtree ? "subtree" : "mailbox", change->folder);
+}
+
+/* Other changes of rights on the way only make room. */
+static void share_describe(void *user, const struct backend_request *req)
+{
+    const struct share_audit *a = user;
+    if (req->method == METHOD_RIGHTS_SET &&
+        ((const Pb__OpRightsSet *)(const void *)req->message)->mailbox == a->change->folder) {
+        verb_audit(a->verb, a->owner->name, a->before == 0 ? "" : share_words(a->verb, a->change, a->before),
+                   share_words(a->verb, a->change, a->change->rights));
+    }
+}
+
+static enum err rights_before(struct verb *v, struct account_ref *owner, const struct share_change *change,
+                              uint32_t *out)
+{
+    struct share_right *rights;
+    size_t n = 0;
+    if (!change->subtree) {
+        TRY(shares_get(v->backend, owner, change->folder, &v->arena, &rights, &n));
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(rights[i].identifier, change->identifier) == 0) {
+            *out = rights[i].rights;
+        }
+    }
+    return OK;
+}
+
+static enum err share_explain(struct verb *v, const struct account_ref *owner, const struct share_change *change,
+                              enum err e)
+{
+    const char *domain = mail_address_domain(owner->name);
+    const bool anyone = strcmp(change->identifier, GRANTEE_ANYONE_NAME) == 0;
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        return verb_fail_on(v, e, NULL, owner->name, "it has no folder '%s' (see `pillarbox ctl user show`)",
+                            verb_safe(&v->arena, change->folder));
+    }
+    if (e == ERR_NOPARENT) {
+        return verb_fail_on(v, e, NULL, change->identifier, "only users of %s can be given rights", domain);
+    }
+    if (e == ERR_EXISTS) {
+        return verb_fail_on(v, e, NULL, owner->name, "the owner always has all rights");
+    }
+    if (e == ERR_LOCKED) {
+        return verb_fail_on(v, e, NULL, domain, "sharing with anyone is forbidden (see `pillarbox ctl share anyone`)");
+    }
+    if (e == ERR_LIMIT) {
+        return verb_fail_on(v, e, NULL, owner->name, "%sit would have more than %u grantees or %u rights%s",
+                            anyone ? "too many users share with anyone (see `pillarbox ctl share anyone`), or " : "",
+                            RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many share with the grantee");
+    }
+    return verb_report(v, e, owner->name);
+}
+
+enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change)
+{
+    struct share_audit audit = {.verb = v, .owner = owner, .change = change};
+    enum err e = rights_before(v, owner, change, &audit.before);
+    if (e == OK) {
+        verb_audit_each(v, share_describe, &audit);
+        e = shares_set(v->backend, owner, change, &v->arena);
+        verb_audit_each(v, NULL, NULL);
+    }
+    return share_explain(v, owner, change, e);
+}
+
+/* --- owners who come into a domain --- */
+
+enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
+{
+    enum err e = shares_announce(v->backend, owner, &v->arena);
+    if (e == ERR_LIMIT || e == ERR_LOCKED) {
+        verb_warn_on(v, owner->name, "what it shares with anyone is not listed (see `pillarbox ctl share anyone %s`)",
+                     mail_address_domain(owner->name));
+        return OK;
+    }
+    if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; it is being removed */
+        return OK;
+    }
+    return e;
+}
+
+enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain)
+{
+    struct account_ref *owners;
+    size_t n;
+    if (strcmp(old_domain, new_domain) == 0) {
+        return OK;
+    }
+    enum err e = shares_anyone_owners(v->backend, old_domain, &v->arena, &owners, &n);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(mail_address_domain(owners[i].name), new_domain) == 0) {
+            TRY(verb_share_announce(v, &owners[i]));
+        }
+    }
+    return OK;
+}

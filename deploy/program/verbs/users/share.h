@@ -1,0 +1,31 @@
+/* What the verbs for shared folders have in common. The changes themselves are those of IMAP's SETACL
+ * (frontend/backend/shares.h). All but the last two functions report their failure. */
+#ifndef DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
+#define DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
+
+#include "deploy/program/verbs/verb.h"
+#include "frontend/backend/shares.h"
+
+#define VERB_RIGHTS_READ (RIGHT_LOOKUP | RIGHT_READ)
+#define VERB_RIGHTS_WRITE (RIGHTS_ALL & ~RIGHT_ADMIN)
+
+#define VERB_RIGHTS_PARAM                                                                                              \
+    {                                                                                                                  \
+        "rights", PARAM_WORD, PARAM_OPTION, "read, write, all, or letters of lrswipkxtea", .check = verb_rights_check  \
+    }
+MUST_CHECK enum err verb_rights_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
+uint32_t verb_rights(const struct verb *v, uint32_t otherwise);
+
+/* A user by its own address. ERR_UNSUPPORTED: the cluster's level is too low for shares. */
+MUST_CHECK enum err verb_share_user(struct verb *v, const char *address, struct account_ref *out);
+/* "anyone", or the address of a user as it is stored. A name without "@" is one of the owner's domain. */
+MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *owner, const char *given, const char **out);
+/* Replaces rights, with a line in the audit log. */
+MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
+
+/* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. */
+MUST_CHECK enum err verb_share_announce(struct verb *v, const struct account_ref *owner);
+/* The same for the owners who have been renamed from one domain into the other. */
+MUST_CHECK enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain);
+
+#endif /* DEPLOY_PROGRAM_VERBS_USERS_SHARE_H */
