@@ -86,6 +86,11 @@ STEPS = [
     Step("client forget 192.0.2.7", [("192.0.2.7", "known_good=no", "known_good=no")]),
     Step(f"identity add {NEW} a@x.test @y.test", [(NEW, "", "a@x.test"), (NEW, "", "@y.test")]),
     Step(f"identity remove {NEW} a@x.test", [(NEW, "a@x.test", "")]),
+    Step(f"share add {NEW} bob Sent", [(NEW, "", f"grantee={B} rights=lr mailbox=Sent")]),
+    Step(f"share remove {NEW} bob Sent", [(NEW, f"grantee={B} rights=lr mailbox=Sent", "")]),
+    Step("share anyone other.test --max 3", [("other.test", "", "anyone_max=3")]),
+    Step(f"team add {NEW} bob --folder Own --rights lrs", [(NEW, "", "mailbox=Own"), (NEW, "", f"grantee={B} rights=lrs subtree="), (B, "", NEW)]),
+    Step(f"team remove {NEW} bob", [(NEW, "", f"grantee={B} rights= subtree="), (B, NEW, "")]),
     Step(f"sender block {NEW} a@x.test @y.test", [(NEW, "", "blocked=@y.test a@x.test")]),
     Step(f"sender allow {NEW} a@x.test", [(NEW, "blocked=a@x.test", "allowed=a@x.test")]),
     Step(f"sender remove {NEW} y.test", [(NEW, "blocked=@y.test", "")]),
@@ -142,7 +147,7 @@ CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "report list", "report print", "sieve get", "sieve list", "sieve test",
-                   "shard status", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
+                   "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
 

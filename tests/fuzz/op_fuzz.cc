@@ -33,6 +33,8 @@ using namespace shard_build;
 constexpr unsigned kRequestsMax = 24;
 constexpr uint8_t kScriptedFrom = 240; /* no method has such a number: these choose a delivery with outcomes */
 
+constexpr uint8_t kOfGuestFrom = 232; /* nor these: a guest gets some rights, and makes the request that follows */
+
 const method kMethods[] = {
 #define METHOD_NUMBER(NAME, name, number, req, rep) METHOD_##NAME,
     METHOD_WRITE_LIST(METHOD_NUMBER) METHOD_READ_LIST(METHOD_NUMBER)
@@ -247,9 +249,32 @@ void scripted_delivery(Shard *s, Input *in, uint8_t choice, uint8_t how)
     write(s, in, d.method, how, delivery_op(d, m.raw.size(), m.record), m.raw, true);
 }
 
+/* Returns what stands in front of the guest's request. */
+std::string some_guest(Shard *s, Input *in)
+{
+    Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
+    Pb__Actor actor = PB__ACTOR__INIT;
+    Pb__Acting front = PB__ACTING__INIT;
+    op.account = kAlice;
+    op.subtree = true;
+    op.grantee = GRANTEE_ANYONE;
+    op.rights = in->u16() & RIGHTS_ALL;
+    write(s, in, METHOD_RIGHTS_SET, 0, packed(&op.base), "", false);
+    actor.account = kAlice + 1;
+    actor.domain = const_cast<char *>("example.test");
+    actor.anyone = true;
+    front.actor = &actor;
+    return packed(&front.base);
+}
+
 void request(Shard *s, Input *in)
 {
     uint8_t number = in->u8();
+    std::string front;
+    if (number >= kOfGuestFrom && number < kScriptedFrom) {
+        front = some_guest(s, in);
+        number = in->u8();
+    }
     uint8_t how = in->u8();
     if (number >= kScriptedFrom) {
         scripted_delivery(s, in, number, how);
@@ -265,7 +290,7 @@ void request(Shard *s, Input *in)
         bits = choice / 50u % (PACKED_ALL + 1);
     }
     w.size = body.empty() ? kStagedBytes : body.size();
-    std::string op = (how & RAW) != 0 ? in->bytes(in->u16()) : build(method_info(m)->request, in, w, 8);
+    std::string op = front + ((how & RAW) != 0 ? in->bytes(in->u16()) : build(method_info(m)->request, in, w, 8));
     s->now_ms += (how & LATER) != 0 ? 3600001 : 1;
     if (m <= METHOD_WRITE_MAX) {
         bool compressed = bits != 0 && compress(m, bits, &op, &body);

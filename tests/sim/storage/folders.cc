@@ -14,6 +14,9 @@ namespace mail
 
 void World::op_folder(const AccountRef &a)
 {
+    for (int i = 0; options_.level >= LEVEL_SHARES && i < 3; i++) {
+        op_rights(a);
+    }
     std::string name = some_name(*a);
     std::string other = some_name(*a);
     uint64_t pick = below(options_.level >= LEVEL_METADATA ? 20 : 10);

@@ -160,6 +160,7 @@ Outcome Model::run(const Entry &e)
         {METHOD_MAILBOX_RENAME, &Model::mailbox_rename},
         {METHOD_MAILBOX_SUBSCRIBE, &Model::mailbox_subscribe},
         {METHOD_METADATA_SET, &Model::metadata_set},
+        {METHOD_RIGHTS_SET, &Model::rights_set},
         {METHOD_RECENT_CLAIM, &Model::recent_claim},
         {METHOD_DELIVER, &Model::deliver},
         {METHOD_APPEND, &Model::append},
@@ -178,7 +179,9 @@ Outcome Model::run(const Entry &e)
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };
-    return (this->*handlers.at(e.method))(e);
+    Outcome refused;
+    refused.status = guest_refusal(e);
+    return refused.status != OK ? refused : (this->*handlers.at(e.method))(e);
 }
 
 /* Nothing changes that a client could see. */

@@ -56,6 +56,8 @@ struct Message {
     int64_t save_s = 0;
 };
 
+using Rights = std::map<uint64_t, uint32_t>; /* by grantee */
+
 struct Mailbox {
     uint64_t id = 0; /* 0: not seen yet */
     std::string objectid;
@@ -66,6 +68,7 @@ struct Mailbox {
     uint32_t recent_uid = 1;
     uint64_t modseq = 0;
     bool deleted = false;
+    Rights rights;
     std::map<uint32_t, Message> messages;
     std::set<std::string> keywords; /* ever used, in lower case */
     std::vector<std::string> table; /* as last seen */
@@ -109,6 +112,8 @@ struct Account {
     std::map<std::string, std::map<std::string, std::string>> annotations; /* by folder; "": the server */
     std::map<std::string, std::string> scripts;                            /* texts by name */
     std::string active_script;
+    Rights root_rights;
+    uint64_t generation = 0; /* of its rights */
     std::map<std::string, Copy> copies;
     std::map<KeptKey, Kept> kept;
     std::set<uint32_t> uidvalidities; /* seen */
@@ -117,6 +122,10 @@ struct Account {
     uint64_t used_bytes() const;
 };
 using AccountRef = std::shared_ptr<Account>;
+
+/* What a new mailbox of this name starts with, and the end of a deleted one's. */
+Rights rights_inherited(const Account &a, const std::string &name);
+void rights_drop(Account &a, Mailbox &m);
 
 struct Stage {
     uint64_t account = 0;
@@ -263,6 +272,8 @@ class Model
     Outcome mailbox_subscribe(const Entry &e);
     Outcome metadata_set(const Entry &e);
     Outcome recent_claim(const Entry &e);
+    Outcome rights_set(const Entry &e);
+    enum err guest_refusal(const Entry &e) const;
 
     void wait_for_room(const Entry &e, const Pb__OpDeliver &req, Outcome *o);
     Outcome deliver(const Entry &e);

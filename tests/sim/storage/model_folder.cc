@@ -237,6 +237,7 @@ MailboxRef Model::make(Account &a, const std::string &name, uint32_t special_use
     m->special_use = special_use;
     m->modseq = tick(a);
     m->uidvalidity_above = a.uidvalidities.empty() ? 0 : *a.uidvalidities.rbegin();
+    m->rights = rights_inherited(a, name);
     a.tree[name] = m;
     a.unseen_folders = true;
     return m;
@@ -304,6 +305,7 @@ Outcome Model::mailbox_delete(const Entry &e)
     o.changed = true;
     a->annotations.erase(name);
     if (it->second != nullptr) {
+        rights_drop(*a, *it->second);
         it->second->deleted = true;
         it->second->messages.clear();
     }

@@ -15,13 +15,14 @@ Reader::Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[
     memcpy(prefix_, prefix, sizeof(prefix_));
 }
 
-enum err Reader::call(enum method m, const ProtobufCMessage *req, std::string *meta, std::string *attach)
+enum err Reader::call(enum method m, const ProtobufCMessage *req, std::string *meta, std::string *attach,
+                      const std::string &front)
 {
     struct arena arena;
     struct buf meta_buf;
     struct buf attach_buf;
     struct read_context rc = {};
-    std::string packed = pack(req);
+    std::string packed = front + pack(req);
     arena_init(&arena, CALL_ARENA_BYTES);
     buf_init(&meta_buf, SIZE_MAX / 2);
     buf_init(&attach_buf, SIZE_MAX / 2);
@@ -104,6 +105,7 @@ void Reader::check_row(Account &a)
     ASSERT_NE(res->credentials, nullptr);
     EXPECT_EQ(res->credentials->since, a.since);
     check_scripts(a);
+    check_rights(a);
 }
 
 /* Page by page, three rows at a time if they are few. */

@@ -18,8 +18,9 @@ class Reader
   public:
     Reader(Model *m, uint32_t shard, struct kv_txn *t, const uint8_t prefix[5], uint64_t term);
 
-    /* One call; meta and attachment are the reply's. */
-    enum err call(enum method m, const ProtobufCMessage *req, std::string *meta, std::string *attach);
+    /* One call; meta and attachment are the reply's. front: an actor. */
+    enum err call(enum method m, const ProtobufCMessage *req, std::string *meta, std::string *attach,
+                  const std::string &front = "");
 
     /* Reads everything of an account; with `bodies` every byte of them too. */
     void check_account(Account &a, bool bodies, struct rng *r);
@@ -33,6 +34,7 @@ class Reader
     void check_removed(const Account &a);
     void check_row(Account &a);
     void check_kept(const Account &a);
+    void check_rights(Account &a);
     void check_scripts(const Account &a);
     void folder(Account &a, const Pb__MailboxInfo &info, std::set<std::string> *left);
     void info(Account &a, Mailbox &m, const Pb__MailboxInfo &info);

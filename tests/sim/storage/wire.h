@@ -14,6 +14,7 @@
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/rights.pb-c.h"
 #include "proto/schema/script.pb-c.h"
 
 namespace mail
@@ -92,6 +93,9 @@ MESSAGE(Pb__ReadMetadataResult, pb__read_metadata_result__descriptor)
 MESSAGE(Pb__OpMove, pb__op_move__descriptor)
 MESSAGE(Pb__OpPurge, pb__op_purge__descriptor)
 MESSAGE(Pb__OpIndexSet, pb__op_index_set__descriptor)
+MESSAGE(Pb__Acting, pb__acting__descriptor)
+MESSAGE(Pb__OpRightsSet, pb__op_rights_set__descriptor)
+MESSAGE(Pb__ReadRightsResult, pb__read_rights_result__descriptor)
 MESSAGE(Pb__OpScriptPut, pb__op_script_put__descriptor)
 MESSAGE(Pb__OpScriptActivate, pb__op_script_activate__descriptor)
 MESSAGE(Pb__OpScriptRename, pb__op_script_rename__descriptor)

@@ -188,6 +188,7 @@ class World : public sim::Workload
     void op_folder(const AccountRef &a);
     void op_misc(const AccountRef &a);
     void op_script(const AccountRef &a);
+    void op_rights(const AccountRef &a);
     void op_directory();
     void op_upload(uint32_t shard);
     void upload_begin(uint32_t shard);

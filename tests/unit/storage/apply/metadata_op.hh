@@ -37,7 +37,8 @@ inline std::string metadata_op(uint64_t account, const std::string &mailbox, con
 
 inline enum err metadata_set(Shard &s, uint64_t account, const std::string &mailbox, const Changes &changes)
 {
-    Result r = s.apply_head(s.head_of(METHOD_METADATA_SET, account, {}), metadata_op(account, mailbox, changes));
+    Result r =
+        s.apply_head(s.head_of(METHOD_METADATA_SET, account, {}), s.front + metadata_op(account, mailbox, changes));
     EXPECT_EQ(OK, r.error);
     return r.status;
 }

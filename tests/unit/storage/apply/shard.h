@@ -345,7 +345,7 @@ class Shard
     {
         struct entry_head h = head_of(m, account, o);
         now_ms += 1;
-        return apply_head(h, packed(op), body, o.commit);
+        return apply_head(h, front + packed(op), body, o.commit);
     }
 
     Result read(enum method m, const ProtobufCMessage *req)
@@ -355,7 +355,7 @@ class Shard
         struct arena arena;
         struct buf meta;
         struct buf attach;
-        std::string bytes = packed(req);
+        std::string bytes = front + packed(req);
         arena_init(&arena, 64 << 20);
         buf_init(&meta, 1 << 20);
         buf_init(&attach, 1 << 20);
@@ -398,7 +398,7 @@ class Shard
         struct buf out;
         *done = false;
         struct entry_head h = head_of(m, account, o);
-        std::string bytes = packed(op);
+        std::string bytes = front + packed(op);
         buf_init(&out, 1 << 20);
         EXPECT_EQ(OK, kv_begin(kv, false, &t));
         enum err e = storage_precheck(t, prefix, &h, slice_make(bytes.data(), bytes.size()), attach, done, &out);
@@ -830,6 +830,7 @@ class Shard
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */
+    std::string front;  /* of each request's message: its actor */
     struct entry_warnings warnings = {};
     uint32_t packs = 0; /* what append and deliver compress */
     struct rng rng;

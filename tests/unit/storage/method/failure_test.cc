@@ -12,6 +12,7 @@
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
+#include "tests/unit/storage/apply/rights_requests.h"
 #include "tests/unit/storage/apply/script_requests.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/report_requests.h"
@@ -90,6 +91,7 @@ class MethodFailure : public ::testing::Test
         fill_queue();
         script_requests::give_scripts(s, kAlice);
         fill_directory();
+        fill_shares();
         ASSERT_EQ(OK, tell_sessions(1).status);
     }
 
@@ -229,6 +231,17 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, directory.apply(METHOD_NODE_SET, &n.base, 0).status);
     }
 
+    void fill_shares()
+    {
+        using namespace rights_requests;
+        const uint8_t level = std::exchange(s.level, LEVEL_SHARES);
+        ASSERT_EQ(OK, share(s, kAlice, "Work/a", 12, RIGHTS_ALL));
+        ASSERT_EQ(OK, share(s, kAlice, "INBOX", GRANTEE_ANYONE, RIGHTS_VISIBLE));
+        ASSERT_EQ(OK, apply_packed(s, METHOD_SHARE_POINTER_SET, kAlice, pointer_request(kAlice, 12)).status);
+        ASSERT_EQ(OK, apply_packed(directory, METHOD_SHARE_POINTER_SET, 0, pointer_request(0, 1)).status);
+        s.level = level;
+    }
+
     std::vector<Case> cases()
     {
         std::vector<Case> c;
@@ -236,6 +249,7 @@ class MethodFailure : public ::testing::Test
         add_directory(add);
         add_account(add);
         add_logins(add);
+        add_shares(add);
         add_mailbox(add);
         add_search(add);
         add_queue(add);
@@ -348,6 +362,38 @@ class MethodFailure : public ::testing::Test
         lock.account = kAlice;
         lock.token = bin(token);
         add(METHOD_POP3_LOCK, ask(&s, METHOD_POP3_LOCK, lock));
+    }
+
+    void add_shares(Add add)
+    {
+        auto as_guest = [this](const std::function<Result()> &run) {
+            return [this, run] {
+                const rights_requests::As guest(s, 12);
+                return run();
+            };
+        };
+        Pb__ReadRights rights = PB__READ_RIGHTS__INIT;
+        rights.account = kAlice;
+        rights.mailbox = const_cast<char *>("Work/a");
+        add(METHOD_RIGHTS, as_guest(ask(&s, METHOD_RIGHTS, rights)));
+        for (auto scope : {PB__READ_RIGHTS__SCOPE__GRANTEES, PB__READ_RIGHTS__SCOPE__ALL}) {
+            rights.scope = scope;
+            add(METHOD_RIGHTS, ask(&s, METHOD_RIGHTS, rights));
+        }
+        Pb__ReadMailboxes list = PB__READ_MAILBOXES__INIT;
+        list.account = kAlice;
+        add(METHOD_MAILBOXES, as_guest(ask(&s, METHOD_MAILBOXES, list)));
+        add(METHOD_SYNC, as_guest([this] { return s.sync(kAlice, inbox, 6); }));
+        Pb__ReadSharePointers pointers = PB__READ_SHARE_POINTERS__INIT;
+        pointers.account = kAlice;
+        add(METHOD_SHARE_POINTERS, ask(&s, METHOD_SHARE_POINTERS, pointers));
+        static Pb__AccountPointer user = PB__ACCOUNT_POINTER__INIT, *users = &user;
+        Pb__ReadLocate locate = PB__READ_LOCATE__INIT;
+        user.address = const_cast<char *>("alice@example.test");
+        locate.accounts = &users;
+        locate.n_accounts = 1;
+        locate.domain = const_cast<char *>("example.test");
+        add(METHOD_LOCATE, ask(&directory, METHOD_LOCATE, locate));
     }
 
     void add_logins(Add add)

@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""The verbs for shared folders and teams, and what becomes of rights when users are renamed, moved, removed and restored."""
+
+import json
+import os
+import re
+import shutil
+import signal
+import smtplib
+from unittest import mock
+
+import case
+
+MESSAGE = b"From: info@example.test\r\nSubject: an order\r\n\r\nText.\r\n"
+
+
+class Shares(case.ServerCase):
+    users = ()
+
+    def ctl(self, *argv):
+        return self.server.ctl(*argv).stdout
+
+    def refusal(self, *argv):
+        done = self.server.ctl(*argv, check=False)
+        self.assertNotEqual(done.returncode, 0, done.stdout)
+        return done.stderr
+
+    def rights(self, user):
+        return [(r["owner"], r["folder"], r["grantee"], r["rights"]) for r in json.loads(self.ctl("share", "list", user, "--json"))]
+
+    def shared_with(self, user):
+        """The folders of others that the user's LIST offers for SELECT."""
+        with self.wire_imap(user) as c:
+            lines = c.must('LIST "" "Other Users/*"')
+        return sorted(re.search(r'"Other Users/(.*)"$', line.decode())[1] for line in lines if b"\\noselect" not in line.lower())
+
+    def domain(self, name, *users):
+        self.ctl("domain", "add", name, "--no-dkim")
+        return [self.new_user(f"{user}@{name}") for user in users]
+
+    def renamed(self, old, new):
+        self.server.passwords[new] = self.server.passwords[old]
+        return new
+
+    def shard_of(self, user):
+        return json.loads(self.ctl("user", "show", user, "--json"))["shard"]
+
+    def test_a_team_reads_its_mail_and_sends_as_it_until_a_member_leaves(self):
+        ann, ben, eve = (self.new_user(name) for name in ("ann", "ben", "eve"))
+        info = "info@example.test"
+        for _ in range(2):
+            self.ctl("team", "add", info, "ann", ben, "--folder", "Orders/Done")
+        self.ctl("team", "add", info, eve, "--rights", "read", "--no-send")
+        self.deliver(info, MESSAGE)
+        folders = "Archive Drafts INBOX Junk Orders Orders/Done Sent Trash".split()
+        self.assertEqual(self.shared_with(ann), [f"{info}/{name}" for name in folders])
+        member = self.wire_imap(ben, f"Other Users/{info}/INBOX")
+        self.assertIn(b"an order", member.must("FETCH 1 BODY.PEEK[]")[0])
+        member.must(f'CREATE "Other Users/{info}/Later"')
+        self.assertIn((info, "Later", eve, "lr"), self.rights(eve))
+        self.assertEqual(self.submission(ben).sendmail(info, [ann], MESSAGE), {})
+        self.assertRaises(smtplib.SMTPException, self.submission(eve).sendmail, info, [ann], MESSAGE)
+        self.ctl("team", "remove", info, ben)
+        self.assertEqual((self.rights(ben), self.shared_with(ben)), ([], []))
+        self.assertNotIn(info, self.ctl("identity", "list", ben))
+        self.assertIn(info, self.ctl("identity", "list", ann))
+
+    def test_a_team_that_was_cut_short_is_finished_by_the_same_command(self):
+        member = self.new_user("steady")
+        for write in range(1, 10):
+            team = f"cut{write}@example.test"
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+                status = self.server.ctl("team", "add", team, member, "--folder", "Own", check=False).returncode
+            if status == 0:
+                break
+            self.assertEqual(status, -signal.SIGKILL)
+            self.ctl("team", "add", team, member, "--folder", "Own")
+            self.assertIn(f"{team}/Own", self.shared_with(member))
+            self.assertIn(team, self.ctl("identity", "list", member))
+        self.assertEqual((status, write), (0, 7))
+
+    def test_rights_follow_renames_and_count_only_within_a_domain(self):
+        owner, guest = self.domain("first.test", "owner", "guest")
+        self.ctl("domain", "add", "alias.test", "--no-dkim")
+        self.ctl("domain", "alias", "alias.test", "first.test")
+        self.ctl("share", "add", owner, guest, "Sent")
+        self.wire_imap(owner).must('SETACL Drafts guest@alias.test lr')
+        self.ctl("user", "rename", owner, "boss@first.test")
+        self.ctl("user", "rename", guest, self.renamed(guest, "aide@first.test"))
+        self.assertEqual(self.shared_with("aide@first.test"), ["boss@first.test/Drafts", "boss@first.test/Sent"])
+        self.ctl("user", "rename", "aide@first.test", self.renamed(guest, "aide@example.test"), "--no-alias")
+        self.assertEqual((self.shared_with("aide@example.test"), self.rights("boss@first.test")), ([], []))
+        self.assertEqual(self.wire_imap("aide@example.test").ask('SELECT "Other Users/boss@first.test/Sent"')[0], "NO")
+        self.assertIn("only users of first.test", self.refusal("share", "add", "boss@first.test", "aide@example.test", "Sent"))
+        self.ctl("user", "rename", "aide@example.test", "aide@first.test", "--no-alias")
+        self.ctl("domain", "rename", "first.test", "second.test")
+        self.assertEqual(self.shared_with(self.renamed(guest, "aide@second.test")), ["boss@second.test/Drafts", "boss@second.test/Sent"])
+
+    def test_a_new_user_inherits_nothing_and_a_restored_one_has_all_again(self):
+        owner, guest = self.new_user("leaver"), self.new_user("reader")
+        self.ctl("share", "add", owner, guest, "INBOX")
+        for user in owner, guest:
+            self.ctl("user", "remove", user)
+            self.new_user(user)
+            self.assertEqual(self.rights(owner) + self.rights(guest), [])
+            self.assertEqual(self.wire_imap(guest).ask(f'SELECT "Other Users/{owner}/INBOX"')[0], "NO")
+            self.ctl("user", "rename", user, "new-" + user, "--no-alias")
+            self.ctl("user", "restore", user)
+            self.assertEqual(self.rights(guest), [(owner, "INBOX", guest, "lr")])
+
+    def test_anyone_is_limited_can_be_forbidden_and_follows_its_owner(self):
+        one, two, guest = self.domain("open.test", "one", "two", "guest")
+        outsider, = self.domain("next.test", "outsider")
+        self.ctl("share", "anyone", "open.test", "--max", "1")
+        self.wire_imap(one).must("CREATE News")
+        self.assertEqual(self.shared_with(guest), [])  # the frontend now has in its cache that nobody shares
+        self.ctl("share", "add", one, "anyone", "News")
+        self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([f"{one}/News"], []))
+        self.assertIn("too many users share", self.refusal("share", "add", two, "anyone", "Sent"))
+        self.wire_imap(one).must("DELETE News")  # leaves a pointer to nothing, which has to make room
+        self.ctl("share", "add", two, "anyone", "Sent")
+        self.assertEqual(json.loads(self.ctl("share", "anyone", "open.test", "--json")), {"max": 1, "owners": [two]})
+        self.ctl("share", "anyone", "open.test", "--max", "0")
+        self.assertEqual(self.wire_imap(guest).ask(f'SELECT "Other Users/{two}/Sent"')[0], "NO")
+        self.assertIn("forbidden", self.refusal("share", "add", two, "anyone", "Drafts"))
+        self.ctl("user", "rename", two, "two@next.test", "--no-alias")
+        self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([], ["two@next.test/Sent"]))
+
+    def test_rights_survive_moves_a_split_and_a_backup(self):
+        owner, guest, other = self.domain("moving.test", "owner", "guest", "other")
+        want = [f"{owner}/INBOX"]
+        self.ctl("share", "add", owner, guest, "INBOX", "--rights", "write")
+        session = self.wire_imap(guest, "Other Users/" + want[0])
+        target = next(str(n) for n in range(1, 5) if n not in (self.shard_of(owner), self.shard_of(guest)))
+        for user in owner, guest:
+            self.ctl("account", "move", user, "--to-shard", target)
+        session.append("Other Users/" + want[0], MESSAGE)
+        self.ctl("shard", "split", target)
+        self.assertEqual(self.shared_with(guest), want)
+        backup = os.path.join(self.server.folder, "backup")
+        self.ctl("backup", backup)
+        self.ctl("share", "add", owner, other, "INBOX")
+        self.ctl("backup", backup, "--incremental")
+        self.ctl("restore", "--from", backup, "--account", owner)
+        self.assertEqual(self.shared_with(guest), want)
+        self.server.kill9()
+        shutil.rmtree(self.server.data)
+        os.mkdir(self.server.data, 0o700)
+        self.ctl("restore", "--from", backup)
+        self.assertEqual(self.server.check()[0], 0)
+        self.server.restart()
+        self.assertEqual((self.shared_with(guest), self.shared_with(other)), (want, want))
+        self.assertIn(b"an order", self.wire_imap(other, "Other Users/" + want[0]).must("FETCH 1 BODY.PEEK[]")[0])
+
+
+if __name__ == "__main__":
+    case.main()
