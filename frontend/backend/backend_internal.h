@@ -35,6 +35,10 @@ struct backend {
 };
 
 /* --- payload.c --- */
+/* backend_call, with the request's actor as storage is told of it. It is NULL for a request without one. */
+MUST_CHECK enum err backend_call_as(struct backend *b, const struct backend_request *req, const Pb__Actor *actor,
+                                    struct arena *arena, struct backend_reply *out);
+
 /* protobuf-c's allocator over an arena: what is unpacked dies with it. */
 ProtobufCAllocator backend_allocator(struct arena *arena);
 /* message may be NULL. */

@@ -32,6 +32,7 @@ METRIC_HISTOGRAM(metric_latency, "pillarbox_backend_seconds", "Duration of stora
 struct call {
     struct backend *backend;
     const struct backend_request *req;
+    const Pb__Actor *actor; /* NULL: the owner */
     struct attempt attempt;
     uint32_t timeout_ms;
     uint64_t began_ms;
@@ -192,7 +193,7 @@ static enum err gateway_map(struct backend *b, void *caller, struct arena *arena
     const struct backend_request req = {.method = METHOD_MAP, .message = &message.base, .caller = caller};
     SCOPED_REPLY(reply);
     message.since = &nothing; /* an older node sends the whole map */
-    TRY(backend_call(b, &req, arena, &reply));
+    TRY(backend_call_as(b, &req, NULL, arena, &reply));
     const Pb__ReadMapResult *map = (const Pb__ReadMapResult *)(const void *)reply.message;
     const uint32_t level = u32_max(map->cluster == NULL ? 0 : map->cluster->level, LEVEL_FIRST);
     if (level > backend_level(b)) {
@@ -266,10 +267,8 @@ static enum err meta_append(const struct call *c, struct buf *out)
 {
     struct slice message;
     SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX); /* a command may make millions of calls with one arena */
-    if (c->req->actor != NULL) {
-        Pb__Actor actor;
-        TRY(backend_actor(c->backend, c->req->actor, &scratch, &actor));
-        TRY(actor_pack(&actor, out));
+    if (c->actor != NULL) {
+        TRY(actor_pack(c->actor, out));
     }
     TRY(backend_request_pack(c->req->message, &scratch, &message));
     return buf_append_slice(out, message);
@@ -279,7 +278,7 @@ static enum err call_nodes(struct call *c, struct arena *arena)
 {
     SCOPED_BUF(meta, RPC_FRAME_BYTES_MAX);
     TRY(backend_require(c->backend, feature_of_request(c->req), NULL));
-    if (c->req->actor == NULL) {
+    if (c->actor == NULL) {
         TRY(backend_request_pack(c->req->message, arena, &c->attempt.call.meta));
     } else {
         TRY(meta_append(c, &meta));
@@ -312,12 +311,13 @@ static enum err call_gateway(struct call *c)
     }
 }
 
-enum err backend_call(struct backend *b, const struct backend_request *req, struct arena *arena,
-                      struct backend_reply *out)
+enum err backend_call_as(struct backend *b, const struct backend_request *req, const Pb__Actor *actor,
+                         struct arena *arena, struct backend_reply *out)
 {
     const uint64_t began_us = clock_perf_us();
     struct call c = {.backend = b,
                      .req = req,
+                     .actor = actor,
                      .attempt = {.route = {.shard = req->shard}, .nodes = b->nodes, .call.attach = req->attach},
                      .timeout_ms = req->timeout_ms == 0 ? b->cfg.timeout_ms : req->timeout_ms};
     c.attempt.call.head =
@@ -341,25 +341,13 @@ enum err backend_call(struct backend *b, const struct backend_request *req, stru
     return e;
 }
 
-enum err backend_account_call(struct backend *b, struct account_ref *a, enum method m, const ProtobufCMessage *message,
-                              struct slice attach, struct arena *arena, struct backend_reply *out)
-{
-    struct backend_request req = {
-        .shard = a->shard, .account = a->id, .actor = a->actor, .method = m, .message = message, .attach = attach};
-    enum err e = backend_call(b, &req, arena, out);
-    if (out->shard.v != 0) {
-        a->shard = out->shard;
-    }
-    return e;
-}
-
 enum err backend_query(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,
                        struct arena *arena, ProtobufCMessage **out)
 {
     const struct backend_request req = {
         .shard = shard, .method = method, .message = request, .timeout_ms = ONCE_TIMEOUT_MS, .once = true};
     SCOPED_REPLY(reply);
-    TRY(backend_call(b, &req, arena, &reply));
+    TRY(backend_call_as(b, &req, NULL, arena, &reply));
     if (out != NULL) {
         *out = reply.message;
     }

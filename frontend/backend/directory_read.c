@@ -58,7 +58,7 @@ enum err directory_read(struct backend *b, const struct backend_request *req, st
     bool spread = b->nodes != NULL && !nodes_alone(b->nodes);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (!spread || !replica_read(b, req, arena, out, &as_of_ms)) {
-        TRY(backend_call(b, req, arena, out));
+        TRY(backend_call_as(b, req, NULL, arena, out));
         if (spread) {
             read_index_set(&b->directory, out->raw.head.hint, as_of_ms); /* an older leader says 0 */
         }

@@ -48,7 +48,7 @@ static enum err settings_query(struct backend *b, Pb__SettingKind kind, const ch
     SCOPED_REPLY(reply);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (absence_refuses(kind)) {
-        TRY(backend_call(b, &call, arena, &reply));
+        TRY(backend_call_as(b, &call, NULL, arena, &reply));
     } else {
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     }
@@ -86,7 +86,7 @@ enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)
     struct backend_request call = {.method = METHOD_SETTING_SET, .message = &op->base};
     SCOPED_ARENA(arena, WRITE_ARENA_BYTES);
     SCOPED_REPLY(reply);
-    enum err e = backend_call(b, &call, &arena, &reply);
+    enum err e = backend_call_as(b, &call, NULL, &arena, &reply);
     directory_written(b);
     reply_cache_forget(b->settings, cache_key(op->setting->kind, op->setting->name, scratch));
     return e;

@@ -4,37 +4,8 @@
 
 #include "frontend/backend/settings.h"
 #include "frontend/backend/shares_internal.h"
-#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-
-/* --- the domain --- */
-
-enum err shares_anyone_limit(struct backend *b, const char *domain, struct arena *arena, uint32_t *out)
-{
-    const Pb__Setting *setting;
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, domain, arena, &setting));
-    if (setting == NULL) {
-        TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, "*", arena, &setting));
-    }
-    *out = SHARE_ANYONE_DEFAULT;
-    if (setting != NULL && setting->sharing != NULL) {
-        *out = u32_min(setting->sharing->anyone_max, SHARE_ANYONE_MAX);
-    }
-    return OK;
-}
-
-enum err backend_actor(struct backend *b, const struct account_ref *guest, struct arena *arena, Pb__Actor *out)
-{
-    uint32_t limit;
-    const char *domain = mail_address_domain(guest->name);
-    TRY(shares_anyone_limit(b, domain, arena, &limit));
-    pb__actor__init(out);
-    out->account = guest->id.v;
-    out->domain = (char *)(uintptr_t)domain;
-    out->anyone = limit > 0;
-    return OK;
-}
 
 /* --- the directory --- */
 

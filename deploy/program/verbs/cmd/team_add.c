@@ -40,13 +40,14 @@ static const struct verb_cell fields[] = {
 /* Before anything is made. It leaves the members' stored addresses in the list. */
 static enum err members_find(struct verb *v, const char *team, struct verb_texts members)
 {
+    const char *domain;
+    TRY(verb_domain_find(v, mail_address_domain(team), &domain));
     for (size_t i = 0; i < members.n; i++) {
         const char *name;
         TRY(verb_share_grantee(v, team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
-            !verb_name_same(v, strrchr(name, '@'), strrchr(team, '@'))) {
-            return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s",
-                                mail_address_domain(team));
+            strcmp(mail_address_domain(name), domain) != 0) {
+            return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s", domain);
         }
         members.list[i] = (char *)(uintptr_t)name;
     }

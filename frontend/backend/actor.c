@@ -1,0 +1,61 @@
+/* Gives a call its actor. Whether the rights of `anyone` count is a setting of the directory, which the owner's shard
+ * cannot read. So it is looked up here, in the cache of settings, for each call of a guest. */
+#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/settings.h"
+#include "frontend/backend/shares.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define SETTINGS_ARENA_BYTES (64 * 1024)
+
+enum err shares_anyone_limit(struct backend *b, const char *domain, struct arena *arena, uint32_t *out)
+{
+    const Pb__Setting *setting;
+    TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, domain, arena, &setting));
+    if (setting == NULL) {
+        TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, "*", arena, &setting));
+    }
+    *out = SHARE_ANYONE_DEFAULT;
+    if (setting != NULL && setting->sharing != NULL) {
+        *out = u32_min(setting->sharing->anyone_max, SHARE_ANYONE_MAX);
+    }
+    return OK;
+}
+
+enum err backend_actor(struct backend *b, const struct account_ref *guest, struct arena *arena, Pb__Actor *out)
+{
+    uint32_t limit;
+    const char *domain = mail_address_domain(guest->name);
+    TRY(shares_anyone_limit(b, domain, arena, &limit));
+    pb__actor__init(out);
+    out->account = guest->id.v;
+    out->domain = (char *)(uintptr_t)domain;
+    out->anyone = limit > 0;
+    return OK;
+}
+
+enum err backend_call(struct backend *b, const struct backend_request *req, struct arena *arena,
+                      struct backend_reply *out)
+{
+    Pb__Actor actor;
+    if (req->actor == NULL) {
+        return backend_call_as(b, req, NULL, arena, out);
+    }
+    SCOPED_ARENA(scratch, SETTINGS_ARENA_BYTES);
+    memset(out, 0, sizeof(*out));
+    TRY(backend_actor(b, req->actor, &scratch, &actor));
+    return backend_call_as(b, req, &actor, arena, out);
+}
+
+enum err backend_account_call(struct backend *b, struct account_ref *a, enum method m, const ProtobufCMessage *message,
+                              struct slice attach, struct arena *arena, struct backend_reply *out)
+{
+    struct backend_request req = {
+        .shard = a->shard, .account = a->id, .actor = a->actor, .method = m, .message = message, .attach = attach};
+    enum err e = backend_call(b, &req, arena, out);
+    if (out->shard.v != 0) {
+        a->shard = out->shard;
+    }
+    return e;
+}
