@@ -296,17 +296,6 @@ inline void set_up_growth(Shard &s)
     ASSERT_EQ(OK, s.apply(METHOD_SHARD_ADD, &add.base, 0).status);
 }
 
-inline void set_up_shares(Shard &s)
-{
-    using namespace rights_requests;
-    const uint64_t guest = s.shard.v == 0 ? 0 : 12;
-    s.level = LEVEL_SHARES;
-    ASSERT_EQ(OK, apply_packed(s, METHOD_SHARE_POINTER_SET, guest, pointer_request(guest, kAlice)).status);
-    if (guest != 0) {
-        ASSERT_EQ(OK, share(s, kAlice, "", guest, RIGHTS_ALL));
-    }
-}
-
 /* The state in which the entry is to be applied. */
 inline void prepare(Shard &s, const Entry &entry)
 {
@@ -364,7 +353,7 @@ inline void prepare(Shard &s, const Entry &entry)
         restoring_requests::row_put(s, entry.restoring);
     }
     if (entry.shared) {
-        set_up_shares(s);
+        rights_requests::set_up_shares(s, kAlice);
     }
     s.now_ms += entry.later_ms;
 }
@@ -950,35 +939,6 @@ inline Entry chunk_request()
 
 using Loop = std::function<void(uint32_t shard, const Entry &)>;
 
-/* Changes of rights and pointers, what changes rights on the way, and a guest's requests. */
-inline void each_share_entry(const Loop &loop)
-{
-    using namespace rights_requests;
-    auto add = [&loop](uint32_t shard, Entry e) {
-        e.shared = true;
-        loop(shard, e);
-    };
-    Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;
-    Pb__OpMailboxDelete remove = PB__OP_MAILBOX_DELETE__INIT;
-    Pb__OpMailboxRename rename = PB__OP_MAILBOX_RENAME__INIT;
-    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
-    create.account = remove.account = rename.account = begin.account = kAlice;
-    create.name = rename.to = const_cast<char *>("Work/b/c");
-    remove.name = const_cast<char *>("Work");
-    rename.from = const_cast<char *>("INBOX");
-    begin.size = 200000;
-    add(1, {METHOD_RIGHTS_SET, acting(12) + rights_request(kAlice, "Work", GRANTEE_ANYONE, RIGHT_READ), kAlice, ""});
-    add(1, {METHOD_RIGHTS_SET, rights_request(kAlice, "", 12, 0), kAlice, ""});
-    add(1, {METHOD_MAILBOX_CREATE, acting(12) + pack(create), kAlice, ""});
-    add(1, {METHOD_MAILBOX_DELETE, acting(12) + pack(remove), kAlice, ""});
-    add(1, {METHOD_MAILBOX_RENAME, acting(12) + pack(rename), kAlice, ""});
-    add(1, {METHOD_STAGE_BEGIN, acting(12) + pack(begin), kAlice, ""});
-    for (uint64_t guest : {uint64_t{0}, uint64_t{12}}) {
-        add(guest != 0, {METHOD_SHARE_POINTER_SET, pointer_request(guest, 13), guest, ""});
-        add(guest != 0, {METHOD_SHARE_POINTER_SET, pointer_request(guest, kAlice, 1, true), guest, ""});
-    }
-}
-
 inline void each_entry(const Loop &loop)
 {
     const std::set<int> change_summaries = {METHOD_APPEND, METHOD_STORE, METHOD_EXPUNGE, METHOD_MOVE, METHOD_UNDELETE};
@@ -1012,7 +972,11 @@ inline void each_entry(const Loop &loop)
     for (const Entry &e : outcome_entries()) {
         loop(1, e);
     }
-    each_share_entry(loop);
+    for (const auto &c : rights_requests::share_cases(kAlice)) {
+        Entry e = {c.method, c.op, c.account, ""};
+        e.shared = true;
+        loop(c.account != 0, e);
+    }
     for (const Entry &e : restore_entries()) {
         loop(1, e);
     }

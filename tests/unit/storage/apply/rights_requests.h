@@ -107,6 +107,51 @@ inline std::string pointer_request(uint64_t guest, uint64_t owner, uint64_t gene
     return packed(&op.base);
 }
 
+/* --- for failure_cases.hh --- */
+
+/* The owner shares all with account 12; in the directory anyone has a pointer to it. */
+inline void set_up_shares(Shard &s, uint64_t owner)
+{
+    const uint64_t guest = s.shard.v == 0 ? 0 : 12;
+    s.level = LEVEL_SHARES;
+    ASSERT_EQ(OK, apply_packed(s, METHOD_SHARE_POINTER_SET, guest, pointer_request(guest, owner)).status);
+    if (guest != 0) {
+        ASSERT_EQ(OK, share(s, owner, "", guest, RIGHTS_ALL));
+    }
+}
+
+struct ShareCase {
+    enum method method;
+    std::string op;
+    uint64_t account; /* 0: it goes to the directory */
+};
+
+/* Changes of rights and pointers, what changes rights on the way, and a guest's requests. */
+inline std::vector<ShareCase> share_cases(uint64_t owner)
+{
+    std::vector<ShareCase> all;
+    Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;
+    Pb__OpMailboxDelete remove = PB__OP_MAILBOX_DELETE__INIT;
+    Pb__OpMailboxRename rename = PB__OP_MAILBOX_RENAME__INIT;
+    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
+    create.account = remove.account = rename.account = begin.account = owner;
+    create.name = rename.to = const_cast<char *>("Work/b/c");
+    remove.name = const_cast<char *>("Work");
+    rename.from = const_cast<char *>("INBOX");
+    begin.size = 200000;
+    all.push_back({METHOD_RIGHTS_SET, acting(12) + rights_request(owner, "Work", GRANTEE_ANYONE, RIGHT_READ), owner});
+    all.push_back({METHOD_RIGHTS_SET, rights_request(owner, "", 12, 0), owner});
+    all.push_back({METHOD_MAILBOX_CREATE, acting(12) + packed(&create.base), owner});
+    all.push_back({METHOD_MAILBOX_DELETE, acting(12) + packed(&remove.base), owner});
+    all.push_back({METHOD_MAILBOX_RENAME, acting(12) + packed(&rename.base), owner});
+    all.push_back({METHOD_STAGE_BEGIN, acting(12) + packed(&begin.base), owner});
+    for (uint64_t guest : {uint64_t{0}, uint64_t{12}}) {
+        all.push_back({METHOD_SHARE_POINTER_SET, pointer_request(guest, 13), guest});
+        all.push_back({METHOD_SHARE_POINTER_SET, pointer_request(guest, owner, 1, true), guest});
+    }
+    return all;
+}
+
 } // namespace rights_requests
 
 #endif /* TESTS_UNIT_STORAGE_APPLY_RIGHTS_REQUESTS_H */
