@@ -29,12 +29,12 @@ bool shares_in_domain(const char *address, const char *domain);
 /* The user who has the address, in whatever domain. ERR_NOTFOUND. */
 MUST_CHECK enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena,
                                      struct account_ref *out);
+MUST_CHECK enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                                         struct pointer_list *out);
 
 /* --- shares_pointers.c. These call as the owner, whatever actor its reference has. --- */
 
 uint64_t shares_grantee_id(const struct share_grantee *g);
-MUST_CHECK enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
-                                         struct pointer_list *out);
 /* grantee 0: all. */
 MUST_CHECK enum err shares_grantees_read(struct backend *b, const struct account_ref *owner, uint64_t grantee,
                                          struct arena *arena, const Pb__ReadRightsResult **out);

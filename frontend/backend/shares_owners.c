@@ -60,6 +60,20 @@ enum err shares_user_find(struct backend *b, struct slice address, struct arena 
 
 /* --- owners --- */
 
+enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                              struct pointer_list *out)
+{
+    Pb__ReadSharePointers req = PB__READ_SHARE_POINTERS__INIT;
+    const struct backend_request call = {
+        .shard = guest->shard, .account = guest->id, .method = METHOD_SHARE_POINTERS, .message = &req.base};
+    SCOPED_REPLY(reply);
+    req.account = guest->id.v;
+    TRY(backend_call(b, &call, arena, &reply));
+    const Pb__ReadSharePointersResult *r = (const Pb__ReadSharePointersResult *)(const void *)reply.message;
+    *out = (struct pointer_list){r->owners, r->n_owners};
+    return OK;
+}
+
 enum err shares_owner(struct backend *b, const struct account_ref *guest, struct slice address, struct arena *arena,
                       struct account_ref *out)
 {

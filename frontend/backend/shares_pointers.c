@@ -18,20 +18,6 @@ uint64_t shares_grantee_id(const struct share_grantee *g)
     return g->user->id.v;
 }
 
-enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
-                              struct pointer_list *out)
-{
-    Pb__ReadSharePointers req = PB__READ_SHARE_POINTERS__INIT;
-    const struct backend_request call = {
-        .shard = guest->shard, .account = guest->id, .method = METHOD_SHARE_POINTERS, .message = &req.base};
-    SCOPED_REPLY(reply);
-    req.account = guest->id.v;
-    TRY(backend_call(b, &call, arena, &reply));
-    const Pb__ReadSharePointersResult *r = (const Pb__ReadSharePointersResult *)(const void *)reply.message;
-    *out = (struct pointer_list){r->owners, r->n_owners};
-    return OK;
-}
-
 enum err shares_grantees_read(struct backend *b, const struct account_ref *owner, uint64_t grantee, struct arena *arena,
                               const Pb__ReadRightsResult **out)
 {
