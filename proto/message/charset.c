@@ -1,11 +1,13 @@
 #include "proto/message/charset.h"
 
 #include <errno.h>
+#include <pthread.h>
 
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
 
 #define ICONV_NONE ((iconv_t)-1)
+#define CHARSETS_MAX 64
 #define STEP_BYTES 512
 /* iconv gets so little at a time that its output always fits. When the output is full glibc converts the input a second
  * time, and modules that make two code points of one character have had bugs there. */
@@ -71,10 +73,32 @@ bool msg_charset_needs_iconv(struct slice label)
     return name != NULL && kind_of(name) == MSG_CHARSET_ICONV;
 }
 
+/* glibc unloads a charset's module soon after its last converter is closed, and loading it again costs far more than
+ * decoding a header. So one converter of each charset that has been used stays open. `name` is static. */
+static void module_keep(const char *name)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct {
+        const char *name;
+        iconv_t volatile cd; /* never read, but a leak checker must find it */
+    } kept[CHARSETS_MAX];
+    size_t i = 0;
+    (void)pthread_mutex_lock(&lock); /* cannot fail: not recursive, initialised */
+    while (i < CHARSETS_MAX && kept[i].name != NULL && strcmp(kept[i].name, name) != 0) {
+        i++;
+    }
+    if (i < CHARSETS_MAX && kept[i].name == NULL) {
+        kept[i].name = name;
+        kept[i].cd = iconv_open("UTF-8", name);
+    }
+    (void)pthread_mutex_unlock(&lock);
+}
+
 static enum err converter_open(const char *name, iconv_t *out)
 {
     iconv_t cd = iconv_open("UTF-8", name);
     if (cd != ICONV_NONE) {
+        module_keep(name);
         *out = cd;
         return OK;
     }
