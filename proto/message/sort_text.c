@@ -22,6 +22,47 @@ void msg_sort_scratch_fini(struct msg_sort_scratch *s)
     buf_fini(&s->mapped);
 }
 
+/* --- header fields --- */
+
+static struct slice *field_place(struct msg_sort_fields *f, struct slice name)
+{
+    enum msg_field id = msg_field_find(name);
+    if (id == MSG_FIELD_SUBJECT) {
+        return &f->subject;
+    }
+    if (id == MSG_FIELD_MESSAGE_ID) {
+        return &f->message_id;
+    }
+    if (id == MSG_FIELD_REFERENCES) {
+        return &f->references;
+    }
+    return id == MSG_FIELD_IN_REPLY_TO ? &f->in_reply_to : NULL;
+}
+
+/* Most lines are passed by their first letter, which takes half the time of msg_fields_read. */
+struct msg_sort_fields msg_sort_fields_read(struct slice block)
+{
+    struct msg_sort_fields f = {.subject = {0}};
+    while (block.n > 0) {
+        struct slice name;
+        struct slice value;
+        struct slice line;
+        uint8_t c = ascii_lower(block.p[0]);
+        if (c != 's' && c != 'm' && c != 'r' && c != 'i' && c != '\r' && c != '\n') {
+            block = slice_sub(block, slice_find(block, '\n') + 1, block.n);
+            continue;
+        }
+        if (!msg_header_next(&block, &name, &value, &line)) {
+            break;
+        }
+        struct slice *place = field_place(&f, name);
+        if (place != NULL && place->p == NULL) {
+            *place = value;
+        }
+    }
+    return f;
+}
+
 /* --- texts --- */
 
 /* Leaves a header value in s->mapped, decoded and casemapped. */
@@ -31,7 +72,8 @@ static enum err map_value(struct msg_sort_scratch *s, struct slice value)
     if (value.n == 0) {
         return OK;
     }
-    if (utf8_is_ascii(value) && slice_find(value, '?') == value.n) {
+    bool has_words = slice_find(value, '?') < value.n && memmem(value.p, value.n, "=?", 2) != NULL;
+    if (!has_words && utf8_is_ascii(value)) {
         return msg_casemap(value, &s->mapped);
     }
     buf_reset(&s->decoded);
@@ -39,11 +81,40 @@ static enum err map_value(struct msg_sort_scratch *s, struct slice value)
     return msg_casemap(buf_slice(&s->decoded), &s->mapped);
 }
 
+/* The place of the space that the first line ends with, if all white space before it is single spaces; else text.n. */
+static size_t space_before_fold(struct slice text)
+{
+    size_t lf = slice_find(text, '\n');
+    size_t i = 0;
+    if (lf == text.n) {
+        return text.n;
+    }
+    while (text.p[i] > ' ' || (text.p[i] == ' ' && text.p[i + 1] > ' ')) {
+        i++;
+    }
+    return text.p[i] == ' ' && (text.p[i + 1] == '\r' || i + 1 == lf) ? i : text.n;
+}
+
+/* RFC 5256 makes one space of a space and the fold behind it. Dovecot makes two at the first fold, and so does this,
+ * so that lists keep their order when users come from there. */
+static struct slice collapse_subject(struct buf *subject)
+{
+    size_t kept = space_before_fold(buf_slice(subject));
+    if (kept == subject->len) {
+        return msg_subject_collapse(subject);
+    }
+    uint8_t *space = subject->base + subject->off + kept;
+    *space = '_';
+    struct slice collapsed = msg_subject_collapse(subject);
+    *space = ' ';
+    return collapsed;
+}
+
 /* Casemapping comes first, so that a no-break space is a space and a full-width colon ends a "Re". */
 enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice value, struct slice *out, bool *out_reply)
 {
-    TRY(map_value(s, slice_sub(value, 0, MSG_SORT_VALUE_BYTES_MAX)));
-    *out = msg_subject_base(msg_subject_collapse(&s->mapped), out_reply);
+    TRY(map_value(s, slice_sub(msg_trim(value), 0, MSG_SORT_VALUE_BYTES_MAX)));
+    *out = msg_subject_base(collapse_subject(&s->mapped), out_reply);
     return OK;
 }
 
@@ -140,6 +211,11 @@ enum err msg_sort_envelope_subject(struct msg_sort_scratch *s, struct slice enve
     struct msg_lex l = envelope_at(envelope, MSG_ENVELOPE_SUBJECT);
     bool reply;
     (void)read_nstring(&l, &subject);
+    for (size_t i = 1; i < subject.n; i++) {
+        if ((bytes[i - 1] == ' ') & (bytes[i] <= ' ')) {
+            return ERR_NOTFOUND;
+        }
+    }
     return msg_sort_subject(s, msg_text_slice(&subject), out, &reply);
 }
 

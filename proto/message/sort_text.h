@@ -20,6 +20,15 @@ struct msg_sort_scratch {
 void msg_sort_scratch_init(struct msg_sort_scratch *s);
 void msg_sort_scratch_fini(struct msg_sort_scratch *s);
 
+/* Raw values of the first fields with these names. A missing one is empty. */
+struct msg_sort_fields {
+    struct slice subject;
+    struct slice message_id;
+    struct slice references;
+    struct slice in_reply_to;
+};
+struct msg_sort_fields msg_sort_fields_read(struct slice block);
+
 /* The base subject of a raw Subject (RFC 5256, 2.1), and whether the message is a reply or a forward. */
 MUST_CHECK enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice value, struct slice *out,
                                      bool *out_reply);
@@ -27,12 +36,14 @@ MUST_CHECK enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice va
 /* The places of fields in an ENVELOPE. */
 enum msg_envelope_item { MSG_ENVELOPE_SUBJECT = 1, MSG_ENVELOPE_FROM = 2, MSG_ENVELOPE_TO = 5, MSG_ENVELOPE_CC = 6 };
 
-/* These three read a record's ENVELOPE. A missing field gives an empty text. */
+/* The base subject from a record's ENVELOPE, which is cheaper to get than the header. ERR_NOTFOUND: it depends on where
+ * the Subject was folded, which an ENVELOPE does not tell. */
 MUST_CHECK enum err msg_sort_envelope_subject(struct msg_sort_scratch *s, struct slice envelope, struct slice *out);
-/* The local part of the first address, or the name of the group that the field begins with. */
+/* The local part of the first address in a record's ENVELOPE, or the name of the group that the field begins with. A
+ * missing field gives an empty text. */
 MUST_CHECK enum err msg_sort_mailbox(struct msg_sort_scratch *s, struct slice envelope, enum msg_envelope_item item,
                                      struct slice *out);
-/* The name of the first address, or else the address. */
+/* Likewise the name of the first address, or else the address. */
 MUST_CHECK enum err msg_sort_display(struct msg_sort_scratch *s, struct slice envelope, enum msg_envelope_item item,
                                      struct slice *out);
 

@@ -14,7 +14,7 @@
 #define KEY_BYTES_MAX (SORT_CRITERIA_MAX * (SORT_TEXT_BYTES_MAX + 1) + SORT_UID_BYTES)
 #define LINKS_BYTES_MAX (SORT_LINKS_REFERENCES + 8 * MSG_SORT_REFERENCES_MAX)
 #define ROW_BYTES_MAX (SORT_ROW_HEAD_BYTES + KEY_BYTES_MAX + LINKS_BYTES_MAX)
-/* Of a header that is read from the message, because the record lacks one of THREAD_FIELDS. */
+/* Of a header that is read from the message, because the record lacks a wanted field. */
 #define HEADER_BYTES_MAX ((size_t)4 * 1024 * 1024)
 /* A page also ends when its messages have so many bytes of headers, which bounds its time. */
 #define PAGE_HEADER_BYTES ((size_t)32 * 1024 * 1024)
@@ -32,7 +32,7 @@ struct page {
     struct buf header;
     size_t header_bytes;
     struct column rows;
-    /* The message that a row is made for. The last two are set if reads_records. */
+    /* The message that a row is made for. All but its row is set only if the criteria need it. */
     struct message_row message;
     struct email_row email;
     struct msg_record record;
@@ -89,6 +89,33 @@ static int64_t sent_date(const struct page *p)
     return p->record.sent_s;
 }
 
+/* p->record has its header lines. wanted: a bit for each field. */
+static enum err read_fields(struct page *p, uint64_t wanted, struct msg_sort_fields *out)
+{
+    struct slice block = p->record.headers;
+    if ((p->record.headers_cut & wanted) != 0) {
+        size_t bytes = size_min(u32_min(p->record.header_bytes, p->email.body_bytes), HEADER_BYTES_MAX);
+        buf_reset(&p->header);
+        TRY(content_read(p->store, &p->email, 0, bytes, &p->header));
+        block = buf_slice(&p->header);
+    }
+    *out = msg_sort_fields_read(block);
+    return OK;
+}
+
+static enum err read_subject(struct page *p, struct slice *out)
+{
+    struct msg_sort_fields f;
+    bool reply;
+    enum err e = msg_sort_envelope_subject(&p->scratch, p->record.envelope, out);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(email_reader_record(&p->emails, p->message.email, PACK_NEED_HEADERS, &p->email, &p->record));
+    TRY(read_fields(p, MSG_FIELD_BIT(MSG_FIELD_SUBJECT), &f));
+    return msg_sort_subject(&p->scratch, f.subject, out, &reply);
+}
+
 static enum err add_part(struct page *p, enum sort_key key)
 {
     struct slice envelope = p->record.envelope;
@@ -102,7 +129,7 @@ static enum err add_part(struct page *p, enum sort_key key)
     case SORT_KEY_THREAD:
         return add_number(p, sent_date(p));
     case SORT_KEY_SUBJECT:
-        TRY(msg_sort_envelope_subject(&p->scratch, envelope, &text));
+        TRY(read_subject(p, &text));
         break;
     case SORT_KEY_FROM:
         TRY(msg_sort_mailbox(&p->scratch, envelope, MSG_ENVELOPE_FROM, &text));
@@ -137,31 +164,18 @@ static enum err add_key(struct page *p, uint32_t uid)
     return OK;
 }
 
-static enum err thread_fields(struct page *p, struct msg_fields *out)
-{
-    struct slice block = p->record.headers;
-    if ((p->record.headers_cut & THREAD_FIELDS) != 0) {
-        size_t bytes = size_min(u32_min(p->record.header_bytes, p->email.body_bytes), HEADER_BYTES_MAX);
-        buf_reset(&p->header);
-        TRY(content_read(p->store, &p->email, 0, bytes, &p->header));
-        block = buf_slice(&p->header);
-    }
-    msg_fields_read(out, block);
-    return OK;
-}
-
 static enum err add_links(struct page *p)
 {
-    struct msg_fields f;
+    struct msg_sort_fields f;
     struct slice subject;
     bool reply;
     uint64_t references[MSG_SORT_REFERENCES_MAX];
-    TRY(thread_fields(p, &f));
-    TRY(msg_sort_subject(&p->scratch, f.value[MSG_FIELD_SUBJECT], &subject, &reply));
+    TRY(read_fields(p, THREAD_FIELDS, &f));
+    TRY(msg_sort_subject(&p->scratch, f.subject, &subject, &reply));
     p->rows.p[p->rows.n++] = reply;
     column_le64(&p->rows, subject.n == 0 ? 0 : hash_stable(subject.p, subject.n));
-    column_le64(&p->rows, msg_sort_id_next(&f.value[MSG_FIELD_MESSAGE_ID]));
-    size_t n = msg_sort_references(f.value[MSG_FIELD_REFERENCES], f.value[MSG_FIELD_IN_REPLY_TO], references);
+    column_le64(&p->rows, msg_sort_id_next(&f.message_id));
+    size_t n = msg_sort_references(f.references, f.in_reply_to, references);
     for (size_t i = 0; i < n; i++) {
         column_le64(&p->rows, references[i]);
     }
@@ -179,7 +193,7 @@ static enum err add_row(struct page *p, uint32_t uid)
     size_t key_at = p->rows.n;
     TRY(add_key(p, uid));
     size_t links_at = p->rows.n;
-    if (p->need == PACK_NEED_HEADERS) {
+    if (sort_key_of(p->criteria.p[0]) == SORT_KEY_THREAD) {
         TRY(add_links(p));
     }
     put_le16(head, (uint16_t)(links_at - key_at));

@@ -5,8 +5,10 @@
 
 #include "log_rows.h"
 #include "proto/rpc/level.h"
+#include "proto/rpc/sort_row.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
+#include "proto/schema/sort.pb-c.h"
 #include "storage/method/read.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
@@ -252,6 +254,7 @@ class MethodFailure : public ::testing::Test
         add_shares(add);
         add_mailbox(add);
         add_search(add);
+        add_sort_keys(add);
         add_queue(add);
         return c;
     }
@@ -497,6 +500,20 @@ class MethodFailure : public ::testing::Test
                 q.budget_ms = 800;
                 return s.read(METHOD_SEARCH, &q.base);
             });
+        }
+    }
+
+    void add_sort_keys(Add add)
+    {
+        static std::string all = uid_range(1, 100);
+        static std::string programs[] = {{SORT_KEY_SIZE, SORT_KEY_SUBJECT, SORT_KEY_DISPLAYFROM}, {SORT_KEY_THREAD}};
+        for (std::string &criteria : programs) {
+            Pb__ReadSortKeys q = PB__READ_SORT_KEYS__INIT;
+            q.account = kAlice;
+            q.mailbox = inbox;
+            q.uids = bin(all);
+            q.criteria = bin(criteria);
+            add(METHOD_SORT_KEYS, ask(&s, METHOD_SORT_KEYS, q));
         }
     }
 
