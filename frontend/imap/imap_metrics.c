@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "frontend/imap/imap_budget.h"
+#include "frontend/imap/sort/sort_cache.h"
 #include "proto/base/assert.h"
 #include "proto/base/metrics.h"
 
@@ -11,6 +12,8 @@
 METRIC_GAUGE(sessions, "pillarbox_imap_sessions", "IMAP connections now");
 METRIC_COUNTER_L(logins_ok, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"ok\"");
 METRIC_COUNTER_L(logins_failed, "pillarbox_imap_logins_total", "IMAP logins by result", "result=\"failed\"");
+METRIC_COUNTER(sort_keys, "pillarbox_imap_sort_keys_total",
+               "Messages whose keys SORT and THREAD had to read from storage");
 
 static struct metric commands[COMMANDS_MAX];
 static char labels[COMMANDS_MAX][48];
@@ -43,7 +46,9 @@ static void init_all(void)
     metric_register(&sessions);
     metric_register(&logins_ok);
     metric_register(&logins_failed);
+    metric_register(&sort_keys);
     imap_budget_metrics_register();
+    sort_cache_metrics_register();
 }
 
 void imap_metrics_init(void)
@@ -69,4 +74,9 @@ void imap_metrics_session(int delta)
 void imap_metrics_login(bool success)
 {
     metric_inc(success ? &logins_ok : &logins_failed);
+}
+
+void imap_metrics_sort_keys(size_t messages)
+{
+    metric_add(&sort_keys, (int64_t)messages);
 }

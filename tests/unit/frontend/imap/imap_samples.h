@@ -43,10 +43,12 @@ inline const std::map<std::string, Sample> samples = {
     {"SELECT", {" INBOX (CONDSTORE)", "", nullptr}},
     {"SETMETADATA", {" \"\" (/shared/a \"b\" /private/c NIL)", " INBOX (/shared/a)", nullptr}},
     {"SETQUOTA", {" \"\" (STORAGE 512 MESSAGE 10)", " \"\" (STORAGE)", nullptr}},
+    {"SORT", {" RETURN (MIN) (REVERSE DATE SUBJECT) UTF-8 UNSEEN", " (REVERSE) UTF-8 ALL", nullptr}},
     {"STARTTLS", {"", " x", nullptr}},
     {"STATUS", {" INBOX (MESSAGES UIDNEXT)", " INBOX ()", nullptr}},
     {"STORE", {" 1 (UNCHANGEDSINCE 5) +FLAGS.SILENT (\\Seen)", " 1 FOO (\\Seen)", nullptr}},
     {"SUBSCRIBE", {" a", "", nullptr}},
+    {"THREAD", {" REFERENCES UTF-8 ALL", " REFERENCES ALL", nullptr}},
     {"UNSELECT", {"", " x", nullptr}},
     {"UNSUBSCRIBE", {" a", "", nullptr}},
 };
