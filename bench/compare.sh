@@ -2,7 +2,7 @@
 # Runs one load after the other against Pillarbox, Dovecot and Postfix on this machine and prints how they compare.
 #
 #   ./bench/compare.sh [--quick] [--seconds N] [--rounds N] [--only ROW]... [--before FILE] [--without SERVER]... [--tuned]
-#                      [--mail NAME=DIR]... [--texts N] [--keep DIR] [--flush-delay-ms N] [--bin FILE] [--data DIR] [--port-base N]
+#                      [--mail NAME=DIR]... [--texts N] [--sorted N] [--keep DIR] [--flush-delay-ms N] [--bin FILE] [--data DIR] [--port-base N]
 #                      [--json FILE] [--list]
 #
 #   --quick            small mailboxes and 2 seconds each: shows that it works, not how fast
@@ -11,9 +11,10 @@
 #   --only ROW         only this row of the table, or those of a pattern like 'text_*' (repeat for more); --list prints their names
 #   --before FILE      also this older Pillarbox, as the server `before`
 #   --without SERVER   leaves a server out (repeat for more)
-#   --mail NAME=DIR    one more kind of mail for the row `disk`, a folder of .eml files; the kind `real` has a bar
+#   --mail NAME=DIR    one more kind of mail for the rows `disk` and `sort_answers`, a folder of .eml files; the kind `real` has a bar
 #   --texts N          messages that the rows text_* and body_* search (100000)
 #   --keep DIR         keeps those messages and Dovecot's stores of them for the next run; Xapian needs over half an hour for them
+#   --sorted N         messages of the rows sort_*, thread_* and qresync_* (100000)
 #   --tuned            also Dovecot with login processes that serve many connections (service_count = 0)
 #   --flush-delay-ms N Pillarbox sleeps N ms in each flush (one in a commit), to stand for an ordinary disk
 #   --bin FILE         another Pillarbox than build/release/program/pillarbox
@@ -45,6 +46,7 @@ domain=example.test
 many=10000 # messages of the mailboxes for FETCH and SEARCH, and of the one for SELECT
 huge=100000
 texts=100000
+sorted=100000
 idle=400 # connections of the row `idle`
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit "$1"; }
@@ -64,13 +66,14 @@ wanted() {
 
 while [ $# -gt 0 ]; do
   case "$1" in
-    --quick) seconds=2; many=1000; huge=4000; idle=40; texts=1000; corpus_divisor=10; shift ;;
+    --quick) seconds=2; many=1000; huge=4000; idle=40; texts=1000; sorted=1000; corpus_divisor=10; shift ;;
     --seconds) seconds=${2:?--seconds needs a number}; shift 2 ;;
     --rounds) rounds=${2:?--rounds needs a number}; shift 2 ;;
     --before) before_bin=${2:?--before needs a file}; shift 2 ;;
     --without) without+=("${2:?--without needs a server}"); shift 2 ;;
     --mail) corpus_add "${2:?--mail needs NAME=DIR}"; shift 2 ;;
     --texts) texts=${2:?--texts needs a number}; shift 2 ;;
+    --sorted) sorted=${2:?--sorted needs a number}; shift 2 ;;
     --keep) keep=${2:?--keep needs a folder}; shift 2 ;;
     --only) only+=("${2:?--only needs a row}"); shift 2 ;;
     --tuned) tuned=true; shift ;;
@@ -84,10 +87,10 @@ while [ $# -gt 0 ]; do
     *) echo "compare: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
 done
-case "$seconds$rounds$texts$flush_delay$base" in
-  *[!0-9]*) fail "--seconds, --rounds, --texts, --flush-delay-ms and --port-base take numbers" ;;
+case "$seconds$rounds$texts$sorted$flush_delay$base" in
+  *[!0-9]*) fail "--seconds, --rounds, --texts, --sorted, --flush-delay-ms and --port-base take numbers" ;;
 esac
-[ "$rounds" -gt 0 ] && [ "$texts" -ge 100 ] || fail "there must be one round and 100 texts at least"
+[ "$rounds" -gt 0 ] && [ "$texts" -ge 100 ] && [ "$sorted" -ge 100 ] || fail "there must be one round, 100 texts and 100 sorted messages at least"
 for r in "${only[@]}"; do
   compgen -W "$(rows_names)" -X "!$r" >/dev/null || fail "no row '$r'; --list prints them"
 done
@@ -150,6 +153,7 @@ fill() {
 
 declare -A filled
 . "$here/support/fill.sh"
+. "$here/support/order.sh"
 
 # once KEY COMMAND...
 once() { [ -n "${filled[$1]:-}" ] || { filled[$1]=1; "${@:2}"; }; }
@@ -177,7 +181,12 @@ measure_row() {
       server=${*:round % 2 ? i : $# + 1 - i:1}
       # Dovecot takes seconds for each search without an index.
       [[ $round -gt 1 && "$row_work $server" == "text dovecot" ]] && continue
-      if [ "$row_work" = text ]; then members=$(measure_text "$server"); else members=$(measure_load "$server" "$round"); fi
+      if [[ $name =~ ^(sort|thread)_.*_first$ ]]; then order_forget "$server"; fi
+      case "$row_work" in
+        text) members=$(measure_text "$server") ;;
+        order) members=$(order_result "$server") ;;
+        *) members=$(measure_load "$server" "$round") ;;
+      esac
       printf '{"row": "%s", "server": "%s", %s}\n' "$name" "$server" "${members//$'\n'/}" | tee -a "$results" >&2
     done
   done
@@ -190,8 +199,8 @@ for name in $(rows_names); do
   row_of "$name"
   # shellcheck disable=SC2086
   mapfile -t taking_part < <(servers_of pillarbox before $row_servers)
+  if [[ $name == disk || $name == sort_answers ]]; then once corpora corpora_generate; fi
   if [ "$row_work" = disk ]; then
-    corpora_generate
     disk_rows "${taking_part[@]}"
   else
     measure_row "${taking_part[@]}"

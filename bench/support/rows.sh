@@ -45,6 +45,9 @@ EOT
   for key in text body; do
     for words in 1in10000 1in1000 1in100 common 2chars 1char; do echo "${key}_$words|text|texts|pillarbox_scan dovecot dovecot_xapian|"; done
   done
+  echo "sort_answers|order||dovecot|"
+  # QRESYNC comes last, because it changes the mailbox.
+  for key in sort_{arrival,date,subject,from} thread_references qresync; do printf '%s|order|list|dovecot|\n' "$key"_{first,again}; done
 }
 
 rows_names() { rows | cut -d'|' -f1; }

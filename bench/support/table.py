@@ -41,12 +41,17 @@ BARS: dict[str, list[tuple[str, str, float]]] = {
     **{f"{key}_{words}": [("rate", "dovecot", 100), ("rate", "dovecot_xapian", 1)]
        for key in ("text", "body") for words in ("1in10000", "1in1000", "1in100")},
     **{f"{key}_{words}": [("rate", "pillarbox_scan", 1)] for key in ("text", "body") for words in ("common", "2chars", "1char")},
+    **{f"sort_{key}_{when}": [("cpu", "dovecot", factor)]
+       for key in ("arrival", "date", "subject", "from") for when, factor in (("first", 10), ("again", 4))},
+    "thread_references_first": [("cpu", "dovecot", 10)],
+    "thread_references_again": [("cpu", "dovecot", 1)],
+    "qresync_again": [("cpu", "dovecot", 4)],
 }
 BOUNDS = {"notice_p99_ms": "ms", "pss_per_watcher_kib": "KiB"}
 DISK_BARS = {"disk_real": 1.0, "disk_newsletter": 0.35, "disk_attach": 0.8}  # bytes a byte of mail
 INDEX_PERCENT_MAX = 25
 DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
-RATE_FORM = "{:16} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
+RATE_FORM = "{:23} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
 DISK_FORM = "{:16} {:14} {:>8} {:>7}" + " {:>8}" * len(DISK_COLUMNS)
 
 
@@ -100,7 +105,7 @@ def rate_lines(name: str, row: Row) -> Iterator[str]:
         compared = server != OURS and OURS in row and not failed(rounds + row[OURS])
         ratios = [f"{ratio(what, row[OURS], rounds):.2f}x" if compared else "" for what in ("rate", "cpu")]
         yield RATE_FORM.format(name, server, *figures(rounds), *ratios)
-        yield from (f"{'':31} {remark}" for remark in remarks(rounds))
+        yield from (f"{'':38} {remark}" for remark in remarks(rounds))
 
 
 def rate_verdict(what: str, against: str, factor: float, row: Row) -> Verdict:
@@ -122,6 +127,10 @@ def rate_verdicts(name: str, row: Row) -> Iterator[Verdict]:
     if "wrong" in row[OURS][0]:
         wrong = wrong_answers(row[OURS] + row.get("pillarbox_scan", []))
         yield Verdict("no wrong answer", str(len(wrong)), not wrong)
+    if "answers" in row[OURS][0] and "dovecot" in row:
+        other = [command for ours, theirs in zip(row[OURS], row["dovecot"])
+                 for command, digest in ours["answers"].items() if digest != theirs.get("answers", {}).get(command)]
+        yield Verdict("no other answer than dovecot's", str(len(other)), not other, ", ".join(other))
 
 
 def per_byte(line: Line, column: str) -> float:
@@ -169,15 +178,15 @@ def table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
     disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
-    rates = [text for name, row in rows.items() if not name.startswith("disk_") for text in rate_lines(name, row)]
+    rates = [text for name, row in rows.items() if not name.startswith(("disk_", "sort_answers")) for text in rate_lines(name, row)]
     if disk:
         yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
     if rates:
         yield from (RATE_FORM.format("row", "server", "rate", "p50 ms", "p99 ms", "CPU us/op", "PSS MiB", "our rate", "our CPU"), *rates, "")
-    yield f"{'row':16} {'bar':34} {'reached':>10}"
+    yield f"{'row':23} {'bar':34} {'reached':>10}"
     for name, row in rows.items():
         for verdict in verdicts(name, row):
-            yield f"{name:16} {verdict.bar:34} {verdict.reached:>10}   {'met' if verdict.met else 'missed':6}   {verdict.remark}"
+            yield f"{name:23} {verdict.bar:34} {verdict.reached:>10}   {'met' if verdict.met else 'missed':6}   {verdict.remark}"
 
 
 def main() -> None:

@@ -13,12 +13,14 @@ from pathlib import Path
 
 import case
 import pillarbox
+from queue_case import eventually
 
 BENCH = Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH / "support"))
 import disk  # noqa: E402
 import sample_mail  # noqa: E402
 import mailio  # noqa: E402
+import order  # noqa: E402
 import search  # noqa: E402
 import table  # noqa: E402
 
@@ -87,6 +89,10 @@ class Table(unittest.TestCase):
         lines = self.rounds("text_1in100", "pillarbox", 200, wrong=["ox: 1 hits, not 2"]) + self.rounds("text_1in100", "dovecot", 1, wrong=[])
         self.assertEqual(verdicts(*lines), {"100x the rate of dovecot": ("200.00x", True), "no wrong answer": ("1", False)})
 
+    def test_an_order_that_is_not_dovecots_misses(self):
+        lines = [{"row": "sort_answers", "server": server, "answers": {"DATE": "1", "CC": server}} for server in ("pillarbox", "dovecot")]
+        self.assertEqual(verdicts(*lines), {"no other answer than dovecot's": ("1", False)})
+
     def test_disk_bars_are_missed_by_stores_that_lack_messages(self):
         line = {"row": "disk_attach", "server": "pillarbox", "indexed": 5, "sent": {"messages": 5, "octets": 1000},
                 "empty": {"mail": 300, "index": 10}, "full": {"nodes": 1, "stored": 5, "mail": 1100, "index": 210}}
@@ -132,6 +138,21 @@ class Rows(unittest.TestCase):
         for key in ("text", "body"):
             result = search.measure(imap, key, words + [search.Hits("qqqq", 1, 1)], 600, lambda: 0)
             self.assertEqual((result["ops"], result["wrong"]), (5 * len(rows) + 1, ["qqqq: 0 hits, not 1"]))
+
+    def test_a_repeated_thread_command_gives_the_answer_of_the_first(self):
+        def login():
+            return mailio.Imap(self.server.ports["imap"], self.user)
+
+        imap = login()
+        self.addCleanup(imap.close)
+        eventually(lambda: b" ESORT" in imap.command(b"CAPABILITY")[0], "the capability")
+        order.append_in_order(imap, "INBOX", order.list_mail(100))
+        result = order.measure(login, "thread_references_again", lambda: 0)
+        imap.command(b"EXAMINE INBOX")
+        lines = imap.command(b"THREAD REFERENCES UTF-8 ALL")
+        self.assertRegex(lines[0], rb"\(\d+ \d+ ")
+        self.assertNotEqual(order.digest(lines), order.digest([]))
+        self.assertEqual(result["answers"], {"thread_references_again": order.digest(lines)})
 
 
 if __name__ == "__main__":
