@@ -7,7 +7,7 @@
 #include "proto/message/utf8.h"
 
 #define ICONV_NONE ((iconv_t)-1)
-#define CHARSETS_MAX 64
+#define KEPT_MAX 64
 #define STEP_BYTES 512
 /* iconv gets so little at a time that its output always fits. When the output is full glibc converts the input a second
  * time, and modules that make two code points of one character have had bugs there. */
@@ -74,20 +74,20 @@ bool msg_charset_needs_iconv(struct slice label)
 }
 
 /* glibc unloads a charset's module soon after its last converter is closed, and loading it again costs far more than
- * decoding a header. So one converter of each charset that has been used stays open. `name` is static. */
+ * decoding a header. So one converter of each of the first charsets in use stays open. `name` is static. */
 static void module_keep(const char *name)
 {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static struct {
         const char *name;
         iconv_t volatile cd; /* never read, but a leak checker must find it */
-    } kept[CHARSETS_MAX];
+    } kept[KEPT_MAX];
     size_t i = 0;
     (void)pthread_mutex_lock(&lock); /* cannot fail: not recursive, initialised */
-    while (i < CHARSETS_MAX && kept[i].name != NULL && strcmp(kept[i].name, name) != 0) {
+    while (i < KEPT_MAX && kept[i].name != NULL && strcmp(kept[i].name, name) != 0) {
         i++;
     }
-    if (i < CHARSETS_MAX && kept[i].name == NULL) {
+    if (i < KEPT_MAX && kept[i].name == NULL) {
         kept[i].name = name;
         kept[i].cd = iconv_open("UTF-8", name);
     }
