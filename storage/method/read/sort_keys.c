@@ -1,5 +1,6 @@
 /* ReadSortKeys: a row of proto/rpc/sort_row.h for each message, a page at a time. A record is decoded only as far as
  * the criteria need, and ARRIVAL and SIZE need none. ERR_NOTFOUND, ERR_INVAL. */
+#include "proto/base/clock.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -16,8 +17,9 @@
 #define ROW_BYTES_MAX (SORT_ROW_HEAD_BYTES + KEY_BYTES_MAX + LINKS_BYTES_MAX)
 /* Of a header that is read from the message, because the record lacks a wanted field. */
 #define HEADER_BYTES_MAX ((size_t)4 * 1024 * 1024)
-/* A page also ends when its messages have so many bytes of headers, which bounds its time. */
-#define PAGE_HEADER_BYTES ((size_t)32 * 1024 * 1024)
+/* A page also ends after this time, since senders can write headers that are slow to decode. */
+#define PAGE_MS 100
+#define CLOCK_ROWS 16
 #define THREAD_FIELDS                                                                                                  \
     (MSG_FIELD_BIT(MSG_FIELD_SUBJECT) | MSG_FIELD_BIT(MSG_FIELD_MESSAGE_ID) | MSG_FIELD_BIT(MSG_FIELD_REFERENCES) |    \
      MSG_FIELD_BIT(MSG_FIELD_IN_REPLY_TO))
@@ -30,7 +32,6 @@ struct page {
     struct email_reader emails;
     struct msg_sort_scratch scratch;
     struct buf header;
-    size_t header_bytes;
     struct column rows;
     /* The message that a row is made for. All but its row is set only if the criteria need it. */
     struct message_row message;
@@ -187,7 +188,6 @@ static enum err add_row(struct page *p, uint32_t uid)
     uint8_t *head = p->rows.p + p->rows.n;
     if (p->reads_records) {
         TRY(email_reader_record(&p->emails, p->message.email, p->need, &p->email, &p->record));
-        p->header_bytes += p->record.header_bytes;
     }
     p->rows.n += SORT_ROW_HEAD_BYTES;
     size_t key_at = p->rows.n;
@@ -203,13 +203,15 @@ static enum err add_row(struct page *p, uint32_t uid)
 
 static enum err add_rows(struct page *p, struct message_walk *w, uint32_t *out_next_uid)
 {
-    for (;;) {
+    uint64_t end_ms = clock_mono_ms(clock_system()) + PAGE_MS;
+    for (unsigned n = 1;; n++) {
         uint32_t uid;
         enum err e = message_walk_next(w, &uid, &p->message);
         if (e != OK) {
             return store_optional(e);
         }
-        if (p->rows.n > REPLY_BYTES_MAX - ROW_BYTES_MAX || p->header_bytes > PAGE_HEADER_BYTES) {
+        bool late = n % CLOCK_ROWS == 0 && clock_mono_ms(clock_system()) >= end_ms;
+        if (late || p->rows.n > REPLY_BYTES_MAX - ROW_BYTES_MAX) {
             *out_next_uid = uid;
             return OK;
         }
