@@ -23,6 +23,7 @@
 #   --json FILE        keeps every result, one JSON object a line
 #
 # Needs root: Dovecot and Postfix (installed from Debian when missing, never started by their packages) change users.
+# shellcheck disable=SC2034,SC2154 # the parts in support/ share its variables
 set -euo pipefail
 shopt -s inherit_errexit
 
@@ -49,7 +50,7 @@ texts=100000
 sorted=100000
 idle=400 # connections of the row `idle`
 
-usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '/^# shellcheck/q; 2,$s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
 fail() { printf 'compare: %s\n' "$*" >&2; exit 1; }
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2034,SC2154
 unsigned=unsigned.test # a domain without DKIM keys
 
 # The rows of the comparison: name | work | mailboxes that it needs | servers | arguments of the load program.

@@ -12,8 +12,8 @@ from tree import Tree
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # Scripts of before the linters: parts of one script that share variables, and functions without types.
 OLD = {f"bench/{name}" for name in (
-    "cluster.sh", "compare.sh", "special.sh", "support/cluster.sh", "support/cluster_parts.sh", "support/dovecot.sh", "support/fill.sh",
-    "support/pillarbox.sh", "support/postfix.sh", "support/rows.sh", "support/servers.sh", "idle_tls.py", "micro_check.py")}
+    "cluster.sh", "special.sh", "support/cluster.sh", "support/cluster_parts.sh", "support/dovecot.sh", "support/fill.sh",
+    "support/pillarbox.sh", "support/postfix.sh", "support/servers.sh", "idle_tls.py", "micro_check.py")}
 
 
 def linters(tree: Tree) -> list[tuple[list[str], list[str]]]:
