@@ -7,6 +7,7 @@
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
+#include "frontend/backend/share_name.h"
 #include "frontend/imap/imap_capability.h"
 #include "proto/base/scope.h"
 
@@ -27,6 +28,7 @@ enum err role_config_check(const struct config *c, struct buf *why)
 {
     TRY(listeners_check(c, why));
     TRY(imap_hidden_check(c->imap_hidden, why));
+    TRY(share_prefix_check(c->imap_shared_prefix, why));
     TRY(reports_check(c, why));
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "frontend/admin/admin.h"
+#include "frontend/backend/share_name.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_capability.h"
 #include "frontend/managesieve/managesieve.h"
@@ -419,6 +420,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(listeners_check(f->config, why));
     TRY(public_profile_check(f->config, why));
     TRY(imap_hidden_check(f->config->imap_hidden, why));
+    TRY(share_prefix_check(f->config->imap_shared_prefix, why));
     TRY(certificates_open(f->config, &f->certificates, why));
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(abuse_open(f->config, f->backend, &f->abuse, why));

@@ -1,12 +1,29 @@
 #include "frontend/imap/imap_account.h"
 
+#include "frontend/backend/share_name.h"
+#include "frontend/backend/shares.h"
 #include "frontend/imap/imap_session.h"
+#include "proto/base/scope.h"
+
+static enum err note_located(struct imap_session *s, enum err e, const struct imap_location *at)
+{
+    s->as_guest = s->as_guest || e == ERR_NOTFOUND || (e == OK && imap_is_shared(s, at->account));
+    return e;
+}
 
 enum err imap_locate(struct imap_session *s, const char *client_name, struct arena *arena, struct imap_location *out)
 {
-    (void)arena;
-    *out = (struct imap_location){.account = &s->account, .name = client_name};
-    return OK;
+    enum err e = share_name_locate(s->cfg->backend, &s->account, s->cfg->shared_prefix, client_name, arena,
+                                   &out->account, &out->name);
+    return note_located(s, e, out);
+}
+
+enum err imap_locate_new(struct imap_session *s, const char *client_name, struct arena *arena,
+                         struct imap_location *out)
+{
+    enum err e = share_name_locate_new(s->cfg->backend, &s->account, s->cfg->shared_prefix, client_name, arena,
+                                       &out->account, &out->name);
+    return note_located(s, e, out);
 }
 
 const char *imap_client_name(const struct imap_session *s, const struct account_ref *account, const char *name,
@@ -18,13 +35,37 @@ const char *imap_client_name(const struct imap_session *s, const struct account_
     return arena_printf(arena, "%s/%s/%s", s->cfg->shared_prefix, account->name, name);
 }
 
+enum err imap_mailbox_info(struct imap_session *s, const struct imap_location *at, uint32_t rights, struct arena *arena,
+                           Pb__MailboxInfo **out)
+{
+    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
+    SCOPED_REPLY(reply);
+    req.account = at->account->id.v;
+    req.name = (char *)(uintptr_t)at->name;
+    TRY(backend_account_call(s->cfg->backend, at->account, METHOD_MAILBOXES, &req.base, slice_make(NULL, 0), arena,
+                             &reply));
+    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    if (r->n_mailboxes == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (imap_is_shared(s, at->account) && (r->mailboxes[0]->rights & rights) == 0) {
+        return (r->mailboxes[0]->rights & RIGHTS_VISIBLE) != 0 ? ERR_PERM : ERR_NOTFOUND;
+    }
+    *out = r->mailboxes[0];
+    return OK;
+}
+
+uint32_t imap_info_rights(const Pb__MailboxInfo *info)
+{
+    if (info->rights == 0) {
+        return RIGHTS_ALL;
+    }
+    return info->rights;
+}
+
 enum err imap_owners(struct imap_session *s, struct arena *arena, struct account_ref **out, size_t *out_n)
 {
-    (void)s;
-    (void)arena;
-    *out = NULL;
-    *out_n = 0;
-    return OK;
+    return shares_owners(s->cfg->backend, &s->account, true, arena, out, out_n);
 }
 
 struct account_ref *imap_selected_account(struct imap_session *s)

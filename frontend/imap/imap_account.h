@@ -4,6 +4,7 @@
 #define FRONTEND_IMAP_IMAP_ACCOUNT_H
 
 #include "frontend/backend/backend.h"
+#include "proto/rpc/rights.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -21,9 +22,19 @@ struct imap_location {
  * the name is in that namespace and no mailbox can have it. Otherwise it fails as backend_call does. */
 MUST_CHECK enum err imap_locate(struct imap_session *s, const char *client_name, struct arena *arena,
                                 struct imap_location *out);
+/* The same for a mailbox that is to be made. */
+MUST_CHECK enum err imap_locate_new(struct imap_session *s, const char *client_name, struct arena *arena,
+                                    struct imap_location *out);
 /* The other way. For the session's own account it is `name` itself. NULL: the arena is full. */
 const char *imap_client_name(const struct imap_session *s, const struct account_ref *account, const char *name,
                              struct arena *arena);
+
+/* Reads a mailbox, or a name that is only a parent, into the arena. The session needs one of `rights` on it. If it has
+ * none of them: ERR_PERM, or ERR_NOTFOUND if it may not see the mailbox. */
+MUST_CHECK enum err imap_mailbox_info(struct imap_session *s, const struct imap_location *at, uint32_t rights,
+                                      struct arena *arena, Pb__MailboxInfo **out);
+/* The session's rights on a mailbox. Storage tells them only to a guest, who hears of no mailbox without any. */
+uint32_t imap_info_rights(const Pb__MailboxInfo *info);
 
 /* The other accounts that may have a share for this session, in the arena. Storage leaves out what it may not see. */
 MUST_CHECK enum err imap_owners(struct imap_session *s, struct arena *arena, struct account_ref **out, size_t *out_n);

@@ -16,6 +16,7 @@ static const struct rule {
     const char *needs;
     enum feature feature;
 } rules[] = {
+    {"ACL", "", FEATURE_SHARES},
     {"CREATE-SPECIAL-USE", "SPECIAL-USE", FEATURE_NONE},
     {"ESORT", "SORT ESEARCH", FEATURE_NONE},
     {"IMAP4rev2", /* RFC 9051, appendix E */

@@ -63,7 +63,7 @@ static enum err code_text(const struct imap_copied *c, struct arena *arena, cons
 enum err imap_copied_code(const struct imap_copied *c, struct arena *arena, const char **out)
 {
     *out = NULL;
-    if (c->source.n == 0) {
+    if (c->source.n == 0 || c->uidvalidity == 0) { /* a guest may lack the right to read the target */
         return OK;
     }
     enum err e = code_text(c, arena, out);

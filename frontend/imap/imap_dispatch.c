@@ -1,8 +1,10 @@
 #include "frontend/imap/imap_metrics.h"
+#include "frontend/imap/imap_select.h"
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/scope.h"
 
 /* Too many BAD replies in a row end the session. */
 static void dispatch_count(struct imap_session *s, enum imap_status status)
@@ -27,6 +29,9 @@ void imap_dispatch_bad(struct imap_session *s, struct slice tag, const char *rea
 static void reply_error(struct imap_session *s, struct imap_command *cmd, enum err e)
 {
     struct imap_error text = imap_error_of(e, cmd->about);
+    if (e == ERR_PERM && s->as_guest) {
+        text = (struct imap_error){"NOPERM", "Permission denied"};
+    }
     if (e == ERR_LIMIT && cmd->descriptor->limits != NULL) {
         text.text = cmd->descriptor->limits;
     }
@@ -38,8 +43,28 @@ static void reply_error(struct imap_session *s, struct imap_command *cmd, enum e
     }
 }
 
+/* Storage checks each call, but the view and the caches answer some commands without one, and the hint of a revocation
+ * may be on its way. A sync would do, but it could add messages to a "*" that the client has not seen. */
+static enum err rights_refresh(struct imap_session *s)
+{
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    const Pb__MailboxInfo *info;
+    enum err e = imap_selected_info(s, &arena, &info);
+    if (e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM) {
+        s->dirty = true; /* the sync before the tagged reply ends the session */
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    imap_announce_rights(s, info->rights);
+    return OK;
+}
+
 static enum err imap_dispatch_run(struct imap_session *s, struct imap_command *cmd)
 {
+    s->as_guest = cmd->descriptor->states == IMAP_STATE_SELECTED && s->view->owner != NULL;
+    if (s->as_guest && (cmd->descriptor->flags & (IMAP_CMD_NO_SYNC | IMAP_CMD_STREAM)) == 0) {
+        TRY(rights_refresh(s));
+    }
     if ((cmd->descriptor->flags & IMAP_CMD_WRITE) != 0 && s->view != NULL && s->view->read_only) {
         return imap_no(cmd, "READ-ONLY", "Mailbox is open read-only");
     }

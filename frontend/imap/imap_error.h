@@ -22,6 +22,8 @@ struct imap_error {
 };
 
 /* For imap_cmd.limits. */
+#define IMAP_LIMITS_ACL                                                                                                \
+    "A limit was exceeded: 500 guests of a user, 500 owners of a guest, or those who share with anyone"
 #define IMAP_LIMITS_FOLDERS "A limit was exceeded: 12000 folders, 24000 subscriptions, 16 levels, 255 octets a level"
 #define IMAP_LIMITS_KEYWORDS "A limit was exceeded: 1024 keywords a mailbox, 255 octets each, 64000 together"
 #define IMAP_LIMITS_LIST "A limit was exceeded: the time for matching patterns; use fewer or simpler ones"

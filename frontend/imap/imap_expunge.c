@@ -65,6 +65,9 @@ enum err imap_expunge(struct imap_session *s, const struct uidset *within)
 {
     SCOPED_UIDSET(deleted);
     SCOPED_UIDSET(chosen);
+    if (!imap_view_allows(s->view, RIGHT_EXPUNGE)) {
+        return ERR_PERM;
+    }
     TRY(find_deleted(s, within, &deleted));
     if (within == NULL) {
         TRY(uidset_copy(&chosen, &deleted));

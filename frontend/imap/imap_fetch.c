@@ -145,7 +145,7 @@ static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, 
     if ((columns & FETCH_COL_FLAGS) != 0) {
         TRY(imap_announce_keywords(run->s, r->keywords, r->n_keywords));
     }
-    if (f->sets_seen && !run->view->read_only) {
+    if (f->sets_seen && imap_view_allows(run->view, RIGHT_SEEN)) {
         /* A refusal (full disk, no quorum) leaves the messages unseen; reading goes on. */
         (void)!set_seen(run, r, st, &stored);
     }

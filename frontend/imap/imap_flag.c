@@ -3,7 +3,6 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
-#define SYSTEM_FLAGS "\\Answered \\Flagged \\Deleted \\Seen \\Draft"
 #define SYSTEM_ROOM 64
 
 static const struct {
@@ -97,9 +96,20 @@ enum err imap_overflow_next(struct imap_overflow *o, uint64_t flags, const uint8
     return OK;
 }
 
-static void out_all(struct imap_out *o, const struct imap_view *v)
+static void out_system(struct imap_out *o, uint64_t flags)
 {
-    imap_out_str(o, SYSTEM_FLAGS);
+    const char *space = "";
+    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if ((flags >> i & 1) != 0) {
+            imap_out_str(o, space);
+            imap_out_bytes(o, names[i].text, names[i].n - 1);
+            space = " ";
+        }
+    }
+}
+
+static void out_table(struct imap_out *o, const struct imap_view *v)
+{
     for (uint32_t i = 0; i < v->keywords.n; i++) {
         imap_out_char(o, ' ');
         imap_out_slice(o, imap_view_keyword(v, i));
@@ -109,15 +119,20 @@ static void out_all(struct imap_out *o, const struct imap_view *v)
 void imap_out_flag_tables(struct imap_out *o, const struct imap_view *v)
 {
     imap_out_str(o, "* FLAGS (");
-    out_all(o, v);
+    out_system(o, FLAG_SYSTEM_MASK);
+    out_table(o, v);
     imap_out_str(o, ")\r\n* OK [PERMANENTFLAGS (");
-    if (v->read_only) {
+    if (!imap_view_allows(v, RIGHT_SEEN | RIGHT_WRITE | RIGHT_MARK_DELETED)) {
         imap_out_str(o, ")] No permanent flags permitted\r\n");
         return;
     }
-    out_all(o, v);
-    /* \* stands there even when the table is full: a new keyword replaces one that no message has. */
-    imap_out_str(o, " \\*)] Flags permitted\r\n");
+    out_system(o, rights_flags(v->rights));
+    if (imap_view_allows(v, RIGHT_WRITE)) {
+        out_table(o, v);
+        /* \* stands there even when the table is full: a new keyword replaces one that no message has. */
+        imap_out_str(o, " \\*");
+    }
+    imap_out_str(o, ")] Flags permitted\r\n");
 }
 
 static bool row_has_keyword(uint64_t bits, const uint8_t *overflow, size_t number)

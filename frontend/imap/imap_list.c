@@ -1,14 +1,13 @@
 #include "frontend/imap/imap_list.h"
 
-#include "frontend/backend/folders.h"
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "frontend/backend/folders.h"
+#include "frontend/imap/imap_acl.h"
 #include "frontend/imap/imap_match.h"
 #include "frontend/net/fiber.h"
-#include "frontend/imap/imap_quota.h"
-#include "proto/base/folder_list.h"
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
@@ -17,8 +16,6 @@
  * with a few patterns. Patterns that are made to be slow reach the limit within a second or two. */
 #define STEPS_MAX 50000000
 #define STEPS_A_BYTE 4
-/* Memory for a list that is needed as a whole: 12,000 names of 1,000 bytes fit. */
-#define WHOLE_LIST_BYTES_MAX ((size_t)16 * 1024 * 1024)
 
 /* A mailbox, or the name of a parent that does not exist. */
 struct entry {
@@ -34,6 +31,7 @@ struct lister {
     struct slice patterns[3 * IMAP_LIST_PATTERNS_MAX]; /* with the reference; as given, in NFC and in NFD */
     size_t n_patterns;
     uint64_t steps_left;
+    bool children_unknown; /* storage tells a guest of them only in a list */
     struct imap_out *out;
 };
 
@@ -102,16 +100,26 @@ static void list_word(struct imap_out *o, bool *io_first, const char *text)
     imap_out_str(o, text);
 }
 
+/* RFC 5819, 2: a mailbox that is listed without its STATUS must be \Noselect. */
+static bool is_selectable(const struct imap_list *l, const Pb__MailboxInfo *m)
+{
+    return !m->noselect && !m->nonexistent && (!l->return_status || (imap_info_rights(m) & RIGHT_READ) != 0);
+}
+
 static void attributes(struct lister *ls, const Pb__MailboxInfo *m)
 {
     bool first = true;
     const char *use = folders_use_name(m->special_use);
     if (m->nonexistent && ls->l->extended) {
         list_word(ls->out, &first, "\\NonExistent");
-    } else if (m->noselect || m->nonexistent) {
+    } else if (!is_selectable(ls->l, m)) {
         list_word(ls->out, &first, "\\Noselect");
     }
-    list_word(ls->out, &first, m->has_children ? "\\HasChildren" : "\\HasNoChildren");
+    if (m->has_children) {
+        list_word(ls->out, &first, "\\HasChildren");
+    } else if (!ls->children_unknown) {
+        list_word(ls->out, &first, "\\HasNoChildren");
+    }
     if (m->subscribed && (ls->l->select_subscribed || ls->l->return_subscribed)) {
         list_word(ls->out, &first, "\\Subscribed");
     }
@@ -148,15 +156,18 @@ static void out_line(struct lister *ls, const struct entry *e, bool is_selected)
         out_childinfo(ls);
     }
     imap_out_str(o, "\r\n");
-    if (ls->l->return_status && !e->info->noselect && !e->info->nonexistent) {
+    if (ls->l->return_status && is_selectable(ls->l, e->info)) {
         imap_out_status(o, &ls->l->status, e->info);
+    }
+    if (ls->l->return_myrights && is_selected && !e->info->noselect && !e->info->nonexistent) {
+        imap_out_myrights(o, e->info->name, imap_info_rights(e->info));
     }
 }
 
 void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const char *oldname)
 {
     static const struct imap_list extended = {.extended = true, .return_subscribed = true};
-    struct lister ls = {.l = &extended, .out = o};
+    struct lister ls = {.l = &extended, .out = o, .children_unknown = m->rights != 0};
     imap_out_str(o, "* LIST (");
     attributes(&ls, m);
     imap_out_str(o, ") \"/\" ");
@@ -261,10 +272,10 @@ static void entry_add(struct lister *ls, const Pb__MailboxInfo *m)
     }
 }
 
-static enum err format_within(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
-                              uint64_t *io_steps, struct imap_out *out)
+enum err imap_list_format(struct imap_list_answer *answer, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena)
 {
-    struct lister ls = {.l = l, .out = out, .steps_left = *io_steps};
+    const struct imap_list *l = answer->list;
+    struct lister ls = {.l = l, .out = answer->out, .steps_left = answer->steps_left};
     ls.entries = arena_calloc(arena, n + 1, sizeof(struct entry));
     if (ls.entries == NULL || !patterns_init(&ls, arena)) {
         return ERR_LIMIT;
@@ -279,94 +290,27 @@ static enum err format_within(const struct imap_list *l, Pb__MailboxInfo **mailb
     if (l->lsub || l->recursive_match) {
         list_lift(&ls, arena);
     }
-    for (size_t i = 0; i < ls.n && out->err == OK && ls.steps_left > 0; i++) {
+    for (size_t i = 0; i < ls.n && ls.out->err == OK && ls.steps_left > 0; i++) {
         const struct entry *e = &ls.entries[i];
         bool is_selected = selected(l, e->info);
         if ((is_selected || e->child_hidden) && matches(&ls, slice_str(e->info->name))) {
             out_line(&ls, e, is_selected);
         }
     }
-    *io_steps = ls.steps_left;
+    answer->steps_left = ls.steps_left;
     if (ls.steps_left > 0) {
         return OK;
     }
     return ERR_LIMIT;
 }
 
-enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n, struct arena *arena,
-                          struct imap_out *out)
+struct imap_list_answer imap_list_answer_make(const struct imap_list *l, struct imap_out *out)
 {
-    uint64_t steps = STEPS_MAX;
-    return format_within(l, mailboxes, n, arena, &steps, out);
+    return (struct imap_list_answer){.list = l, .out = out, .steps_left = STEPS_MAX};
 }
 
-/* --- the pages of storage --- */
-
-struct pages {
-    struct imap_session *session;
-    const struct imap_status_items *status;
-    Pb__ReadMailboxes req; /* for the next page */
-    struct buf after;
-    uint8_t beginning; /* `after` of the first page, if it has one */
-    bool more;
-};
-
-static void pages_fini(struct pages *p)
-{
-    buf_fini(&p->after);
-}
-
-/* The reply's message stays in the arena. */
-static enum err page_read(struct pages *p, struct arena *arena, const Pb__ReadMailboxesResult **out)
-{
-    SCOPED_REPLY(reply);
-    TRY(imap_call(p->session, &p->session->account, METHOD_MAILBOXES, &p->req.base, arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    if (r->next != 0 && r->next <= p->req.from) {
-        return ERR_CORRUPT; /* it would never end */
-    }
-    TRY(imap_quota_measure_deleted(p->session, &p->session->account, p->status, r->mailboxes, r->n_mailboxes));
-    buf_reset(&p->after);
-    TRY(buf_append(&p->after, r->last.data, r->last.len));
-    p->req.after = (ProtobufCBinaryData){.len = p->after.len, .data = (uint8_t *)(uintptr_t)buf_slice(&p->after).p};
-    p->req.from = r->next;
-    p->more = r->next != 0;
-    *out = r;
-    return OK;
-}
-
-/* Answers page by page, so that no list is too long for the memory of a session. */
-static enum err list_by_pages(struct pages *p, const struct imap_list *l)
-{
-    uint64_t steps = STEPS_MAX;
-    while (p->more && p->session->out.err == OK) {
-        const Pb__ReadMailboxesResult *r;
-        SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-        TRY(page_read(p, &arena, &r));
-        TRY(format_within(l, r->mailboxes, r->n_mailboxes, &arena, &steps, &p->session->out));
-    }
-    return OK;
-}
-
-static enum err list_at_once(struct pages *p, const struct imap_list *l)
-{
-    SCOPED_ARENA(arena, WHOLE_LIST_BYTES_MAX);
-    SCOPED_BUF(all, WHOLE_LIST_BYTES_MAX); /* an array of pointers into the arena */
-    while (p->more) {
-        const Pb__ReadMailboxesResult *r;
-        TRY(page_read(p, &arena, &r));
-        TRY(buf_append(&all, r->mailboxes, r->n_mailboxes * sizeof(Pb__MailboxInfo *)));
-    }
-    Pb__MailboxInfo **list = arena_dup(&arena, buf_slice(&all).p, all.len);
-    if (list == NULL) {
-        return ERR_LIMIT;
-    }
-    return imap_list_format(l, list, all.len / sizeof(Pb__MailboxInfo *), &arena, &p->session->out);
-}
-
-/* Whether the answer for a name can depend on its descendants. For LSUB it cannot when the pattern ends with "*": what
- * is below a name that matches then matches, too. */
-static bool needs_whole_list(const struct imap_list *l)
+/* For LSUB a pattern that ends with "*" needs no descendants: what is below a name that matches then matches, too. */
+bool imap_list_needs_whole(const struct imap_list *l)
 {
     if (l->lsub) {
         return l->patterns[0][strlen(l->patterns[0]) - 1] != '*';
@@ -374,30 +318,40 @@ static bool needs_whole_list(const struct imap_list *l)
     return l->recursive_match;
 }
 
-/* Asks for a list in which a selected name keeps its place while folders come and go. */
-static void pages_choose(struct pages *p, const struct imap_list *l)
+static size_t count_levels(const char *name)
 {
-    if (selects_subscribed(l) && backend_has(p->session->cfg->backend, FEATURE_FOLDERS)) {
-        p->beginning = needs_whole_list(l) ? FOLDER_LIST_UNSUBSCRIBED_FIRST : FOLDER_LIST_SUBSCRIBED;
-        p->req.after = (ProtobufCBinaryData){.len = 1, .data = &p->beginning};
+    size_t n = 1;
+    for (const char *at = strchr(name, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        n++;
     }
+    return n;
 }
 
-enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
+/* The text before the first wildcard is compared. Only a difference in ASCII counts, since other text may be in another
+ * normal form. */
+static bool pattern_may_match(const char *pattern, const char *name, enum imap_list_reach reach)
 {
-    /* An empty pattern asks for the separator (RFC 3501, 6.3.8). */
-    if (!l->extended && l->patterns[0][0] == '\0') {
-        imap_out_str(&s->out, l->lsub ? "* LSUB" : "* LIST");
-        imap_out_str(&s->out, " (\\Noselect) \"/\" \"\"\r\n");
-        return OK;
+    size_t n = 0;
+    while (name[n] != '\0' && pattern[n] == name[n] && pattern[n] != '*' && pattern[n] != '%') {
+        n++;
     }
-    SCOPED(pages_fini)
-    struct pages p = {.session = s, .status = &l->status, .req = PB__READ_MAILBOXES__INIT, .more = true};
-    buf_init(&p.after, IMAP_ARENA_BYTES_MAX);
-    p.req.account = s->account.id.v;
-    pages_choose(&p, l);
-    if (needs_whole_list(l)) {
-        return list_at_once(&p, l);
+    if (pattern[n] != '*' && pattern[n] != '%' && (uint8_t)pattern[n] < 0x80 && (uint8_t)name[n] < 0x80) {
+        return name[n] == '\0' && (pattern[n] == '\0' || (pattern[n] == '/' && reach == IMAP_LIST_SUBTREE));
     }
-    return list_by_pages(&p, l);
+    if (count_levels(pattern) > count_levels(name)) {
+        return reach == IMAP_LIST_SUBTREE;
+    }
+    return count_levels(pattern) == count_levels(name) || strchr(pattern, '*') != NULL;
+}
+
+bool imap_list_may_match(const struct imap_list *l, const char *name, enum imap_list_reach reach)
+{
+    char joined[3 * IMAP_PATTERN_BYTES_MAX + 1]; /* its other normal form may be a third as long */
+    for (size_t i = 0; i < l->n_patterns; i++) {
+        (void)snprintf(joined, sizeof(joined), "%s%s", l->reference, l->patterns[i]);
+        if (pattern_may_match(joined, name, reach)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -1,5 +1,4 @@
-/* LIST and LSUB over the account's mailboxes (RFC 3501, 6.3.8 and 6.3.9; RFC 5258, 5819, 6154). Pure but for the call
- * that brings them. */
+/* The arguments and responses of LIST and LSUB (RFC 3501, 6.3.8 and 6.3.9; RFC 5258, 5819, 6154, 8440). Pure. */
 #ifndef FRONTEND_IMAP_IMAP_LIST_H
 #define FRONTEND_IMAP_IMAP_LIST_H
 
@@ -11,6 +10,8 @@ extern "C" {
 #endif
 
 #define IMAP_LIST_PATTERNS_MAX 64
+/* Memory for a list that is needed as a whole: 12,000 names of 1,000 bytes fit. */
+#define IMAP_LIST_BYTES_MAX ((size_t)16 * 1024 * 1024)
 
 struct imap_list {
     const char *reference;
@@ -23,6 +24,7 @@ struct imap_list {
     bool recursive_match;
     bool return_subscribed;
     bool return_status;
+    bool return_myrights;
     bool condstore; /* of the STATUS items */
     struct imap_status_items status;
 };
@@ -30,16 +32,27 @@ struct imap_list {
 /* "LIST" arguments after the name, up to the end. */
 bool imap_parse_list(struct imap_cursor *c, struct imap_list *l);
 
+/* The responses to one command, which may be written in several parts. */
+struct imap_list_answer {
+    const struct imap_list *list;
+    struct imap_out *out;
+    uint64_t steps_left;
+};
+
+struct imap_list_answer imap_list_answer_make(const struct imap_list *l, struct imap_out *out);
 /* Writes the responses for these mailboxes; sorts the array. Yields (fiber.h). ERR_LIMIT: the patterns cost more than
  * any that are meant to find something. */
-MUST_CHECK enum err imap_list_format(const struct imap_list *l, Pb__MailboxInfo **mailboxes, size_t n,
-                                     struct arena *arena, struct imap_out *out);
+MUST_CHECK enum err imap_list_format(struct imap_list_answer *answer, Pb__MailboxInfo **mailboxes, size_t n,
+                                     struct arena *arena);
+/* Whether the answer for a name can depend on its descendants, so that they must be in the same part. */
+bool imap_list_needs_whole(const struct imap_list *l);
+
+enum imap_list_reach { IMAP_LIST_NAME, IMAP_LIST_SUBTREE };
+/* False: no pattern matches the name, nor with IMAP_LIST_SUBTREE one below it. Not for INBOX. */
+bool imap_list_may_match(const struct imap_list *l, const char *name, enum imap_list_reach reach);
 
 /* A LIST response that no LIST asked for. m->name: as the client knows it. oldname (RFC 9051, 6.3.9.7) may be NULL. */
 void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const char *oldname);
-
-/* Asks storage and writes the responses. */
-MUST_CHECK enum err imap_list_run(struct imap_session *s, const struct imap_list *l);
 
 #ifdef __cplusplus
 }

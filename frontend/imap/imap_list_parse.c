@@ -33,6 +33,10 @@ static bool parse_return_option(struct imap_cursor *c, struct imap_list *l)
     if (imap_take_word(c, "CHILDREN") || imap_take_word(c, "SPECIAL-USE")) {
         return true; /* they always come */
     }
+    if (imap_take_word(c, "MYRIGHTS")) {
+        l->return_myrights = true;
+        return true;
+    }
     if (imap_take_word(c, "STATUS")) {
         l->return_status = true;
         return imap_parse_sp(c) && imap_parse_status_items(c, &l->status, &l->condstore);

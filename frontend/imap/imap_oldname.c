@@ -37,16 +37,9 @@ static enum err describe(struct imap_session *s, const char *name, struct arena 
 {
     struct imap_location at;
     TRY(imap_locate(s, name, arena, &at));
-    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = at.account->id.v;
-    req.name = (char *)(uintptr_t)at.name;
-    SCOPED_REPLY(reply);
-    TRY(imap_call(s, at.account, METHOD_MAILBOXES, &req.base, arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    if (r->n_mailboxes == 0) {
-        return ERR_NOTFOUND;
-    }
-    *out = *r->mailboxes[0];
+    Pb__MailboxInfo *info;
+    TRY(imap_mailbox_info(s, &at, RIGHTS_MYRIGHTS, arena, &info));
+    *out = *info;
     out->name = (char *)(uintptr_t)imap_client_name(s, at.account, out->name, arena);
     out->has_children = out->has_children || out->noselect;
     return OK;

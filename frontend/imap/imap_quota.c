@@ -107,7 +107,7 @@ enum err imap_quota_measure_deleted(struct imap_session *s, struct account_ref *
     }
     for (size_t i = 0; needed && i < n; i++) {
         enum err e = mailboxes[i]->deleted == 0 ? OK : measure_deleted(s, account, mailboxes[i]);
-        if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE) { /* the mailbox may be deleted meanwhile */
+        if (e != OK && e != ERR_NOTFOUND && e != ERR_STALE && e != ERR_PERM) { /* deleted or revoked meanwhile */
             return e;
         }
     }

@@ -47,7 +47,7 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
     if (from >= to || imap_enabled(s, IMAP_ENABLED_REV2)) { /* which has no \Recent */
         return OK;
     }
-    if (!v->read_only) {
+    if (imap_view_allows(v, RIGHTS_READ_WRITE)) {
         Pb__OpRecentClaim req = PB__OP_RECENT_CLAIM__INIT;
         req.account = view_account(s, v)->id.v;
         req.mailbox = info->mailbox;
@@ -65,6 +65,23 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
     if (from < to) {
         return uidset_add_range(&v->claimed, from, to - 1);
     }
+    return OK;
+}
+
+enum err imap_selected_info(struct imap_session *s, struct arena *arena, const Pb__MailboxInfo **out)
+{
+    Pb__ReadSelect req = PB__READ_SELECT__INIT;
+    SCOPED_REPLY(reply);
+    req.account = imap_selected_account(s)->id.v;
+    req.mailbox = s->view->mailbox.v;
+    req.pages = true;
+    req.from_uid = UINT32_MAX;
+    TRY(imap_call(s, imap_selected_account(s), METHOD_SELECT, &req.base, arena, &reply));
+    const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
+    if (r->info == NULL) {
+        return ERR_CORRUPT;
+    }
+    *out = r->info;
     return OK;
 }
 
@@ -99,10 +116,19 @@ enum err imap_read_uids(struct imap_session *s, struct account_ref *account, con
     return uidset_remove_range(io, info->uidnext, UINT32_MAX);
 }
 
-static enum err view_fill(struct imap_session *s, struct imap_view *v, const Pb__ReadSelectResult *r)
+static enum err view_fill(struct imap_session *s, struct imap_view *v, const struct account_ref *account,
+                          const Pb__ReadSelectResult *r)
 {
     SCOPED_UIDSET(uids);
     bool changed;
+    if (imap_is_shared(s, account)) {
+        v->owner = mem_alloc(sizeof(*v->owner));
+        if (v->owner == NULL) {
+            return ERR_NOMEM;
+        }
+        *v->owner = *account;
+        v->rights = r->info->rights;
+    }
     v->mailbox.v = r->info->mailbox;
     v->uidvalidity = r->info->uidvalidity;
     v->special_use = r->info->special_use;
@@ -151,7 +177,8 @@ static void select_respond(struct imap_session *s, const Pb__ReadSelectResult *r
     imap_out_str(o, "] Ok\r\n");
 }
 
-static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult *r, const char *name, bool read_only)
+static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult *r, const struct imap_location *at,
+                             bool read_only)
 {
     struct imap_view *v = mem_zalloc(sizeof(*v));
     if (v == NULL) {
@@ -159,8 +186,8 @@ static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult 
     }
     imap_view_init(v);
     v->read_only = read_only;
-    v->inbox = strcmp(name, "INBOX") == 0;
-    enum err e = view_fill(s, v, r);
+    v->inbox = slice_ieq_str(slice_str(at->name), "INBOX");
+    enum err e = view_fill(s, v, at->account, r);
     if (e != OK) {
         imap_view_fini(v);
         mem_free(v);
@@ -169,18 +196,17 @@ static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult 
     s->view = v;
     imap_session_enter(s, IMAP_STATE_SELECTED);
     select_respond(s, r);
-    imap_oldname_selected(s, r->info, name);
     return OK;
 }
 
-static enum err select_call(struct imap_session *s, const char *name, bool read_only)
+static enum err select_call(struct imap_session *s, const char *name, const struct imap_location *at, bool read_only)
 {
     Pb__ReadSelect req = PB__READ_SELECT__INIT;
-    req.account = s->account.id.v;
-    req.name = (char *)(uintptr_t)name;
+    req.account = at->account->id.v;
+    req.name = (char *)(uintptr_t)at->name;
     req.pages = true;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, &s->account, METHOD_SELECT, &req.base, &s->arena, &reply));
+    TRY(imap_call(s, at->account, METHOD_SELECT, &req.base, &s->arena, &reply));
     const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
     if (r->info == NULL) {
         return ERR_CORRUPT;
@@ -188,19 +214,23 @@ static enum err select_call(struct imap_session *s, const char *name, bool read_
     if (r->info->noselect || r->info->nonexistent) {
         return ERR_NOTFOUND;
     }
-    return select_enter(s, r, name, read_only);
+    TRY(select_enter(s, r, at, read_only));
+    imap_oldname_selected(s, r->info, name);
+    return OK;
 }
 
 enum err imap_open_mailbox(struct imap_session *s, const char *name, bool read_only)
 {
+    struct imap_location at;
+    TRY(imap_locate(s, name, &s->arena, &at));
     /* The watch comes first, so that no change between the two is missed. Without one every command asks
      * (imap_sync_after). */
     struct backend_watch *watch = NULL;
-    if (backend_watch_add(s->cfg->backend, &s->account, s->conn, &watch) != OK) {
+    if (backend_watch_add(s->cfg->backend, at.account, s->conn, &watch) != OK) {
         watch = NULL;
     }
     uint64_t seen = watch == NULL ? 0 : backend_watch_modseq(watch);
-    enum err e = select_call(s, name, read_only);
+    enum err e = select_call(s, name, &at, read_only);
     if (e != OK) {
         if (watch != NULL) {
             backend_watch_remove(watch);
@@ -243,5 +273,5 @@ enum err imap_select(struct imap_session *s, struct imap_command *cmd, bool read
         imap_out_str(&s->out, "* OK [CLOSED] Previous mailbox closed\r\n");
     }
     TRY(imap_open_mailbox(s, cmd->args, read_only));
-    return imap_ok(cmd, read_only ? "READ-ONLY" : "READ-WRITE", NULL);
+    return imap_ok(cmd, imap_view_allows(s->view, RIGHTS_READ_WRITE) ? "READ-WRITE" : "READ-ONLY", NULL);
 }

@@ -19,6 +19,9 @@ void imap_unselect(struct imap_session *s);
 /* Frees what imap_open_mailbox made. For the end of the connection: the state stays. */
 void imap_close_mailbox(struct imap_session *s);
 
+/* The selected mailbox's name, counters and rights as they are now, in the arena. */
+MUST_CHECK enum err imap_selected_info(struct imap_session *s, struct arena *arena, const Pb__MailboxInfo **out);
+
 /* The pages of a mailbox's UIDs after the first one, which said next_uid (0: it was the last). ERR_LIMIT: more gaps
  * than IMAP_UID_RUNS_MAX. */
 MUST_CHECK enum err imap_read_uids(struct imap_session *s, struct account_ref *account, const Pb__MailboxInfo *info,

@@ -52,6 +52,7 @@ struct imap_session {
     bool dirty;      /* its command changed more of the mailbox than it knows: sync before the tagged reply */
     bool leaving;    /* its own command may have taken the selected mailbox away */
     bool lost;       /* the selected mailbox is gone */
+    bool as_guest;   /* the running command has named, or acts on, another user's mailbox */
     bool ended;      /* BYE was said */
     uint32_t errors; /* BAD in a row */
     uint32_t auth_failures;

@@ -69,6 +69,24 @@ enum err imap_announce_keywords(struct imap_session *s, char *const *names, size
     return OK;
 }
 
+void imap_announce_rights(struct imap_session *s, uint32_t rights)
+{
+    struct imap_view *v = s->view;
+    if (v->owner == NULL) {
+        return;
+    }
+    bool could_write = imap_view_allows(v, RIGHTS_READ_WRITE);
+    bool flags_differ = rights_flags(rights) != rights_flags(v->rights);
+    v->rights = rights;
+    if (flags_differ && !v->read_only) {
+        imap_out_flag_tables(&s->out, v);
+    }
+    if (could_write != imap_view_allows(v, RIGHTS_READ_WRITE)) {
+        imap_out_str(&s->out, could_write ? "* OK [READ-ONLY]" : "* OK [READ-WRITE]");
+        imap_out_str(&s->out, " The rights have changed\r\n");
+    }
+}
+
 /* `full`: storage no longer has the changes since our modseq, and sends all UIDs. Those that are missing were
  * expunged; those beyond the view are new. */
 static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r)
@@ -149,6 +167,7 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     if (r->info == NULL) {
         return ERR_CORRUPT;
     }
+    imap_announce_rights(s, r->rights);
     TRY(imap_announce_keywords(s, r->keywords, r->n_keywords));
     TRY(imap_claim_recent(s, v, r->info));
     if (r->full) {
@@ -179,15 +198,14 @@ static void mailbox_lost(struct imap_session *s, const char *text, const char *r
  * that, we check whether the name moved. Sessions that had it selected end (ARCHITECTURE, 5). */
 static enum err check_inbox(struct imap_session *s)
 {
-    static char name[] = "INBOX";
-    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = imap_selected_account(s)->id.v;
-    req.name = name;
-    SCOPED_REPLY(reply);
+    const struct imap_location inbox = {imap_selected_account(s), "INBOX"};
+    Pb__MailboxInfo *info = NULL;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    TRY(imap_call(s, imap_selected_account(s), METHOD_MAILBOXES, &req.base, &arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    if (r->n_mailboxes == 0 || r->mailboxes[0]->mailbox != s->view->mailbox.v) {
+    enum err e = imap_mailbox_info(s, &inbox, RIGHTS_ALL, &arena, &info);
+    if (e != OK && e != ERR_NOTFOUND) { /* a guest may have no right on the new one */
+        return e;
+    }
+    if (info == NULL || info->mailbox != s->view->mailbox.v) {
         mailbox_lost(s, "INBOX was renamed", "mailbox renamed");
     }
     return OK;
@@ -227,7 +245,7 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     SCOPED_REPLY(reply);
     *out_more = false;
     enum err e = imap_call(s, imap_selected_account(s), METHOD_SYNC, &req.base, &arena, &reply);
-    if (e == ERR_NOTFOUND || e == ERR_STALE) {
+    if (e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM) { /* a guest may have lost the right to read */
         mailbox_lost(s, "The selected mailbox was deleted", "mailbox deleted");
         return OK;
     }
@@ -265,7 +283,7 @@ static bool follow_change(struct imap_session *s, uint64_t modseq)
         s->watch_seen = modseq;
         return true;
     }
-    if (change.kind != RPC_CHANGE_FLAGS || v->ahead) {
+    if (change.kind != RPC_CHANGE_FLAGS || v->ahead || v->owner != NULL) { /* only storage knows what a guest may see */
         return false;
     }
     const struct imap_row row = {.uid = change.uid, .flags = change.flags, .modseq = modseq};
@@ -308,7 +326,7 @@ static enum err enter_new_inbox(struct imap_session *s)
 /* After a command of its own took the selected mailbox away. */
 static void leave_lost(struct imap_session *s)
 {
-    if (s->view->inbox && enter_new_inbox(s) == OK) {
+    if (s->view->inbox && s->view->owner == NULL && enter_new_inbox(s) == OK) {
         return;
     }
     imap_unselect(s);

@@ -26,6 +26,8 @@ void imap_sync_after(struct imap_session *s, struct imap_command *cmd);
 MUST_CHECK enum err imap_announce_expunges(struct imap_session *s);
 /* Takes the mailbox's keyword table; FLAGS and PERMANENTFLAGS if it is another than the client knows. */
 MUST_CHECK enum err imap_announce_keywords(struct imap_session *s, char *const *names, size_t n);
+/* Takes a guest's rights; PERMANENTFLAGS, and READ-ONLY or READ-WRITE, if they change with them. */
+void imap_announce_rights(struct imap_session *s, uint32_t rights);
 /* EXISTS and RECENT if they differ from what was told. */
 void imap_announce_exists(struct imap_session *s);
 

@@ -9,7 +9,7 @@
 void imap_view_init(struct imap_view *v)
 {
     memset(v, 0, sizeof(*v));
-    v->rights = UINT32_MAX;
+    v->rights = RIGHTS_ALL;
     uidset_init(&v->uids);
     uidset_init(&v->gone);
     uidset_init(&v->recent);

@@ -11,6 +11,7 @@
 #include "proto/base/id.h"
 #include "proto/base/uidset.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/rights.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -63,6 +64,12 @@ struct imap_view {
 
 void imap_view_init(struct imap_view *v);
 void imap_view_fini(struct imap_view *v);
+
+/* Whether the session may change the mailbox by one of these rights. */
+static inline bool imap_view_allows(const struct imap_view *v, uint32_t rights)
+{
+    return !v->read_only && (v->rights & rights) != 0;
+}
 
 uint32_t imap_view_exists(const struct imap_view *v);
 uint32_t imap_view_recent(const struct imap_view *v);

@@ -4,8 +4,11 @@
 #include <cstdlib>
 #include <string>
 
+#include "frontend/backend/share_name.h"
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
+#include "frontend/imap/imap_list.h"
+#include "frontend/imap/imap_match.h"
 #include "frontend/imap/imap_out.h"
 #include "frontend/imap/imap_utf7.h"
 
@@ -113,6 +116,28 @@ void name(struct slice text)
     buf_fini(&again);
 }
 
+/* The parts of a share's name make the name again. A pattern that matches a share is never taken for one that cannot.
+ */
+void share(const std::string &text)
+{
+    const std::string full = std::string("Other Users/") + text.c_str();
+    share_name parts;
+    if (share_name_split("Other Users", full.c_str(), &parts)) {
+        std::string again = "Other Users/" + std::string(reinterpret_cast<const char *>(parts.owner.p), parts.owner.n);
+        if (full != again + "/" + parts.folder && (full != again || parts.folder[0] != '\0')) {
+            abort();
+        }
+    }
+    imap_list l = {};
+    uint64_t steps = 100000;
+    l.reference = "";
+    l.patterns[l.n_patterns++] = text.c_str();
+    if (imap_match(slice_str(l.patterns[0]), slice_str("S/a@b/c"), &steps) &&
+        !imap_list_may_match(&l, "S/a@b", IMAP_LIST_SUBTREE)) {
+        abort();
+    }
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -130,5 +155,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     name(start);
     name_between_sessions(start, IMAP_ENABLED_UTF8, 0);
     name_between_sessions(start, 0, IMAP_ENABLED_UTF8);
+    share(std::string(reinterpret_cast<const char *>(data) + 1, size - 1));
     return 0;
 }

@@ -71,6 +71,9 @@ static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, 
     SCOPED(imap_copied_fini) struct imap_copied copied = {0};
     struct imap_location to;
     TRY(imap_locate(s, a->to, cmd->arena, &to));
+    if (to.account->id.v != imap_selected_account(s)->id.v) {
+        return ERR_UNSUPPORTED;
+    }
     TRY(copy_all(s, to.name, uids, &copied));
     imap_junk_copied(s, &to, &copied);
     imap_sieve_event_copied(s, &copied);

@@ -63,14 +63,17 @@ static bool create_parse(struct imap_cursor *c, struct imap_command *cmd)
     return imap_parse_end(c);
 }
 
-static enum err create_run(struct imap_session *s, struct imap_command *cmd)
+static enum err create_send(struct imap_session *s, struct imap_command *cmd)
 {
     const struct create_args *a = cmd->args;
     if (a->bad_use) {
         return imap_no(cmd, "USEATTR", "A mailbox can have one of the known special uses");
     }
     struct imap_location at;
-    TRY(imap_locate(s, a->name, cmd->arena, &at));
+    TRY(imap_locate_new(s, a->name, cmd->arena, &at));
+    if (a->special_use != SPECIAL_USE_NONE && imap_is_shared(s, at.account)) {
+        return imap_no(cmd, "USEATTR", "Only its owner can give a mailbox a special use");
+    }
     Pb__OpMailboxCreate req = PB__OP_MAILBOX_CREATE__INIT;
     req.account = at.account->id.v;
     req.name = (char *)(uintptr_t)at.name;
@@ -82,6 +85,16 @@ static enum err create_run(struct imap_session *s, struct imap_command *cmd)
     char id[IMAP_OBJECTID_TEXT_BYTES];
     imap_objectid_text('F', slice_make(r->mailbox_objectid.data, r->mailbox_objectid.len), id);
     return imap_ok(cmd, arena_printf(cmd->arena, "MAILBOXID (%s)", id), NULL); /* RFC 8474, 4.1 */
+}
+
+/* A guest needs a right on the nearest parent, so a parent that is missing or hidden is a refusal too. */
+static enum err create_run(struct imap_session *s, struct imap_command *cmd)
+{
+    enum err e = create_send(s, cmd);
+    if (e == ERR_NOTFOUND && s->as_guest) {
+        return ERR_PERM;
+    }
+    return e;
 }
 
 IMAP_CMD(create) = {

@@ -1,5 +1,6 @@
 /* FILTER=SIEVE (draft-bosch-imap-filter-sieve-00): runs scripts over the messages that a search finds. */
 #include "frontend/imap/imap_search.h"
+#include "frontend/imap/imap_select.h"
 #include "frontend/imap/imap_sieve.h"
 #include "frontend/sieve_host/script_compile.h"
 #include "frontend/imap/imap_sync.h"
@@ -170,18 +171,9 @@ static enum err filter_load(struct filtering *f, const struct filter_args *a)
 /* Storage is asked, since the mailbox may have been renamed since it was selected. */
 static enum err filter_mailbox_name(struct filtering *f)
 {
-    Pb__ReadSelect req = PB__READ_SELECT__INIT;
-    SCOPED_REPLY(reply);
-    req.account = f->run.s->account.id.v;
-    req.mailbox = f->run.mailbox.v;
-    req.pages = true;
-    req.from_uid = UINT32_MAX;
-    TRY(imap_call(f->run.s, &f->run.s->account, METHOD_SELECT, &req.base, &f->arena, &reply));
-    const Pb__ReadSelectResult *r = (const Pb__ReadSelectResult *)reply.message;
-    if (r->info == NULL) {
-        return ERR_CORRUPT;
-    }
-    f->run.mailbox_name = r->info->name;
+    const Pb__MailboxInfo *info;
+    TRY(imap_selected_info(f->run.s, &f->arena, &info));
+    f->run.mailbox_name = info->name;
     return OK;
 }
 
@@ -207,6 +199,9 @@ static enum err filter_run(struct imap_session *s, struct imap_command *cmd)
         .s = s, .scripts = f.scripts, .mailbox = s->view->mailbox, .done = filter_message_done, .user = &f};
     if (!imap_sieve_capable(s)) {
         return ERR_UNSUPPORTED;
+    }
+    if (s->view->owner != NULL) {
+        return imap_no(cmd, "CANNOT", "Scripts run only in your own mailboxes");
     }
     if (a->search.bad_charset) {
         return ERR_CHARSET;

@@ -77,6 +77,7 @@ static bool getmetadata_parse(struct imap_cursor *c, struct imap_command *cmd)
 struct listing {
     struct imap_session *s;
     const struct getmetadata_args *args;
+    struct imap_location at;
     bool begun;
     bool found[METADATA_NAMES_MAX];
     size_t longest_bytes; /* of the values that MAXSIZE has left out */
@@ -130,13 +131,13 @@ static enum err listing_page(struct listing *l, bool *out_more)
     Pb__ReadMetadata req = PB__READ_METADATA__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    req.account = l->s->account.id.v;
-    req.mailbox = l->args->mailbox;
+    req.account = l->at.account->id.v;
+    req.mailbox = (char *)(uintptr_t)l->at.name;
     req.names = (char **)(uintptr_t)l->args->names;
     req.n_names = l->args->n;
     req.depth = l->args->depth;
     req.after = l->after;
-    TRY(imap_call(l->s, &l->s->account, METHOD_METADATA, &req.base, &arena, &reply));
+    TRY(imap_call(l->s, l->at.account, METHOD_METADATA, &req.base, &arena, &reply));
     const Pb__ReadMetadataResult *r = (const Pb__ReadMetadataResult *)reply.message;
     for (size_t i = 0; i < r->n_entries; i++) {
         const Pb__MetadataEntry *entry = r->entries[i];
@@ -159,7 +160,7 @@ static enum err listing_special_use(struct listing *l)
     for (size_t i = 0; i < a->n; i++) {
         wanted = wanted || metadata_name_is_within(slice_str(IMAP_SPECIAL_USE_ENTRY), slice_str(a->names[i]), a->depth);
     }
-    if (!wanted || a->mailbox[0] == '\0') {
+    if (!wanted || a->mailbox[0] == '\0' || imap_is_shared(l->s, l->at.account)) {
         return OK;
     }
     enum err e = folders_find_named(l->s->cfg->backend, &l->s->account, a->mailbox, &arena, &folder);
@@ -193,6 +194,7 @@ static enum err getmetadata_run(struct imap_session *s, struct imap_command *cmd
     if (!imap_metadata_capable(s)) {
         return ERR_UNSUPPORTED;
     }
+    TRY(imap_locate(s, l.args->mailbox, cmd->arena, &l.at));
     enum err e = listing_fill(&l);
     if (l.begun) {
         imap_out_str(&s->out, ")\r\n");

@@ -25,11 +25,10 @@ static enum err move_chunk(struct imap_session *s, const struct imap_location *t
     TRY(imap_copied_add(&moved, r));
     imap_junk_copied(s, to, &moved);
     TRY(imap_copied_code(&moved, &arena, &code));
-    if (code == NULL) {
-        return OK;
+    if (code != NULL) {
+        struct imap_reply untagged = {.code = code, .text = "Moved"};
+        imap_write_reply(s, slice_make(NULL, 0), NULL, &untagged);
     }
-    struct imap_reply untagged = {.code = code, .text = "Moved"};
-    imap_write_reply(s, slice_make(NULL, 0), NULL, &untagged);
     *io_moved += uidset_count(&moved.source);
     TRY(imap_view_vanish(s->view, &moved.source));
     if (r->to_mailbox != req.mailbox && uidset_count(&moved.source) == uidset_count(chunk)) {
@@ -52,6 +51,9 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
     TRY(imap_resolve(s, cmd, &a->set, &uids));
     struct imap_location to;
     TRY(imap_locate(s, a->to, cmd->arena, &to));
+    if (to.account->id.v != imap_selected_account(s)->id.v) {
+        return ERR_UNSUPPORTED;
+    }
     uint32_t wanted = uidset_count(&uids);
     while (s->out.err == OK) {
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));

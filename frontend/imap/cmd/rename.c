@@ -21,14 +21,24 @@ static bool rename_parse(struct imap_cursor *c, struct imap_command *cmd)
 static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct rename_args *a = cmd->args;
+    struct imap_location from;
+    struct imap_location to = {.account = NULL};
+    TRY(imap_locate(s, a->from, cmd->arena, &from));
+    enum err e = imap_locate_new(s, a->to, cmd->arena, &to);
+    if (e != OK && e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (to.account == NULL || to.account->id.v != from.account->id.v) {
+        return imap_no(cmd, "CANNOT", "A mailbox cannot be renamed into another user's account");
+    }
     Pb__OpMailboxRename req = PB__OP_MAILBOX_RENAME__INIT;
-    req.account = s->account.id.v;
-    req.from = a->from;
-    req.to = a->to;
+    req.account = from.account->id.v;
+    req.from = (char *)(uintptr_t)from.name;
+    req.to = (char *)(uintptr_t)to.name;
     /* If INBOX is renamed and selected, the session has to go over to the new one (ARCHITECTURE, 5). */
     s->dirty = true;
     SCOPED_REPLY(reply);
-    TRY(imap_call(s, &s->account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply));
+    TRY(imap_call(s, from.account, METHOD_MAILBOX_RENAME, &req.base, cmd->arena, &reply));
     imap_oldname_announce(s, a->from, a->to);
     return OK;
 }

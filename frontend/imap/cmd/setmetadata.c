@@ -75,12 +75,14 @@ static enum err setmetadata_send(struct imap_session *s, struct imap_command *cm
 {
     struct setmetadata_args *a = cmd->args;
     Pb__OpMetadataSet req = PB__OP_METADATA_SET__INIT;
+    struct imap_location at;
     SCOPED_REPLY(reply);
-    req.account = s->account.id.v;
-    req.mailbox = a->mailbox;
+    TRY(imap_locate(s, a->mailbox, cmd->arena, &at));
+    req.account = at.account->id.v;
+    req.mailbox = (char *)(uintptr_t)at.name;
     req.changes = a->changes;
     req.n_changes = a->n;
-    enum err e = imap_call(s, &s->account, METHOD_METADATA_SET, &req.base, cmd->arena, &reply);
+    enum err e = imap_call(s, at.account, METHOD_METADATA_SET, &req.base, cmd->arena, &reply);
     if (e == ERR_LIMIT) {
         return imap_no(cmd, "METADATA TOOMANY", "The mailbox or the account has too many entries");
     }

@@ -1,7 +1,6 @@
 #include "frontend/imap/imap_status.h"
 
 #include "frontend/imap/imap_quota.h"
-#include "proto/base/scope.h"
 
 struct status_args {
     char *name;
@@ -25,17 +24,16 @@ static enum err status_run(struct imap_session *s, struct imap_command *cmd)
     const struct status_args *a = cmd->args;
     struct imap_location at;
     TRY(imap_locate(s, a->name, cmd->arena, &at));
-    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = at.account->id.v;
-    req.name = (char *)(uintptr_t)at.name;
-    SCOPED_REPLY(reply);
-    TRY(imap_call(s, at.account, METHOD_MAILBOXES, &req.base, cmd->arena, &reply));
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    if (r->n_mailboxes == 0 || r->mailboxes[0]->noselect || r->mailboxes[0]->nonexistent) {
+    Pb__MailboxInfo *info;
+    TRY(imap_mailbox_info(s, &at, RIGHT_READ, cmd->arena, &info));
+    if (info->noselect || info->nonexistent) {
         return ERR_NOTFOUND;
     }
-    TRY(imap_quota_measure_deleted(s, at.account, &a->items, r->mailboxes, 1));
-    imap_out_status(&s->out, &a->items, r->mailboxes[0]);
+    TRY(imap_quota_measure_deleted(s, at.account, &a->items, &info, 1));
+    if (imap_is_shared(s, at.account)) {
+        info->name = a->name;
+    }
+    imap_out_status(&s->out, &a->items, info);
     return OK;
 }
 

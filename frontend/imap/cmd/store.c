@@ -224,9 +224,11 @@ static enum err store_finish(struct imap_session *s, struct imap_command *cmd, c
 
 static enum err store_run(struct imap_session *s, struct imap_command *cmd)
 {
-    const struct store_args *a = cmd->args;
+    struct store_args *a = cmd->args;
     SCOPED_UIDSET(uids);
     SCOPED(totals_fini) struct store_totals totals = {0};
+    /* Storage leaves out the flags that a guest may not change, and then the client cannot compute the result. */
+    a->silent = a->silent && (~s->view->rights & (RIGHT_SEEN | RIGHT_WRITE | RIGHT_MARK_DELETED)) == 0;
     TRY(imap_resolve(s, cmd, &a->set, &uids));
     /* Otherwise store_silent would take this session's earlier changes for those of others. */
     if (a->silent && imap_view_own_has_any(s->view, &uids)) {

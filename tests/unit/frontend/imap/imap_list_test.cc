@@ -33,7 +33,8 @@ class ImapList : public ImapTest
         }
         Out o;
         std::reverse(list_.begin(), list_.end());
-        enum err e = imap_list_format(&l, list_.data(), list_.size(), &arena, &o.out);
+        imap_list_answer answer = imap_list_answer_make(&l, &o.out);
+        enum err e = imap_list_format(&answer, list_.data(), list_.size(), &arena);
         EXPECT_TRUE(e == OK || e == ERR_LIMIT) << err_name(e);
         return e == OK ? o.take() : err_name(e);
     }

@@ -1,0 +1,18 @@
+/* LIST and LSUB as commands: reads the folders of the session's account, and of those that share with it. */
+#ifndef FRONTEND_IMAP_IMAP_LIST_RUN_H
+#define FRONTEND_IMAP_IMAP_LIST_RUN_H
+
+#include "frontend/imap/imap_list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Writes the responses. It fails if an owner's shard does not answer: a short list would look like deleted folders. */
+MUST_CHECK enum err imap_list_run(struct imap_session *s, const struct imap_list *l);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_LIST_RUN_H */
