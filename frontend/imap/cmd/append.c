@@ -1,5 +1,6 @@
 #include "frontend/backend/upload.h"
 #include "frontend/imap/imap_date.h"
+#include "frontend/imap/imap_in.h"
 #include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_junk.h"
 #include "frontend/imap/imap_session.h"
@@ -52,26 +53,6 @@ struct append {
     uint8_t last;    /* the byte of the message that came last */
 };
 
-/* False: no byte came, and the session is over. */
-static bool wait_bytes(struct imap_session *s, struct slice *out)
-{
-    *out = conn_peek(s->conn);
-    if (out->n > 0) {
-        return true;
-    }
-    enum err e = conn_read(s->conn, s->cfg->literal_ms);
-    if (e == ERR_TIMEOUT) {
-        imap_bye(s, "Autologout; the message did not arrive", "timeout");
-        return false;
-    }
-    if (e != OK) {
-        s->out.err = e;
-        return false;
-    }
-    *out = conn_peek(s->conn);
-    return out->n > 0;
-}
-
 static void append_keep(struct append *ap, struct slice bytes)
 {
     if (ap->failed == OK) {
@@ -99,22 +80,16 @@ static void append_take(struct append *ap, struct slice bytes)
     ap->last = bytes.p[bytes.n - 1];
 }
 
-static void append_consume(struct imap_session *s, size_t n)
-{
-    conn_consume(s->conn, n);
-    s->bytes_in += n;
-}
-
 static bool read_literal(struct append *ap, uint64_t left)
 {
     struct slice in;
     while (left > 0) {
-        if (!wait_bytes(ap->s, &in)) {
+        if (!imap_in_wait(ap->s, &in)) {
             return false;
         }
         size_t n = size_min(in.n, left);
         append_take(ap, slice_sub(in, 0, n));
-        append_consume(ap->s, n);
+        imap_in_consume(ap->s, n);
         left -= n;
     }
     return true;
@@ -126,17 +101,17 @@ static bool read_line_end(struct imap_session *s)
 {
     struct slice in;
     for (size_t total = 0; total < TAIL_BYTES_MAX;) {
-        if (!wait_bytes(s, &in)) {
+        if (!imap_in_wait(s, &in)) {
             return false;
         }
         if (in.p[0] == '\n') {
-            append_consume(s, 1);
+            imap_in_consume(s, 1);
             return true;
         }
         if (in.p[0] != '\r') {
             break;
         }
-        append_consume(s, 1);
+        imap_in_consume(s, 1);
         total++;
     }
     imap_bye(s, "Unexpected text after the message", "protocol");
