@@ -1,9 +1,25 @@
 #include "frontend/imap/imap_send.h"
 
+#include "frontend/imap/imap_deflate.h"
 #include "proto/base/scope.h"
+
+/* The buffer is this fiber's own: while conn_write waits, other sessions use the thread's deflater. */
+static enum err send_deflated(struct conn *c, struct slice bytes)
+{
+    SCOPED_BUF(piece, 2 * IMAP_OUT_BYTES);
+    for (size_t at = 0; at < bytes.n; at += IMAP_OUT_BYTES) {
+        buf_reset(&piece);
+        TRY(imap_deflate(slice_sub(bytes, at, at + IMAP_OUT_BYTES), &piece));
+        TRY(conn_write_slice(c, buf_slice(&piece)));
+    }
+    return OK;
+}
 
 static enum err send_bytes(struct imap_session *s, struct slice bytes)
 {
+    if (s->compress != NULL) {
+        return send_deflated(s->conn, bytes);
+    }
     return conn_write_slice(s->conn, bytes);
 }
 

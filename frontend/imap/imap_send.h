@@ -1,4 +1,5 @@
-/* The way from a session's output block (imap_out.h) to its connection. */
+/* The way from a session's output block (imap_out.h) to its connection. After COMPRESS it leads through the
+ * deflater. */
 #ifndef FRONTEND_IMAP_IMAP_SEND_H
 #define FRONTEND_IMAP_IMAP_SEND_H
 

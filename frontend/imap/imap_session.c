@@ -333,6 +333,7 @@ static void on_close(struct conn *c, void *session)
         sasl_fini(&s->pending->sasl);
         mem_free(s->pending);
     }
+    imap_compress_free(s->compress);
     imap_frame_fini(&s->frame);
     imap_out_release(&s->out);
     arena_fini(&s->arena);

@@ -4,6 +4,7 @@ import base64
 import re
 import socket
 import ssl
+import zlib
 from typing import NamedTuple
 
 TIMEOUT_S = 60
@@ -111,6 +112,33 @@ class Pop3(Wire):
             out.append(line[1:] if line.startswith(b".") else line)
 
 
+class Deflating:
+    """A socket after IMAP's COMPRESS. Each send ends with this flush, and leaves in packets of `piece` octets."""
+
+    def __init__(self, raw, flush):
+        self.raw, self.flush, self.piece, self.received = raw, flush, None, 0
+        self.deflater, self.inflater = zlib.compressobj(wbits=-15), zlib.decompressobj(wbits=-15)
+        raw.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def sendall(self, octets):
+        packed = self.deflater.compress(octets) + self.deflater.flush(self.flush)
+        if self.flush == zlib.Z_FINISH:
+            self.deflater = zlib.compressobj(wbits=-15)
+        piece = self.piece or len(packed)
+        for at in range(0, len(packed), piece):
+            self.raw.sendall(packed[at:at + piece])
+
+    def recv(self, n):
+        while packed := self.raw.recv(n):
+            self.received += len(packed)
+            if plain := self.inflater.decompress(packed):
+                return plain
+        return b""
+
+    def __getattr__(self, name):
+        return getattr(self.raw, name)
+
+
 class Imap(Wire):
     """reply() gives the untagged responses before a tagged one, each as octets with literals in place."""
 
@@ -156,6 +184,14 @@ class Imap(Wire):
 
     def login(self, address, password):
         return self.must(f'LOGIN "{address}" "{password}"')
+
+    def start_deflate(self, flush=zlib.Z_SYNC_FLUSH):
+        self.sock = Deflating(self.sock, flush)
+        self.pending = self.sock.inflater.decompress(self.pending)
+
+    def compress(self, flush=zlib.Z_SYNC_FLUSH):
+        self.must("COMPRESS DEFLATE")
+        self.start_deflate(flush)
 
     def append(self, mailbox, octets, flags=""):
         return self.must(b'APPEND "%s" %s{%d+}\r\n%s' % (mailbox.encode(), flags.encode(), len(octets), octets))

@@ -96,7 +96,7 @@ OWNERS = [
     (r"utf8proc\.h", [r"proto/message/"]),
     (r"zstd\.h", [r"proto/pack/", r"storage/backup/"]),
     (r"(zdict|lz4)\.h", [r"proto/pack/"]),
-    (r"zlib\.h", [r"frontend/report/"]),
+    (r"zlib\.h", [r"frontend/report/", r"frontend/imap/imap_(in|de)flate\.c"]),
     (r"iconv\.h", [r"proto/message/"]),
     (r"idn2\.h", [r"proto/message/", r"frontend/smtp/"]),
 ]

@@ -17,6 +17,7 @@ inline const std::map<std::string, Sample> samples = {
     {"CAPABILITY", {"", " x", nullptr}},
     {"CHECK", {"", " x", nullptr}},
     {"CLOSE", {"", " x", nullptr}},
+    {"COMPRESS", {" DEFLATE", " ZSTD", nullptr}},
     {"COPY", {" 1:* Trash", " 1:*", nullptr}},
     {"CREATE", {" a/b (USE (\\Sent))", "", nullptr}},
     {"DELETE", {" a", "", nullptr}},
