@@ -1,9 +1,9 @@
 /* The bytes of a section: from the record's cached header fields when they have them, otherwise by ranges from storage,
  * one chunk in memory at a time; the client's socket gives the back-pressure. */
+#include "frontend/imap/imap_body.h"
+
 #include "frontend/backend/body_step.h"
 #include "frontend/imap/imap_fetch.h"
-#include "frontend/imap/imap_full_record.h"
-#include "frontend/imap/imap_section.h"
 #include "frontend/imap/imap_session.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/log.h"
@@ -38,11 +38,8 @@ static void out_literal_header(struct imap_fetch_run *run, const struct imap_fet
     imap_out_str(run->out, "}\r\n");
 }
 
-typedef enum err (*chunk_fn)(void *user, struct slice bytes);
-
-/* Reads the next chunk of a range: *io_range becomes what is left. */
-static enum err read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range, chunk_fn fn,
-                           void *user)
+enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
+                              imap_chunk_fn fn, void *user)
 {
     Pb__ReadBody req = PB__READ_BODY__INIT;
     req.account = imap_selected_account(run->s)->id.v;
@@ -62,11 +59,11 @@ static enum err read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap
 }
 
 /* `fn` gets the range chunk by chunk, never an empty one. */
-static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range range, chunk_fn fn,
+static enum err read_range(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range range, imap_chunk_fn fn,
                            void *user)
 {
     while (range.length > 0) {
-        TRY(read_chunk(run, uid, &range, fn, user));
+        TRY(imap_body_read_chunk(run, uid, &range, fn, user));
     }
     return OK;
 }
@@ -78,6 +75,7 @@ struct stream {
     bool begun;
 };
 
+/* The first chunk goes out with the literal's length. */
 static enum err stream_chunk(void *user, struct slice bytes)
 {
     struct stream *st = user;
@@ -89,9 +87,7 @@ static enum err stream_chunk(void *user, struct slice bytes)
     return st->run->out->err;
 }
 
-/* The first chunk goes out with the literal's length. If a later chunk cannot be read, the connection is closed:
- * the client would take what follows for the message. */
-static void end_early(struct imap_fetch_run *run, const struct imap_row *row, enum err e)
+void imap_body_end_early(struct imap_fetch_run *run, const struct imap_row *row, enum err e)
 {
     if (e != OK && run->out->err == OK) {
         log_warn("imap.body", "a message's bytes ended early; closing the connection",
@@ -108,6 +104,17 @@ static void record_failure(struct imap_fetch_run *run, enum err e)
     }
 }
 
+void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const char *value, enum err e)
+{
+    out_label(run, arg);
+    imap_out_str(run->out, value);
+    if (e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
+        run->expunged = true;
+    } else if (!run->expunged) {
+        record_failure(run, e);
+    }
+}
+
 static void stream_range(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row,
                          struct imap_byte_range range)
 {
@@ -119,17 +126,11 @@ static void stream_range(struct imap_fetch_run *run, const struct imap_fetch_arg
     }
     enum err e = read_range(run, row->uid, range, stream_chunk, &st);
     if (st.begun) {
-        end_early(run, row, e);
+        imap_body_end_early(run, row, e);
         return;
     }
-    if (e == OK || run->out->err != OK) {
-        return;
-    }
-    out_nil(run, arg);
-    if (e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
-        run->expunged = true;
-    } else if (!run->expunged) {
-        record_failure(run, e);
+    if (e != OK && run->out->err == OK) {
+        imap_body_failed(run, arg, "NIL", e);
     }
 }
 
@@ -194,6 +195,16 @@ static void free_picking(struct picking *p)
     buf_fini(&p->text);
 }
 
+enum err imap_body_count_fields(struct imap_fetch_run *run, const struct imap_section *sec, uint32_t uid,
+                                struct imap_byte_range block, uint32_t *out_bytes)
+{
+    SCOPED(free_picking) struct picking p = {.run = run};
+    buf_init(&p.text, PICKED_BYTES_MAX);
+    TRY(pick_all(&p, sec, uid, block, count_picked));
+    *out_bytes = p.total;
+    return OK;
+}
+
 /* HEADER.FIELDS and its NOT from the header block. */
 static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row,
                               struct imap_byte_range range)
@@ -208,7 +219,7 @@ static enum err picked_fields(struct imap_fetch_run *run, const struct imap_fetc
     buf_fini(&p.text);
     p.left = imap_section_clip(arg->section, (struct imap_byte_range){0, p.total});
     out_literal_header(run, arg, p.left.length);
-    end_early(run, row, pick_all(&p, arg->section, row->uid, range, send_picked));
+    imap_body_end_early(run, row, pick_all(&p, arg->section, row->uid, range, send_picked));
     return OK;
 }
 
@@ -235,11 +246,19 @@ static enum err find_in_record(void *ctx, const struct msg_record *record)
     return imap_section_find(f->section, record, &f->range);
 }
 
-/* The stored record of a message with many parts may lack the section's: then the full record is made. */
+enum err imap_body_use_parts(struct imap_fetch_run *run, uint32_t uid, const struct msg_record *stored,
+                             imap_full_record_fn fn, void *ctx)
+{
+    if (msg_record_lacks(stored, MSG_LACKS_PARTS)) {
+        return imap_full_record_use(run, uid, IMAP_FULL_RECORD_ALL, fn, ctx);
+    }
+    return fn(ctx, stored);
+}
+
 static enum err find_section(struct imap_fetch_run *run, uint32_t uid, const struct msg_record *record, struct found *f)
 {
-    if (f->section->n_part > 0 && msg_record_lacks(record, MSG_LACKS_PARTS)) {
-        return imap_full_record_use(run, uid, IMAP_FULL_RECORD_ALL, find_in_record, f);
+    if (f->section->n_part > 0) {
+        return imap_body_use_parts(run, uid, record, find_in_record, f);
     }
     return find_in_record(f, record);
 }

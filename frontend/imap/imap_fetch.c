@@ -81,15 +81,27 @@ struct page_state {
     uint32_t found;
 };
 
-/* One STORE for the page's unseen messages. */
-static enum err set_seen(struct imap_fetch_run *run, const Pb__ReadFetchResult *r, const struct page_state *st,
-                         struct imap_stored *stored)
+static bool items_answer(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    for (size_t i = 0; f->may_refuse && i < f->n; i++) {
+        const struct imap_fetch_arg *arg = &f->args[i];
+        if (arg->item->answers != NULL && !arg->item->answers(run, arg, row)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* One STORE for the page's unseen messages. The page is a copy, as its rows can be read only once. */
+static enum err set_seen(struct imap_fetch_run *run, const struct imap_fetch *f, struct imap_page page,
+                         const struct page_state *st, struct imap_stored *stored)
 {
     SCOPED_UIDSET(unseen);
-    for (uint32_t i = 0; i < r->rows; i++) {
-        uint32_t uid = get_le32(r->uid.data + (size_t)i * 4);
-        if ((get_le64(r->flags.data + (size_t)i * 8) & FLAG_SEEN) == 0 && uidset_has(st->wanted, uid)) {
-            TRY(uidset_add(&unseen, uid));
+    for (uint32_t i = 0; i < page.r->rows; i++) {
+        struct imap_row row;
+        TRY(imap_page_row(&page, i, &row));
+        if ((row.flags & FLAG_SEEN) == 0 && uidset_has(st->wanted, row.uid) && items_answer(run, f, &row)) {
+            TRY(uidset_add(&unseen, row.uid));
         }
     }
     if (unseen.n == 0) {
@@ -129,7 +141,8 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
         if (stored->n > 0) {
             imap_stored_patch(stored, &row);
         }
-        if ((page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns)) {
+        bool whole = (page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns);
+        if (whole && items_answer(run, f, &row)) {
             imap_fetch_format(run, f, &row);
         }
     }
@@ -147,7 +160,7 @@ static enum err on_page(struct imap_fetch_run *run, const struct imap_fetch *f, 
     }
     if (f->sets_seen && imap_view_allows(run->view, RIGHT_SEEN)) {
         /* A refusal (full disk, no quorum) leaves the messages unseen; reading goes on. */
-        (void)!set_seen(run, r, st, &stored);
+        (void)!set_seen(run, f, page, st, &stored);
     }
     return format_page(run, f, &page, st, &stored);
 }
@@ -217,6 +230,9 @@ enum err imap_fetch_messages(struct imap_fetch_run *run, const struct imap_fetch
                              uint32_t *out_missing)
 {
     *out_missing = 0;
+    if ((f->columns & FETCH_COL_PREVIEW) != 0 && !backend_has(run->s->cfg->backend, FEATURE_PREVIEW)) {
+        return ERR_UNSUPPORTED;
+    }
     if (f->columns == 0 && !f->content && !f->has_changed_since) {
         fetch_local(run, f, uids);
         return OK;

@@ -21,6 +21,7 @@ struct imap_fetch {
     uint32_t columns;
     bool content;
     bool sets_seen;
+    bool may_refuse; /* an item has `answers` */
     bool condstore;
     uint64_t changed_since;
     bool has_changed_since;

@@ -35,6 +35,7 @@ struct imap_row {
     struct slice headers; /* empty when the record does not keep all of them */
     struct slice record;
     struct slice content; /* empty when the message is too large for a page */
+    struct slice preview;
 };
 
 struct imap_fetch_item;
@@ -53,8 +54,9 @@ struct imap_fetch_run {
     struct imap_session *s;
     struct imap_out *out;
     const struct imap_view *view;
-    bool expunged;   /* content of a message was gone */
-    enum err failed; /* the first other reason why something is NIL */
+    bool expunged;    /* content of a message was gone */
+    bool unknown_cte; /* BINARY met a transfer encoding that it cannot undo */
+    enum err failed;  /* the first other reason why something is NIL */
 };
 
 struct imap_fetch_item {
@@ -64,6 +66,9 @@ struct imap_fetch_item {
     bool condstore; /* asking for it enables CONDSTORE */
     /* After the name; may change the columns. NULL: no arguments. */
     bool (*parse)(struct imap_cursor *c, struct imap_fetch_arg *arg);
+    /* Asked before \Seen is set and before the response begins. False: the message gets neither, and `run` has the
+     * reason. NULL: always true. */
+    bool (*answers)(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
     /* Writes "NAME value". */
     void (*format)(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row);
 };

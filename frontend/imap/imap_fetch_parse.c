@@ -37,6 +37,7 @@ static void fetch_parse_take(struct imap_fetch *f, const struct imap_fetch_arg *
     f->columns |= arg->columns;
     f->content = f->content || arg->content;
     f->sets_seen = f->sets_seen || arg->sets_seen;
+    f->may_refuse = f->may_refuse || arg->item->answers != NULL;
     f->condstore = f->condstore || arg->item->condstore;
     f->n++;
 }

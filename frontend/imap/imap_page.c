@@ -11,6 +11,7 @@ static const struct {
     {FETCH_COL_HEADERS, offsetof(struct imap_row, headers)},
     {FETCH_COL_RECORD, offsetof(struct imap_row, record)},
     {FETCH_COL_CONTENT, offsetof(struct imap_row, content)},
+    {FETCH_COL_PREVIEW, offsetof(struct imap_row, preview)},
 };
 #define N_TEXTS (sizeof(texts) / sizeof(texts[0]))
 

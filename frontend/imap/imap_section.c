@@ -1,5 +1,7 @@
 #include "frontend/imap/imap_section.h"
 
+#include <inttypes.h>
+
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -81,12 +83,24 @@ static bool parse_text(struct imap_cursor *c, struct imap_section *sec)
     return true;
 }
 
-/* partial = "<" number "." nz-number ">" */
-static bool parse_partial(struct imap_cursor *c, struct imap_section *sec)
+/* ["<" number64]: the beginning of a partial. */
+static bool parse_partial_from(struct imap_cursor *c, struct imap_section *sec)
 {
-    sec->partial = true;
-    return imap_parse_number(c, &sec->from) && imap_parse_char(c, '.') && imap_parse_nz_number(c, &sec->length) &&
-           imap_parse_char(c, '>');
+    sec->partial = imap_take(c, '<');
+    sec->length = UINT64_MAX;
+    return !sec->partial || imap_parse_number63(c, &sec->from);
+}
+
+/* "." nz-number64 ">" (RFC 9051, 9) */
+static bool parse_partial_length(struct imap_cursor *c, struct imap_section *sec)
+{
+    if (!imap_parse_char(c, '.') || !imap_parse_number63(c, &sec->length)) {
+        return false;
+    }
+    if (sec->length == 0) {
+        return imap_parse_fail(c, "Number must not be zero");
+    }
+    return imap_parse_char(c, '>');
 }
 
 static enum err label_field(struct buf *b, struct slice name)
@@ -114,10 +128,10 @@ static enum err label_fields(struct buf *b, const struct imap_section *sec)
     return buf_append_u8(b, ')');
 }
 
-static enum err label_build(struct buf *b, const struct imap_section *sec)
+static enum err label_build(struct buf *b, const char *name, const struct imap_section *sec)
 {
     static const char *const kinds[] = {"", "HEADER", "HEADER.FIELDS", "HEADER.FIELDS.NOT", "TEXT", "MIME"};
-    TRY(buf_append_str(b, "BODY["));
+    TRY(buf_printf(b, "%s[", name));
     for (size_t i = 0; i < sec->n_part; i++) {
         TRY(buf_printf(b, "%s%u", i > 0 ? "." : "", sec->part[i]));
     }
@@ -132,13 +146,13 @@ static enum err label_build(struct buf *b, const struct imap_section *sec)
     if (!sec->partial) {
         return OK;
     }
-    return buf_printf(b, "<%u>", sec->from);
+    return buf_printf(b, "<%" PRIu64 ">", sec->from);
 }
 
-static bool set_label(struct imap_cursor *c, struct imap_fetch_arg *arg)
+static bool set_label(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
 {
     SCOPED_BUF(b, (size_t)128 * 1024);
-    if (label_build(&b, arg->section) != OK) {
+    if (label_build(&b, name, arg->section) != OK) {
         return imap_parse_nomem(c);
     }
     uint8_t *copy = arena_dup(c->arena, buf_slice(&b).p, b.len);
@@ -158,13 +172,15 @@ static uint32_t section_columns(const struct imap_section *sec)
     return FETCH_COL_RECORD;
 }
 
-bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
+/* "[" section "]" ["<" number64] */
+static bool parse_up_to_length(struct imap_cursor *c, struct imap_fetch_arg *arg)
 {
     struct imap_section *sec = arena_zalloc(c->arena, sizeof(*sec));
     if (sec == NULL) {
         return imap_parse_nomem(c);
     }
     arg->section = sec;
+    arg->content = true;
     if (!imap_parse_char(c, '[') || !parse_part(c, sec)) {
         return false;
     }
@@ -172,12 +188,26 @@ bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
     if ((dot || imap_peek(c) != ']') && !parse_text(c, sec)) {
         return false;
     }
-    if (!imap_parse_char(c, ']') || (imap_take(c, '<') && !parse_partial(c, sec))) {
+    return imap_parse_char(c, ']') && parse_partial_from(c, sec);
+}
+
+bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg)
+{
+    if (!parse_up_to_length(c, arg) || (arg->section->partial && !parse_partial_length(c, arg->section))) {
         return false;
     }
-    arg->content = true;
-    arg->columns = section_columns(sec);
-    return set_label(c, arg);
+    arg->columns = section_columns(arg->section);
+    return set_label(c, arg, "BODY");
+}
+
+bool imap_parse_section_binary(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name)
+{
+    if (!parse_up_to_length(c, arg) ||
+        (arg->section->partial && !imap_take(c, '>') && !parse_partial_length(c, arg->section))) {
+        return false;
+    }
+    arg->columns = FETCH_COL_RECORD | (section_columns(arg->section) & FETCH_COL_CONTENT);
+    return set_label(c, arg, name);
 }
 
 bool imap_section_fixed(struct imap_cursor *c, struct imap_fetch_arg *arg, enum imap_section_kind kind)
@@ -258,7 +288,7 @@ struct imap_byte_range imap_section_clip(const struct imap_section *sec, struct 
     if (!sec->partial) {
         return whole;
     }
-    uint32_t skip = u32_min(sec->from, whole.length);
+    uint32_t skip = (uint32_t)u64_min(sec->from, whole.length);
     uint32_t left = whole.length - skip;
-    return (struct imap_byte_range){whole.from + skip, u32_min(sec->length, left)};
+    return (struct imap_byte_range){whole.from + skip, (uint32_t)u64_min(sec->length, left)};
 }

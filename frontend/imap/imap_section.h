@@ -29,13 +29,16 @@ struct imap_section {
     struct slice *names; /* of fields */
     size_t n_names;
     bool partial;
-    uint32_t from;
-    uint32_t length;
+    uint64_t from;
+    uint64_t length;
 };
 
-/* "[" section "]" ["<" number "." nz-number ">"]; fills arg->section, label, columns and content. The label starts with
- * "BODY". */
+/* "[" section "]" ["<" number64 "." nz-number64 ">"]; fills arg->section, label, columns and content. The label starts
+ * with "BODY". */
 bool imap_parse_section(struct imap_cursor *c, struct imap_fetch_arg *arg);
+/* The same for the BINARY items; the label starts with `name`. As in Dovecot, "<" number64 ">" means all from there on.
+ */
+bool imap_parse_section_binary(struct imap_cursor *c, struct imap_fetch_arg *arg, const char *name);
 /* A fixed section, for the RFC822 items: label is the item's name. */
 bool imap_section_fixed(struct imap_cursor *c, struct imap_fetch_arg *arg, enum imap_section_kind kind);
 

@@ -9,6 +9,9 @@
 #include "proto/message/canon.h"
 #include "proto/message/charset.h"
 #include "proto/message/message.h"
+#include "proto/message/preview.h"
+#include "proto/message/section_decoder.h"
+#include "proto/message/utf8.h"
 #include "proto/message/view.h"
 
 namespace
@@ -108,10 +111,51 @@ void view_part(slice body, const msg_part &part, size_t piece)
     }
 }
 
+// As BINARY[] sends it. Behind each piece the decoder forgets all but its place, if it says that it can.
+void decode_section(slice message, const msg_record &r, size_t piece, buf *out)
+{
+    msg_section_decoder d;
+    err e = msg_section_decoder_init(&d, &r, 0, r.size_bytes);
+    must(e == OK || e == ERR_UNSUPPORTED);
+    for (size_t at = 0; e == OK && at < message.n; at += piece) {
+        must(msg_section_decoder_feed(&d, slice_sub(message, at, at + piece), out) == OK);
+        must(d.place.decoded == out->len);
+        if (msg_section_decoder_resumable(&d)) {
+            msg_section_decoder_seek(&d, d.place);
+        }
+    }
+    msg_section_decoder_fini(&d);
+}
+
+err read_message(void *message, uint32_t offset, uint32_t bytes, buf *out)
+{
+    slice range = slice_sub(*static_cast<slice *>(message), offset, size_t{offset} + bytes);
+    must(range.n == bytes);
+    return buf_append_slice(out, range);
+}
+
+void decode_message(slice message, const msg_record &r, size_t piece)
+{
+    buf whole;
+    buf pieces;
+    buf_init(&whole, size_t{1} << 26);
+    buf_init(&pieces, size_t{1} << 26);
+    decode_section(message, r, SIZE_MAX / 2, &whole);
+    decode_section(message, r, piece, &pieces);
+    must(slice_eq(buf_slice(&whole), buf_slice(&pieces)));
+    buf_fini(&whole);
+    buf_fini(&pieces);
+    msg_preview preview;
+    utf8_stop stop;
+    must(msg_preview_make(&r, read_message, &message, &preview) == OK);
+    must(utf8_valid_bytes(slice_make(preview.utf8, preview.bytes), &stop) == preview.bytes);
+}
+
 void decode_parts(slice message, slice record, size_t piece)
 {
     msg_record r;
     must(msg_record_decode(record, &r) == OK);
+    decode_message(message, r, piece);
     for (uint32_t i = 0; i < r.n_parts && i < 4; i++) {
         msg_part part;
         must(msg_part_at(&r, i, &part) == OK);

@@ -71,6 +71,9 @@ static enum err fetch_announce(struct imap_session *s, struct imap_command *cmd,
     if (run->failed != OK) {
         return run->failed;
     }
+    if (run->unknown_cte) {
+        return imap_no(cmd, "UNKNOWN-CTE", "Unknown Content-Transfer-Encoding");
+    }
     static const char code[] = "EXPUNGEISSUED";
     static const char text[] = "Some of the messages no longer exist";
     if (missing == 0 && !run->expunged) {

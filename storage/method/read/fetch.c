@@ -2,6 +2,7 @@
  * for a page, texts are copied from the records, which are decoded only as far as the columns need. ERR_NOTFOUND,
  * ERR_INVAL. */
 #include "proto/base/scope.h"
+#include "proto/message/preview.h"
 #include "proto/rpc/fetch_columns.h"
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/content.h"
@@ -9,7 +10,7 @@
 #include "storage/method/read.h"
 
 #define TEXT_BYTES_LIKELY 48
-#define RECORD_TEXTS 5 /* FETCH_COL_TEXT_MASK without the content */
+#define RECORD_TEXTS 5 /* FETCH_COL_TEXT_MASK without the content and the preview */
 
 struct fetch {
     const struct store *store;
@@ -28,6 +29,7 @@ struct fetch {
     uint32_t next_uid;
     struct column columns[FETCH_N_COLUMNS]; /* p is NULL where the column was not asked for */
     struct overflow_columns overflow;
+    struct msg_preview preview; /* of the row that is being added */
     struct buf *attach;
 };
 
@@ -77,7 +79,7 @@ static struct slice empty_if(bool empty, struct slice text)
 
 static enum pack_need need_of(uint32_t columns)
 {
-    if ((columns & (FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE)) != 0) {
+    if ((columns & (FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE | FETCH_COL_PREVIEW)) != 0) {
         return PACK_NEED_ALL;
     }
     if ((columns & FETCH_COL_HEADERS) != 0) {
@@ -95,6 +97,24 @@ static enum err record_of(struct fetch *f, uint64_t email, struct email_row *out
     }
     TRY(email_reader_get(&f->emails, email, out_row, out_record));
     return msg_record_decode(*out_record, out);
+}
+
+static void page_spend(struct fetch *f, size_t bytes)
+{
+    f->budget -= bytes < f->budget ? bytes : f->budget;
+}
+
+struct preview_source {
+    struct fetch *f;
+    const struct email_row *email;
+};
+
+/* What is read for a preview counts as if it were sent, which keeps the time for a page short. */
+static enum err preview_read(void *ctx, uint32_t offset, uint32_t bytes, struct buf *out)
+{
+    const struct preview_source *source = ctx;
+    page_spend(source->f, bytes);
+    return method_body_range(source->f->store, source->email, offset, bytes, out);
 }
 
 /* An email's row, and the texts that were asked for of its record, in the order of their bits. */
@@ -123,13 +143,12 @@ static enum err texts_of(struct fetch *f, uint64_t email, struct email_row *out_
     if ((columns & FETCH_COL_RECORD) != 0) {
         out[n++] = record;
     }
+    if ((columns & FETCH_COL_PREVIEW) != 0) {
+        struct preview_source source = {.f = f, .email = out_row};
+        TRY(msg_preview_make(&m, preview_read, &source, &f->preview));
+    }
     *out_n = n;
     return OK;
-}
-
-static void page_spend(struct fetch *f, size_t bytes)
-{
-    f->budget -= bytes < f->budget ? bytes : f->budget;
 }
 
 /* ERR_LIMIT: the page is full, nothing was added. */
@@ -176,7 +195,7 @@ static enum err add_email(struct fetch *f, const struct message_row *row)
     if ((columns & FETCH_COL_CONTENT) != 0 && email.body_bytes <= FETCH_CONTENT_MAX) {
         content = email.body_bytes;
     }
-    size_t bytes = f->fixed_bytes + content;
+    size_t bytes = f->fixed_bytes + content + f->preview.bytes;
     for (size_t i = 0; i < n; i++) {
         bytes += texts[i].n;
     }
@@ -184,6 +203,10 @@ static enum err add_email(struct fetch *f, const struct message_row *row)
     TRY(add_texts(f, texts, n));
     if ((columns & FETCH_COL_CONTENT) != 0) {
         TRY(add_content(f, &email, content));
+    }
+    if ((columns & FETCH_COL_PREVIEW) != 0) {
+        struct slice preview = slice_make(f->preview.utf8, f->preview.bytes);
+        TRY(add_texts(f, &preview, 1));
     }
     if ((columns & FETCH_COL_OBJECTID) != 0) {
         column_bytes(&f->columns[FETCH_OBJECTID], email.emailid, 16);

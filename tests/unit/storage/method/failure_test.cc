@@ -438,6 +438,7 @@ class MethodFailure : public ::testing::Test
         add(METHOD_VANISHED, ask(&s, METHOD_VANISHED, gone));
         add(METHOD_FETCH, [&] { return s.fetch(kAlice, inbox, some, (FETCH_COL_RECORD << 1) - 1); });
         add(METHOD_FETCH, [&] { return s.fetch(kAlice, inbox, some, FETCH_COL_FLAGS | FETCH_COL_OBJECTID, 0, 0, 5); });
+        add(METHOD_FETCH, [&] { return s.fetch(kAlice, inbox, some, FETCH_COL_PREVIEW); });
         Pb__ReadBody body = PB__READ_BODY__INIT;
         body.account = kAlice;
         body.mailbox = inbox;

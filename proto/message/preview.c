@@ -1,0 +1,132 @@
+#include "proto/message/preview.h"
+
+#include <utf8proc.h>
+
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/message/view.h"
+
+#define STEP_BYTES ((uint32_t)2 * 1024)
+#define GRAPHEME_JOINER 0x34f
+
+struct words {
+    struct msg_preview text;
+    bool begun; /* it has a character of the message */
+    bool gap;   /* blanks have come since the last one */
+};
+
+struct previewing {
+    msg_preview_read_fn read;
+    void *ctx;
+    uint32_t bytes_left; /* that may be read */
+    bool in_line;
+    bool in_quote;
+    struct words own;
+    struct words quoted;
+};
+
+static void words_put(struct words *w, struct slice character)
+{
+    if (w->text.characters < MSG_PREVIEW_CHARACTERS) {
+        memcpy(w->text.utf8 + w->text.bytes, character.p, character.n);
+        w->text.bytes += character.n;
+        w->text.characters++;
+    }
+}
+
+/* Newsletters fill their first lines with blanks and characters without width. Within a word these have a meaning. */
+static void words_add(struct words *w, utf8proc_int32_t c, struct slice character)
+{
+    utf8proc_category_t kind = utf8proc_category(c);
+    if (kind == UTF8PROC_CATEGORY_CC || (kind >= UTF8PROC_CATEGORY_ZS && kind <= UTF8PROC_CATEGORY_ZP)) {
+        w->gap = w->begun;
+        return;
+    }
+    if ((kind == UTF8PROC_CATEGORY_CF || c == GRAPHEME_JOINER) && (w->gap || !w->begun)) {
+        return;
+    }
+    if (w->gap) {
+        words_put(w, slice_str(" "));
+    }
+    words_put(w, character);
+    w->begun = true;
+    w->gap = false;
+}
+
+static bool preview_is_full(const struct previewing *p)
+{
+    return p->own.text.characters == MSG_PREVIEW_CHARACTERS;
+}
+
+static void preview_add(struct previewing *p, struct slice utf8)
+{
+    while (utf8.n > 0 && !preview_is_full(p)) {
+        utf8proc_int32_t c = 0;
+        utf8proc_ssize_t n = utf8proc_iterate(utf8.p, (utf8proc_ssize_t)utf8.n, &c);
+        if (n <= 0) {
+            return; /* a view gives only whole characters */
+        }
+        bool mark = !p->in_line && c == '>';
+        p->in_quote = mark || (p->in_line && p->in_quote);
+        p->in_line = c != '\n';
+        if (!mark) {
+            words_add(p->in_quote ? &p->quoted : &p->own, c, slice_sub(utf8, 0, (size_t)n));
+        }
+        utf8 = slice_sub(utf8, (size_t)n, utf8.n);
+    }
+}
+
+/* A short step counts as a whole one, which bounds the number of parts too. */
+static enum err preview_part(struct previewing *p, const struct msg_part *part)
+{
+    SCOPED(msg_view_close) struct msg_view view = {.decoder = NULL};
+    SCOPED_BUF(raw, STEP_BYTES);
+    SCOPED_BUF(text, SIZE_MAX / 4);
+    enum msg_view_kind kind = MSG_VIEW_PLAIN;
+    if (part->is_html) {
+        kind = MSG_VIEW_HTML;
+    }
+    TRY(msg_view_open(&view, kind, part->encoding, part->charset));
+    p->in_line = false;
+    for (uint32_t at = 0; at < part->body_bytes && p->bytes_left > 0 && !preview_is_full(p); at += STEP_BYTES) {
+        uint32_t left = part->body_bytes - at;
+        buf_reset(&raw);
+        buf_reset(&text);
+        TRY(p->read(p->ctx, part->body_off + at, u32_min(left, STEP_BYTES), &raw));
+        TRY(msg_view_feed(&view, buf_slice(&raw), &text));
+        if (left <= STEP_BYTES) {
+            TRY(msg_view_finish(&view, &text));
+        }
+        preview_add(p, buf_slice(&text));
+        p->bytes_left -= STEP_BYTES;
+    }
+    return OK;
+}
+
+enum err msg_preview_make(const struct msg_record *r, msg_preview_read_fn read, void *ctx, struct msg_preview *out)
+{
+    struct previewing p = {.read = read, .ctx = ctx, .bytes_left = MSG_PREVIEW_READ_BYTES_MAX};
+    uint32_t attached_end = 0; /* of the last message inside */
+    words_put(&p.quoted, slice_str(">"));
+    for (uint32_t i = 0; i < r->n_parts && p.bytes_left > 0 && !p.own.begun && !p.quoted.begun; i++) {
+        struct msg_part part;
+        TRY(msg_part_at(r, i, &part));
+        if (part.body_bytes == 0 || part.body_off < attached_end) {
+            continue;
+        }
+        if (part.kind == MSG_PART_MESSAGE) {
+            attached_end = part.body_off + part.body_bytes;
+        } else if (part.is_text && part.encoding != MSG_ENC_OTHER) {
+            TRY(preview_part(&p, &part));
+        }
+    }
+    *out = p.own.text;
+    if (p.quoted.begun && !p.own.begun) {
+        *out = p.quoted.text;
+    }
+    if (out->bytes > 0 && out->utf8[out->bytes - 1] == ' ') { /* the word behind it did not fit */
+        out->bytes--;
+        out->characters--;
+    }
+    return OK;
+}

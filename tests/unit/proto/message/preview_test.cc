@@ -1,0 +1,102 @@
+#include "proto/message/preview.h"
+
+#include "tests/unit/proto/message/parse.h"
+
+namespace
+{
+
+struct Source {
+    std::string message;
+    size_t read_bytes = 0;
+
+    std::string preview()
+    {
+        Record record(parse(message));
+        msg_preview p = {};
+        EXPECT_EQ(OK, msg_preview_make(&record.r, read, this, &p));
+        return to_string(slice_make(p.utf8, p.bytes));
+    }
+    static err read(void *ctx, uint32_t offset, uint32_t bytes, buf *out)
+    {
+        Source *s = static_cast<Source *>(ctx);
+        s->read_bytes += bytes;
+        return buf_append_slice(out, slice_sub(to_slice(s->message), offset, offset + bytes));
+    }
+};
+
+std::string preview(const std::string &message)
+{
+    return Source{crlf(message)}.preview();
+}
+
+std::string times(size_t n, const std::string &s)
+{
+    std::string out;
+    while (n-- > 0) {
+        out += s;
+    }
+    return out;
+}
+
+std::string multipart(const std::vector<std::string> &parts)
+{
+    std::string message = "Content-Type: multipart/mixed; boundary=b\n\npreamble";
+    for (const std::string &part : parts) {
+        message += "\n--b\n" + part;
+    }
+    return message + "\n--b--\n";
+}
+
+const std::string UTF8 = "Content-Type: text/plain; charset=utf-8\n\n";
+const std::string HTML = "Content-Type: text/html\n\n";
+
+TEST(Preview, BlanksAndControlsBecomeOneSpace)
+{
+    EXPECT_EQ("a b c d e", preview(UTF8 + "\ufeff \n a \t b\n\nc\u00a0\u2028d\x1b" + std::string(1, '\0') + "e \n"));
+    EXPECT_EQ("a b\u200cc", preview(UTF8 + "a " + times(300, "\u200c\u00a0\u034f") + "b\u200cc"));
+}
+
+TEST(Preview, EncodingsAndMarkupAreUndone)
+{
+    EXPECT_EQ("Grüße", preview("Content-Type: text/plain; charset=iso-8859-1\n"
+                               "Content-Transfer-Encoding: quoted-printable\n\nGr=FC=\n=DFe"));
+    EXPECT_EQ("hi", preview("Content-Transfer-Encoding: base64\n\naGk"));
+    EXPECT_EQ("a & b €", preview(HTML + "<style>p {}</style><script>x</script><p>a &amp;<br>b</p>&euro;"));
+}
+
+TEST(Preview, ItHas200WholeCharacters)
+{
+    EXPECT_EQ(times(200, "😀"), preview(UTF8 + times(201, "😀")));
+    for (size_t blanks = 2040; blanks < 2050; blanks++) { /* a step ends within a character */
+        EXPECT_EQ(times(200, "€"), preview(UTF8 + std::string(blanks, ' ') + times(300, "€")));
+    }
+}
+
+TEST(Preview, QuotedLinesCountOnlyWhenThereAreNoOthers)
+{
+    EXPECT_EQ("Ann: yes > no", preview("\nAnn:\n> really?\n>> well\nyes > no\n"));
+    EXPECT_EQ(">really? so", preview("\n> really?\n> so\n\n"));
+    EXPECT_EQ(">" + std::string(199, 'x'), preview("\n>" + std::string(300, 'x')));
+}
+
+TEST(Preview, TheFirstTextWithWordsCounts)
+{
+    const std::string image = "Content-Type: image/png\n\nPNG";
+    const std::string attached = "Content-Type: message/rfc822\n\nSubject: inner\n\ninner text";
+    EXPECT_EQ("plain", preview(multipart({image, "\nplain", HTML + "html"})));
+    EXPECT_EQ("html", preview(multipart({attached, "\n \n", HTML + "html"})));
+    EXPECT_EQ("", preview(multipart({image, attached, "Content-Transfer-Encoding: x-uuencode\n\nbegin"})));
+    EXPECT_EQ("", preview("Subject: no body\n"));
+}
+
+TEST(Preview, OnlyTheStartOfATextIsRead)
+{
+    Source usual{crlf(multipart({"Content-Type: image/png\n\n" + times(9000, "PNG\n"), "\n" + times(9000, "word\n")}))};
+    EXPECT_EQ(times(39, "word ") + "word", usual.preview());
+    EXPECT_LE(usual.read_bytes, 2048u);
+    Source endless{crlf(HTML + "<style>" + times(50000, "p {}\n") + "</style>late")};
+    EXPECT_EQ("", endless.preview());
+    EXPECT_EQ(MSG_PREVIEW_READ_BYTES_MAX, endless.read_bytes);
+}
+
+} // namespace
