@@ -47,7 +47,7 @@ enum err copy_record_del(const struct store *s, struct account_id a, const uint8
     return store_del_must(s, &k);
 }
 
-enum err copy_record_room(const struct copy_record *r, uint32_t first)
+static enum err copy_record_room(const struct copy_record *r, uint32_t first)
 {
     bool joins = r->n > 0 && r->runs[r->n - 1].last + 1 == first;
     if (!joins && r->n >= COPY_RUNS_MAX) {
@@ -56,7 +56,7 @@ enum err copy_record_room(const struct copy_record *r, uint32_t first)
     return OK;
 }
 
-void copy_record_add(struct copy_record *r, uint32_t first, uint32_t last)
+static void copy_record_add(struct copy_record *r, uint32_t first, uint32_t last)
 {
     if (r->n > 0 && r->runs[r->n - 1].last + 1 == first) {
         r->runs[r->n - 1].last = last;
@@ -66,6 +66,58 @@ void copy_record_add(struct copy_record *r, uint32_t first, uint32_t last)
     r->runs[r->n].first = first;
     r->runs[r->n].last = last;
     r->n++;
+}
+
+enum err copy_step_load(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id, struct copy_step *out)
+{
+    if (copy_id.len == 0) {
+        return OK;
+    }
+    if (copy_id.len != 16) {
+        return ERR_INVAL;
+    }
+    out->account = a;
+    out->id = copy_id.data;
+    enum err e = copy_record_get(&ox->store, a, out->id, &out->record);
+    out->recorded = e == OK;
+    return store_optional(e);
+}
+
+enum err copy_step_check(const struct copy_step *s, const struct op_mailbox *to)
+{
+    if (s->recorded && (s->record.undoing || s->record.mailbox != to->id)) {
+        return ERR_STALE;
+    }
+    return copy_record_room(&s->record, to->row.uidnext);
+}
+
+enum err copy_step_commit(struct op_context *ox, struct copy_step *s, const struct op_mailbox *to, uint32_t first,
+                          uint32_t n, bool last)
+{
+    if (s->id == NULL || (last && !s->recorded)) {
+        return OK;
+    }
+    ox->changed = true;
+    if (last) {
+        return copy_record_del(&ox->store, s->account, s->id);
+    }
+    if (n > 0) {
+        copy_record_add(&s->record, first, first + n - 1);
+    }
+    s->record.mailbox = to->id;
+    s->record.entry_ms = ox->head.entry_ms;
+    return copy_record_put(&ox->store, s->account, s->id, &s->record);
+}
+
+enum err copy_step_touch(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id)
+{
+    struct copy_step s = {.id = NULL};
+    TRY(copy_step_load(ox, a, copy_id, &s));
+    if (!s.recorded || ox->head.entry_ms < s.record.entry_ms + COPY_IDLE_MS / 10) {
+        return OK;
+    }
+    s.record.entry_ms = ox->head.entry_ms;
+    return copy_record_put(&ox->store, a, s.id, &s.record);
 }
 
 /* Takes up to OP_UIDS_MAX UIDs off the end of the record. */

@@ -40,9 +40,25 @@ static inline bool copy_record_due(const struct copy_record *r, uint64_t now_ms)
 {
     return r->undoing != 0 || (now_ms > r->entry_ms && now_ms - r->entry_ms > COPY_IDLE_MS);
 }
-/* ERR_LIMIT: may n more UIDs from `first` on be added? */
-MUST_CHECK enum err copy_record_room(const struct copy_record *r, uint32_t first);
-void copy_record_add(struct copy_record *r, uint32_t first, uint32_t last);
+
+/* What a step of a COPY knows of the whole. */
+struct copy_step {
+    struct account_id account;
+    const uint8_t *id; /* NULL: the copy has only this step */
+    bool recorded;     /* the record is in the store */
+    struct copy_record record;
+};
+
+/* For prepare; `out` is zeroed. ERR_INVAL. */
+MUST_CHECK enum err copy_step_load(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id,
+                                   struct copy_step *out);
+/* ERR_STALE (the copy is being undone, or goes to another mailbox), ERR_LIMIT. */
+MUST_CHECK enum err copy_step_check(const struct copy_step *s, const struct op_mailbox *to);
+/* Records n copies from UID `first` on. The last step deletes the record. */
+MUST_CHECK enum err copy_step_commit(struct op_context *ox, struct copy_step *s, const struct op_mailbox *to,
+                                     uint32_t first, uint32_t n, bool last);
+/* The next step is under way, and takes long: the copy does not count as idle. */
+MUST_CHECK enum err copy_step_touch(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id);
 
 /* One step of undoing, in commit: removes up to OP_UIDS_MAX messages, the latest first, and puts or deletes the record.
  * removed gets their UIDs. */

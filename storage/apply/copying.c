@@ -23,7 +23,8 @@ static size_t keywords_used(const struct op_rows *rows, uint16_t used[KEYWORDS_M
     return n;
 }
 
-static enum err plan_keywords(struct op_context *ox, struct op_copying *c)
+/* given: the source's table; NULL: it is read if it is needed. */
+static enum err plan_keywords(struct op_context *ox, const struct keyword_table *given, struct op_copying *c)
 {
     uint16_t used[KEYWORDS_MAX];
     struct keyword_table table;
@@ -35,7 +36,11 @@ static enum err plan_keywords(struct op_context *ox, struct op_copying *c)
     if (names == NULL) {
         return ERR_NOMEM;
     }
-    TRY(keyword_table_get(&ox->store, c->from->account->id, c->from->id, c->from->row.keywords, ox->arena, &table));
+    if (given != NULL) {
+        table = *given;
+    } else {
+        TRY(keyword_table_get(&ox->store, c->from->account->id, c->from->id, c->from->row.keywords, ox->arena, &table));
+    }
     for (size_t i = 0; i < n; i++) {
         if (used[i] >= table.n) {
             return ERR_CORRUPT;
@@ -50,6 +55,12 @@ static enum err plan_keywords(struct op_context *ox, struct op_copying *c)
         c->map[used[i]] = c->keywords.numbers[i];
     }
     return OK;
+}
+
+enum err op_copying_plan_rows(struct op_context *ox, const struct keyword_table *table, struct op_copying *c)
+{
+    TRY(op_uid_room(c->to, (uint32_t)c->rows.n));
+    return plan_keywords(ox, table, c);
 }
 
 enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t mailbox, ProtobufCBinaryData uids,
@@ -68,8 +79,7 @@ enum err op_copying_plan(struct op_context *ox, struct op_account *a, uint64_t m
     if (!c->moving && c->rows.n > 0) {
         TRY(quota_check_copy(ox, c->to, c->rows.n, op_rows_bytes(&c->rows)));
     }
-    TRY(op_uid_room(c->to, (uint32_t)c->rows.n));
-    return plan_keywords(ox, c);
+    return op_copying_plan_rows(ox, NULL, c);
 }
 
 static void map_flags(const struct op_copying *c, const struct flagset *in, struct flagset *out)
@@ -107,7 +117,7 @@ enum err op_copying_commit(struct op_context *ox, struct op_copying *c, uint32_t
     return OK;
 }
 
-enum err op_copying_result(struct op_context *ox, const struct op_copying *c, uint32_t first, struct buf *result)
+enum err op_copying_answer(struct op_context *ox, const struct op_copying *c, uint32_t first, Pb__OpCopyResult *out)
 {
     Pb__OpCopyResult answer = PB__OP_COPY_RESULT__INIT;
     struct uidset *source;
@@ -122,5 +132,13 @@ enum err op_copying_result(struct op_context *ox, const struct op_copying *c, ui
     answer.to_mailbox = c->to->id;
     answer.uidvalidity = (c->rights & RIGHT_READ) != 0 ? c->to->row.uidvalidity : 0; /* RFC 4315, 3 */
     answer.modseq = c->to->account->modseq;
+    *out = answer;
+    return OK;
+}
+
+enum err op_copying_result(struct op_context *ox, const struct op_copying *c, uint32_t first, struct buf *result)
+{
+    Pb__OpCopyResult answer;
+    TRY(op_copying_answer(ox, c, first, &answer));
     return pb_pack(&answer.base, result);
 }

@@ -183,12 +183,22 @@ static bool is_sent_copy(const Pb__Recipient *r)
     return r->address[0] == '\0' && r->flags == FLAG_SEEN;
 }
 
+static bool is_post(const struct delivery *d, size_t recipient)
+{
+    return d->outcomes != NULL && d->req->recipients[recipient]->post != NULL;
+}
+
 static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
 {
+    const Pb__Recipient *r = d->req->recipients[recipient];
+    if (is_post(d, recipient)) {
+        const struct guest *guest;
+        TRY(guest_unpack(&ox->store, a->id, pb_slice(r->post->actor), ox->arena, &guest));
+        return outcome_store_copies(ox, &d->mail, a, guest, d->outcomes[recipient], d->statuses[recipient]);
+    }
     if (d->outcomes != NULL && d->outcomes[recipient] != NULL) {
         return outcome_carry_out(ox, &d->mail, a, d->outcomes[recipient], d->statuses[recipient]);
     }
-    const Pb__Recipient *r = d->req->recipients[recipient];
     if (is_sent_copy(r)) {
         TRY(quota_check(a, 1, d->mail.body.ref.bytes));
     } else if (!d->exempt && quota_check_delivery(ox, a, 1, d->mail.body.ref.bytes) != OK) {
@@ -208,6 +218,23 @@ static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t re
     return e;
 }
 
+/* Puts the script's owner in the place of a recipient whose post is refused. All that follows sees only the new one. */
+static enum err deliver_fallback(struct op_context *ox, struct delivery *d, size_t recipient)
+{
+    Pb__Recipient *r = d->req->recipients[recipient];
+    const uint32_t shard = r->post->shard;
+    struct op_account *a;
+    TRY(outcome_fallback(ox->arena, r, r));
+    TRY(outcome_unpack(ox->arena, r, d->mail.body.ref.bytes, &d->outcomes[recipient]));
+    enum err e = op_account_any(ox, r->account, &a);
+    if (e == OK && a->row.state == ACCOUNT_LIVE) {
+        return deliver_one(ox, d, recipient);
+    }
+    d->away[recipient] = shard;
+    d->any_away = true;
+    return store_optional(e);
+}
+
 enum err delivery_store(struct op_context *ox, struct delivery *d)
 {
     const Pb__OpDeliver *req = d->req;
@@ -223,6 +250,9 @@ enum err delivery_store(struct op_context *ox, struct delivery *d)
             continue;
         }
         enum err e = deliver_one(ox, d, i);
+        if (e != OK && !op_error_is_fatal(e) && is_post(d, i)) {
+            e = deliver_fallback(ox, d, i);
+        }
         if (op_error_is_fatal(e)) {
             return e;
         }

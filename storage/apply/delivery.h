@@ -1,7 +1,8 @@
 /* Brings one message into mailboxes: what OpDeliver and OpSend share. Each recipient has a status of its own
  * (ERR_NOTFOUND, ERR_QUOTA, ERR_LIMIT). If a recipient's mailbox does not exist, INBOX gets the message. A recipient
  * whose account has moved to another shard gets it by a handoff. One with an outcome gets that in place of the copy
- * (outcome.h). Commit calls the steps in the order of this file. */
+ * (outcome.h). A post to a share that is refused goes to the script's owner. Commit calls the steps in the order of
+ * this file. */
 #ifndef STORAGE_APPLY_DELIVERY_H
 #define STORAGE_APPLY_DELIVERY_H
 

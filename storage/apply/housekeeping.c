@@ -4,6 +4,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
+#include "storage/apply/cross_receipt.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/pending.h"
@@ -227,8 +228,8 @@ static enum err check_table(struct due *d, enum shard_table table,
     return OK;
 }
 
-/* Whether the account has old dedupe records or duplicate records. Entries drop those of their account, but an idle
- * account has no entries. */
+/* Whether the account has old dedupe records, duplicate records or receipts. Entries drop those of their account, but
+ * an idle account has no entries. */
 static enum err account_due(const struct due *d, struct account_id a, const struct account_row *row, bool *out)
 {
     uint64_t first_ms = UINT64_MAX;
@@ -239,7 +240,13 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
     }
     *out = ((lives || away) && dedupe_expiry_due(row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
            (away && moved_over(row, d->wall_ms)) || u64_minus(d->wall_ms, first_ms) > DUP_RECORDS_LINGER_MS;
-    return OK;
+    if (*out || !lives) {
+        return OK;
+    }
+    struct cross_key receipt;
+    enum err e = receipt_find_expired(&d->store, a, d->wall_ms, &receipt);
+    *out = e == OK;
+    return store_optional(e);
 }
 
 /* Adds a due account to the step, or makes it the step. False: it needs another step than the one that is begun. */

@@ -102,7 +102,7 @@ enum err outcome_carry_out(struct op_context *ox, struct op_mail *mail, struct o
     const Pb__Outcome *chosen;
     TRY(outcome_choose(ox, a->id, o, &chosen));
     if (chosen != NULL) {
-        TRY(outcome_store_copies(ox, mail, a, chosen, status));
+        TRY(outcome_store_copies(ox, mail, a, NULL, chosen, status));
         TRY(sending_forward(ox, mail, a, chosen->mails, chosen->n_mails));
         TRY(outcome_leave_dup_records(ox, a->id, chosen));
     }

@@ -18,13 +18,17 @@ MUST_CHECK enum err outcomes_unpack(struct op_context *ox, const Pb__OpDeliver *
 MUST_CHECK enum err outcome_unpack(struct arena *arena, const Pb__Recipient *r, uint32_t body_bytes,
                                    const Pb__Outcome **out);
 
+/* The recipient that takes the place of one whose post is refused. out may be r. ERR_INVAL. */
+MUST_CHECK enum err outcome_fallback(struct arena *arena, const Pb__Recipient *r, Pb__Recipient *out);
+
 /* Does all of an outcome, or refuses before anything is changed: ERR_QUOTA, ERR_LIMIT (a mailbox has no UIDs left). The
  * status gets the place of the first copy. For commit. */
 MUST_CHECK enum err outcome_carry_out(struct op_context *ox, struct op_mail *mail, struct op_account *a,
                                       const Pb__Outcome *o, Pb__DeliverStatus *status);
-/* Its first step (outcome_copies.c), and the only one that refuses. */
+/* Its first step (outcome_copies.c), and the only one that refuses. It is all that a post to a share does; a guest is
+ * also refused with ERR_NOTFOUND and ERR_PERM. */
 MUST_CHECK enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struct op_account *a,
-                                         const Pb__Outcome *o, Pb__DeliverStatus *status);
+                                         const struct guest *guest, const Pb__Outcome *o, Pb__DeliverStatus *status);
 /* Only tells whether that step would refuse. */
 MUST_CHECK enum err outcome_check_copies(struct op_context *ox, struct op_account *a, const Pb__Outcome *o,
                                          uint32_t body_bytes);

@@ -152,8 +152,34 @@ struct outcome_reading {
     size_t load; /* of the outcomes so far */
 };
 
+enum err outcome_fallback(struct arena *arena, const Pb__Recipient *r, Pb__Recipient *out)
+{
+    ProtobufCMessage *actor;
+    TRY(pb_unpack(&pb__actor__descriptor, pb_slice(r->post->actor), arena, &actor));
+    if (!r->has_outcome || r->post->shard == 0 || r->post->shard > SHARDS_MAX || ((Pb__Actor *)actor)->account == 0) {
+        return ERR_INVAL;
+    }
+    Pb__Recipient fallback = *r;
+    fallback.account = ((Pb__Actor *)actor)->account;
+    fallback.outcome = r->post->fallback;
+    fallback.post = NULL;
+    *out = fallback;
+    return OK;
+}
+
+static enum err check_fallback(const struct outcome_reading *rd, const Pb__Recipient *r)
+{
+    Pb__Recipient fallback;
+    const Pb__Outcome *unused;
+    TRY(outcome_fallback(rd->arena, r, &fallback));
+    return outcome_unpack(rd->arena, &fallback, rd->body_bytes, &unused);
+}
+
 static enum err outcome_read(struct outcome_reading *rd, const Pb__Recipient *r, const Pb__Outcome **out)
 {
+    if (r->post != NULL) {
+        TRY(check_fallback(rd, r));
+    }
     if (!r->has_outcome) {
         return OK;
     }

@@ -15,12 +15,14 @@ struct copy_target {
     struct slice name;          /* of one that is to be made, with INBOX in its one spelling */
     uint32_t special_use;       /* the same */
     struct slice key;           /* the same: the name in a form that all its spellings share */
+    uint32_t rights;            /* the copy has only the flags that these may set */
 };
 
 struct copies_plan {
     struct op_context *ox;
     struct op_account *account;
     const Pb__Outcome *outcome;
+    const struct guest *guest; /* whose script it is; NULL: the account's own */
     struct copy_target targets[OUTCOME_COPIES_MAX];
     size_t n_targets;
     size_t target_of[OUTCOME_COPIES_MAX]; /* for each of the outcome's copies */
@@ -94,6 +96,17 @@ static const Pb__OutcomeCopy *copy_that_creates(const Pb__Outcome *o, const char
     return NULL;
 }
 
+/* A guest gets no other mailbox in the place of the one that it has named. */
+static enum err plan_shared_target(struct copies_plan *p, const char *name, struct copy_target *out)
+{
+    TRY(op_mailbox_named(p->ox, p->account, name, &out->mailbox));
+    TRY(guest_rights(&p->ox->store, p->guest, out->mailbox->row.node, &out->rights));
+    if ((out->rights & RIGHT_POST) == 0) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
 /* The mailbox of this name, one that is to be made, or INBOX. */
 static enum err plan_target(struct copies_plan *p, const char *name, struct copy_target *out)
 {
@@ -123,8 +136,9 @@ static size_t plan_list_target(struct copies_plan *p, const struct copy_target *
 static enum err plan_copies(struct copies_plan *p, uint32_t body_bytes)
 {
     for (size_t i = 0; i < p->outcome->n_copies; i++) {
-        struct copy_target t = {.mailbox = NULL};
-        TRY(plan_target(p, p->outcome->copies[i]->mailbox, &t));
+        const char *name = p->outcome->copies[i]->mailbox;
+        struct copy_target t = {.rights = RIGHTS_ALL};
+        TRY(p->guest == NULL ? plan_target(p, name, &t) : plan_shared_target(p, name, &t));
         if (t.mailbox != NULL) {
             TRY(op_uid_room(t.mailbox, 1));
         }
@@ -191,7 +205,10 @@ static enum err target_flags(const struct copies_plan *p, size_t target, struct 
             n = copy_list_keywords(p->outcome->copies[i], names, n);
         }
     }
-    flagset_init(out, flags);
+    flagset_init(out, flags & rights_flags(p->targets[target].rights));
+    if ((p->targets[target].rights & RIGHT_WRITE) == 0) {
+        return OK;
+    }
     return op_keywords_add_some(p->ox, p->targets[target].mailbox, names, n, out);
 }
 
@@ -207,10 +224,10 @@ static enum err target_store(struct copies_plan *p, size_t target, const struct 
     return message_add(&w, row, &flags, out_uid);
 }
 
-enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struct op_account *a, const Pb__Outcome *o,
-                              Pb__DeliverStatus *status)
+enum err outcome_store_copies(struct op_context *ox, struct op_mail *mail, struct op_account *a,
+                              const struct guest *guest, const Pb__Outcome *o, Pb__DeliverStatus *status)
 {
-    struct copies_plan p = {.ox = ox, .account = a, .outcome = o};
+    struct copies_plan p = {.ox = ox, .account = a, .outcome = o, .guest = guest};
     struct message_row row = {.internal_s = op_wall_s(ox), .save_s = op_wall_s(ox), .size = mail->body.ref.bytes};
     uint8_t emailid[16];
     TRY(plan_copies(&p, row.size));

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
+#include "storage/apply/cross_receipt.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/lazy_expunge.h"
 #include "storage/apply/pending.h"
@@ -193,14 +194,16 @@ static enum err first_mailbox(struct op_context *ox, struct account_id a, uint32
 
 static enum err remove_rest(struct op_context *ox, struct account_id a, bool *out_done)
 {
-    static const enum account_table tables[] = {ACCOUNT_NODES,       ACCOUNT_SUBSCRIBED,  ACCOUNT_TREE,
-                                                ACCOUNT_ANNOTATIONS, ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES,
-                                                ACCOUNT_SCRIPT_ON,   ACCOUNT_SCRIPTS,     ACCOUNT_SCRIPT_DATA,
-                                                ACCOUNT_RIGHTS,      ACCOUNT_GRANTEES,    ACCOUNT_SHARE_POINTERS,
-                                                ACCOUNT_SECRET};
+    static const enum account_table tables[] = {
+        ACCOUNT_NODES,        ACCOUNT_SUBSCRIBED,       ACCOUNT_TREE,           ACCOUNT_ANNOTATIONS,
+        ACCOUNT_DUP_RECORDS,  ACCOUNT_DUP_RECORD_TIMES, ACCOUNT_SCRIPT_ON,      ACCOUNT_SCRIPTS,
+        ACCOUNT_SCRIPT_DATA,  ACCOUNT_RIGHTS,           ACCOUNT_GRANTEES,       ACCOUNT_SHARE_POINTERS,
+        ACCOUNT_CROSS_COPIES, ACCOUNT_RECEIPTS,         ACCOUNT_RECEIPT_EMAILS, ACCOUNT_SECRET};
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
     TRY(index_switch_put(&ox->store, a, false));
+    cross_copy_list_key(&k, &ox->store, a);
+    TRY(store_del_any(&ox->store, &k));
     key_shard(&k, &ox->store, SHARD_COPIES);
     key_u64(&k, a.v);
     TRY(store_del_range(&ox->store, &k, &budget, out_done));
@@ -249,16 +252,19 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     return store_del_must(&ox->store, &k);
 }
 
-/* Deletes what comes first: queued mail, a mailbox, kept messages, then other rows. out_done: only the account's own
- * row and its records of requests are left. */
+/* Deletes what comes first: queued mail, a receipt, a mailbox, kept messages, then other rows. out_done: only the
+ * account's own row and its records of requests are left. */
 static enum err purge_content(struct op_context *ox, struct op_account *a, bool *out_done)
 {
     uint32_t mailbox;
     bool mailbox_done;
-    bool queue_done;
+    bool none_before;
     *out_done = false;
-    TRY(queue_purge(ox, a, &queue_done));
-    if (!queue_done) {
+    TRY(queue_purge(ox, a, &none_before));
+    if (none_before) {
+        TRY(receipt_expire(ox, a->id, UINT64_MAX, &none_before));
+    }
+    if (!none_before) {
         return OK;
     }
     enum err e = first_mailbox(ox, a->id, &mailbox);

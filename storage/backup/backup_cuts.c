@@ -15,12 +15,29 @@ struct step_seen {
     uint64_t index;
 };
 
+struct effect_seen {
+    struct backup_cause cause;
+    uint32_t shard;
+    uint64_t index;
+};
+
 struct search {
     const struct backup_input *in;
     uint64_t *cuts;
-    uint32_t shard;  /* that is read */
-    struct buf seen; /* struct step_seen */
+    uint32_t shard;     /* that is read */
+    struct buf seen;    /* struct step_seen */
+    struct buf effects; /* struct effect_seen */
 };
+
+static enum err effect_record(struct search *x, const struct repl_entry *entry)
+{
+    struct effect_seen seen = {.shard = x->shard, .index = entry->head.index};
+    TRY(backup_entry_cause(entry, &seen.cause));
+    if (seen.cause.index == 0 || seen.cause.shard > x->in->set->shards || seen.index > x->cuts[x->shard]) {
+        return OK;
+    }
+    return buf_append(&x->effects, &seen, sizeof(seen));
+}
 
 static enum err entry_record(void *ctx, const struct repl_entry *entry)
 {
@@ -29,6 +46,7 @@ static enum err entry_record(void *ctx, const struct repl_entry *entry)
     if (backup_entry_is_later(entry, x->in->until_ms)) {
         x->cuts[x->shard] = u64_min(x->cuts[x->shard], entry->head.index - 1);
     }
+    TRY(effect_record(x, entry));
     TRY(backup_entry_move_step(entry, &seen.step));
     if (seen.step.kind == BACKUP_MOVE_NONE) {
         return OK;
@@ -92,6 +110,21 @@ static bool cuts_move_back(const struct step_seen *seen, size_t n, uint64_t *cut
     return moved;
 }
 
+/* True: a cut has moved back, which may have cut off another cause. */
+static bool effects_cut(const struct search *x)
+{
+    const struct effect_seen *seen = (const struct effect_seen *)(const void *)x->effects.base;
+    bool moved = false;
+    for (size_t i = 0; i < x->effects.len / sizeof(*seen); i++) {
+        const struct effect_seen *s = &seen[i];
+        if (s->cause.index > x->cuts[s->cause.shard] && s->index <= x->cuts[s->shard]) {
+            x->cuts[s->shard] = s->index - 1;
+            moved = true;
+        }
+    }
+    return moved;
+}
+
 static enum err cuts_search(struct search *x, struct buf *why)
 {
     for (x->shard = 0; x->shard <= x->in->set->shards; x->shard++) {
@@ -102,8 +135,8 @@ static enum err cuts_search(struct search *x, struct buf *why)
     if (n > 0) {
         qsort(seen, n, sizeof(*seen), seen_compare);
     }
-    for (bool moved = n > 0; moved;) {
-        moved = cuts_move_back(seen, n, x->cuts);
+    for (bool moved = true; moved;) {
+        moved = effects_cut(x) || (n > 0 && cuts_move_back(seen, n, x->cuts));
     }
     return OK;
 }
@@ -115,8 +148,10 @@ enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct 
         return ERR_NOMEM;
     }
     buf_init(&x.seen, SIZE_MAX / 2);
+    buf_init(&x.effects, SIZE_MAX / 2);
     enum err e = cuts_search(&x, why);
     buf_fini(&x.seen);
+    buf_fini(&x.effects);
     if (e != OK) {
         mem_free(x.cuts);
         return e;

@@ -1,5 +1,6 @@
 /* Where each shard's log ends in a restore to a time. The clocks of leaders differ, so by its time alone an account
- * could have left one shard before it has arrived in the other. The source then ends before the account leaves. */
+ * could have left one shard before it has arrived in the other. The source then ends before the account leaves.
+ * Likewise a log ends before a step of a cross copy whose cause is cut off. */
 #ifndef STORAGE_BACKUP_BACKUP_CUTS_H
 #define STORAGE_BACKUP_BACKUP_CUTS_H
 

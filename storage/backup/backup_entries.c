@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/pb.h"
@@ -55,6 +56,35 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
     } else {
         const Pb__OpArriveEnd *end = (const Pb__OpArriveEnd *)(const void *)m;
         *out = step_of(BACKUP_MOVE_ARRIVES, end->how == PB__OP_ARRIVE_END__HOW__ACTIVATE, end->account, end->id);
+    }
+    return OK;
+}
+
+enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out)
+{
+    const Pb__EntryPosition *cause = NULL;
+    struct entry_head head;
+    struct slice op;
+    ProtobufCMessage *m;
+    *out = (struct backup_cause){.index = 0};
+    if (!backup_entry_command(entry, &head, &op) ||
+        (head.method != METHOD_CROSS_COPY_END && head.method != METHOD_CROSS_COPY_FINISH)) {
+        return OK;
+    }
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    enum err e = pb_unpack(method_info(head.method)->request, op, &arena, &m);
+    if (e == ERR_INVAL) {
+        return OK; /* apply has refused it too */
+    }
+    TRY(e);
+    const Pb__OpCrossCopyFinish *finish = (const void *)m;
+    if (head.method == METHOD_CROSS_COPY_END) {
+        cause = ((const Pb__OpCrossCopyEnd *)(const void *)m)->after;
+    } else if (finish->decision != NULL) {
+        cause = finish->decision->at;
+    }
+    if (cause != NULL && cause->shard != head.shard.v && cause->shard <= SHARDS_MAX) {
+        *out = (struct backup_cause){.shard = cause->shard, .index = cause->index};
     }
     return OK;
 }

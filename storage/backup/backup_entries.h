@@ -29,6 +29,15 @@ struct backup_move_step {
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out);
 
+/* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018). Without that entry
+ * a restore would lose or double the messages. */
+struct backup_cause {
+    uint32_t shard;
+    uint64_t index; /* 0: the entry has none */
+};
+/* ERR_NOMEM. */
+MUST_CHECK enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out);
+
 #ifdef __cplusplus
 }
 #endif

@@ -1,6 +1,7 @@
 #include "storage/backup/backup_pull.h"
 
 #include "proto/base/hash.h"
+#include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/schema/read.pb-c.h"
@@ -155,6 +156,7 @@ struct log_pull {
     struct backup_entry tip;
     uint64_t upto;    /* UINT64_MAX: what the leader has applied when it is first asked */
     uint64_t wall_ms; /* of that */
+    uint64_t until;   /* not 0: it ends here if the leader has more */
     uint64_t index;   /* of the last whole entry */
     uint64_t term;
     /* Either the entries are saved, or the last arrival of one of the accounts is looked for. */
@@ -166,6 +168,18 @@ struct log_pull {
 static void log_pull_fini(struct log_pull *l)
 {
     backup_output_drop(&l->out);
+}
+
+static enum err cause_record(struct backup_run *r, const struct repl_entry *entry)
+{
+    struct backup_cause cause;
+    TRY(backup_entry_cause(entry, &cause));
+    if (cause.index != 0) {
+        pthread_mutex_lock(&r->lock);
+        r->causes[cause.shard] = u64_max(r->causes[cause.shard], cause.index);
+        pthread_mutex_unlock(&r->lock);
+    }
+    return OK;
 }
 
 static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry, struct slice bytes)
@@ -184,6 +198,7 @@ static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry,
     if (step.kind == BACKUP_MOVE_LEAVES) {
         TRY(record_locked(l->pull->run, &l->pull->run->left, step.account));
     }
+    TRY(cause_record(l->pull->run, entry));
     return backup_output_add(&l->out, bytes, 1);
 }
 
@@ -225,6 +240,10 @@ static enum err log_read(struct log_pull *l)
         if (l->upto == UINT64_MAX) { /* a busy shard always has more */
             l->upto = got->last;
             l->wall_ms = got->wall_ms;
+        }
+        if (l->until != 0 && l->until < l->upto) {
+            l->upto = l->until;
+            l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
         }
         pull.index = got->next_index;
         pull.offset = got->next_offset;
@@ -280,6 +299,15 @@ enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_n
     l.accounts = NULL;
     l.upto = l.arrival;
     l.wall_ms = l.tip.wall_ms; /* the file does not have all of any later time */
+    return log_save(&l);
+}
+
+enum err backup_pull_until(const struct backup_pull *p, uint64_t index)
+{
+    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX, .until = index};
+    if (!backup_pull_tip(p, &l.tip) || l.tip.index >= index) {
+        return OK;
+    }
     return log_save(&l);
 }
 

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/backup/backup_entries.h"
@@ -65,6 +66,7 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     bool named = head->account.v == account || account_field(op) == account;
     const Pb__OpSend *send = op;
     const Pb__OpCopy *copy = op;
+    const Pb__OpCrossCopyOpen *open = op;
     switch (head->method) {
     case METHOD_DELIVER:
         return deliver_relevance(head, op, account);
@@ -78,7 +80,8 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     default:
         break;
     }
-    if (head->method == METHOD_COPY && copy->copy_id.len > 0) {
+    if ((head->method == METHOD_COPY && copy->copy_id.len > 0) ||
+        (head->method == METHOD_CROSS_COPY_OPEN && open->copy_id.len > 0)) {
         return shared_if(named); /* a step of the whole shard may undo it */
     }
     if (named) {

@@ -1,6 +1,7 @@
 #include "storage/backup/backup_take.h"
 
 #include "proto/base/explain.h"
+#include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_pull.h"
@@ -24,6 +25,7 @@ static void taking_fini(struct taking *t)
     backup_numbers_fini(&t->run.left);
     backup_numbers_fini(&t->run.known);
     backup_numbers_fini(&t->run.shown);
+    mem_free(t->run.causes);
     pthread_mutex_destroy(&t->run.lock);
 }
 
@@ -96,6 +98,17 @@ static enum err step_arrivals(const struct backup_link *l, struct shard_id shard
     return base_after_gap(&p, backup_pull_arrivals(&p, &t->left));
 }
 
+static enum err step_causes(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    pthread_mutex_lock(&t->run.lock);
+    const uint64_t index = t->run.causes[shard.v];
+    t->run.causes[shard.v] = 0;
+    pthread_mutex_unlock(&t->run.lock);
+    return base_after_gap(&p, backup_pull_until(&p, index));
+}
+
 /* --- rounds --- */
 
 /* A stream has one file after the other. */
@@ -151,8 +164,21 @@ static enum err arrivals_take(struct taking *t)
     return shards_step(t, 1, step_arrivals);
 }
 
-/* Goes on until every account that has left a saved shard has arrived in one. The directory comes last: it then knows
- * every account, and a level that is at least that of all rows and entries. */
+/* Whether the new files have a step of a cross copy whose cause is not saved yet. */
+static bool causes_are_missing(const struct taking *t)
+{
+    for (struct shard_id shard = {1}; shard.v <= t->run.cfg->set->shards; shard.v++) {
+        const struct backup_entry *tip = t->run.causes[shard.v] == 0 ? NULL : backup_set_tip(t->run.cfg->set, shard);
+        if (tip != NULL && tip->index < t->run.causes[shard.v]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Goes on until every account that has left a saved shard has arrived in one, and every step of a cross copy has its
+ * cause. The directory comes last: it then knows every account, and a level that is at least that of all rows and
+ * entries. */
 static enum err rounds_close(struct taking *t)
 {
     const struct backup_pull p = {.run = &t->run, .link = t->link, .shard = directory, .why = t->why};
@@ -164,6 +190,9 @@ static enum err rounds_close(struct taking *t)
         if (added || t->left.n > 0) {
             directory_due = has_directory(t);
             TRY(arrivals_take(t));
+        } else if (causes_are_missing(t)) {
+            directory_due = has_directory(t);
+            TRY(shards_step(t, 1, step_causes));
         } else if (directory_due) {
             directory_due = false;
             TRY(base_after_gap(&p, backup_pull_log(&p)));
@@ -193,7 +222,8 @@ static void times_find(struct taking *t)
     t->run.recent_ms = u64_minus(oldest_ms, CLOCKS_MS);
 }
 
-/* The logs behind the bases let all shards end at nearly the same time. */
+/* The logs behind the bases let all shards end at nearly the same time, and have the causes of all that the bases show.
+ */
 enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
                      struct buf *why)
 {
@@ -203,11 +233,13 @@ enum err backup_take(const struct backup_link *l, const struct backup_take_confi
         return EXPLAIN(why, ERR_LIMIT, "%s: a backup has at most %d files: begin a new one", cfg->dir,
                        BACKUP_FILES_MAX);
     }
+    t.run.causes = mem_calloc(SHARDS_MAX + 1, sizeof(*t.run.causes));
+    if (t.run.causes == NULL) {
+        return ERR_NOMEM;
+    }
     times_find(&t);
-    if (cfg->incremental) {
-        TRY(shards_step(&t, 1, step_first));
-    } else {
-        TRY(shards_step(&t, 0, step_first));
+    TRY(shards_step(&t, cfg->incremental ? 1 : 0, step_first));
+    if (!cfg->incremental || t.run.taken.bases > 0) {
         TRY(shards_step(&t, 1, step_behind_base));
     }
     TRY(rounds_close(&t));

@@ -115,6 +115,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
     TRY(check_queue(a));
     TRY(check_index_switch(a));
     if (!parts) {
+        TRY(check_cross_copies(a));
         TRY(check_emails(a));
     }
     if (check_is_whole(a)) {

@@ -94,6 +94,7 @@ MUST_CHECK enum err check_rights(struct check_account *a);
 MUST_CHECK enum err check_scripts(struct check_account *a);
 /* Before check_emails. */
 MUST_CHECK enum err check_kept(struct check_account *a);
+MUST_CHECK enum err check_cross_copies(struct check_account *a);
 MUST_CHECK enum err check_queue(struct check_account *a);
 MUST_CHECK enum err check_emails(struct check_account *a);
 /* For an account that is only partly here: only counts the references to bodies. */

@@ -65,6 +65,18 @@ enum err guest_new(const struct store *s, struct account_id owner, const Pb__Act
     return OK;
 }
 
+enum err guest_unpack(const struct store *s, struct account_id owner, struct slice actor, struct arena *arena,
+                      const struct guest **out)
+{
+    ProtobufCMessage *m;
+    if (actor.n == 0) {
+        *out = NULL;
+        return OK;
+    }
+    TRY(pb_unpack(&pb__actor__descriptor, actor, arena, &m));
+    return guest_new(s, owner, (const Pb__Actor *)(void *)m, arena, out);
+}
+
 enum err guest_rights(const struct store *s, const struct guest *g, uint32_t node, uint32_t *out)
 {
     if (g == NULL) {

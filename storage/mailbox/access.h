@@ -52,6 +52,9 @@ MUST_CHECK enum err access_check(const struct store *s, const struct access_rule
  * actor in an account that does not exist, is a guest without rights. */
 MUST_CHECK enum err guest_new(const struct store *s, struct account_id owner, const Pb__Actor *actor,
                               struct arena *arena, const struct guest **out);
+/* The same for a packed Actor. An empty one is the owner. */
+MUST_CHECK enum err guest_unpack(const struct store *s, struct account_id owner, struct slice actor,
+                                 struct arena *arena, const struct guest **out);
 /* A user's own rights on a folder replace those of anyone. NULL is the owner, who has all. */
 MUST_CHECK enum err guest_rights(const struct store *s, const struct guest *g, uint32_t node, uint32_t *out);
 /* Whether the guest has one of these rights on some folder. */

@@ -11,6 +11,7 @@
 #include "storage/node/jobs/housekeeper.h"
 #include "storage/node/jobs/maintenance.h"
 #include "storage/node/jobs/scheduler_thread.h"
+#include "storage/node/jobs/cross_copies.h"
 #include "storage/node/jobs/growth.h"
 #include "storage/node/jobs/idn_duplicates.h"
 #include "storage/node/cluster/cluster.h"
@@ -41,6 +42,7 @@ struct node {
     struct balancer *balancer;
     struct housekeeper *housekeeper;
     struct account_moves *moves;
+    struct cross_copies *cross_copies;
     struct growth *growth;
     struct scheduler_thread *scheduler;
     struct readiness *readiness;
@@ -268,18 +270,26 @@ static void balancer_called(void *ctx, struct rpc_request *r)
     balancer_take(n->balancer, r);
 }
 
+static void cross_copy_started(void *ctx)
+{
+    const struct node *n = ctx;
+    cross_copies_wake(n->cross_copies);
+}
+
 static enum err requests_make(struct node *n)
 {
-    const struct requests_config rc = {
-        .cluster = &n->cluster,
-        .writer = n->writer,
-        .indexer = n->indexer,
-        .on = {.ctx = n, .handoffs_made = find_handoffs, .reply_after_handoffs = reply_after_handoffs},
-        .relays = {.ctx = n, .take = relay_called},
-        .balancer = {.ctx = n, .take = balancer_called},
-        .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
-        .operators = n->cfg->operators,
-        .frontend_here = n->cfg->frontend_here};
+    const struct requests_config rc = {.cluster = &n->cluster,
+                                       .writer = n->writer,
+                                       .indexer = n->indexer,
+                                       .on = {.ctx = n,
+                                              .handoffs_made = find_handoffs,
+                                              .reply_after_handoffs = reply_after_handoffs,
+                                              .cross_copy_started = cross_copy_started},
+                                       .relays = {.ctx = n, .take = relay_called},
+                                       .balancer = {.ctx = n, .take = balancer_called},
+                                       .readers = n->cfg->readers == 0 ? READERS : n->cfg->readers,
+                                       .operators = n->cfg->operators,
+                                       .frontend_here = n->cfg->frontend_here};
     return requests_open(&n->requests, &rc);
 }
 
@@ -390,6 +400,27 @@ static void housekeeper_end(struct node *n)
     housekeeper_close(n->housekeeper);
 }
 
+static enum err cross_copies_make(struct node *n)
+{
+    const struct worker w = worker_of(n);
+    return cross_copies_new(&w, &n->cross_copies);
+}
+
+static void cross_copies_unmake(struct node *n)
+{
+    cross_copies_free(n->cross_copies);
+}
+
+static enum err cross_copies_begin(struct node *n)
+{
+    return cross_copies_start(n->cross_copies);
+}
+
+static void cross_copies_end(struct node *n)
+{
+    cross_copies_stop(n->cross_copies);
+}
+
 static enum err moves_run(struct node *n)
 {
     const struct worker w = worker_of(n);
@@ -462,6 +493,7 @@ static const struct component {
     {members_open, members_close},
     {requests_make, requests_unmake},
     {maintenance_make, maintenance_unmake},
+    {cross_copies_make, cross_copies_unmake},
     {balancer_make, balancer_unmake},
     {scheduler_thread_make, scheduler_thread_unmake},
     {links_open, links_stop},
@@ -472,6 +504,7 @@ static const struct component {
     {balancer_begin, balancer_end},
     {housekeeper_begin, housekeeper_end},
     {moves_run, moves_end},
+    {cross_copies_begin, cross_copies_end},
     {growth_begin, growth_end},
     {scheduler_thread_begin, scheduler_thread_end},
     {indexer_begin, indexer_end},

@@ -1,6 +1,7 @@
 /* OpArriveRows: stores a page of rows of an account that moves here. Pages come in key order; a page that is here
  * already is accepted. ERR_STALE (no such move, or an earlier page is missing), ERR_INVAL (a row that no account has).
  */
+#include "storage/apply/cross_copy.h"
 #include "storage/apply/op.h"
 #include "storage/apply/queue_transit.h"
 #include "storage/mailbox/kept.h"
@@ -25,6 +26,10 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     if (row->key.p[0] == ACCOUNT_RIGHTS || row->key.p[0] == ACCOUNT_GRANTEES ||
         row->key.p[0] == ACCOUNT_SHARE_POINTERS) {
         return ox->head.level < LEVEL_SHARES;
+    }
+    if (row->key.p[0] == ACCOUNT_CROSS_COPIES || row->key.p[0] == ACCOUNT_RECEIPTS ||
+        row->key.p[0] == ACCOUNT_RECEIPT_EMAILS) {
+        return ox->head.level < LEVEL_CROSS_COPY;
     }
     if (row->key.p[0] == ACCOUNT_SUBSCRIBED) { /* lower levels refuse the longest names */
         return row->value.n > KV_CHUNK_BYTES && ox->head.level < LEVEL_SIEVE;
@@ -90,6 +95,10 @@ static enum err arrive_rows_take(struct op_context *ox, struct plan *p, const st
     p->arrival.cursor_bytes = (uint32_t)row->key.n;
     memcpy(p->arrival.cursor, row->key.p, row->key.n);
     TRY(store_put(&ox->store, &k, row->value));
+    if (row->key.p[0] == ACCOUNT_CROSS_COPIES) {
+        cross_copy_list_key(&k, &ox->store, p->account->id);
+        return store_put(&ox->store, &k, slice_make(NULL, 0));
+    }
     if (row->key.p[0] == ACCOUNT_KEPT) {
         return take_kept(ox, p->account->id, row);
     }

@@ -1,6 +1,7 @@
 /* OpMove (RFC 6851): one atomic step; quota does not matter. Moving within a mailbox gives new UIDs. ERR_NOTFOUND
- * (destination), ERR_STALE (source). */
+ * (destination), ERR_STALE (source), ERR_UNAVAILABLE (a cross copy is moving one of the messages). */
 #include "storage/apply/copying.h"
+#include "storage/apply/cross_copy.h"
 
 static enum err move_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -9,7 +10,8 @@ static enum err move_prepare(struct op_context *ox, const void *request, void *p
     struct op_copying *c = plan;
     c->moving = true;
     TRY(op_own_account(ox, req->account, &a));
-    return op_copying_plan(ox, a, req->mailbox, req->uids, req->to, c);
+    TRY(op_copying_plan(ox, a, req->mailbox, req->uids, req->to, c));
+    return cross_copy_check_claims(ox, c->from, &c->rows);
 }
 
 static enum err move_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

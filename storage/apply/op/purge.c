@@ -1,9 +1,10 @@
 /* OpPurge, proposed by the leader: one bounded step of housekeeping. account 0: for the shard itself. mailbox 0: for
- * the whole account (everything of a removed one, old dedupe records and duplicate records of a live one). idle: the
- * old dedupe records and duplicate records of many accounts. Nothing happens when nothing is due. */
+ * the whole account (everything of a removed one, old dedupe records, duplicate records and receipts of a live one).
+ * idle: the old dedupe records and duplicate records of many accounts. Nothing happens when nothing is due. */
 #include "storage/apply/purge_steps.h"
 
 #include "proto/base/minmax.h"
+#include "storage/apply/cross_receipt.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/dup_records.h"
@@ -12,6 +13,8 @@
 static enum err purge_expired(struct op_context *ox, struct op_account *a, uint32_t rows_max)
 {
     uint64_t now_ms = ox->head.entry_ms;
+    bool none;
+    TRY(receipt_expire(ox, a->id, now_ms, &none));
     TRY(dup_records_expire(&ox->store, a->id, now_ms, u64_min(rows_max, PURGE_DUP_RECORDS_MAX)));
     a->dirty = a->dirty || dedupe_expiry_due(&a->row, now_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, a->id, &a->row, now_ms, DEDUPE_MS_DEFAULT,

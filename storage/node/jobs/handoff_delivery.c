@@ -174,7 +174,8 @@ static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, 
 {
     enum err e = ERR_NOTFOUND;
     for (size_t i = 0; i < op->n_recipients; i++) {
-        uint64_t account = op->recipients[i]->account;
+        /* A post needs its body also when the share's owner is gone. */
+        uint64_t account = op->recipients[i]->post != NULL ? 0 : op->recipients[i]->account;
         e = stage_begin(d, account, out_index);
         if (e == OK) {
             return stage_or_abort(d, account, *out_index);

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/schema/op.pb-c.h"
@@ -16,6 +17,7 @@
 void propose_wait_init(struct propose_wait *w)
 {
     w->pending = 0;
+    w->wakes = NULL;
     pthread_mutex_init(&w->lock, NULL);
     pthread_cond_init(&w->done, NULL);
 }
@@ -35,6 +37,14 @@ void propose_wait_all(struct propose_wait *w)
     pthread_mutex_unlock(&w->lock);
 }
 
+bool propose_wait_is_over(struct propose_wait *w)
+{
+    pthread_mutex_lock(&w->lock);
+    const bool over = w->pending == 0;
+    pthread_mutex_unlock(&w->lock);
+    return over;
+}
+
 static void step_end(struct propose_step *s, enum err status, struct slice result)
 {
     struct propose_wait *wait = s->wait;
@@ -45,6 +55,9 @@ static void step_end(struct propose_step *s, enum err status, struct slice resul
     pthread_mutex_lock(&wait->lock);
     if (--wait->pending == 0) {
         pthread_cond_signal(&wait->done);
+    }
+    if (wait->pending == 0 && wait->wakes != NULL) {
+        job_wake(wait->wakes);
     }
     pthread_mutex_unlock(&wait->lock);
 }
@@ -64,7 +77,10 @@ struct remote_step {
 static void remote_done(struct rpc_call *call)
 {
     struct remote_step *r = call->user;
-    step_end(r->step, node_rpc_result(call), call->reply.meta);
+    const enum err status = node_rpc_result(call);
+    uint8_t shard[4];
+    put_le32(shard, (uint32_t)call->reply.head.hint);
+    step_end(r->step, status, status == ERR_MOVED ? slice_make(shard, sizeof(shard)) : call->reply.meta);
     rpc_reply_fini(&call->reply);
     mem_free(r);
 }

@@ -159,6 +159,9 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     if (status == OK && makes_handoffs(write_method(w)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
     }
+    if (status == OK && write_method(w) == METHOD_CROSS_COPY_START) {
+        p->on.cross_copy_started(p->on.ctx);
+    }
     if (status == OK && write_method(w) == METHOD_RESTORE) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* they may be among its rows */
     }

@@ -16,7 +16,7 @@ extern "C" {
 
 struct proposer;
 
-/* What a committed delivery owes to other shards (handoffs). On the volume's thread. */
+/* What a committed entry owes to other shards: handoffs and cross copies. On the volume's thread. */
 struct propose_events {
     void *ctx;
     /* The shard has new ones. */
@@ -24,6 +24,7 @@ struct propose_events {
     /* The same, and the request should be answered once they are delivered. Takes the request over; result is copied.
      */
     void (*reply_after_handoffs)(void *ctx, struct rpc_request *r, struct slice result);
+    void (*cross_copy_started)(void *ctx);
 };
 
 MUST_CHECK enum err proposer_new(const struct cluster *c, struct writer *w, struct callers *callers,

@@ -131,7 +131,7 @@ void Post::turned(cluster::Node *n)
 
 bool Post::idle()
 {
-    return calls_.empty() && later_.empty() && !moving_ && !growing_;
+    return calls_.empty() && later_.empty() && !moving_ && !growing_ && !crossing_;
 }
 
 void Post::clients()
@@ -143,6 +143,7 @@ void Post::clients()
     }
     watch_calls();
     moves();
+    cross_copies();
     growth();
     if (quiet()) {
         return;

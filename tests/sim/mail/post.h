@@ -46,6 +46,7 @@ struct PostOptions : cluster::Options {
     int grow_per_min = 0;        /* shards added or split, up to added_max; not with table_per_min */
     int fence_loss_percent = 0;  /* more loss, of the rows of moves: it keeps fences up for 10 s */
     bool handoffs = false;       /* entries make them even when no account moves */
+    bool cross_copies = false;   /* leaders search for them */
     bool full_mailboxes = false; /* handoffs may have to wait for room */
     bool refusals = false;       /* handoffs may be refused for good, and stop waiting for room */
     int wide_percent = 0;        /* of the deliveries: to several shards, a small mailbox and a user who is gone */
@@ -118,6 +119,20 @@ struct Device {
     std::map<uint64_t, uint32_t> shards; /* where it takes accounts to live, when that is not where they were made */
 };
 
+/* A COPY or MOVE between two accounts. */
+struct CrossCopy {
+    Device *device;
+    uint64_t user; /* a guest in each of the two that is not its own; 0: the operator */
+    const Account *from;
+    uint64_t mailbox;
+    std::vector<uint32_t> uids;
+    const Account *to;
+    std::string folder;
+    bool move;
+};
+
+struct CrossDrive;
+struct CrossWait;
 struct Drive;
 
 class Post : public cluster::World
@@ -153,9 +168,10 @@ class Post : public cluster::World
         struct repl_fsm inner = {};
         std::vector<std::pair<uint64_t, cluster::Applied>> open;
         struct housekeeping housekeeping = {};
-        std::map<uint64_t, std::shared_ptr<Drive>> drives;         /* moves, by account */
-        std::map<uint32_t, struct splitter> splitters;             /* by destination */
-        std::map<std::pair<uint64_t, uint32_t>, uint64_t> carries; /* handoffs: not to be sent before */
+        std::map<uint64_t, std::shared_ptr<Drive>> drives;               /* moves, by account */
+        std::map<uint32_t, struct splitter> splitters;                   /* by destination */
+        std::map<std::string, std::shared_ptr<CrossDrive>> cross_drives; /* by id */
+        std::map<std::pair<uint64_t, uint32_t>, uint64_t> carries;       /* handoffs: not to be sent before */
     };
     using Reply = std::function<void(const Answer &)>;
 
@@ -202,6 +218,19 @@ class Post : public cluster::World
     uint32_t where(const Account &a, unsigned *out_places);
     uint32_t believed(const Device &d, const Account &a) const;
     bool follow(const CallRef &c, const Answer &a);
+
+    /* cross_copies.cc */
+    using CrossRef = std::shared_ptr<CrossWait>;
+    CallRef call_as(Device *d, uint64_t user, const Account &owner, enum method m, const ProtobufCMessage *op);
+    /* The answer has the OpCopyResult. */
+    void cross_copy(const CrossCopy &what, std::function<void(const Answer &, Span)> done);
+    void cross_start(const CrossRef &w);
+    void cross_wait(const CrossRef &w);
+    void cross_cancel(const CrossRef &w, enum err why, bool sure);
+    void cross_ended(const CrossRef &w, enum err status, bool sure, const std::string &result);
+    void cross_copies();
+    void cross_drive(cluster::Node *n, uint32_t shard, const struct store *s);
+    void cross_send(cluster::Node *n, const std::shared_ptr<CrossDrive> &d, size_t place);
 
     /* growing.cc */
     void list_nodes();
@@ -300,6 +329,7 @@ class Post : public cluster::World
     uint64_t next_call_ = 1;
     bool moving_ = false; /* as of the last look */
     bool growing_ = false;
+    bool crossing_ = false;
     uint32_t asked_shards_ = 0;
 };
 

@@ -12,6 +12,7 @@
 #include "../outcome/scripted.h"
 #include "../queue/swarm.h"
 #include "../restore/restoring.h"
+#include "../shares/sharing.h"
 #include "proto/base/plant.h"
 
 enum plant plant_active = PLANT_NONE;
@@ -26,6 +27,7 @@ constexpr unsigned SECONDS_MAX = 20;
 using Faults = std::function<void(post::PostOptions *)>;
 using QueueFaults = std::function<void(sending::Options *)>;
 using OutcomeFaults = std::function<void(scripted::Options *)>;
+using ShareFaults = std::function<void(sharing::Options *)>;
 
 void simulate(uint64_t seed, const Faults &faults)
 {
@@ -51,6 +53,13 @@ void simulate(uint64_t seed, const OutcomeFaults &faults)
     faults(&o);
     o.compare = post::env("PB_SIM_CLIENTS_ONLY", 0) == 0;
     scripted::Scripted(seed, o).run();
+}
+
+void simulate(uint64_t seed, const ShareFaults &faults)
+{
+    sharing::Options o = sharing::on_cluster(post::fierce(seed));
+    faults(&o);
+    sharing::Sharing(seed, o).run();
 }
 
 struct NameFaults {
@@ -409,6 +418,33 @@ TEST(PlantedInOutcomes, ACopyThatHasWaitedInVainAndGoesWithoutANoticeIsFound)
 TEST(PlantedInOutcomes, AMissingRecipientsMailThatIsNotHeldIsFound)
 {
     must_be_found_in_outcomes(PLANT_OWNER_UNTOLD, [](scripted::Options *) {});
+}
+
+const ShareFaults LOSSES = [](sharing::Options *o) {
+    o->pause_ms = 50;
+    o->call_loss_percent = 3;
+    o->transfer_per_min = 20;
+    o->revoke_per_min = 30;
+};
+
+TEST(PlantedInShares, AMoveThatIgnoresClaimsIsFound)
+{
+    must_be_the_cause(PLANT_CROSS_UNCLAIMED, LOSSES);
+}
+
+TEST(PlantedInShares, ATargetThatForgetsItsDecisionIsFound)
+{
+    must_be_the_cause(PLANT_CROSS_NO_RECEIPT, LOSSES);
+}
+
+TEST(PlantedInShares, ASourceThatExpungesAfterARefusalIsFound)
+{
+    must_be_the_cause(PLANT_CROSS_HEEDLESS, LOSSES);
+}
+
+TEST(PlantedInShares, ACopyThatArrivesAfterARevocationIsFound)
+{
+    must_be_the_cause(PLANT_CROSS_RIGHTS_ONCE, LOSSES);
 }
 
 } // namespace

@@ -3,6 +3,7 @@
  * into a second cluster under faults, by processes of ctl that are killed and that overlap. What is checked:
  *
  *     - each account lives in one shard, which its name leads to, with all changes that it had by that time
+ *     - mail that is moved between two accounts all the time is there once
  *     - the second cluster has the rows and bodies of the offline restore
  *     - none of its shards serves while another is not ready */
 #ifndef TESTS_SIM_RESTORE_RESTORING_H
@@ -34,6 +35,8 @@ struct Saved {
 };
 
 std::string address_of(uint64_t account);
+/* Of the stores that a restore has made, by shard. */
+void partners_check(const std::map<uint32_t, struct store> &shards);
 
 class Source : public Linked
 {
@@ -41,6 +44,7 @@ class Source : public Linked
     Source(uint64_t seed, const post::PostOptions &o) : Linked(seed, o)
     {
         shards_told_ -= o.empty_shards;
+        post.cross_copies = true;
     }
     ~Source() override
     {
@@ -56,9 +60,15 @@ class Source : public Linked
     void note_modseqs();
     void take(bool incremental);
     uint64_t wall_ms(bool latest) const;
+    /* moved_mail.cc */
+    void partners_make();
+    void partners_move(size_t from);
 
     Saved *saved_ = nullptr;
     uint64_t grows_at_ = UINT64_MAX;
+    post::Account partners_[2];
+    uint64_t inbox_ = 0; /* of both */
+    bool partners_busy_ = false;
 };
 
 class Target : public Linked

@@ -47,6 +47,7 @@ void Source::prepare()
         add.shards = shards_told_;
         ASSERT_EQ(mail::unpack<Pb__OpDirAccountAddResult>(ask(0, METHOD_DIR_ACCOUNT_ADD, &add.base).meta)->account, id);
     }
+    partners_make();
 }
 
 uint64_t Source::wall_ms(bool latest) const
@@ -95,6 +96,9 @@ void Source::clients()
     }
     if (per_min(MOVES_PER_MIN)) {
         move_somebody();
+    }
+    if (!partners_busy_) {
+        partners_move(below(2));
     }
     if (now() % NOTE_MS == 0) {
         note_modseqs();

@@ -43,7 +43,7 @@ TEST(FeatureTable, EachWriteNeedsWhatStorageDemandsOfIt)
                                          METHOD_MOVE_STEP,   METHOD_ARRIVE_BEGIN,     METHOD_ARRIVE_EMAIL,
                                          METHOD_ARRIVE_KEEP, METHOD_ARRIVE_ROWS,      METHOD_ARRIVE_END,
                                          METHOD_SHARD_FOUND, METHOD_DIR_ACCOUNT_MOVE, METHOD_TRACE_DROP,
-                                         METHOD_QUEUE_BEGIN};
+                                         METHOD_QUEUE_BEGIN, METHOD_CROSS_COPY_ADD,   METHOD_CROSS_COPY_FINISH};
     for (unsigned m = 1; m <= METHOD_WRITE_MAX; m++) {
         if (method_info(m) != nullptr && of_nodes.count(m) == 0) {
             const int listed = std::max<int>(feature_of_method((enum method)m), LEVEL_FIRST);

@@ -36,6 +36,8 @@ const std::map<int, Needs> kOpen = {
     {METHOD_EXPUNGE, {"re"}},
     {METHOD_COPY, {"r"}},
     {METHOD_MOVE, {"rte"}},
+    {METHOD_CROSS_COPY_START, {"r"}},
+    {METHOD_CROSS_COPY_OPEN, {nullptr}},
     {METHOD_RECENT_CLAIM, {"r", "swite"}},
     {METHOD_MAILBOX_DELETE, {"x"}},
     {METHOD_MAILBOX_RENAME, {"x"}},

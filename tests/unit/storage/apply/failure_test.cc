@@ -4,11 +4,36 @@
 #include <set>
 
 #include "tests/unit/storage/apply/failure_cases.hh"
+#include "tests/unit/storage/apply/failure_cases_cross_copy.hh"
 
 using namespace failure_cases;
 
 namespace
 {
+
+struct Case : Entry {
+    std::vector<cross_copy_test::Sent> crossed = {}; /* these requests of a cross copy are applied first */
+};
+
+void prepare(Shard &s, const Case &c)
+{
+    failure_cases::prepare(s, c);
+    if (!c.crossed.empty()) {
+        cross_copy_test::apply_all(s, c.crossed);
+        s.now_ms += c.later_ms;
+    }
+}
+
+void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
+{
+    static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
+    each_entry([&](uint32_t shard, const Entry &e) { loop(shard, {e}); });
+    for (const auto &[before, r, later_ms] : crossings) {
+        Case c = {{r.method, r.op, r.account, r.body, later_ms}, before};
+        c.level = LEVEL_CROSS_COPY;
+        loop(1, c);
+    }
+}
 
 /* The entry's head and body, the same for every replica and attempt. */
 struct Attempt {
@@ -20,7 +45,7 @@ struct Attempt {
     }
 };
 
-Attempt attempt_of(Shard &s, const Entry &entry)
+Attempt attempt_of(Shard &s, const Case &entry)
 {
     Attempt a = {s.head_of(entry.method, entry.account, {}), entry};
     a.head.keep = entry.keep;
@@ -30,7 +55,7 @@ Attempt attempt_of(Shard &s, const Entry &entry)
 
 using Fault = std::function<void(Shard &, uint64_t)>;
 
-void fail_each(uint32_t shard, const Entry &entry, const Fault &arm, const std::function<bool()> &fired,
+void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::function<bool()> &fired,
                enum err expected)
 {
     Shard clean(shard);
@@ -66,7 +91,7 @@ void fail_each(uint32_t shard, const Entry &entry, const Fault &arm, const std::
 }
 
 /* The same entry again, as a frontend that got no reply sends it: its first answer or the failure, and no change. */
-void fail_each_retry(uint32_t shard, const Entry &entry, const Fault &arm, const std::function<bool()> &fired,
+void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const std::function<bool()> &fired,
                      enum err expected)
 {
     Shard s(shard);
@@ -90,7 +115,7 @@ void fail_each_retry(uint32_t shard, const Entry &entry, const Fault &arm, const
 }
 
 /* The leader's look at the request before it becomes an entry, and its answer to a retry of one. */
-void fail_each_check(Shard &s, const Entry &entry, const struct entry_head &h, const Fault &arm,
+void fail_each_check(Shard &s, const Case &entry, const struct entry_head &h, const Fault &arm,
                      const std::function<bool()> &fired, enum err expected)
 {
     struct kv_txn *t = nullptr;
@@ -112,7 +137,7 @@ void fail_each_check(Shard &s, const Entry &entry, const struct entry_head &h, c
     EXPECT_FALSE(failed);
 }
 
-void fail_each_check(uint32_t shard, const Entry &entry, const Fault &arm, const std::function<bool()> &fired,
+void fail_each_check(uint32_t shard, const Case &entry, const Fault &arm, const std::function<bool()> &fired,
                      enum err expected)
 {
     Shard s(shard);
@@ -127,7 +152,7 @@ void fail_each_check(uint32_t shard, const Entry &entry, const Fault &arm, const
 
 /* Whether the entry is a step that leaves no record. If it is repeated, it does the next step or finds nothing to do.
  */
-bool is_a_step(const Entry &e)
+bool is_a_step(const Case &e)
 {
     return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP || e.method == METHOD_QUEUE_BEGIN ||
            e.method == METHOD_QUEUE_REPORT || e.method == METHOD_SUMMARIZE || e.method == METHOD_RESTORE;
@@ -165,7 +190,7 @@ const std::function<bool()> kMemoryFired = [] { return mem_fail_fired() != 0; };
 TEST(Failure, every_operation_has_a_case)
 {
     std::set<int> have = {METHOD_STAGE_CHUNK};
-    each_entry([&](uint32_t, const Entry &e) { have.insert(e.method); });
+    each_case([&](uint32_t, const Case &e) { have.insert(e.method); });
     for (size_t i = 0; storage_op_table[i] != nullptr; i++) {
         EXPECT_EQ(1u, have.count(storage_op_table[i]->method)) << "method " << storage_op_table[i]->method;
     }
@@ -174,24 +199,24 @@ TEST(Failure, every_operation_has_a_case)
 TEST(Failure, a_full_store_changes_nothing)
 {
     StoreFault f(&kv_mem_faults::put_full_nth);
-    each_entry([&](uint32_t shard, const Entry &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
+    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
 }
 
 TEST(Failure, a_corrupt_read_stops_instead_of_becoming_an_answer)
 {
     StoreFault f(&kv_mem_faults::get_corrupt_nth);
-    each_entry([&](uint32_t shard, const Entry &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_CORRUPT); });
+    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_CORRUPT); });
 }
 
 TEST(Failure, a_failed_allocation_changes_nothing)
 {
-    each_entry([&](uint32_t shard, const Entry &e) { fail_each(shard, e, kMemory, kMemoryFired, ERR_NOMEM); });
+    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, kMemory, kMemoryFired, ERR_NOMEM); });
 }
 
 TEST(Failure, a_commit_that_finds_the_disk_full_changes_nothing)
 {
     StoreFault f(&kv_mem_faults::commit_full_nth);
-    each_entry([&](uint32_t shard, const Entry &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
+    each_case([&](uint32_t shard, const Case &e) { fail_each(shard, e, f.arm(), f.fired(), ERR_FULL); });
 }
 
 /* A chunk of a staged body is replication's entry; the state machine counts it. */
@@ -232,7 +257,7 @@ TEST(Failure, a_retry_is_answered_or_fails_and_never_done_twice)
 {
     StoreFault full(&kv_mem_faults::put_full_nth);
     StoreFault corrupt(&kv_mem_faults::get_corrupt_nth);
-    each_entry([&](uint32_t shard, const Entry &e) {
+    each_case([&](uint32_t shard, const Case &e) {
         if (is_a_step(e)) {
             return;
         }
@@ -245,19 +270,19 @@ TEST(Failure, a_retry_is_answered_or_fails_and_never_done_twice)
 TEST(Failure, the_leaders_look_gives_the_failure_back)
 {
     StoreFault corrupt(&kv_mem_faults::get_corrupt_nth);
-    Loop both = [&](uint32_t shard, const Entry &e) {
+    auto both = [&](uint32_t shard, const Case &e) {
         fail_each_check(shard, e, corrupt.arm(), corrupt.fired(), ERR_CORRUPT);
         fail_each_check(shard, e, kMemory, kMemoryFired, ERR_NOMEM);
     };
-    each_entry(both);
-    both(1, chunk_request());
+    each_case(both);
+    both(1, {chunk_request()});
 }
 
 /* Power lost in the commit: nothing of the entry is there, or all of it, and then a retry is answered from its record.
  */
 TEST(Failure, a_crash_in_the_commit_leaves_nothing_or_all)
 {
-    each_entry([](uint32_t shard, const Entry &e) {
+    each_case([](uint32_t shard, const Case &e) {
         for (bool durable : {false, true}) {
             Shard clean(shard);
             Shard hurt(shard);

@@ -6,6 +6,7 @@
 #include "log_rows.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/sort_row.h"
+#include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
@@ -474,6 +475,10 @@ class MethodFailure : public ::testing::Test
         marks.keys = &keys;
         marks.n_keys = 1;
         add(METHOD_MARKS, ask(&s, METHOD_MARKS, marks));
+        Pb__ReadCrossCopy cross = PB__READ_CROSS_COPY__INIT;
+        cross.account = kAlice;
+        cross.id = keys;
+        add(METHOD_CROSS_COPY, ask(&s, METHOD_CROSS_COPY, cross));
     }
 
     /* One key of each cost, so that rows, records, headers and bodies are all read. */

@@ -1,0 +1,95 @@
+/* OpCrossCopyAdd: stores one email under a receipt (cross_receipt.h). It refuses the whole cross copy as soon as it is
+ * clear that the commit would: so the emails of a receipt stay within the quota. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
+ * (reservation). */
+#include "storage/apply/copy_record.h"
+#include "storage/apply/cross_receipt.h"
+#include "storage/apply/quota.h"
+
+struct plan {
+    struct receipt_work work;
+    struct op_mail mail;
+    bool stores;
+};
+
+static enum err check_room(struct op_context *ox, const struct plan *p)
+{
+    const Pb__CrossCopyReceipt *row = p->work.row;
+    struct op_mailbox *to;
+    uint32_t rights;
+    if (row->emails >= OP_UIDS_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(receipt_destination(ox, &p->work, &to, &rights));
+    return quota_check_copy(ox, to, row->emails + 1, row->bytes + p->mail.body.ref.bytes);
+}
+
+static enum err cross_copy_add_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpCrossCopyAdd *req = request;
+    struct plan *p = plan;
+    struct key k;
+    struct slice there;
+    TRY(receipt_work_begin(ox, req->account, req->id, &p->work));
+    if (!receipt_is_undecided(&p->work)) {
+        return OK;
+    }
+    receipt_email_key(&k, &ox->store, &p->work.name, req->uid);
+    enum err e = store_get(&ox->store, &k, &there);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->mail));
+    TRY(receipt_checked(&p->work, check_room(ox, p)));
+    p->stores = p->work.refusal == OK;
+    return OK;
+}
+
+static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req, struct plan *p)
+{
+    Pb__CrossCopyReceipt *row = p->work.row;
+    uint8_t emailid[16];
+    uint64_t email;
+    struct key k;
+    TRY(op_mail_email(ox, &p->mail, p->work.account, &email, emailid));
+    receipt_email_key(&k, &ox->store, &p->work.name, req->uid);
+    TRY(store_put_row(&ox->store, &k, &email, sizeof(email)));
+    row->emails++;
+    row->bytes += p->mail.body.ref.bytes;
+    TRY(copy_step_touch(ox, p->work.name.account, row->copy_id));
+    return receipt_put(ox, &p->work.name, row);
+}
+
+/* Its sender will not give the reservation back. */
+static enum err staged_drop(struct op_context *ox, const Pb__OpCrossCopyAdd *req)
+{
+    struct stage_row row;
+    if (req->body == NULL || req->body->staged_index == 0) {
+        return OK;
+    }
+    enum err e = stage_get(&ox->store, req->body->staged_index, &row);
+    if (e != OK || row.account != req->account) {
+        return store_optional(e);
+    }
+    return stage_kill(ox, req->body->staged_index, &row);
+}
+
+static enum err cross_copy_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    struct plan *p = plan;
+    if (p->stores) {
+        TRY(email_store(ox, request, p));
+    } else {
+        TRY(staged_drop(ox, request));
+    }
+    return receipt_work_end(ox, &p->work, result);
+}
+
+STORAGE_OP(cross_copy_add) = {
+    .method = METHOD_CROSS_COPY_ADD,
+    .grows = true,
+    .takes_body = true,
+    .level = LEVEL_CROSS_COPY,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = cross_copy_add_prepare,
+    .commit = cross_copy_add_commit,
+};

@@ -1,0 +1,27 @@
+/* Drives the cross copies of the shards that this node leads (storage/apply/cross_driver.h), on one thread. It never
+ * waits for an answer, so a target that is slow or away holds up no other. */
+#ifndef STORAGE_NODE_JOBS_CROSS_COPIES_H
+#define STORAGE_NODE_JOBS_CROSS_COPIES_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct cross_copies;
+
+MUST_CHECK enum err cross_copies_new(const struct worker *by, struct cross_copies **out);
+MUST_CHECK enum err cross_copies_start(struct cross_copies *c);
+/* Waits for the requests that are out. Both take NULL. */
+void cross_copies_stop(struct cross_copies *c);
+void cross_copies_free(struct cross_copies *c);
+
+/* A cross copy was started. Any thread. */
+void cross_copies_wake(struct cross_copies *c);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_CROSS_COPIES_H */
