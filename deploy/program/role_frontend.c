@@ -221,6 +221,7 @@ static void scripts_make(struct frontend *f)
                                         .spool = &f->incoming.spool,
                                         .submit = &f->smtp.submit,
                                         .hostname = c->hostname,
+                                        .shared_prefix = c->imap_shared_prefix,
                                         .limits = sieve_limits_default,
                                         .redirects_hour = (uint32_t)c->sieve_redirects_hour,
                                         .generated_hour = (uint32_t)c->sieve_replies_hour,

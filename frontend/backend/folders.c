@@ -54,7 +54,7 @@ static enum err check_folder(struct folder_search *s, const Pb__MailboxInfo *m)
         TRY(s->fits(s, m));
     }
     if (s->n++ == 0) {
-        s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use};
+        s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use, .rights = m->rights};
     }
     if (s->first.name == NULL) {
         return ERR_NOMEM;

@@ -11,7 +11,8 @@ extern "C" {
 
 struct folder {
     char *name;
-    uint32_t use; /* SPECIAL_USE_* */
+    uint32_t use;    /* SPECIAL_USE_* */
+    uint32_t rights; /* of the account's actor; 0 without one */
 };
 
 MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name,

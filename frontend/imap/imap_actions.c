@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_actions.h"
 
+#include "frontend/backend/copy.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
 
@@ -27,12 +28,12 @@ static enum err action_flags(const struct imap_actions *a, const struct sieve_co
 }
 
 /* Stores those of the flags that are not among `except`. */
-static enum err flags_store(const struct imap_actions *a, Pb__OpStore req, const struct imap_flags *flags,
-                            const struct imap_flags *except)
+static enum err flags_store(const struct imap_actions *a, struct account_ref *account, Pb__OpStore req,
+                            const struct imap_flags *flags, const struct imap_flags *except)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
-    req.account = a->mail->s->account.id.v;
+    req.account = account->id.v;
     req.flags = flags->system & ~except->system;
     req.keywords = arena_calloc(&arena, flags->n_keywords + 1, sizeof(*req.keywords));
     if (req.keywords == NULL) {
@@ -46,22 +47,22 @@ static enum err flags_store(const struct imap_actions *a, Pb__OpStore req, const
     if (req.flags == 0 && req.n_keywords == 0) {
         return OK;
     }
-    TRY(imap_call(a->mail->s, &a->mail->s->account, METHOD_STORE, &req.base, &arena, &reply));
+    TRY(imap_call(a->mail->s, account, METHOD_STORE, &req.base, &arena, &reply));
     a->outcome->acted = true;
     return OK;
 }
 
 /* Only the differences are stored, so that what another session has changed meanwhile stays. */
-static enum err flags_change(const struct imap_actions *a, uint64_t mailbox, ProtobufCBinaryData uids,
-                             const struct imap_flags *wanted)
+static enum err flags_change(const struct imap_actions *a, struct account_ref *account, uint64_t mailbox,
+                             ProtobufCBinaryData uids, const struct imap_flags *wanted)
 {
     Pb__OpStore req = PB__OP_STORE__INIT;
     req.mailbox = mailbox;
     req.uids = uids;
     req.mode = PB__OP_STORE__MODE__ADD;
-    TRY(flags_store(a, req, wanted, &a->mail->flags));
+    TRY(flags_store(a, account, req, wanted, &a->mail->flags));
     req.mode = PB__OP_STORE__MODE__REMOVE;
-    return flags_store(a, req, &a->mail->flags, wanted);
+    return flags_store(a, account, req, &a->mail->flags, wanted);
 }
 
 static enum err own_uid(const struct imap_actions *a, ProtobufCBinaryData *out)
@@ -91,40 +92,54 @@ static enum err target_create(const struct imap_actions *a, const struct sieve_c
     return e;
 }
 
-/* The name under which storage knows the action's mailbox. */
-static enum err target_name(const struct imap_actions *a, const struct sieve_copy *copy, const char **out)
+static enum err target_make(const struct imap_actions *a, const struct sieve_copy *copy,
+                            struct account_ref **out_account, struct folder *out)
 {
+    bool shared;
+    TRY(script_host_create_shared(a->host, copy->mailbox, &shared, out_account, out));
+    if (shared) {
+        return OK;
+    }
+    TRY(target_create(a, copy));
+    return script_host_find_folder(a->host, slice_str(copy->mailbox), out_account, out);
+}
+
+/* The action's mailbox as storage knows it. */
+static enum err target_find(const struct imap_actions *a, const struct sieve_copy *copy, struct imap_location *out)
+{
+    struct account_ref *account = &a->mail->s->account;
     struct folder folder = {.name = (char *)(uintptr_t)a->job->facts->mailbox};
     enum err e = OK;
     if (copy->mailbox != NULL) {
-        e = script_host_find_folder(a->host, slice_str(copy->mailbox), &folder);
+        e = script_host_find_folder(a->host, slice_str(copy->mailbox), &account, &folder);
     }
     if (e == ERR_NOTFOUND && copy->create) {
-        TRY(target_create(a, copy));
-        e = script_host_find_folder(a->host, slice_str(copy->mailbox), &folder);
+        e = target_make(a, copy, &account, &folder);
     }
     TRY(e);
-    *out = folder.name;
+    *out = (struct imap_location){.account = account, .name = folder.name};
     return OK;
 }
 
-static enum err copy_as_it_is(const struct imap_actions *a, const char *to, const struct imap_flags *flags)
+static enum err copy_as_it_is(const struct imap_actions *a, const struct imap_location *to,
+                              const struct imap_flags *flags)
 {
-    Pb__OpCopy req = PB__OP_COPY__INIT;
+    struct imap_session *s = a->mail->s;
+    struct copy_request req = {.from = &s->account, .mailbox = a->mail->mailbox, .to = to->account, .folder = to->name};
+    const Pb__OpCopyResult *r;
     SCOPED_UIDSET(made);
-    SCOPED_REPLY(reply);
-    req.account = a->mail->s->account.id.v;
-    req.mailbox = a->mail->mailbox.v;
-    req.to = (char *)(uintptr_t)to;
     TRY(own_uid(a, &req.uids));
-    TRY(imap_call(a->mail->s, &a->mail->s->account, METHOD_COPY, &req.base, a->host->arena, &reply));
-    const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
+    TRY(copy_call(s->cfg->backend, &req, a->host->arena, &r));
     TRY(imap_get_uids(&r->dest_uids, &made));
     if (made.n == 0) {
         return ERR_EXPUNGED;
     }
     a->outcome->acted = true;
-    return flags_change(a, r->to_mailbox, r->dest_uids, flags);
+    enum err e = flags_change(a, to->account, r->to_mailbox, r->dest_uids, flags);
+    if (imap_is_shared(s, to->account) && (e == ERR_PERM || e == ERR_NOTFOUND)) {
+        return OK; /* the copy has only the flags that the user may set there */
+    }
+    return e;
 }
 
 /* A message cannot change. At an event it is kept without the edits of its header (RFC 6785, 3.1), and FILTER replaces
@@ -132,18 +147,19 @@ static enum err copy_as_it_is(const struct imap_actions *a, const char *to, cons
 static enum err store_action(const struct imap_actions *a, const struct sieve_action *action, struct disposal *disposal)
 {
     struct imap_flags flags;
-    const char *to;
+    struct imap_location to;
     bool edited = !slice_eq(action->header, a->job->message->header);
     TRY(action_flags(a, &action->copy, &flags));
-    TRY(target_name(a, &action->copy, &to));
-    if (strcmp(to, a->job->facts->mailbox) == 0 && (!edited || a->job->facts->occasion == SIEVE_AT_IMAP_EVENT)) {
+    TRY(target_find(a, &action->copy, &to));
+    bool stays = !imap_is_shared(a->mail->s, to.account) && strcmp(to.name, a->job->facts->mailbox) == 0;
+    if (stays && (!edited || a->job->facts->occasion == SIEVE_AT_IMAP_EVENT)) {
         *disposal = (struct disposal){.kept = true, .flags = flags};
         return OK;
     }
     if (!edited) {
-        return copy_as_it_is(a, to, &flags);
+        return copy_as_it_is(a, &to, &flags);
     }
-    TRY(imap_mail_append(a->mail, to, action->header, &flags));
+    TRY(imap_mail_append(a->mail, &to, action->header, &flags));
     a->outcome->acted = true;
     return OK;
 }
@@ -211,5 +227,5 @@ enum err imap_actions_do(const struct imap_actions *a)
         disposal.flags.system |= FLAG_DELETED;
     }
     TRY(own_uid(a, &uid));
-    return flags_change(a, a->mail->mailbox.v, uid, &disposal.flags);
+    return flags_change(a, &a->mail->s->account, a->mail->mailbox.v, uid, &disposal.flags);
 }

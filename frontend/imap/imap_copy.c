@@ -13,6 +13,16 @@ bool imap_parse_copy(struct imap_cursor *c, struct imap_command *cmd)
     return imap_parse_sp_set(c, &a->set) && imap_parse_sp(c) && imap_parse_mailbox(c, &a->to) && imap_parse_end(c);
 }
 
+enum err imap_copy_request(struct imap_session *s, const struct imap_command *cmd, struct copy_request *out)
+{
+    const struct imap_copy_args *a = cmd->args;
+    struct imap_location to;
+    TRY(imap_locate(s, a->to, cmd->arena, &to));
+    *out = (struct copy_request){
+        .from = imap_selected_account(s), .mailbox = s->view->mailbox, .to = to.account, .folder = to.name};
+    return OK;
+}
+
 void imap_copied_fini(struct imap_copied *c)
 {
     uidset_fini(&c->source);
@@ -35,7 +45,7 @@ static enum err copied_take_event(struct imap_copied *c, const Pb__ScriptEvent *
     return OK;
 }
 
-enum err imap_copied_add(struct imap_copied *c, const Pb__OpCopyResult *r)
+static enum err copied_add(struct imap_copied *c, const Pb__OpCopyResult *r)
 {
     SCOPED_UIDSET(set);
     TRY(imap_get_uids(&r->source_uids, &set));
@@ -44,7 +54,21 @@ enum err imap_copied_add(struct imap_copied *c, const Pb__OpCopyResult *r)
     TRY(uidset_union(&c->dest, &set));
     c->to.v = r->to_mailbox;
     c->uidvalidity = r->uidvalidity;
+    c->modseq = r->modseq;
     return copied_take_event(c, r->event);
+}
+
+enum err imap_copy_step(struct imap_session *s, struct copy_request req, const struct uidset *uids,
+                        struct imap_copied *io)
+{
+    const Pb__OpCopyResult *r;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    if (s->out.err == OK && conn_gone(s->conn)) {
+        s->out.err = ERR_CLOSED; /* as imap_call does */
+    }
+    TRY(imap_put_uids(uids, &arena, &req.uids));
+    TRY(copy_call(s->cfg->backend, &req, &arena, &r));
+    return copied_add(io, r);
 }
 
 static enum err code_text(const struct imap_copied *c, struct arena *arena, const char **out)
@@ -63,7 +87,7 @@ static enum err code_text(const struct imap_copied *c, struct arena *arena, cons
 enum err imap_copied_code(const struct imap_copied *c, struct arena *arena, const char **out)
 {
     *out = NULL;
-    if (c->source.n == 0 || c->uidvalidity == 0) { /* a guest may lack the right to read the target */
+    if (c->source.n == 0 || c->uidvalidity == 0) {
         return OK;
     }
     enum err e = code_text(c, arena, out);

@@ -105,9 +105,10 @@ static enum err rewrite_add(struct rewrite *w, struct slice bytes)
     return upload_write(w->upload, bytes);
 }
 
-static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, struct slice header)
+static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, const struct account_ref *to,
+                               struct slice header)
 {
-    const struct upload_commit_shard commit_shard = {.shard = m->s->account.shard, .account = m->s->account.id};
+    const struct upload_commit_shard commit_shard = {.shard = to->shard, .account = to->id, .actor = to->actor};
     struct slice piece;
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     TRY(msg_parser_new(&msg_limits_default, &w->parser));
@@ -121,7 +122,8 @@ static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, str
     return OK;
 }
 
-enum err imap_mail_append(struct imap_mail *m, const char *mailbox, struct slice header, const struct imap_flags *flags)
+enum err imap_mail_append(struct imap_mail *m, const struct imap_location *to, struct slice header,
+                          const struct imap_flags *flags)
 {
     Pb__OpAppend req = PB__OP_APPEND__INIT;
     const struct upload_request call = UPLOAD_REQUEST(METHOD_APPEND, req);
@@ -130,11 +132,11 @@ enum err imap_mail_append(struct imap_mail *m, const char *mailbox, struct slice
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     TRY(imap_mail_read_all(m));
-    TRY(rewrite_upload(&w, m, header));
+    TRY(rewrite_upload(&w, m, to->account, header));
     TRY(msg_parser_finish(w.parser, &record));
     TRY(upload_finish(w.upload, buf_slice(&record)));
-    req.account = m->s->account.id.v;
-    req.mailbox = (char *)(uintptr_t)mailbox;
+    req.account = to->account->id.v;
+    req.mailbox = (char *)(uintptr_t)to->name;
     req.flags = flags->system;
     req.keywords = flags->keywords;
     req.n_keywords = flags->n_keywords;

@@ -30,7 +30,7 @@ MUST_CHECK enum err imap_mail_view(struct imap_mail *m, struct sieve_message *ou
 /* Afterwards `spooled` is the whole message. */
 MUST_CHECK enum err imap_mail_read_all(struct imap_mail *m);
 /* Stores a new message of this one's body and date, and of other fields and flags. */
-MUST_CHECK enum err imap_mail_append(struct imap_mail *m, const char *mailbox, struct slice header,
+MUST_CHECK enum err imap_mail_append(struct imap_mail *m, const struct imap_location *to, struct slice header,
                                      const struct imap_flags *flags);
 
 #ifdef __cplusplus

@@ -91,7 +91,8 @@ static enum err mail_filter(const struct imap_sieve *run, struct imap_mail *mail
                                   .facts = &facts,
                                   .host = &host.host,
                                   .limits = &s->cfg->scripts->limits};
-    script_host_init(&host, s->cfg->backend, &s->account, arena);
+    script_host_init(&host, s->cfg->backend, &s->account, s->cfg->scripts->shared_prefix, arena);
+    host.share_right = RIGHT_INSERT; /* the user copies the message, as with COPY */
     TRY(imap_mail_view(mail, &message));
     TRY(facts_of_mail(run, mail, &host, &facts));
     TRY(script_slot_run(&job, arena, &result));

@@ -17,6 +17,7 @@ struct script_config {
     struct spool_place *spool;
     const struct submit_config *submit;
     const char *hostname;
+    const char *shared_prefix; /* of the names of other users' folders */
     struct local_dmarc_config dmarc;
     struct sieve_limits limits;
     uint32_t redirects_hour; /* recipients, of one account; 0: no limit */

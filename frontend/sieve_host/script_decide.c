@@ -51,7 +51,7 @@ static void deciding_init(struct deciding *d)
     arena_init(&d->scratch, SCRATCH_BYTES_MAX);
     arena_init(&d->runs[0], SIEVE_ARENA_BYTES);
     arena_init(&d->runs[1], SIEVE_ARENA_BYTES);
-    script_host_init(&d->host, m->cfg->backend, &d->account, &d->scratch);
+    script_host_init(&d->host, m->cfg->backend, &d->account, m->cfg->shared_prefix, &d->scratch);
     d->pending_ids = (struct script_pending){.plan = &d->plan, .run = rng_u64(rng_system()), .out = &d->decision};
     (void)snprintf(d->unique, sizeof(d->unique), "%016" PRIx64, d->pending_ids.run);
     d->message = script_message_of(m->content);
@@ -95,7 +95,7 @@ static bool only_stores_as(const struct sieve_result *result, struct slice heade
 
 /* Another delivery may leave the duplicate records that the run has missed before ours is committed. So the scripts run
  * once more, as if it had, and storage chooses. RFC 7352 allows to miss such a duplicate, which happens where the
- * second run does more than to store or to discard. */
+ * second run does more than to store or to discard, and where either files into a share. */
 static enum err plan_otherwise(struct deciding *d, struct script_version *own)
 {
     struct sieve_result second;
@@ -107,6 +107,9 @@ static enum err plan_otherwise(struct deciding *d, struct script_version *own)
         return OK;
     }
     TRY(script_plan_make(&plan, &second));
+    if (plan.n_posts > 0) {
+        return OK;
+    }
     TRY(script_plan_version(&plan, own->header, &v));
     own->outcome.otherwise = arena_dup(&d->scratch, &v->outcome, sizeof(v->outcome));
     if (own->outcome.otherwise == NULL) {
@@ -125,7 +128,7 @@ static enum err plan_duplicates(struct deciding *d, struct script_version *own)
         o->beyond->n_dup_records = o->n_dup_records;
         o->beyond->message = d->pending_ids.run;
     }
-    if (o->n_dup_records == 0 || !d->host.dup_record_missed) {
+    if (o->n_dup_records == 0 || !d->host.dup_record_missed || d->plan.n_posts > 0) {
         return OK;
     }
     return plan_otherwise(d, own);
@@ -238,6 +241,7 @@ static enum err give_outcome(struct deciding *d, Pb__Outcome *o)
 
 static enum err commit_other_versions(struct deciding *d, const struct script_version *own)
 {
+    d->decision.stores = d->plan.n_posts > 0;
     for (uint32_t i = 0; i < d->plan.n_versions; i++) {
         struct script_version *v = &d->plan.versions[i];
         d->decision.stores = d->decision.stores || v->outcome.n_copies > 0;
@@ -292,6 +296,7 @@ static enum err carry_out(struct deciding *d)
     }
     TRY(give_own_version(d, own));
     TRY(commit_other_versions(d, own));
+    TRY(script_pending_commit_posts(&d->pending_ids));
     TRY(script_pending_commit_all_generated(&d->pending_ids, &d->result));
     TRY(decide_refusal(d));
     d->decision.tickets = d->plan.tickets;

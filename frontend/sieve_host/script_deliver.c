@@ -108,7 +108,7 @@ enum err script_send(const struct script_config *cfg, struct account_ref *a, con
     const struct script_pending pending_ids = {.plan = &plan, .run = rng_u64(rng_system())};
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     plan.lasting = &arena;
-    script_host_init(&host, cfg->backend, a, &arena);
+    script_host_init(&host, cfg->backend, a, cfg->shared_prefix, &arena);
     TRY(script_plan_make(&plan, result));
     for (uint32_t i = 0; i < plan.n_versions; i++) {
         TRY(script_pending_commit_version(&pending_ids, &plan.versions[i]));

@@ -1,11 +1,14 @@
 #include "frontend/sieve_host/script_host.h"
 
 #include "frontend/backend/metadata.h"
+#include "frontend/backend/share_name.h"
 #include "frontend/mail/identity.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_slot.h"
 #include "frontend/sieve_host/script_store.h"
 #include "proto/base/clock.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/rights.h"
 
 /* A loop over the parts of a message could ask without end. */
 #define CALLS_MAX 1000
@@ -60,16 +63,77 @@ static enum err find_with_slashes(struct script_host *h, char *name, struct fold
     return folders_find_named(h->backend, h->account, name + prefix, h->arena, out);
 }
 
-enum err script_host_find_folder(struct script_host *h, struct slice name, struct folder *out)
+static enum err find_own(struct script_host *h, char *name, struct folder *out)
 {
-    char *text;
-    TRY(question_begin(h, name, &text));
-    enum err e = folders_find_named(h->backend, h->account, text, h->arena, out);
-    bool foreign = strchr(text, '.') != NULL || slice_istarts_with(name, "INBOX/");
+    enum err e = folders_find_named(h->backend, h->account, name, h->arena, out);
+    bool foreign = strchr(name, '.') != NULL || slice_istarts_with(slice_str(name), "INBOX/");
     if (e != ERR_NOTFOUND || !foreign) {
         return e;
     }
-    return find_with_slashes(h, text, out);
+    return find_with_slashes(h, name, out);
+}
+
+static enum err find_shared(struct script_host *h, const struct account_ref *owner, const char *name,
+                            struct folder *out)
+{
+    struct folder found;
+    TRY(folders_find_named(h->backend, owner, name, h->arena, &found));
+    if ((found.rights & h->share_right) == 0) {
+        return ERR_NOTFOUND;
+    }
+    *out = found;
+    return OK;
+}
+
+enum err script_host_find_folder(struct script_host *h, struct slice name, struct account_ref **out_account,
+                                 struct folder *out)
+{
+    struct account_ref *account;
+    const char *within;
+    char *text;
+    TRY(question_begin(h, name, &text));
+    TRY(share_name_locate(h->backend, h->account, h->shared_prefix, text, h->arena, &account, &within));
+    TRY(account == h->account ? find_own(h, text, out) : find_shared(h, account, within, out));
+    *out_account = account;
+    return OK;
+}
+
+enum err script_host_create_shared(struct script_host *h, const char *name, bool *out_shared,
+                                   struct account_ref **out_account, struct folder *out)
+{
+    Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
+    const char *within;
+    SCOPED_REPLY(reply);
+    TRY(share_name_locate_new(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, &within));
+    *out_shared = *out_account != h->account;
+    if (!*out_shared) {
+        return OK;
+    }
+    op.account = (*out_account)->id.v;
+    op.name = (char *)(uintptr_t)within;
+    enum err e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0),
+                                      h->arena, &reply);
+    if (e == ERR_PERM || e == ERR_LIMIT || e == ERR_INVAL) {
+        return ERR_NOTFOUND;
+    }
+    if (e != OK && e != ERR_EXISTS) {
+        return e;
+    }
+    return find_shared(h, *out_account, within, out);
+}
+
+/* The script knows a share by its name with the prefix. */
+static enum err find_by_name(struct script_host *h, struct slice name, struct folder *out)
+{
+    struct account_ref *account;
+    TRY(script_host_find_folder(h, name, &account, out));
+    if (account != h->account) {
+        out->name = arena_slice_str(h->arena, name);
+    }
+    if (out->name == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err find_folder_by(struct script_host *h, enum sieve_mailbox_by by, struct slice text, struct folder *out)
@@ -78,7 +142,7 @@ static enum err find_folder_by(struct script_host *h, enum sieve_mailbox_by by, 
     struct u128 id;
     char *checked;
     if (by == SIEVE_BY_NAME) {
-        return script_host_find_folder(h, text, out);
+        return find_by_name(h, text, out);
     }
     TRY(question_begin(h, text, &checked));
     if (by == SIEVE_BY_SPECIAL_USE) {
@@ -142,9 +206,11 @@ static enum err answer_identity(void *user, struct slice address)
     return OK;
 }
 
-void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, struct arena *arena)
+void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,
+                      struct arena *arena)
 {
-    *h = (struct script_host){.backend = b, .account = a, .arena = arena};
+    *h = (struct script_host){
+        .backend = b, .account = a, .shared_prefix = shared_prefix, .share_right = RIGHT_POST, .arena = arena};
     h->host = (struct sieve_host){.user = h,
                                   .script = answer_script,
                                   .mailbox = answer_mailbox,

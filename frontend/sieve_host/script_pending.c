@@ -15,6 +15,7 @@
 #define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
 #define REQUEST_BYTES_MAX (1024 * 1024)
 #define ANSWERED_AUTOMATIC_S (7 * 24 * 3600) /* longer than servers try a message before they bounce it */
+#define FALLBACK_S (2 * 24 * 3600)           /* longer than a copy waits for room */
 
 enum err script_pending_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out)
 {
@@ -67,10 +68,17 @@ static enum err commit_at_once(const struct script_plan *p, Pb__OpDeliver op, co
     return upload_spooled(p->host->backend, &p->recipient->commit_shard, content, &req, arena, &reply);
 }
 
-static enum err commit_outcome(const struct script_pending *pending_ids, const struct account_ref *account,
+/* Whose outcome it is. */
+struct outcome_owner {
+    const struct account_ref *account;
+    Pb__Post *post; /* NULL unless that is the owner of a share */
+};
+
+static enum err commit_outcome(const struct script_pending *pending_ids, struct outcome_owner owner,
                                Pb__Outcome *outcome, const struct spooled_message *content, enum submit_kind kind)
 {
     struct script_plan *p = pending_ids->plan;
+    const struct account_ref *account = owner.account;
     const struct submit from = {.cfg = p->mail->cfg->submit, .kind = kind, .sender_proven = p->mail->vouched};
     Pb__Origin origin;
     Pb__Recipient row = PB__RECIPIENT__INIT;
@@ -83,6 +91,7 @@ static enum err commit_outcome(const struct script_pending *pending_ids, const s
     outcome->message = pending_ids->run;
     TRY(script_pending_pack(outcome, &arena, &row.outcome));
     row.has_outcome = true;
+    row.post = owner.post;
     row.expendable = kind == SUBMIT_REPLY || p->recipient->junk;
     row.account = account->id.v;
     row.address = (char *)(uintptr_t)p->recipient->address;
@@ -98,14 +107,14 @@ static enum err commit_outcome(const struct script_pending *pending_ids, const s
     return commit_pending(pending_ids, account->shard, op, content, &arena);
 }
 
-static enum err commit_with_version(const struct script_pending *pending_ids, const struct account_ref *account,
+static enum err commit_with_version(const struct script_pending *pending_ids, struct outcome_owner owner,
                                     Pb__Outcome *outcome, const struct script_version *v)
 {
     struct spooled_message content;
     SCOPED(spooled_fini) struct spooled_message scratch;
     spooled_init(&scratch, pending_ids->plan->mail->cfg->spool);
     TRY(script_plan_content(pending_ids->plan, v, &scratch, &content));
-    return commit_outcome(pending_ids, account, outcome, &content, SUBMIT_REDIRECT);
+    return commit_outcome(pending_ids, owner, outcome, &content, SUBMIT_REDIRECT);
 }
 
 enum err script_pending_commit_version(const struct script_pending *pending_ids, struct script_version *v)
@@ -113,7 +122,8 @@ enum err script_pending_commit_version(const struct script_pending *pending_ids,
     if (v->outcome.n_copies + v->outcome.n_mails + v->outcome.n_dup_records == 0 && v->outcome.count == NULL) {
         return OK;
     }
-    return commit_with_version(pending_ids, pending_ids->plan->host->account, &v->outcome, v);
+    return commit_with_version(pending_ids, (struct outcome_owner){.account = pending_ids->plan->host->account},
+                               &v->outcome, v);
 }
 
 enum err script_pending_commit_charged(const struct script_pending *pending_ids, struct script_version *v)
@@ -134,7 +144,75 @@ enum err script_pending_commit_charged(const struct script_pending *pending_ids,
         }
     }
     v->outcome.n_mails = n_own;
-    return commit_with_version(pending_ids, &v->charged, &theirs, v);
+    return commit_with_version(pending_ids, (struct outcome_owner){.account = &v->charged}, &theirs, v);
+}
+
+/* --- posts --- */
+
+static const char *or_inbox(const char *mailbox)
+{
+    return mailbox[0] == '\0' ? "INBOX" : mailbox;
+}
+
+static bool plan_keeps(const struct script_plan *p)
+{
+    for (uint32_t i = 0; i < p->n_versions; i++) {
+        const Pb__Outcome *o = &p->versions[i].outcome;
+        for (size_t k = 0; k < o->n_copies; k++) {
+            if (strcmp(or_inbox(o->copies[k]->mailbox), or_inbox(p->recipient->mailbox)) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The message is kept once, however many posts are refused: their fallbacks count as duplicates of each other. */
+static enum err fallback_pack(const struct script_pending *pending_ids, uint32_t post, ProtobufCBinaryData *out)
+{
+    struct script_plan *p = pending_ids->plan;
+    const struct sieve_dup_record once = {.key = slice_make(&pending_ids->run, sizeof(pending_ids->run)),
+                                          .seconds = FALLBACK_S};
+    Pb__OutcomeCopy keep = *p->posts[post].copy;
+    Pb__Outcome outcome = PB__OUTCOME__INIT;
+    keep.mailbox = (char *)(uintptr_t)p->recipient->mailbox;
+    outcome.copies = (Pb__OutcomeCopy *[]){&keep};
+    outcome.n_copies = plan_keeps(p) ? 0 : 1;
+    outcome.message = pending_ids->run + post;
+    if (outcome.n_copies > 0 && p->n_posts > 1) {
+        TRY(script_plan_dup_records(p, &once, 1, &outcome));
+        TRY(script_plan_unless(p, &outcome));
+    }
+    return script_pending_pack(&outcome, p->host->arena, out);
+}
+
+static enum err actor_of(const struct script_host *h, ProtobufCBinaryData *out)
+{
+    Pb__Actor actor = PB__ACTOR__INIT;
+    TRY(backend_actor(h->backend, h->account, h->arena, &actor));
+    out->data = arena_alloc(h->arena, pb__actor__get_packed_size(&actor));
+    if (out->data == NULL) {
+        return ERR_NOMEM;
+    }
+    out->len = pb__actor__pack(&actor, out->data);
+    return OK;
+}
+
+enum err script_pending_commit_posts(const struct script_pending *pending_ids)
+{
+    struct script_plan *p = pending_ids->plan;
+    for (uint32_t i = 0; i < p->n_posts; i++) {
+        Pb__Outcome outcome = PB__OUTCOME__INIT;
+        Pb__Post post = PB__POST__INIT;
+        outcome.copies = &p->posts[i].copy;
+        outcome.n_copies = 1;
+        post.shard = p->host->account->shard.v;
+        TRY(actor_of(p->host, &post.actor));
+        TRY(fallback_pack(pending_ids, i, &post.fallback));
+        TRY(commit_with_version(pending_ids, (struct outcome_owner){p->posts[i].owner, &post}, &outcome,
+                                p->posts[i].version));
+    }
+    return OK;
 }
 
 /* --- generated messages --- */
@@ -223,7 +301,8 @@ static enum err commit_generated(const struct script_pending *pending_ids, const
     TRY(script_plan_dup_records(p, (struct sieve_dup_record[]){generated->once, dup_record}, 2, &outcome));
     TRY(script_plan_unless(p, &outcome));
     outcome.n_unless -= dup_record.seconds > 0;
-    return commit_outcome(pending_ids, p->host->account, &outcome, &content, SUBMIT_REPLY);
+    return commit_outcome(pending_ids, (struct outcome_owner){.account = p->host->account}, &outcome, &content,
+                          SUBMIT_REPLY);
 }
 
 enum err script_pending_commit_generated(const struct script_pending *pending_ids,

@@ -24,6 +24,8 @@ MUST_CHECK enum err script_pending_commit_version(const struct script_pending *p
 /* Storage counts mail for the account in whose queue it is. So redirects that count against another user's limits are
  * taken out of the version, and become a pending delivery for that user. */
 MUST_CHECK enum err script_pending_commit_charged(const struct script_pending *pending_ids, struct script_version *v);
+/* The copies for shares. One that storage refuses is kept for the script's owner instead. */
+MUST_CHECK enum err script_pending_commit_posts(const struct script_pending *pending_ids);
 /* Leaves out a generated message that nobody can get, or that would pass the hour's limit. */
 MUST_CHECK enum err script_pending_commit_generated(const struct script_pending *pending_ids,
                                                     const struct sieve_generated *generated);

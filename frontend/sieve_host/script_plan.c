@@ -68,20 +68,36 @@ static enum err copy_to_new_folder(struct script_plan *p, const struct sieve_cop
     return OK;
 }
 
+/* *io_account becomes the owner if the folder is in a share. */
+static enum err copy_find_folder(struct script_plan *p, const struct sieve_action *action,
+                                 const struct sieve_copy *copy, struct account_ref **io_account, Pb__OutcomeCopy *io)
+{
+    struct account_ref *account;
+    struct folder found;
+    enum err e = script_host_find_folder(p->host, slice_str(copy->mailbox), &account, &found);
+    if (e == ERR_NOTFOUND && copy->create) {
+        bool shared;
+        TRY(script_host_create_shared(p->host, copy->mailbox, &shared, &account, &found));
+        if (!shared) {
+            return copy_to_new_folder(p, copy, io);
+        }
+    } else {
+        TRY(e);
+    }
+    if (account != p->host->account && action == NULL) {
+        return ERR_NOTFOUND;
+    }
+    *io_account = account;
+    io->mailbox = found.name;
+    p->files_junk = p->files_junk || found.use == SPECIAL_USE_JUNK;
+    return OK;
+}
+
 /* Leaves the folder of a keep in its place if there is none. */
 static enum err copy_set_folder(struct script_plan *p, const struct sieve_action *action, const struct sieve_copy *copy,
-                                Pb__OutcomeCopy *io)
+                                struct account_ref **io_account, Pb__OutcomeCopy *io)
 {
-    struct folder found;
-    enum err e = script_host_find_folder(p->host, slice_str(copy->mailbox), &found);
-    if (e == OK) {
-        io->mailbox = found.name;
-        p->files_junk = p->files_junk || found.use == SPECIAL_USE_JUNK;
-        return OK;
-    }
-    if (e == ERR_NOTFOUND && copy->create) {
-        e = copy_to_new_folder(p, copy, io);
-    }
+    enum err e = copy_find_folder(p, action, copy, io_account, io);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
         script_plan_problem(p, action, "there is no such folder", copy->mailbox);
         return OK;
@@ -89,10 +105,27 @@ static enum err copy_set_folder(struct script_plan *p, const struct sieve_action
     return e;
 }
 
+/* A folder that is named twice gets one copy. */
+static enum err post_add(struct script_plan *p, const struct sieve_action *action, struct script_post post)
+{
+    for (uint32_t i = 0; i < p->n_posts; i++) {
+        if (p->posts[i].owner->id.v == post.owner->id.v && strcmp(p->posts[i].copy->mailbox, post.copy->mailbox) == 0) {
+            return OK;
+        }
+    }
+    if (p->n_posts == SCRIPT_PENDING_MAX) {
+        return ERR_LIMIT;
+    }
+    TRY(script_plan_version(p, action->header, &post.version));
+    p->posts[p->n_posts++] = post;
+    return OK;
+}
+
 enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action, const struct sieve_copy *copy,
                           Pb__Outcome *io)
 {
     struct arena *arena = p->host->arena;
+    struct account_ref *account = p->host->account;
     if (io->copies == NULL) {
         io->copies = arena_calloc(arena, OUTCOME_COPIES_MAX, sizeof(Pb__OutcomeCopy *));
     }
@@ -108,10 +141,13 @@ enum err script_plan_copy(struct script_plan *p, const struct sieve_action *acti
         row->mailbox = (char *)(uintptr_t)p->recipient->mailbox;
     }
     if (copy->mailbox != NULL) {
-        TRY(copy_set_folder(p, action, copy, row));
+        TRY(copy_set_folder(p, action, copy, &account, row));
     }
     if (copy->flags != NULL) {
         TRY(copy_set_flags(arena, copy->flags, row));
+    }
+    if (account != p->host->account) {
+        return post_add(p, action, (struct script_post){.owner = account, .copy = row});
     }
     io->copies[io->n_copies++] = row;
     return OK;
@@ -124,7 +160,7 @@ bool script_plan_has_copies(const struct script_plan *p)
             return true;
         }
     }
-    return p->skips_copies;
+    return p->skips_copies || p->n_posts > 0;
 }
 
 /* --- duplicate records --- */

@@ -26,6 +26,13 @@ struct script_version {
     bool downgraded;
 };
 
+/* A copy for a share. It is a pending delivery of its own, to the share's owner. */
+struct script_post {
+    struct account_ref *owner;
+    Pb__OutcomeCopy *copy;
+    struct script_version *version;
+};
+
 struct script_plan {
     const struct script_mail *mail;
     const struct script_recipient *recipient;
@@ -34,6 +41,8 @@ struct script_plan {
     struct arena *lasting; /* of the tickets */
     struct script_version versions[SCRIPT_VERSIONS_MAX];
     uint32_t n_versions;
+    struct script_post posts[SCRIPT_PENDING_MAX];
+    uint32_t n_posts;
     bool skips_copies;                /* the caller does the STORE actions */
     bool must_keep;                   /* an action was refused */
     struct slice redirect_dup_record; /* its key; empty: redirects leave none */
@@ -52,7 +61,8 @@ MUST_CHECK enum err script_plan_version(struct script_plan *p, struct slice head
  * which the caller has made with spooled_init. */
 MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struct script_version *v,
                                         struct spooled_message *scratch, struct spooled_message *out);
-/* Adds a copy to an outcome. action NULL: it is a copy of a generated message, which a keep puts into INBOX. */
+/* Adds a copy to an outcome, or for a share a post to the plan. action NULL: it is a copy of a generated message, which
+ * a keep puts into INBOX, and no share takes. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);
 MUST_CHECK enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_record *dup_records,

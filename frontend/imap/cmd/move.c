@@ -5,25 +5,21 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
-/* One atomic step of at most 1,000 messages. COPYUID goes out before the EXPUNGE responses (RFC 6851, 4.3). */
-static enum err move_chunk(struct imap_session *s, const struct imap_location *to, const struct uidset *chunk,
+/* One step of at most 1,000 messages, which moves all or none. COPYUID goes out before the EXPUNGE responses (RFC 6851,
+ * 4.3). */
+static enum err move_chunk(struct imap_session *s, const struct copy_request *req, const struct uidset *chunk,
                            uint32_t *io_moved)
 {
-    Pb__OpMove req = PB__OP_MOVE__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_REPLY(reply);
     SCOPED(imap_copied_fini) struct imap_copied moved = {0};
     const char *code = NULL;
-    req.account = imap_selected_account(s)->id.v;
-    req.mailbox = s->view->mailbox.v;
-    req.to = (char *)(uintptr_t)to->name;
-    TRY(imap_put_uids(chunk, &arena, &req.uids));
     bool was_dirty = s->dirty;
-    s->dirty = true; /* unless all of them leave the mailbox: then the result says everything */
-    TRY(imap_call(s, imap_selected_account(s), METHOD_MOVE, &req.base, &arena, &reply));
-    const Pb__OpCopyResult *r = (const Pb__OpCopyResult *)reply.message;
-    TRY(imap_copied_add(&moved, r));
-    imap_junk_copied(s, to, &moved);
+    s->dirty = true; /* unless all of them go to another mailbox of the account: then the result says everything */
+    TRY(imap_copy_step(s, *req, chunk, &moved));
+    if (moved.source.n == 0) {
+        return OK;
+    }
+    imap_junk_copied(s, &(struct imap_location){req->to, req->folder}, &moved);
     TRY(imap_copied_code(&moved, &arena, &code));
     if (code != NULL) {
         struct imap_reply untagged = {.code = code, .text = "Moved"};
@@ -31,8 +27,9 @@ static enum err move_chunk(struct imap_session *s, const struct imap_location *t
     }
     *io_moved += uidset_count(&moved.source);
     TRY(imap_view_vanish(s->view, &moved.source));
-    if (r->to_mailbox != req.mailbox && uidset_count(&moved.source) == uidset_count(chunk)) {
-        TRY(imap_view_own_add(s->view, r->modseq, NULL));
+    if (req->to->id.v == req->from->id.v && moved.to.v != req->mailbox.v &&
+        uidset_count(&moved.source) == uidset_count(chunk)) {
+        TRY(imap_view_own_add(s->view, moved.modseq, NULL));
         s->dirty = was_dirty;
     }
     imap_sieve_event_copied(s, &moved);
@@ -49,18 +46,16 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
     bool more = true;
     cmd->about = IMAP_ABOUT_TARGET;
     TRY(imap_resolve(s, cmd, &a->set, &uids));
-    struct imap_location to;
-    TRY(imap_locate(s, a->to, cmd->arena, &to));
-    if (to.account->id.v != imap_selected_account(s)->id.v) {
-        return ERR_UNSUPPORTED;
-    }
+    struct copy_request req;
+    TRY(imap_copy_request(s, cmd, &req));
+    req.move = true;
     uint32_t wanted = uidset_count(&uids);
     while (s->out.err == OK) {
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
         if (!more) {
             break;
         }
-        TRY(move_chunk(s, &to, &chunk, &moved));
+        TRY(move_chunk(s, &req, &chunk, &moved));
     }
     if (moved == 0 && wanted > 0) { /* RFC 2180, 4.4.1: as with COPY */
         return imap_no(cmd, "EXPUNGEISSUED", "None of the messages exists any more");

@@ -68,7 +68,7 @@ static enum err trial_run(struct verb *v, struct trial *t)
     struct sieve_limits limits = sieve_limits_default;
     SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
     limits.redirects = (uint32_t)t->config.sieve_redirects_max;
-    script_host_init(&host, t->sieve.backend, &t->sieve.account, &v->arena);
+    script_host_init(&host, t->sieve.backend, &t->sieve.account, t->config.imap_shared_prefix, &v->arena);
     host.user = &trace;
     host.host.trace = verb_sieve_trace_row;
     host.host.pause = NULL;

@@ -1,0 +1,36 @@
+/* One step of a COPY or MOVE, within an account or between two. Between two it is a cross copy (deploy/docs/adr/0018):
+ * the source's leader carries it out, also if this process dies, and the caller only waits. */
+#ifndef FRONTEND_BACKEND_COPY_H
+#define FRONTEND_BACKEND_COPY_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct copy_request {
+    struct account_ref *from;
+    struct mailbox_id mailbox;
+    ProtobufCBinaryData uids; /* up to OP_UIDS_MAX */
+    struct account_ref *to;
+    const char *folder;
+    bool move;
+    const struct u128 *copy_id; /* of a COPY in several steps, which ends with the `last` one; else NULL */
+    bool continues;             /* it is not the first step */
+    bool last;
+};
+
+/* The result lies in the arena. Its MODSEQ is the destination's. Fails as OpCopy and OpMove do. Then nothing was copied
+ * or moved, unless storage has fallen silent. */
+MUST_CHECK enum err copy_call(struct backend *b, const struct copy_request *req, struct arena *arena,
+                              const Pb__OpCopyResult **out);
+/* Removes what the steps have copied, whatever has become of a guest's rights. If that fails, storage does it after a
+ * while. */
+void copy_undo(struct backend *b, const struct copy_request *req);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_COPY_H */

@@ -1,0 +1,171 @@
+#!/usr/bin/env python3
+"""COPY and MOVE between accounts, and Sieve scripts that file into a share."""
+
+import concurrent.futures
+import os
+import re
+from collections import Counter
+
+import case
+from queue_case import eventually
+
+
+def message(subject, body=b"Hello.\r\n"):
+    return f"From: friend@remote.test\r\nMessage-ID: <{subject}@remote.test>\r\nSubject: {subject}\r\n\r\n".encode() + body
+
+
+class Pair(case.ServerCase):
+    """Each test has an owner who shares all folders with a guest. `theirs` is the prefix of these in the guest's session."""
+
+    users = ()
+    settings = case.NO_WARNINGS
+
+    def setUp(self):
+        self.owner, self.guest = (self.new_user(f"{name}{len(self.server.passwords)}") for name in ("owner", "guest"))
+        self.theirs = f"Other Users/{self.owner}/"
+        self.server.ctl("share", "add", self.owner, self.guest, "--all", "--rights", "write")
+
+    def grant(self, folder, rights):
+        self.server.ctl("share", "add", self.owner, self.guest, folder, "--rights", rights)
+
+    def fetched(self, user, folder, items):
+        with self.wire_imap(user) as c:
+            c.must(f'EXAMINE "{folder}"')
+            return [re.sub(rb"\\Recent ?| \\Recent", b"", line) for line in c.must(f"UID FETCH 1:* ({items})")]
+
+    def subjects(self, user, folder):
+        return [re.search(rb"Subject: (\S+)", line)[1].decode() for line in self.fetched(user, folder, "BODY.PEEK[HEADER.FIELDS (Subject)]")]
+
+    def flags(self, user, folder):
+        return [set(re.search(rb"FLAGS \((.*?)\)", line)[1].decode().split()) for line in self.fetched(user, folder, "FLAGS")]
+
+    def refusal(self, client, command):
+        status, text, _ = client.ask(command)
+        self.assertEqual(status, "NO", text)
+        return text.split()[0]
+
+    def filled(self, user, count):
+        """A session in the user's INBOX, which has messages with the subjects 0 to count - 1."""
+        c = self.wire_imap(user, "INBOX")
+        for number in range(count):
+            c.append("INBOX", message(number))
+        return c
+
+
+class Copies(Pair):
+    def test_messages_go_there_and_back_as_they_are(self):
+        c = self.wire_imap(self.guest, "INBOX")
+        c.append("INBOX", message("small"), '(\\Flagged work) "01-Feb-2020 10:00:00 +0000" ')
+        c.append("INBOX", message("large", os.urandom(200_000).hex("\n", 38).encode().replace(b"\n", b"\r\n")), "(\\Seen) ")
+        items = "FLAGS INTERNALDATE RFC822.SIZE BODYSTRUCTURE BODY.PEEK[]"
+        before = self.fetched(self.guest, "INBOX", items)
+        self.assertRegex(c.ask(f'COPY 1:2 "{self.theirs}Archive"')[1], r"\[COPYUID \d+ 1:2 1:2\]")
+        self.assertEqual(self.fetched(self.owner, "Archive", items), before)
+        c.must(f'SELECT "{self.theirs}Archive"')
+        lines = c.must("UID MOVE 1:* Trash")
+        self.assertRegex(lines[0], rb"OK \[COPYUID \d+ 1:2 1:2\]")
+        self.assertEqual([line.split()[2] for line in lines[1:3]], [b"EXPUNGE"] * 2)
+        self.assertEqual((self.fetched(self.guest, "Trash", items), self.subjects(self.owner, "Archive")), (before, []))
+
+    def test_the_rights_decide(self):
+        c = self.wire_imap(self.guest, "INBOX")
+        c.append("INBOX", message("one"), "(\\Seen \\Deleted \\Flagged work) ")
+        self.grant("Archive", "lr")
+        self.assertEqual(self.refusal(c, f'MOVE 1 "{self.theirs}Archive"'), "[NOPERM]")
+        self.assertEqual(self.refusal(c, f'COPY 1 "{self.theirs}Nowhere"'), "[TRYCREATE]")
+        self.grant("Archive", "is")
+        self.assertEqual(c.must(f'MOVE 1 "{self.theirs}Archive"')[0], b"* 1 EXPUNGE")  # no COPYUID without r
+        self.assertEqual(self.flags(self.owner, "Archive"), [{"\\Seen"}])
+        self.grant("Archive", "lrst")
+        c.must(f'SELECT "{self.theirs}Archive"')
+        self.assertEqual(self.refusal(c, "MOVE 1 INBOX"), "[NOPERM]")
+        self.assertEqual((self.subjects(self.owner, "Archive"), self.subjects(self.guest, "INBOX")), (["one"], []))
+
+    def test_a_full_quota_leaves_all_where_it_was_also_after_the_first_thousand(self):
+        c = self.filled(self.guest, 9)
+        for _ in range(7):
+            c.must("COPY 1:* INBOX")
+        self.server.ctl("user", "quota", self.owner, "0", "1100")
+        self.assertEqual(self.refusal(c, f'COPY 1:* "{self.theirs}INBOX"'), "[OVERQUOTA]")
+        self.server.ctl("user", "quota", self.owner, "0", "5")
+        self.assertEqual(self.refusal(c, f'MOVE 1:6 "{self.theirs}INBOX"'), "[OVERQUOTA]")
+        self.assertEqual((len(self.flags(self.guest, "INBOX")), self.flags(self.owner, "INBOX")), (1152, []))
+        self.server.ctl("user", "quota", self.owner, "0", "0")
+        self.assertRegex(c.ask(f'COPY 1:1001 "{self.theirs}Archive"')[1], r"\[COPYUID \d+ 1:1001 1:1001\]")
+
+    def test_racing_moves_put_each_message_in_one_place(self):
+        count = 40
+        racers = [(self.filled(self.owner, count), "Archive")]
+        racers += [(self.wire_imap(self.guest, self.theirs + "INBOX"), to) for to in ("INBOX", "Archive", self.theirs + "Trash")]
+
+        def race(client, to):
+            return [client.ask(f'UID MOVE {uid}:{uid + 2} "{to}"') for uid in range(1, count + 1, 2)]
+
+        with concurrent.futures.ThreadPoolExecutor(len(racers)) as pool:
+            answers = [answer for runner in [pool.submit(race, *racer) for racer in racers] for answer in runner.result()]
+        self.assertEqual({text.split()[0] for status, text, _ in answers if status != "OK"} - {"[EXPUNGEISSUED]"}, set())
+        places = [(self.owner, "Archive"), (self.owner, "Trash"), (self.guest, "INBOX"), (self.guest, "Archive")]
+        self.assertEqual(Counter(s for place in places for s in self.subjects(*place)), Counter(map(str, range(count))))
+        self.assertEqual(self.subjects(self.owner, "INBOX"), [])
+
+    def test_a_move_is_finished_after_a_crash_between_its_two_commits(self):
+        self.filled(self.guest, 3)
+        self.server.kill9()
+        self.server.environment = {"PILLARBOX_FAULT": "handoff.after:1"}
+        self.server.restart()
+        self.server.environment = {}
+        c = self.wire_imap(self.guest, "INBOX")
+        c.send(f'm MOVE 1:2 "{self.theirs}INBOX"\r\n'.encode())
+        eventually(lambda: not self.server.processes[0].alive(), "the crash")
+        self.server.kill9()
+        self.assertEqual(self.server.check()[0], 0)
+        self.server.restart()
+        eventually(lambda: self.subjects(self.guest, "INBOX") == ["2"], "the end of the move")
+        self.assertEqual(self.subjects(self.owner, "INBOX"), ["0", "1"])
+
+
+class Scripts(Pair):
+    def script(self, text, *options):
+        require = 'require ["fileinto", "mailbox", "imap4flags", "copy", "editheader"];\n'
+        self.server.ctl("sieve", "put", self.guest, *(options or ("--activate",)), stdin=require + text.replace("~/", self.theirs))
+
+    def mine(self):
+        """Without the notices of a script's problems."""
+        return [s for s in self.subjects(self.guest, "INBOX") if s.startswith("m")]
+
+    def test_fileinto_needs_p_and_sets_the_flags_that_the_rights_allow(self):
+        self.script('if mailboxexists "~/Archive" { addflag "\\\\Seen"; } fileinto "~/Archive";'
+                    'addheader "X-Edited" "yes"; fileinto :create :flags "\\\\Flagged work" "~/Lists/new";')
+        self.grant("Archive", "ps")
+        self.deliver(self.guest, message("m1", b"line\r\n" * 30_000))
+        eventually(lambda: self.flags(self.owner, "Archive") == [{"\\Seen"}], "the copy")
+        eventually(lambda: self.flags(self.owner, "Lists/new") == [{"\\Flagged", "work"}], "the edited copy")
+        self.assertIn(b"X-Edited", self.fetched(self.owner, "Lists/new", "BODY.PEEK[HEADER]")[0])
+        self.assertEqual(self.mine(), [])
+        self.grant("Archive", "lrswi")
+        self.deliver(self.guest, message("m2"))
+        self.assertEqual((self.mine(), self.flags(self.guest, "INBOX")[0]), (["m2"], set()))
+        self.assertEqual((self.subjects(self.owner, "Archive"), self.subjects(self.owner, "INBOX")), (["m1"], []))
+
+    def test_mail_for_a_full_share_is_kept_once_for_the_scripts_owner(self):
+        self.script('fileinto "~/Archive"; fileinto "~/INBOX"; if header :is "subject" "m2" { keep; }')
+        self.fill(self.owner)
+        for subject in "m1", "m2", "m3":
+            self.deliver(self.guest, message(subject))
+        eventually(lambda: "m3" in self.mine(), "the last copy")
+        self.assertEqual(sorted(self.mine()), ["m1", "m2", "m3"])
+        self.assertEqual((self.subjects(self.owner, "Archive"), self.subjects(self.owner, "INBOX")), ([], []))
+
+    def test_a_script_at_an_event_copies_into_a_share(self):
+        self.script('fileinto :copy :flags "\\\\Seen work" "~/Archive"; addheader "X-Edited" "yes"; fileinto :copy "~/Sent";', "--name", "events")
+        self.grant("Archive", "lris")
+        c = self.wire_imap(self.guest)
+        c.must('SETMETADATA Sent (/shared/imapsieve/script "events")')
+        c.append("Sent", message("m1"))
+        self.assertEqual(self.flags(self.owner, "Archive"), [{"\\Seen"}])
+        self.assertIn(b"X-Edited", self.fetched(self.owner, "Sent", "BODY.PEEK[HEADER]")[0])
+        self.assertEqual(self.flags(self.guest, "Sent"), [set()])
+
+
+if __name__ == "__main__":
+    case.main()
