@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The verbs for shared folders and teams, and what becomes of rights when users are renamed, moved, removed and restored."""
 
+import concurrent.futures
 import json
 import os
 import re
@@ -16,6 +17,7 @@ MESSAGE = b"From: info@example.test\r\nSubject: an order\r\n\r\nText.\r\n"
 
 class Shares(case.ServerCase):
     users = ()
+    settings = {"storage.undelete_retention": "1 h"}
 
     def ctl(self, *argv):
         return self.server.ctl(*argv).stdout
@@ -45,6 +47,8 @@ class Shares(case.ServerCase):
     def shard_of(self, user):
         return json.loads(self.ctl("user", "show", user, "--json"))["shard"]
 
+
+class Usual(Shares):
     def test_a_team_reads_its_mail_and_sends_as_it_until_a_member_leaves(self):
         ann, ben, eve = (self.new_user(name) for name in ("ann", "ben", "eve"))
         info = "info@example.test"
@@ -64,20 +68,6 @@ class Shares(case.ServerCase):
         self.assertEqual((self.rights(ben), self.shared_with(ben)), ([], []))
         self.assertNotIn(info, self.ctl("identity", "list", ben))
         self.assertIn(info, self.ctl("identity", "list", ann))
-
-    def test_a_team_that_was_cut_short_is_finished_by_the_same_command(self):
-        member = self.new_user("steady")
-        for write in range(1, 10):
-            team = f"cut{write}@example.test"
-            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
-                status = self.server.ctl("team", "add", team, member, "--folder", "Own", check=False).returncode
-            if status == 0:
-                break
-            self.assertEqual(status, -signal.SIGKILL)
-            self.ctl("team", "add", team, member, "--folder", "Own")
-            self.assertIn(f"{team}/Own", self.shared_with(member))
-            self.assertIn(team, self.ctl("identity", "list", member))
-        self.assertEqual((status, write), (0, 7))
 
     def test_rights_follow_renames_and_count_only_within_a_domain(self):
         owner, guest = self.domain("first.test", "owner", "guest")
@@ -108,6 +98,49 @@ class Shares(case.ServerCase):
             self.ctl("user", "restore", user)
             self.assertEqual(self.rights(guest), [(owner, "INBOX", guest, "lr")])
 
+    def test_rights_survive_moves_a_split_and_a_backup(self):
+        owner, guest, other = self.domain("moving.test", "owner", "guest", "other")
+        want = [f"{owner}/INBOX"]
+        self.ctl("share", "add", owner, guest, "INBOX", "--rights", "write")
+        session = self.wire_imap(guest, "Other Users/" + want[0])
+        target = next(str(n) for n in range(1, 5) if n not in (self.shard_of(owner), self.shard_of(guest)))
+        for user in owner, guest:
+            self.ctl("account", "move", user, "--to-shard", target)
+        self.deliver(owner, MESSAGE)
+        self.assertIn(b"* 1 EXISTS", session.must("NOOP"))
+        self.ctl("shard", "split", target)
+        self.assertEqual(self.shared_with(guest), want)
+        backup = os.path.join(self.server.folder, "backup")
+        self.ctl("backup", backup)
+        self.ctl("share", "add", owner, other, "INBOX")
+        self.ctl("backup", backup, "--incremental")
+        self.ctl("restore", "--from", backup, "--account", owner)
+        self.assertEqual(self.shared_with(guest), want)
+        self.server.kill9()
+        shutil.rmtree(self.server.data)
+        os.mkdir(self.server.data, 0o700)
+        self.ctl("restore", "--from", backup)
+        self.assertEqual(self.server.check()[0], 0)
+        self.server.restart()
+        self.assertEqual((self.shared_with(guest), self.shared_with(other)), (want, want))
+        self.assertIn(b"an order", self.wire_imap(other, "Other Users/" + want[0]).must("FETCH 1 BODY.PEEK[]")[0])
+
+
+class Limits(Shares):
+    def test_a_team_that_was_cut_short_is_finished_by_the_same_command(self):
+        member = self.new_user("steady")
+        for write in range(1, 10):
+            team = f"cut{write}@example.test"
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+                status = self.server.ctl("team", "add", team, member, "--folder", "Own", check=False).returncode
+            if status == 0:
+                break
+            self.assertEqual(status, -signal.SIGKILL)
+            self.ctl("team", "add", team, member, "--folder", "Own")
+            self.assertIn(f"{team}/Own", self.shared_with(member))
+            self.assertIn(team, self.ctl("identity", "list", member))
+        self.assertEqual((status, write), (0, 7))
+
     def test_anyone_is_limited_can_be_forbidden_and_follows_its_owner(self):
         one, two, guest = self.domain("open.test", "one", "two", "guest")
         outsider, = self.domain("next.test", "outsider")
@@ -126,31 +159,38 @@ class Shares(case.ServerCase):
         self.ctl("user", "rename", two, "two@next.test", "--no-alias")
         self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([], ["two@next.test/Sent"]))
 
-    def test_rights_survive_moves_a_split_and_a_backup(self):
-        owner, guest, other = self.domain("moving.test", "owner", "guest", "other")
-        want = [f"{owner}/INBOX"]
-        self.ctl("share", "add", owner, guest, "INBOX", "--rights", "write")
-        session = self.wire_imap(guest, "Other Users/" + want[0])
-        target = next(str(n) for n in range(1, 5) if n not in (self.shard_of(owner), self.shard_of(guest)))
-        for user in owner, guest:
-            self.ctl("account", "move", user, "--to-shard", target)
-        session.append("Other Users/" + want[0], MESSAGE)
-        self.ctl("shard", "split", target)
-        self.assertEqual(self.shared_with(guest), want)
-        backup = os.path.join(self.server.folder, "backup")
-        self.ctl("backup", backup)
-        self.ctl("share", "add", owner, other, "INBOX")
-        self.ctl("backup", backup, "--incremental")
-        self.ctl("restore", "--from", backup, "--account", owner)
-        self.assertEqual(self.shared_with(guest), want)
-        self.server.kill9()
-        shutil.rmtree(self.server.data)
-        os.mkdir(self.server.data, 0o700)
-        self.ctl("restore", "--from", backup)
-        self.assertEqual(self.server.check()[0], 0)
-        self.server.restart()
-        self.assertEqual((self.shared_with(guest), self.shared_with(other)), (want, want))
-        self.assertIn(b"an order", self.wire_imap(other, "Other Users/" + want[0]).must("FETCH 1 BODY.PEEK[]")[0])
+    def test_removed_users_make_room_for_another_grantee(self):
+        owner, = self.domain("full.test", "owner")
+        self.server.ctl("user", "add-many", "full.test", "501", stdin="secret\n")
+        c = self.wire_imap(owner)
+        for n in range(1, 501):
+            c.must(f"SETACL Sent u{n:04} lr")
+        self.assertIn("[LIMIT]", c.ask("SETACL Sent u0501 lr")[1])
+        self.ctl("user", "remove", "u0007@full.test")
+        c.must("SETACL Sent u0501 lr")
+        self.assertEqual(len(self.rights(owner)), 500)
+
+    def test_a_list_drops_the_pointer_that_a_deleted_folder_has_left(self):
+        owner, guest = self.domain("tidy.test", "owner", "guest")
+        c = self.wire_imap(owner)
+        c.must("CREATE News")
+        c.must("SETACL News anyone lr")
+        c.must("DELETE News")
+        self.assertIn(owner, self.ctl("share", "anyone", "tidy.test"))
+        self.assertEqual(self.shared_with(guest), [])
+        self.assertNotIn(owner, self.ctl("share", "anyone", "tidy.test"))
+
+    def test_guests_find_all_that_racing_changes_have_left(self):
+        owner, guest = self.domain("race.test", "owner", "guest")
+
+        def toggle(session, folder, last):
+            for rights in ['""', "lr", '""', last]:
+                session.must(f"SETACL {folder} guest {rights}")
+        sessions = [self.wire_imap(owner) for _ in range(3)]
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            for _ in range(20):
+                list(pool.map(toggle, sessions, ["Sent", "Junk", "Trash"], ["lr", '""', '""']))
+                self.assertEqual(self.rights(guest), [(owner, "Sent", guest, "lr")])
 
 
 if __name__ == "__main__":

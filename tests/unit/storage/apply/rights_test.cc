@@ -1,4 +1,5 @@
 /* Rights and pointers: how they follow folders and accounts, their bounds, and what a guest sees and may change. */
+#include "storage/apply/restoring_settle.h"
 #include "storage/mailbox/rights.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/move_rig.h"
@@ -535,6 +536,20 @@ TEST_F(Rights, an_entry_of_an_earlier_level_does_not_take_their_rows)
     ASSERT_EQ(OK, rig.start());
     rig.run();
     EXPECT_EQ(0, share_rows(rig.two));
+}
+
+TEST_F(Rights, a_restore_hears_of_the_highest_id_that_they_name)
+{
+    struct store st = {};
+    struct restoring_account found = {};
+    for (uint64_t grantee : {uint64_t{700}, kBob, GRANTEE_ANYONE}) {
+        give("INBOX", "l", grantee);
+    }
+    memcpy(st.prefix, s.prefix, sizeof(st.prefix));
+    ASSERT_EQ(OK, kv_begin(s.kv, false, &st.t));
+    EXPECT_EQ(OK, restoring_account_get(&st, s.shard, {kAlice}, &found));
+    kv_abort(st.t);
+    EXPECT_EQ(700u, found.last_grantee);
 }
 
 TEST(RightsCheck, finds_each_missing_row)
