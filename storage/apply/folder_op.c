@@ -1,5 +1,6 @@
 #include "storage/apply/folder_op.h"
 
+#include "storage/apply/folder_event.h"
 #include "storage/mailbox/rights.h"
 
 /* Never reused, also across DELETE and CREATE: RFC 3501, 2.3.1.1. */
@@ -75,7 +76,12 @@ enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t paren
     }
     TRY(op_mailbox_add(ox, a, id, &row, out));
     (*out)->dirty = true;
-    return OK;
+    /* Nobody watches an account while it is made, and a fresh INBOX is no event (RFC 5465, 5.4). */
+    if (modseq == 1 || name_is_inbox_at(parent, name)) {
+        return OK;
+    }
+    TRY(folder_event_named(ox, a, node));
+    return folder_event_named(ox, a, parent);
 }
 
 enum err folder_make_parents(struct op_context *ox, struct op_account *a, const struct name_path *path, size_t depth,

@@ -194,11 +194,12 @@ static enum err first_mailbox(struct op_context *ox, struct account_id a, uint32
 
 static enum err remove_rest(struct op_context *ox, struct account_id a, bool *out_done)
 {
-    static const enum account_table tables[] = {
-        ACCOUNT_NODES,        ACCOUNT_SUBSCRIBED,       ACCOUNT_TREE,           ACCOUNT_ANNOTATIONS,
-        ACCOUNT_DUP_RECORDS,  ACCOUNT_DUP_RECORD_TIMES, ACCOUNT_SCRIPT_ON,      ACCOUNT_SCRIPTS,
-        ACCOUNT_SCRIPT_DATA,  ACCOUNT_RIGHTS,           ACCOUNT_GRANTEES,       ACCOUNT_SHARE_POINTERS,
-        ACCOUNT_CROSS_COPIES, ACCOUNT_RECEIPTS,         ACCOUNT_RECEIPT_EMAILS, ACCOUNT_SECRET};
+    static const enum account_table tables[] = {ACCOUNT_NODES,        ACCOUNT_SUBSCRIBED,  ACCOUNT_TREE,
+                                                ACCOUNT_ANNOTATIONS,  ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES,
+                                                ACCOUNT_SCRIPT_ON,    ACCOUNT_SCRIPTS,     ACCOUNT_SCRIPT_DATA,
+                                                ACCOUNT_RIGHTS,       ACCOUNT_GRANTEES,    ACCOUNT_SHARE_POINTERS,
+                                                ACCOUNT_CROSS_COPIES, ACCOUNT_RECEIPTS,    ACCOUNT_RECEIPT_EMAILS,
+                                                ACCOUNT_FOLDER_LOG,   ACCOUNT_SECRET};
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
     TRY(index_switch_put(&ox->store, a, false));

@@ -122,6 +122,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
         TRY(check_tree(a));
         TRY(check_dup_records(a));
         TRY(check_annotations(a));
+        TRY(check_folder_log(a));
         TRY(check_rights(a));
         TRY(check_subscriptions(a, row_key));
         TRY(check_scripts(a));

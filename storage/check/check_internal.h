@@ -90,6 +90,7 @@ MUST_CHECK enum err check_mailboxes(struct check_account *a);
 MUST_CHECK enum err check_dup_records(struct check_account *a);
 MUST_CHECK enum err check_tree(struct check_account *a);
 MUST_CHECK enum err check_annotations(struct check_account *a);
+MUST_CHECK enum err check_folder_log(struct check_account *a);
 MUST_CHECK enum err check_rights(struct check_account *a);
 MUST_CHECK enum err check_scripts(struct check_account *a);
 /* Before check_emails. */

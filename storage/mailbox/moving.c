@@ -6,6 +6,7 @@
 #include "proto/rpc/metadata.h"
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/dup_records.h"
+#include "storage/mailbox/folder_log.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/rights.h"
@@ -185,6 +186,7 @@ static const struct {
 } shapes[] = {
     {ACCOUNT_SECRET, 0, 0, 10, KV_CHUNK_BYTES},
     {ACCOUNT_DEDUPE, 22, 22, 0, KV_CHUNK_BYTES},
+    {ACCOUNT_FOLDER_LOG, 0, FOLDER_LOG_KEY_BYTES, 1, KV_CHUNK_BYTES},
     {ACCOUNT_MAILBOXES, 4, 4, MAILBOX_ROW_SHORT_BYTES, sizeof(struct mailbox_row)},
     {ACCOUNT_NODES, 4, 4, 5, 4 + 255},
     {ACCOUNT_SUBSCRIBED, 9, 9, 1, NAME_BYTES_MAX},
@@ -240,6 +242,9 @@ static bool row_readable(struct slice key, struct slice value)
         struct rights_row row;
         return (key.n == 1 && value.n == sizeof(struct rights_totals)) ||
                rights_decode(slice_sub(key, 1, key.n), value, &row) == OK;
+    }
+    if (key.p[0] == ACCOUNT_FOLDER_LOG) { /* the head, or an event */
+        return key.n == 1 ? value.n == sizeof(struct folder_log_head) : key.n == 1 + FOLDER_LOG_KEY_BYTES;
     }
     if (key.p[0] == ACCOUNT_SCRIPTS) {
         return get_be64(key.p + 1) != 0 && script_row_is_valid(value);

@@ -26,6 +26,9 @@ static enum err account_rename_commit(struct op_context *ox, const void *request
     if (p->same) {
         return OK;
     }
+    if (ox->head.level >= LEVEL_NOTIFY) {
+        (void)op_modseq(ox, p->account); /* its shared folders have other names */
+    }
     return account_op_secret_put(ox, p->account, &p->secret);
 }
 

@@ -31,6 +31,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
         row->key.p[0] == ACCOUNT_RECEIPT_EMAILS) {
         return ox->head.level < LEVEL_CROSS_COPY;
     }
+    if (row->key.p[0] == ACCOUNT_FOLDER_LOG) {
+        return ox->head.level < LEVEL_NOTIFY;
+    }
     if (row->key.p[0] == ACCOUNT_SUBSCRIBED) { /* lower levels refuse the longest names */
         return row->value.n > KV_CHUNK_BYTES && ox->head.level < LEVEL_SIEVE;
     }

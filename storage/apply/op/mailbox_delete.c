@@ -1,5 +1,6 @@
 /* OpMailboxDelete: hides the mailbox and frees its quota at once; OpPurge deletes its rows in steps. With children the
  * name stays as \NoSelect. ERR_PERM (INBOX), ERR_NOTFOUND, ERR_NONEMPTY (\NoSelect with children: RFC 3501, 6.3.4). */
+#include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/annotation.h"
@@ -84,6 +85,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
     (void)request;
     (void)result;
     (void)op_modseq(ox, p->account);
+    TRY(folder_event_deleting(ox, p->account, p->at.node));
     TRY(annotation_drop_all((struct annotation_place){&ox->store, p->account->id, p->at.node}));
     TRY(rights_drop_all((struct rights_place){&ox->store, p->account->id, p->at.node}, ox->arena));
     if (p->has_children) {
@@ -93,6 +95,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
         TRY(tree_del(&ox->store, p->account->id, p->parent, name, p->at.node));
         p->account->row.nodes--;
     }
+    TRY(folder_event_named(ox, p->account, p->parent));
     if (p->mailbox == NULL) {
         return OK;
     }

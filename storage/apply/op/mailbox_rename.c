@@ -3,6 +3,7 @@
  * INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and its rights. ERR_NOTFOUND,
  * ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
 #include "proto/base/scope.h"
+#include "storage/apply/folder_event.h"
 #include "storage/apply/folder_op.h"
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/rights.h"
@@ -131,9 +132,11 @@ static enum err mailbox_rename_commit(struct op_context *ox, const void *request
     (void)op_modseq(ox, p->account);
     TRY(folder_make_parents(ox, p->account, &p->to, p->to_depth, p->to.n - 1, &parent));
     if (p->inbox != NULL) {
-        return rename_inbox(ox, p, parent);
+        TRY(rename_inbox(ox, p, parent));
+        return folder_event_renamed(ox, p->account, p->inbox->row.node, &p->from);
     }
-    return rename_node(ox, p, parent);
+    TRY(rename_node(ox, p, parent));
+    return folder_event_renamed(ox, p->account, p->node.node, &p->from);
 }
 
 STORAGE_OP(mailbox_rename) = {

@@ -1,5 +1,6 @@
 /* OpMailboxSubscribe: adds a name to the account's subscriptions, or removes it. No mailbox need have the name.
  * ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account). */
+#include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/mailbox/subscription.h"
 
@@ -51,9 +52,11 @@ static enum err mailbox_subscribe_commit(struct op_context *ox, const void *requ
     }
     (void)op_modseq(ox, p->account);
     if (req->subscribed) {
-        return subscription_add(&ox->store, p->account->id, &p->account->row, p->name);
+        TRY(subscription_add(&ox->store, p->account->id, &p->account->row, p->name));
+    } else {
+        TRY(subscription_remove(&ox->store, p->account->id, &p->account->row, p->name));
     }
-    return subscription_remove(&ox->store, p->account->id, &p->account->row, p->name);
+    return folder_event_subscription(ox, p->account, p->name);
 }
 
 STORAGE_OP(mailbox_subscribe) = {

@@ -2,10 +2,12 @@
  * ERR_LIMIT (too many entries), ERR_QUOTA (too many bytes). */
 #include "proto/base/scope.h"
 #include "proto/schema/metadata.pb-c.h"
+#include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/mailbox/annotation.h"
 
 struct plan {
+    struct op_account *account;
     struct annotation_place at;
     struct annotation_use totals;       /* of the account, afterwards */
     struct annotation_use folder;       /* the same of the mailbox */
@@ -89,11 +91,10 @@ static enum err metadata_set_prepare(struct op_context *ox, const void *request,
 {
     const Pb__OpMetadataSet *req = request;
     struct plan *p = plan;
-    struct op_account *a;
     struct slice mailbox;
-    TRY(op_own_account(ox, req->account, &a));
-    p->at = (struct annotation_place){.store = &ox->store, .account = a->id};
-    TRY(op_name_spell(ox, a, slice_str(req->mailbox), &mailbox));
+    TRY(op_own_account(ox, req->account, &p->account));
+    p->at = (struct annotation_place){.store = &ox->store, .account = p->account->id};
+    TRY(op_name_spell(ox, p->account, slice_str(req->mailbox), &mailbox));
     TRY(annotation_place_find(&p->at, mailbox));
     TRY(changes_check(req, p));
     if (ox->guest != NULL) {
@@ -106,16 +107,19 @@ static enum err metadata_set_commit(struct op_context *ox, const void *request, 
 {
     const Pb__OpMetadataSet *req = request;
     struct plan *p = plan;
+    char *names[METADATA_NAMES_MAX];
     (void)result;
     ox->changed = true;
     for (size_t i = 0; i < req->n_changes; i++) {
         const Pb__MetadataChange *c = req->changes[i];
+        names[i] = c->name;
         if (c->remove) {
             TRY(annotation_del(p->at, slice_str(c->name)));
         } else {
             TRY(annotation_put(p->at, slice_str(c->name), pb_slice(c->value)));
         }
     }
+    TRY(folder_event_metadata(ox, p->account, p->at.node, names, req->n_changes));
     return annotation_totals_put(p->at.store, p->at.account, p->totals);
 }
 

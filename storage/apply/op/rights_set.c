@@ -1,6 +1,7 @@
 /* OpRightsSet: changes one grantee's rights on a mailbox, or on all of a subtree. A change takes a MODSEQ of the
  * account and none of a mailbox, so its hint makes sessions ask. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT, ERR_STALE. */
 #include "proto/base/scope.h"
+#include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/mailbox/rights.h"
 #include "storage/mailbox/secret.h"
@@ -8,6 +9,7 @@
 struct change {
     uint32_t node;
     uint32_t rights;
+    uint32_t old_rights;
 };
 
 struct plan {
@@ -40,7 +42,7 @@ static enum err plan_node(struct op_context *ox, const Pb__OpRightsSet *req, uin
     if (p->n == p->cap) {
         return ERR_CORRUPT; /* more than the account has counted */
     }
-    p->changes[p->n++] = (struct change){.node = node, .rights = after};
+    p->changes[p->n++] = (struct change){.node = node, .rights = after, .old_rights = before};
     p->new_rows += before == 0;
     return OK;
 }
@@ -143,6 +145,7 @@ static enum err rights_set_commit(struct op_context *ox, const void *request, vo
         const struct rights_place at = {&ox->store, p->account->id, p->changes[i].node};
         (void)op_modseq(ox, p->account);
         TRY(rights_put(at, req->grantee, slice_str(req->address), p->changes[i].rights, &totals));
+        TRY(folder_event_rights(ox, p->account, at.node, req->grantee, p->changes[i].old_rights));
     }
     TRY(store_optional(grantee_get(&ox->store, p->account->id, req->grantee, &left)));
     if (left.folders == 0) {

@@ -2,6 +2,7 @@
  * `anyone` are one setting of the domain, which frontends cache. ERR_NOTFOUND (the guest or the domain), ERR_INVAL,
  * ERR_LIMIT, ERR_LOCKED. */
 #include "proto/base/minmax.h"
+#include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/secret.h"
@@ -138,7 +139,8 @@ static enum err share_pointer_set_commit(struct op_context *ox, const void *requ
     if (req->remove) {
         return share_pointer_del(&ox->store, p->guest->id, p->pointer.account);
     }
-    return share_pointer_put(&ox->store, p->guest->id, &p->pointer);
+    TRY(share_pointer_put(&ox->store, p->guest->id, &p->pointer));
+    return folder_event_owners(ox, p->guest);
 }
 
 STORAGE_OP(share_pointer_set) = {

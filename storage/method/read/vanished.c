@@ -1,6 +1,7 @@
 /* ReadVanished: UIDs expunged after a MODSEQ (RFC 7162, 3.2.10), within `known` when set. Where the history does not
  * reach back that far, every UID of `known` (or below UIDNEXT) that no message has. ERR_NOTFOUND, ERR_INVAL. */
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/uids.h"
 #include "storage/method/read.h"
@@ -48,7 +49,7 @@ static enum err vanished_fill(struct read_context *rc, const struct store *s, co
     if (req->since < row->expunge_floor) {
         TRY(missing_uids(&q, &gone, &next));
     } else {
-        TRY(history_read(s, q.account, q.mailbox, req->since, row->modseq, &gone));
+        TRY(history_read(s, q.account, q.mailbox, req->since + planted(PLANT_VANISHED_LATE), row->modseq, &gone));
     }
     if (req->known.len > 0) {
         TRY(within_known(req->known, &gone, &next));

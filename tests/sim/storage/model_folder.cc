@@ -419,6 +419,9 @@ Outcome Model::metadata_set(const Entry &e)
         return o;
     }
     o.changed = true;
+    if (e.level >= 9 && req->n_changes > 0) {
+        tick(*a);
+    }
     auto &entries = a->annotations[name.empty() ? name : name_canonical(name)];
     for (size_t i = 0; i < req->n_changes; i++) {
         entries[lower(req->changes[i]->name)] = string_of(req->changes[i]->value);

@@ -62,6 +62,9 @@ Outcome Model::account_rename(const Entry &e)
     if (o.status == OK && !e.dry && a->name != req->name) {
         rename_account(*a, req->name);
         o.changed = true;
+        if (e.level >= 9) {
+            tick(*a);
+        }
     }
     return o;
 }

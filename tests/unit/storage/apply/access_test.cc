@@ -43,6 +43,7 @@ const std::map<int, Needs> kOpen = {
     {METHOD_MAILBOX_RENAME, {"x"}},
     {METHOD_MAILBOX_CREATE, {nullptr}},
     {METHOD_MAILBOXES, {nullptr}},
+    {METHOD_FOLDER_CHANGES, {nullptr}},
     {METHOD_STAGE_BEGIN, {nullptr}},
     {METHOD_STAGE_CHUNK, {nullptr}},
 };

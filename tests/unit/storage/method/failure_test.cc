@@ -11,6 +11,7 @@
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
 #include "storage/method/read.h"
+#include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
@@ -96,6 +97,8 @@ class MethodFailure : public ::testing::Test
         fill_directory();
         fill_shares();
         ASSERT_EQ(OK, tell_sessions(1).status);
+        s.level = LEVEL_NOTIFY;
+        ASSERT_EQ(OK, s.rename(kAlice, "Junk", "Spam").status);
     }
 
     Result tell_sessions(uint64_t frontend)
@@ -346,6 +349,17 @@ class MethodFailure : public ::testing::Test
         metadata.n_names = 1;
         metadata.depth = 1;
         add(METHOD_METADATA, ask(&s, METHOD_METADATA, metadata));
+        static Pb__FolderPosition position = PB__FOLDER_POSITION__INIT;
+        Pb__ReadFolderChanges changes = PB__READ_FOLDER_CHANGES__INIT;
+        position.modseq = position.events_modseq = 4;
+        changes.account = kAlice;
+        changes.position = &position;
+        add(METHOD_FOLDER_CHANGES, ask(&s, METHOD_FOLDER_CHANGES, changes));
+        Pb__ReadSubscribed subscribed = PB__READ_SUBSCRIBED__INIT;
+        subscribed.account = kAlice;
+        subscribed.names = roots;
+        subscribed.n_names = 1;
+        add(METHOD_SUBSCRIBED, ask(&s, METHOD_SUBSCRIBED, subscribed));
         Pb__ReadMoves moves = PB__READ_MOVES__INIT;
         add(METHOD_MOVES, ask(&s, METHOD_MOVES, moves));
         static uint64_t parts[] = {2000, 100000};

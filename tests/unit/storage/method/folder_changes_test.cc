@@ -1,0 +1,233 @@
+/* The folder log, and what ReadFolderChanges tells the owner and guests. */
+#include "proto/rpc/rights.h"
+#include "proto/schema/folder_changes.pb-c.h"
+#include "proto/schema/rights.pb-c.h"
+#include "storage/mailbox/folder_log.h"
+#include "tests/unit/storage/apply/metadata_op.hh"
+#include "tests/unit/storage/apply/move_rig.h"
+
+using namespace move_test;
+
+namespace
+{
+
+using Lines = std::vector<std::string>;
+
+/* Reads page after page, and writes each event and mailbox as a line. */
+struct Watcher {
+    uint64_t actor = 0;
+    const char *domain = "example.test";
+    uint32_t max_items = 0;
+    Pb__FolderPosition position = PB__FOLDER_POSITION__INIT;
+
+    static std::string line_of(const Pb__FolderEvent &e)
+    {
+        static const char *const kinds[] = {"name", "rename", "subscription", "metadata", "rights", "owners"};
+        std::string line = std::string(kinds[e.kind]) + " " + e.folder->name;
+        line += e.old_name[0] != '\0' ? std::string(" from ") + e.old_name : "";
+        line += e.folder->nonexistent ? " gone" : "";
+        line += (e.folder->rights & RIGHT_LOOKUP) == 0 ? " hidden" : "";
+        for (size_t i = 0; i < e.n_entries; i++) {
+            line += std::string(" ") + e.entries[i];
+        }
+        EXPECT_EQ(0u, e.n_grants + e.n_grants_below);
+        return line;
+    }
+
+    Result page(Shard &s)
+    {
+        Pb__Actor who = PB__ACTOR__INIT;
+        who.account = actor;
+        who.domain = const_cast<char *>(domain);
+        who.anyone = true;
+        std::string field = packed(&who.base);
+        field.insert(0, 1, char(field.size()));
+        ProtobufCMessageUnknownField acting = {2046, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, field.size(),
+                                               bin(field).data};
+        Pb__ReadFolderChanges q = PB__READ_FOLDER_CHANGES__INIT;
+        q.base.unknown_fields = &acting;
+        q.base.n_unknown_fields = actor != 0;
+        q.account = kAlice;
+        q.position = position.events_modseq != 0 ? &position : nullptr;
+        q.max_items = max_items;
+        return s.read(METHOD_FOLDER_CHANGES, &q.base);
+    }
+
+    Lines read(Shard &s, size_t pages = 1000)
+    {
+        Lines lines;
+        for (bool more = true; more && pages > 0; pages--) {
+            Result result = page(s);
+            auto r = UNPACK(Pb__ReadFolderChangesResult, pb__read_folder_changes_result, result);
+            if (result.status != OK || r->overflow) {
+                return {r->overflow ? "overflow" : err_name(result.status)};
+            }
+            for (size_t i = 0; i < r->n_events; i++) {
+                lines.push_back(line_of(*r->events[i]));
+            }
+            for (size_t i = 0; i < r->n_mailboxes; i++) {
+                const Pb__MailboxChange &c = *r->mailboxes[i];
+                lines.push_back((c.placed     ? "placed "
+                                 : c.messages ? "messages "
+                                              : "flags ") +
+                                std::string(c.info->name));
+            }
+            position = *r->position;
+            more = r->more;
+        }
+        return lines;
+    }
+};
+
+class FolderChanges : public ::testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        rig.one.level = rig.two.level = rig.directory.level = LEVEL_NOTIFY;
+        guest.actor = kBob;
+        EXPECT_EQ(Lines(), owner.read(s));
+        EXPECT_EQ(Lines(), guest.read(s));
+    }
+    void TearDown() override
+    {
+        EXPECT_EQ("", rig.one.check());
+        EXPECT_EQ("", rig.two.check());
+    }
+    void grant(const char *mailbox, uint64_t grantee, uint32_t rights)
+    {
+        Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
+        op.account = kAlice;
+        op.mailbox = const_cast<char *>(mailbox);
+        op.grantee = grantee;
+        op.address = const_cast<char *>(grantee == GRANTEE_ANYONE ? "" : "user12@example.test");
+        op.rights = rights;
+        op.generation = generation;
+        Result r = s.apply(METHOD_RIGHTS_SET, &op.base, kAlice);
+        ASSERT_EQ(OK, r.status);
+        generation = std::max(generation, UNPACK(Pb__OpRightsSetResult, pb__op_rights_set_result, r)->generation);
+    }
+    size_t log_rows(Shard &of)
+    {
+        size_t n = 0;
+        for (const auto &[key, value] : of.state()) {
+            n += key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_FOLDER_LOG;
+        }
+        return n;
+    }
+    Rig rig;
+    Shard &s = rig.one;
+    Watcher owner;
+    Watcher guest;
+    uint64_t generation = 0;
+};
+
+TEST_F(FolderChanges, EventsComeAsTheyHappenedAndMailboxesByTheirPresentNames)
+{
+    for (uint32_t max_items : {0, 1}) {
+        owner.max_items = max_items;
+        ASSERT_EQ(OK, s.create(kAlice, "a/b").status);
+        ASSERT_EQ(OK, s.rename(kAlice, "a", "c").status);
+        ASSERT_EQ(OK, s.rename(kAlice, "c", "d").status);
+        ASSERT_EQ(OK, metadata_set(s, kAlice, "", {{"/shared/x", std::nullopt}}));
+        EXPECT_EQ((Lines{"name a", "name a/b", "name a", "rename c from a", "rename d from c", "metadata  /shared/x",
+                         "placed d", "placed d/b"}),
+                  owner.read(s));
+        ASSERT_EQ(OK, s.remove(kAlice, "d/b").status);
+        ASSERT_EQ(OK, s.remove(kAlice, "d").status);
+        EXPECT_EQ((Lines{"name d/b gone", "name d", "name d gone"}), owner.read(s));
+    }
+    ASSERT_EQ(OK, s.rename(kAlice, "INBOX", "old").status);
+    EXPECT_EQ((Lines{"rename old from INBOX", "placed old", "placed INBOX"}), owner.read(s));
+    EXPECT_EQ(Lines(), guest.read(s));
+}
+
+TEST_F(FolderChanges, AChangeOfFlagsIsToldFromOneOfMessages)
+{
+    const uint64_t inbox = s.mailbox_id(kAlice, "INBOX");
+    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
+    EXPECT_EQ(Lines{"messages INBOX"}, owner.read(s));
+    ASSERT_EQ(OK, s.store(kAlice, inbox, uids({1}), 1, FLAG_SEEN).status);
+    EXPECT_EQ(Lines{"flags INBOX"}, owner.read(s));
+    ASSERT_EQ(OK, s.expunge(kAlice, inbox, uids({1})).status);
+    EXPECT_EQ(Lines{"messages INBOX"}, owner.read(s));
+    EXPECT_EQ(Lines(), owner.read(s));
+}
+
+TEST_F(FolderChanges, AChangeBehindAPassComesWithTheNext)
+{
+    owner.max_items = 1;
+    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
+    EXPECT_EQ(Lines{"messages INBOX"}, owner.read(s, 1));
+    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(2)).status);
+    EXPECT_EQ(Lines(), owner.read(s));
+    EXPECT_EQ(Lines{"messages INBOX"}, owner.read(s));
+}
+
+TEST_F(FolderChanges, TheLogIsBoundedAndSaysWhoHasFallenBehind)
+{
+    for (int i = 0; i < 80; i++) {
+        Changes many;
+        for (char c = 'a'; c <= 'z'; c++) {
+            many.push_back({"/shared/" + std::string(200, c), std::nullopt});
+        }
+        ASSERT_EQ(OK, metadata_set(s, kAlice, "INBOX", many));
+        ASSERT_EQ(1u, owner.read(s).size());
+    }
+    EXPECT_LT(log_rows(s), 100u);
+    EXPECT_EQ(Lines{"overflow"}, guest.read(s));
+}
+
+TEST_F(FolderChanges, AnEntryOfALowerLevelWritesNoEvent)
+{
+    s.level = LEVEL_NOTIFY - 1;
+    ASSERT_EQ(OK, s.create(kAlice, "a").status);
+    ASSERT_EQ(OK, metadata_set(s, kAlice, "a", {{"/shared/x", "y"}}));
+    EXPECT_EQ(0u, log_rows(s));
+}
+
+TEST_F(FolderChanges, APositionHoldsWhenTheAccountMoves)
+{
+    ASSERT_EQ(OK, s.create(kAlice, "a").status);
+    ASSERT_EQ(OK, rig.start());
+    rig.run();
+    EXPECT_EQ((Lines{"name a", "placed a"}), owner.read(rig.two));
+    s.purge_all();
+    EXPECT_EQ(0u, log_rows(s));
+}
+
+TEST_F(FolderChanges, AGuestHearsOfWhatItCouldListAtTheTime)
+{
+    ASSERT_EQ(OK, s.create(kAlice, "secret/a").status);
+    ASSERT_EQ(OK, s.rename(kAlice, "secret", "top").status);
+    grant("top/a", kBob, RIGHTS_VISIBLE);
+    ASSERT_EQ(OK, s.append(kAlice, "top", simple_mail(1)).status);
+    ASSERT_EQ(OK, metadata_set(s, kAlice, "top/a", {{"/private/x", "y"}, {"/shared/x", "y"}}));
+    ASSERT_EQ(OK, metadata_set(s, kAlice, "", {{"/shared/x", "y"}}));
+    EXPECT_EQ((Lines{"rights top/a", "metadata top/a /shared/x", "placed top/a"}), guest.read(s));
+
+    ASSERT_EQ(OK, s.rename(kAlice, "top", "up").status);
+    ASSERT_EQ(OK, s.create(kAlice, "up/a/b").status);
+    ASSERT_EQ(OK, s.remove(kAlice, "up/a/b").status);
+    grant("up/a", kBob, 0);
+    ASSERT_EQ(OK, s.rename(kAlice, "up", "secret").status);
+    ASSERT_EQ(OK, s.append(kAlice, "secret/a", simple_mail(2)).status);
+    EXPECT_EQ((Lines{"rename up from top hidden", "name up/a/b", "name up/a", "name up/a/b gone", "name up/a",
+                     "rights up/a hidden"}),
+              guest.read(s));
+}
+
+TEST_F(FolderChanges, AnyoneIsNeitherAUserWithOwnRightsNorAnotherDomain)
+{
+    Watcher stranger = guest;
+    Watcher other = guest;
+    stranger.domain = "other.test";
+    other.actor = 5;
+    grant("INBOX", kBob, RIGHT_POST);
+    grant("INBOX", GRANTEE_ANYONE, RIGHTS_VISIBLE);
+    EXPECT_EQ((Lines{"rights INBOX", "placed INBOX"}), other.read(s));
+    EXPECT_EQ(Lines(), guest.read(s));
+    EXPECT_EQ(Lines{err_name(ERR_NOTFOUND)}, stranger.read(s));
+}
+
+} // namespace
