@@ -68,4 +68,29 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
     }
 }
 
+/* PB_SIM_FOLLOWER_SEEDS=n runs up to that seed. Accounts move in every second one. */
+TEST(MailSim, AClientThatResyncsEndsEqualToTheServer)
+{
+    std::map<std::string, uint64_t> happened;
+    const uint64_t seeds = post::env("PB_SIM_FOLLOWER_SEEDS", SEEDS / 3);
+    for (uint64_t seed = 1; seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("seed " + std::to_string(seed));
+        post::PostOptions o = post::swarm(seed);
+        post::followers(&o);
+        o.ms /= 2;
+        o.pause_ms = 100;
+        o.shards = 3;
+        o.move_per_min = seed % 2 == 0 ? 60 : 0;
+        o.converge_ms = 180000;
+        post::Post w(seed, o);
+        w.run();
+        for (const auto &[what, n] : w.happened) {
+            happened[what] += n;
+        }
+    }
+    EXPECT_GT(happened["folder events followed"], 0u);
+    EXPECT_GT(happened["messages that vanished from a cache"], 0u);
+    EXPECT_GT(happened["calls that followed an account"], 0u);
+}
+
 } // namespace

@@ -156,6 +156,7 @@ void Post::clients()
             cut_[{d->number, 1 + below(nodes.size())}] = now() + 100 + below(8000);
         }
     }
+    follow_accounts();
     if (now() % HOUSEKEEPING_MS == 0) {
         housekeep();
     }
@@ -339,6 +340,9 @@ void Post::check_end()
     check_given_up(&gone_, failures);
     ledger.count(gone_);
     check_srs_senders();
+    for (auto &f : followers_) {
+        check_follower(f.get());
+    }
     for (auto &[id, a] : accounts_) {
         SCOPED_TRACE("account " + std::to_string(id));
         read_everything(a.get());

@@ -54,6 +54,7 @@ struct PostOptions : cluster::Options {
     uint32_t first_shard = 0;    /* that gets accounts */
     uint32_t empty_shards = 0;   /* so many of the last get none */
     uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
+    bool followers = false;      /* each account has a client that resyncs (followers.cc); not with packed_from_ms */
 };
 
 /* The result of a call. */
@@ -134,6 +135,7 @@ struct CrossCopy {
 struct CrossDrive;
 struct CrossWait;
 struct Drive;
+struct Follower;
 
 class Post : public cluster::World
 {
@@ -289,6 +291,11 @@ class Post : public cluster::World
     void deliver_widely(Device *d);
     void check_given_up(Account *a, const GivenUp &all);
     Account gone_; /* no shard has it */
+
+    /* followers.cc */
+    void follow_accounts();
+    void check_follower(Follower *f);
+    std::vector<std::shared_ptr<Follower>> followers_;
 
     /* srs_senders.cc */
     enum class SrsSender { UNKNOWN, SHORT, LASTING };

@@ -109,6 +109,16 @@ inline void growth(PostOptions *o)
     o->converge_ms = 180000;
 }
 
+/* Clients resync while folders and messages come and go. */
+inline void followers(PostOptions *o)
+{
+    o->followers = true;
+    o->packed_from_ms = 0;
+    o->accounts = 1;
+    o->folder_percent = 20;
+    o->remove_percent = 30;
+}
+
 /* A high load and many changes of leaders, for bugs that must be found within a few seeds. */
 inline PostOptions fierce(uint64_t seed)
 {

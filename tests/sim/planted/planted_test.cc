@@ -198,6 +198,16 @@ TEST(Planted, DedupeRecordsThatACopyLeavesOutAreFound)
     });
 }
 
+TEST(Planted, AnExpungeThatQresyncLeavesOutIsFound)
+{
+    must_be_the_cause(PLANT_VANISHED_LATE, Faults(post::followers));
+}
+
+TEST(Planted, AChangeBetweenTwoPagesOfNotifyIsFound)
+{
+    must_be_the_cause(PLANT_PASS_END, Faults(post::followers));
+}
+
 TEST(Planted, AResumedCopyThatMissesAWriteIsFound)
 {
     must_be_the_cause(PLANT_RESUME_BLIND, &cluster::broken_copies);
