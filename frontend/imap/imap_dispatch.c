@@ -1,7 +1,7 @@
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_select.h"
 #include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/imap_updates.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -82,9 +82,7 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
     if (e != OK && cmd->reply.status == IMAP_STATUS_OK) {
         reply_error(s, cmd, e);
     }
-    if (!s->ended && (cmd->descriptor->flags & IMAP_CMD_NO_SYNC) == 0) {
-        imap_sync_after(s, cmd);
-    }
+    imap_updates_after(s, cmd);
     /* RFC 5182, 2.1. Otherwise a command that was sent behind the search would act on an earlier result. */
     if (cmd->saves && cmd->reply.status == IMAP_STATUS_NO && s->view != NULL) {
         imap_view_unsave(s->view);

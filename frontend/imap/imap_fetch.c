@@ -13,6 +13,7 @@
 
 extern const struct imap_fetch_item imap_fetch_flags;
 extern const struct imap_fetch_item imap_fetch_modseq;
+extern const struct imap_fetch_item imap_fetch_uid;
 
 static bool wants(const struct imap_fetch *f, const struct imap_fetch_item *item)
 {
@@ -30,6 +31,10 @@ static void format_extra(struct imap_fetch_run *run, const struct imap_fetch *f,
     if (!wants(f, &imap_fetch_flags)) {
         imap_out_char(run->out, ' ');
         imap_fetch_flags.format(run, &none, row);
+    }
+    if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_uid)) { /* RFC 7162, 3.2.4 */
+        imap_out_char(run->out, ' ');
+        imap_fetch_uid.format(run, &none, row);
     }
     if (imap_enabled(run->s, IMAP_ENABLED_CONDSTORE) && !wants(f, &imap_fetch_modseq)) {
         imap_out_char(run->out, ' ');
@@ -144,6 +149,9 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
         bool whole = (page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns);
         if (whole && items_answer(run, f, &row)) {
             imap_fetch_format(run, f, &row);
+        }
+        if (f->condstore || row.seen_now) {
+            imap_view_tell_modseq(run->s->view, row.modseq);
         }
     }
     return OK;

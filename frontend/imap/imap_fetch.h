@@ -25,6 +25,7 @@ struct imap_fetch {
     bool condstore;
     uint64_t changed_since;
     bool has_changed_since;
+    bool vanished; /* RFC 7162, 3.2.6 */
 };
 
 /* ("ALL" / "FULL" / "FAST" / fetch-att / "(" fetch-att *(SP fetch-att) ")"). Repeated plain items count once. */

@@ -3,31 +3,73 @@
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_objectid.h"
 #include "frontend/imap/imap_oldname.h"
+#include "frontend/imap/notify/imap_notify.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
-/* select-params: CONDSTORE (RFC 7162, 3.1.8) */
+static bool parse_known_set(struct imap_cursor *c, struct imap_set *out)
+{
+    return imap_parse_set(c, out) && (!out->saved || imap_parse_fail(c, "QRESYNC cannot take a saved result"));
+}
+
+/* seq-match-data = "(" known-sequence-set SP known-uid-set ")". It could only shorten the answer to a client that is
+ * behind the mailbox's history of expunges, so it is not used. */
+static bool parse_match_data(struct imap_cursor *c)
+{
+    struct imap_set unused;
+    return imap_parse_char(c, '(') && parse_known_set(c, &unused) && imap_parse_sp(c) && parse_known_set(c, &unused) &&
+           imap_parse_char(c, ')');
+}
+
+/* "QRESYNC" SP "(" uidvalidity SP mod-sequence-value [SP known-uids] [SP seq-match-data] ")" (RFC 7162, 3.2.5) */
+static bool parse_qresync(struct imap_cursor *c, struct imap_select_args *a)
+{
+    if ((c->enabled & IMAP_ENABLED_QRESYNC) == 0) {
+        return imap_parse_fail(c, "QRESYNC is not enabled");
+    }
+    if (!imap_parse_sp(c) || !imap_parse_char(c, '(') || !imap_parse_nz_number(c, &a->uidvalidity) ||
+        !imap_parse_sp(c) || !imap_parse_number63(c, &a->modseq)) {
+        return false;
+    }
+    bool more = imap_take(c, ' ');
+    if (more && imap_peek(c) != '(') {
+        if (!parse_known_set(c, &a->known)) {
+            return false;
+        }
+        more = imap_take(c, ' ');
+    }
+    return (!more || parse_match_data(c)) && imap_parse_char(c, ')');
+}
+
+/* select-param = "CONDSTORE" (RFC 7162, 3.1.8) / "QRESYNC" ... */
 static bool parse_params(struct imap_cursor *c, struct imap_command *cmd)
 {
+    struct imap_select_args *a = cmd->args;
     if (!imap_parse_char(c, '(')) {
         return false;
     }
     do {
-        if (!imap_take_word(c, "CONDSTORE")) {
+        if (imap_take_word(c, "CONDSTORE")) {
+            cmd->condstore = true;
+        } else if (a->uidvalidity != 0 || !imap_take_word(c, "QRESYNC")) {
             return imap_parse_fail(c, "Unknown SELECT parameter");
+        } else if (!parse_qresync(c, a)) {
+            return false;
         }
-        cmd->condstore = true;
     } while (imap_take(c, ' '));
     return imap_parse_char(c, ')');
 }
 
 bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd)
 {
-    char *name;
-    if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &name)) {
+    struct imap_select_args *a = arena_zalloc(c->arena, sizeof(*a));
+    if (a == NULL) {
+        return imap_parse_nomem(c);
+    }
+    cmd->args = a;
+    if (!imap_parse_sp(c) || !imap_parse_mailbox(c, &a->name)) {
         return false;
     }
-    cmd->args = name;
     if (imap_take(c, ' ') && !parse_params(c, cmd)) {
         return false;
     }
@@ -132,7 +174,8 @@ static enum err view_fill(struct imap_session *s, struct imap_view *v, const str
     v->mailbox.v = r->info->mailbox;
     v->uidvalidity = r->info->uidvalidity;
     v->special_use = r->info->special_use;
-    v->modseq = r->info->highestmodseq;
+    v->uidnext = v->first_new = r->info->uidnext;
+    v->modseq = v->told_modseq = r->info->highestmodseq;
     TRY(imap_get_uids(&r->uids, &uids));
     TRY(imap_read_uids(s, view_account(s, v), r->info, r->next_uid, &uids));
     TRY(imap_claim_recent(s, v, r->info));
@@ -260,6 +303,7 @@ void imap_unselect(struct imap_session *s)
     if (s->view == NULL) {
         return;
     }
+    imap_notify_unselect(s);
     s->lost = false;
     s->dirty = false;
     imap_close_mailbox(s);
@@ -272,6 +316,7 @@ enum err imap_select(struct imap_session *s, struct imap_command *cmd, bool read
         imap_unselect(s);
         imap_out_str(&s->out, "* OK [CLOSED] Previous mailbox closed\r\n");
     }
-    TRY(imap_open_mailbox(s, cmd->args, read_only));
+    const struct imap_select_args *a = cmd->args;
+    TRY(imap_open_mailbox(s, a->name, read_only));
     return imap_ok(cmd, imap_view_allows(s->view, RIGHTS_READ_WRITE) ? "READ-WRITE" : "READ-ONLY", NULL);
 }

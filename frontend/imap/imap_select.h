@@ -8,7 +8,15 @@
 extern "C" {
 #endif
 
-/* SP mailbox [SP "(" "CONDSTORE" ")"]; the args are the name. */
+struct imap_select_args {
+    char *name;
+    /* The QRESYNC parameter: what the client has in its cache. */
+    uint32_t uidvalidity; /* 0: there is no such parameter */
+    uint64_t modseq;
+    struct imap_set known; /* no ranges: all UIDs */
+};
+
+/* SP mailbox [SP "(" select-param *(SP select-param) ")"], as struct imap_select_args. */
 bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd);
 /* Leaves the mailbox that is selected, opens the named one, and says all that SELECT says. */
 MUST_CHECK enum err imap_select(struct imap_session *s, struct imap_command *cmd, bool read_only);

@@ -4,8 +4,8 @@
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_select.h"
 #include "frontend/imap/imap_send.h"
-#include "frontend/imap/imap_sync.h"
-#include "frontend/net/fiber.h"
+#include "frontend/imap/imap_updates.h"
+#include "frontend/imap/notify/imap_notify.h"
 #include "frontend/net/loop.h"
 #include "proto/base/assert.h"
 #include "proto/base/log.h"
@@ -15,8 +15,6 @@
 /* Up to this many literals of a command are checked against the grammar before they are accepted; APPEND's message
  * is the second at most. There is a limit because each check reads the command from its start. */
 #define LITERALS_CHECKED 2
-#define IDLE_SYNC_TRIES 10
-#define IDLE_SYNC_PAUSE_MS 500
 
 const struct imap_limits imap_limits_default = {
     .line_bytes_max = (size_t)64 * 1024,
@@ -61,6 +59,7 @@ void imap_session_login(struct imap_session *s, const struct account_ref *accoun
 
 void imap_session_forget(struct imap_session *s)
 {
+    imap_notify_free(s);
     imap_unselect(s);
     client_logout(s->cfg->clients, &s->client);
     memset(&s->account, 0, sizeof(s->account));
@@ -265,27 +264,6 @@ static enum err on_input(struct conn *c, void *session)
     return session_finish(s);
 }
 
-/* Runs while the session idles. If storage is temporarily unavailable, the session is woken when it answers again.
- * For other errors the session ends, so that the client does not stay out of date. */
-static void on_notify(struct imap_session *s)
-{
-    if (!s->idling || s->view == NULL || imap_sync_follow(s)) {
-        return;
-    }
-    for (unsigned i = 0; i < IDLE_SYNC_TRIES && !s->ended; i++) {
-        enum err e = imap_sync(s, true);
-        if (e == OK) {
-            return;
-        }
-        if (e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_OVERLOAD) {
-            backend_watch_again(s->watch);
-            return;
-        }
-        fiber_sleep(IDLE_SYNC_PAUSE_MS);
-    }
-    imap_bye(s, "[UNAVAILABLE] Temporarily unavailable, try again later", "unavailable");
-}
-
 static enum err on_event(struct conn *c, void *session, enum conn_event ev)
 {
     struct imap_session *s = session;
@@ -295,7 +273,7 @@ static enum err on_event(struct conn *c, void *session, enum conn_event ev)
         imap_bye(s, "Autologout; idle for too long", "timeout");
         break;
     case CONN_EVENT_NOTIFY:
-        on_notify(s);
+        imap_updates_wake(s);
         arena_reset(&s->arena);
         break;
     case CONN_EVENT_DRAIN:
@@ -328,6 +306,7 @@ static void on_close(struct conn *c, void *session)
     log_end(s);
     imap_metrics_session(-1);
     client_leave(s->cfg->clients, &s->client);
+    imap_notify_free(s);
     imap_close_mailbox(s);
     if (s->pending != NULL) {
         sasl_fini(&s->pending->sasl);

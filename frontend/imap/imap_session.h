@@ -48,13 +48,15 @@ struct imap_session {
     enum err (*take_line)(struct imap_session *s, struct slice line);
     struct imap_pending *pending; /* the command that take_line is for; NULL when none waits */
     bool idling;
-    uint8_t enabled; /* IMAP_ENABLED_* */
-    bool dirty;      /* its command changed more of the mailbox than it knows: sync before the tagged reply */
-    bool leaving;    /* its own command may have taken the selected mailbox away */
-    bool lost;       /* the selected mailbox is gone */
-    bool as_guest;   /* the running command has named, or acts on, another user's mailbox */
-    bool ended;      /* BYE was said */
-    uint32_t errors; /* BAD in a row */
+    uint8_t enabled;   /* IMAP_ENABLED_* */
+    bool dirty;        /* its command changed more of the mailbox than it knows: sync before the tagged reply */
+    bool leaving;      /* its own command may have taken the selected mailbox away */
+    bool lost;         /* the selected mailbox is gone */
+    bool as_guest;     /* the running command has named, or acts on, another user's mailbox */
+    bool ended;        /* BYE was said */
+    bool counts_muted; /* NOTIFY has not asked for the selected mailbox's new and expunged messages */
+    bool flags_muted;  /* nor for its flags */
+    uint32_t errors;   /* BAD in a row */
     uint32_t auth_failures;
     struct client client;
     uint64_t opened_ms;   /* loop time */

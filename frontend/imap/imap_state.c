@@ -37,8 +37,9 @@ void imap_session_enable(struct imap_session *s, unsigned bits)
         s->view->told_recent = 0;
     }
     if ((added & IMAP_ENABLED_CONDSTORE) != 0) {
+        s->view->told_modseq = imap_view_known_modseq(s->view);
         imap_out_str(&s->out, "* OK [HIGHESTMODSEQ ");
-        imap_out_u64(&s->out, s->view->modseq);
+        imap_out_u64(&s->out, s->view->told_modseq);
         imap_out_str(&s->out, "] CONDSTORE is on\r\n");
     }
 }

@@ -7,36 +7,60 @@
 #include "proto/base/scope.h"
 
 #define ROUNDS_MAX 1000
+#define VANISHED_RUNS_MAX 10000 /* of one response: clients limit the length of a line */
+
+void imap_announce_vanished(struct imap_session *s, const char *head, const struct uidset *uids)
+{
+    struct imap_out *o = &s->out;
+    for (size_t i = 0; i < uids->n && o->err == OK; i++) {
+        const struct uidset_run *r = &uids->runs[i];
+        imap_out_str(o, i % VANISHED_RUNS_MAX == 0 ? head : ",");
+        imap_out_u64(o, r->first);
+        if (r->last > r->first) {
+            imap_out_char(o, ':');
+            imap_out_u64(o, r->last);
+        }
+        if (i + 1 == uids->n || (i + 1) % VANISHED_RUNS_MAX == 0) {
+            imap_out_str(o, "\r\n");
+        }
+    }
+}
 
 /* "* 3 EXPUNGE" for each message. Every one lowers the numbers of the messages after it. */
+static void announce_numbers(struct imap_session *s, const struct uidset *uids)
+{
+    uint32_t told = 0;
+    struct imap_view_walk walk = {0};
+    for (uint32_t uid = uidset_next(uids, 0); uid != 0 && s->out.err == OK; uid = uidset_next(uids, uid)) {
+        imap_out_str(&s->out, "* ");
+        imap_out_u64(&s->out, imap_view_walk(s->view, &walk, (struct imap_uid){uid}).v - told++);
+        imap_out_str(&s->out, " EXPUNGE\r\n");
+    }
+}
+
 enum err imap_announce_expunges(struct imap_session *s)
 {
     struct imap_view *v = s->view;
-    uint32_t told = 0;
-    uint32_t recent = 0;
-    uint32_t uid = 0;
-    struct imap_view_walk walk = {0};
-    while ((uid = uidset_next(&v->gone, uid)) != 0 && s->out.err == OK) {
-        uint32_t seq = imap_view_walk(v, &walk, (struct imap_uid){uid}).v;
-        if (seq > v->told_exists) {
-            break; /* added and expunged before the client heard of it, as are all after it */
-        }
-        imap_out_str(&s->out, "* ");
-        imap_out_u64(&s->out, seq - told);
-        imap_out_str(&s->out, " EXPUNGE\r\n");
-        if (uidset_has(&v->recent, uid)) {
-            recent++;
-        }
-        told++;
-    }
     if (v->gone.n == 0) {
         return OK;
     }
-    enum err e = imap_view_drop_gone(v);
+    SCOPED_UIDSET(counted);
+    SCOPED_UIDSET(recent);
+    TRY(uidset_copy(&counted, &v->gone));
+    uint32_t untold = uidset_at(&v->uids, v->told_exists);
+    if (untold != 0) { /* some may have been added and expunged before the client heard of them */
+        TRY(uidset_remove_range(&counted, untold, UINT32_MAX));
+    }
+    TRY(uidset_intersect(&recent, &counted, &v->recent));
+    if (imap_enabled(s, IMAP_ENABLED_QRESYNC)) {
+        imap_announce_vanished(s, "* VANISHED ", &counted);
+    } else {
+        announce_numbers(s, &counted);
+    }
     /* The client has lowered its own counts. New messages of the view are reported later. */
-    v->told_exists -= told;
-    v->told_recent -= u32_min(recent, v->told_recent);
-    return e;
+    v->told_exists -= uidset_count(&counted);
+    v->told_recent -= u32_min(uidset_count(&recent), v->told_recent);
+    return imap_view_drop_gone(v);
 }
 
 void imap_announce_exists(struct imap_session *s)
@@ -88,7 +112,7 @@ void imap_announce_rights(struct imap_session *s, uint32_t rights)
 }
 
 /* `full`: storage no longer has the changes since our modseq, and sends all UIDs. Those that are missing were
- * expunged; those beyond the view are new. */
+ * expunged; those beyond the view are new. It does not say whose flags have changed (imap_resync_flags). */
 static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r)
 {
     struct imap_view *v = s->view;
@@ -98,7 +122,8 @@ static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r)
     TRY(imap_read_uids(s, imap_selected_account(s), r->info, r->next_uid, &now));
     TRY(uidset_copy(&gone, &v->uids));
     TRY(uidset_subtract(&gone, &now));
-    TRY(uidset_union(&v->gone, &gone));
+    TRY(imap_view_vanish(v, &gone));
+    imap_view_hold_flags(v);
     uint32_t last = uidset_max(&v->uids);
     if (last > 0) {
         TRY(uidset_remove_range(&now, 1, last));
@@ -123,6 +148,11 @@ static void announce_change(struct imap_session *s, uint32_t seq, const struct i
     if (seq == 0 || uidset_has(&s->view->gone, row->uid) || imap_view_own_has(s->view, uid, row->modseq)) {
         return;
     }
+    if (s->flags_muted) {
+        imap_view_hold_flags(s->view);
+        return;
+    }
+    imap_view_tell_modseq(s->view, row->modseq);
     imap_out_str(o, "* ");
     imap_out_u64(o, seq);
     imap_out_str(o, " FETCH (UID ");
@@ -175,11 +205,12 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     } else {
         TRY(apply_steps(v, r));
     }
-    if (expunge) {
+    if (expunge && !s->counts_muted) {
         TRY(imap_announce_expunges(s));
     }
     imap_announce_exists(s);
     TRY(announce_changes(s, r));
+    v->uidnext = r->info->uidnext;
     v->modseq = u64_max(r->modseq, v->modseq);
     return OK;
 }
@@ -333,6 +364,21 @@ static void leave_lost(struct imap_session *s)
     imap_out_str(&s->out, "* OK [CLOSED] The selected mailbox is gone\r\n");
 }
 
+/* Follows the hints, and says whether storage has to be asked for the rest. */
+static bool must_ask(struct imap_session *s, const struct imap_command *cmd)
+{
+    const struct imap_view *v = s->view;
+    if (s->dirty) {
+        return true;
+    }
+    bool followed = (cmd->descriptor->flags & IMAP_CMD_SYNC) == 0 && imap_sync_follow(s);
+    if (s->counts_muted) {
+        return false;
+    }
+    /* With QRESYNC the reply has a HIGHESTMODSEQ, which should cover what the command has done and shown. */
+    return !followed || (imap_enabled(s, IMAP_ENABLED_QRESYNC) && (v->n_own > 0 || v->told_modseq > v->modseq));
+}
+
 void imap_sync_after(struct imap_session *s, struct imap_command *cmd)
 {
     if (s->view == NULL || s->out.err != OK) {
@@ -342,9 +388,9 @@ void imap_sync_after(struct imap_session *s, struct imap_command *cmd)
     bool expunge = cmd->uid || (cmd->descriptor->flags & IMAP_CMD_NO_EXPUNGE) == 0;
     s->view->ahead = s->view->ahead || (cmd->descriptor->flags & IMAP_CMD_WRITE) == 0; /* FETCH reads the latest */
     enum err e = OK;
-    if (s->dirty || (cmd->descriptor->flags & IMAP_CMD_SYNC) != 0 || !imap_sync_follow(s)) {
+    if (must_ask(s, cmd)) {
         e = imap_sync(s, expunge);
-    } else if (expunge) {
+    } else if (expunge && !s->counts_muted) {
         e = imap_announce_expunges(s);
     }
     if (s->lost && s->leaving) {

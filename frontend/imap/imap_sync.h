@@ -1,5 +1,8 @@
 /* What happened in the selected mailbox, from storage to the client: ReadSync -> the view -> untagged responses (RFC
- * 3501, 7.3 and 7.4). */
+ * 3501, 7.3 and 7.4).
+ *
+ * Changes that NOTIFY has muted are held in the view. Storage is then asked only when a command needs it, and EXISTS is
+ * sent even so, since the command's responses use the new numbers. */
 #ifndef FRONTEND_IMAP_IMAP_SYNC_H
 #define FRONTEND_IMAP_IMAP_SYNC_H
 
@@ -22,8 +25,10 @@ bool imap_sync_follow(struct imap_session *s);
  * left for the next time, except for commands that exist to ask (NOOP): they fail. */
 void imap_sync_after(struct imap_session *s, struct imap_command *cmd);
 
-/* Tells the client what waits in view->gone, in order, each number as it is after those before it. */
+/* Tells the client what waits in view->gone: by EXPUNGE, or with QRESYNC by VANISHED. */
 MUST_CHECK enum err imap_announce_expunges(struct imap_session *s);
+/* Responses that begin with `head` and list the UIDs; none for an empty set. */
+void imap_announce_vanished(struct imap_session *s, const char *head, const struct uidset *uids);
 /* Takes the mailbox's keyword table; FLAGS and PERMANENTFLAGS if it is another than the client knows. */
 MUST_CHECK enum err imap_announce_keywords(struct imap_session *s, char *const *names, size_t n);
 /* Takes a guest's rights; PERMANENTFLAGS, and READ-ONLY or READ-WRITE, if they change with them. */

@@ -243,9 +243,21 @@ enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids)
     return uidset_remove_range(&v->claimed, 1, last);
 }
 
+uint64_t imap_view_known_modseq(const struct imap_view *v)
+{
+    return v->gone.n > 0 || v->flags_held ? v->held_modseq : v->modseq;
+}
+
+void imap_view_hold_flags(struct imap_view *v)
+{
+    v->held_modseq = imap_view_known_modseq(v);
+    v->flags_held = true;
+}
+
 enum err imap_view_vanish(struct imap_view *v, const struct uidset *vanished)
 {
     SCOPED_UIDSET(ours);
+    v->held_modseq = imap_view_known_modseq(v);
     TRY(uidset_intersect(&ours, vanished, &v->uids));
     return uidset_union(&v->gone, &ours);
 }

@@ -44,8 +44,12 @@ struct imap_view {
     struct mailbox_id mailbox;
     uint32_t uidvalidity;
     uint32_t special_use;
-    uint32_t rights;       /* RIGHT_* of the session, as storage last told them */
+    uint32_t rights; /* RIGHT_* of the session, as storage last told them */
+    uint32_t uidnext;
+    uint32_t first_new;    /* NOTIFY has not fetched the messages from this UID on */
     uint64_t modseq;       /* everything up to it is in the view */
+    uint64_t held_modseq;  /* while expunges or flags are held back: `modseq` before the first of them */
+    uint64_t told_modseq;  /* what a client with QRESYNC takes for the mailbox's HIGHESTMODSEQ */
     struct uidset uids;    /* what the client counts */
     struct uidset gone;    /* expunged in storage, not yet told; part of uids */
     struct uidset recent;  /* \Recent in this session */
@@ -55,6 +59,7 @@ struct imap_view {
     bool read_only;       /* EXAMINE */
     bool inbox;           /* selected by the name INBOX */
     bool ahead;           /* the client may have been told of later flags than `modseq` and `own` say */
+    bool flags_held;      /* changes of flags after `held_modseq` were not told */
     uint32_t told_exists; /* the last EXISTS and RECENT sent */
     uint32_t told_recent;
     struct imap_own *own; /* oldest first */
@@ -95,7 +100,19 @@ MUST_CHECK enum err imap_view_to_seqs(const struct imap_view *v, const struct ui
 /* The same messages in fewer runs: UIDs that the view does not have may be included. For reads only. */
 MUST_CHECK enum err imap_view_compact(const struct imap_view *v, const struct uidset *uids, struct uidset *out);
 
+/* The client has been told of every change up to this MODSEQ, so it may resynchronise from there (RFC 7162, 3.2). */
+uint64_t imap_view_known_modseq(const struct imap_view *v);
+/* A FETCH response has had this MODSEQ. Clients keep the highest one, unless a HIGHESTMODSEQ code corrects them. */
+static inline void imap_view_tell_modseq(struct imap_view *v, uint64_t modseq)
+{
+    if (modseq > v->told_modseq) {
+        v->told_modseq = modseq;
+    }
+}
+
 /* --- changes --- */
+/* Flags have changed after the view's MODSEQ, and the client is not told yet. */
+void imap_view_hold_flags(struct imap_view *v);
 MUST_CHECK enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids);
 /* Makes these UIDs "$". After an error it is empty, as after imap_view_unsave. */
 MUST_CHECK enum err imap_view_save(struct imap_view *v, const struct uidset *uids);

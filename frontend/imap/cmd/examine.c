@@ -1,8 +1,10 @@
+#include "frontend/imap/imap_resync.h"
 #include "frontend/imap/imap_select.h"
 
 static enum err examine_run(struct imap_session *s, struct imap_command *cmd)
 {
-    return imap_select(s, cmd, true);
+    TRY(imap_select(s, cmd, true));
+    return imap_resync_selected(s, cmd);
 }
 
 IMAP_CMD(examine) = {

@@ -1,11 +1,12 @@
 #include "frontend/imap/imap_fetch.h"
+#include "frontend/imap/imap_resync.h"
 #include "frontend/imap/imap_sync.h"
 #include "proto/base/scope.h"
 
 extern const struct imap_fetch_item imap_fetch_uid;
 extern const struct imap_fetch_item imap_fetch_modseq;
 
-/* fetch-modifier = "CHANGEDSINCE" SP mod-sequence-value (RFC 7162, 3.1.4.1) */
+/* fetch-modifier = "CHANGEDSINCE" SP mod-sequence-value / "VANISHED" (RFC 7162, 3.1.4.1 and 3.2.6) */
 static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
 {
     if (!imap_parse_char(c, '(')) {
@@ -16,6 +17,10 @@ static bool parse_modifiers(struct imap_cursor *c, struct imap_fetch *f)
             if (!imap_parse_partial_range(c, &f->partial)) {
                 return false;
             }
+            continue;
+        }
+        if (imap_take_word(c, "VANISHED")) {
+            f->vanished = true;
             continue;
         }
         if (!imap_take_word(c, "CHANGEDSINCE")) {
@@ -48,6 +53,9 @@ static bool fetch_parse(struct imap_cursor *c, struct imap_command *cmd)
     }
     if (f->partial.first != 0 && !cmd->uid) {
         return imap_parse_fail(c, "PARTIAL needs UID FETCH");
+    }
+    if (f->vanished && !(cmd->uid && f->has_changed_since && (c->enabled & IMAP_ENABLED_QRESYNC) != 0)) {
+        return imap_parse_fail(c, "VANISHED needs ENABLE QRESYNC, UID FETCH and CHANGEDSINCE");
     }
     cmd->condstore = f->condstore;
     return imap_parse_end(c);
@@ -91,6 +99,9 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct imap_fetch *f = cmd->args;
     cmd->about = IMAP_ABOUT_MESSAGE;
+    if (f->vanished) { /* first: a sync may send FETCH responses */
+        TRY(imap_resync_vanished(s, &f->set, f->changed_since));
+    }
     if (reaches_past(s->view, f, cmd->uid)) {
         TRY(imap_sync(s, false));
     }

@@ -1,5 +1,5 @@
 #include "frontend/imap/imap_session.h"
-#include "frontend/imap/imap_sync.h"
+#include "frontend/imap/imap_updates.h"
 
 /* "DONE" ends it; anything else is an error that ends it too. */
 static enum err idle_line(struct imap_session *s, struct slice line)
@@ -20,9 +20,7 @@ static enum err idle_run(struct imap_session *s, struct imap_command *cmd)
         return ERR_UNAVAILABLE; /* it would never learn of a change */
     }
     /* Reports earlier changes. A hint for a later one waits until this fiber ends. */
-    if (s->view != NULL) {
-        TRY(imap_sync(s, true));
-    }
+    TRY(imap_updates_idle(s));
     if (s->ended) {
         return OK;
     }

@@ -1,12 +1,15 @@
+#include "frontend/imap/imap_resync.h"
 #include "frontend/imap/imap_select.h"
 
 static enum err select_run(struct imap_session *s, struct imap_command *cmd)
 {
-    return imap_select(s, cmd, false);
+    TRY(imap_select(s, cmd, false));
+    return imap_resync_selected(s, cmd);
 }
 
 IMAP_CMD(select) = {
     .name = "SELECT",
+    .capability = "QRESYNC",
     .states = IMAP_STATES_LOGGED_IN,
     .flags = IMAP_CMD_NO_SYNC,
     .limits = IMAP_LIMITS_SELECT,

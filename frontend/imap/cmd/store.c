@@ -84,6 +84,7 @@ static void announce_row(struct imap_session *s, const struct imap_command *cmd,
     }
     if (imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
         imap_out_str(o, space);
+        imap_view_tell_modseq(s->view, row->modseq);
         imap_out_str(o, "MODSEQ (");
         imap_out_u64(o, row->modseq);
         imap_out_char(o, ')');

@@ -43,6 +43,7 @@ inline const std::map<std::string, Sample> samples = {
     {"MYRIGHTS", {" INBOX", "", nullptr}},
     {"NAMESPACE", {"", " x", nullptr}},
     {"NOOP", {"", " x", nullptr}},
+    {"NOTIFY", {" SET STATUS (selected (MessageNew (UID) MessageExpunge)) (subtree a NONE)", " SET", nullptr}},
     {"RENAME", {" a b", " a", nullptr}},
     {"SEARCH", {" UNSEEN", "", nullptr}},
     {"SELECT", {" INBOX (CONDSTORE)", "", nullptr}},

@@ -48,6 +48,35 @@ TEST_F(ImapSync, EachExpungeHasItsNumberAfterThoseBeforeIt)
     EXPECT_EQ("", take());
 }
 
+TEST_F(ImapSync, VanishedNamesOnlyMessagesThatTheClientHasCounted)
+{
+    Uids gone({{2, 2}, {5, 6}, {12, 12}});
+    Uids fresh({{12, 13}});
+    s.enabled = IMAP_ENABLED_CONDSTORE | IMAP_ENABLED_QRESYNC;
+    ASSERT_EQ(OK, view_add(&v, &fresh.set, 20));
+    ASSERT_EQ(OK, imap_view_vanish(&v, &gone.set));
+    ASSERT_EQ(OK, imap_announce_expunges(&s));
+    EXPECT_EQ("* VANISHED 2,5:6\r\n", take());
+    EXPECT_EQ(5u, v.told_exists);
+}
+
+TEST_F(ImapSync, TheKnownModseqStaysBeforeTheFirstChangeThatIsHeldBack)
+{
+    Uids first({{2, 2}});
+    Uids second({{5, 5}});
+    v.modseq = 10;
+    ASSERT_EQ(OK, imap_view_vanish(&v, &first.set));
+    v.modseq = 11;
+    ASSERT_EQ(OK, imap_view_vanish(&v, &second.set));
+    v.modseq = 12;
+    EXPECT_EQ(10u, imap_view_known_modseq(&v));
+    ASSERT_EQ(OK, imap_announce_expunges(&s));
+    EXPECT_EQ(12u, imap_view_known_modseq(&v));
+    imap_view_hold_flags(&v);
+    v.modseq = 13;
+    EXPECT_EQ(12u, imap_view_known_modseq(&v));
+}
+
 TEST_F(ImapSync, ANewMessageIsCountedWithThoseThatWaitToBeExpunged)
 {
     Uids gone({{1, 1}});
