@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Real command-line clients with certificate verification on: curl, swaks, fetchmail, mbsync. One that is not installed is
+"""Real command-line clients with certificate verification on: curl, swaks, fetchmail, mbsync, neomutt. One that is not installed is
 a skip (exit 77 when nothing else ran)."""
 
 import os
@@ -193,7 +193,7 @@ SyncState *
         for name in names:
             part = "cur" if os.path.exists(os.path.join(store, "INBOX", "cur", name)) else "new"
             with open(os.path.join(store, "INBOX", part, name), "rb") as f:
-                markers.add(re.search(rb"X-Marker: m-(\d+)", f.read()).group(1))
+                markers.add(re.search(rb"X-Marker: \w+-(\d+)", f.read()).group(1))
         self.assertEqual(len(markers), self.MESSAGES)
 
         # Changes on both sides: flags and a deletion here and there, a new message here and there, a new folder here.
@@ -238,8 +238,46 @@ SyncState *
         self.assertNotRegex(out, r"(?i)error|warning")
 
 
+class Neomutt(Tools):
+    tool = "neomutt"
+
+    def session(self):
+        """Opens INBOX with its header cache, and copies the flagged messages out. Gives the debug log and their markers."""
+        home, out = self.server.folder, self.file("flagged", "")
+        rc = self.file("muttrc", f"""set imap_user={self.address("alice")} imap_pass={self.password("alice")} imap_qresync=yes imap_condstore=yes
+set ssl_ca_certificates_file={self.server.ca} header_cache={home}/headers spoolfile=imaps://localhost:{self.server.ports["imaps"]}/INBOX
+set folder={home} confirmappend=no mark_old=no sleep_time=0
+push "<tag-pattern>~F<enter><tag-prefix><copy-message><kill-line>{out}<enter><quit>"
+""")
+        self.must(["script", "-qec", f"neomutt -n -F {rc} -d 2 -l {home}/debug", "/dev/null"],  # it wants a terminal
+                  stdin=subprocess.DEVNULL, env=dict(os.environ, HOME=home, TERM="vt100"), timeout=60)
+        with open(f"{home}/debug0", errors="replace") as log, open(out) as copied:
+            return log.read(), re.findall(r"X-Marker: m-(\d+)", copied.read())
+
+    def test_its_cache_is_brought_up_to_date_by_qresync(self):
+        c = case.imaplib.IMAP4_SSL("localhost", self.server.ports["imaps"], ssl_context=self.tls())
+        self.closing(c, c.shutdown)
+        c.login(self.address("alice"), self.password("alice"))
+        for i in range(1, 7):
+            self.ok(c.append("INBOX", "(\\Flagged)" if i in (1, 2, 6) else None, None, mail.made(i)))
+        self.assertEqual([1, 2, 6], sorted(map(int, self.session()[1])))
+        self.ok(c.select("INBOX"))
+        self.ok(c.uid("STORE", "1", "-FLAGS", "(\\Flagged)"))
+        self.ok(c.uid("STORE", "4", "+FLAGS", "(\\Flagged)"))
+        log, flagged = self.session()
+        self.assertRegex(log, r"CHANGEDSINCE \d+ VANISHED")
+        self.assertNotRegex(log, r"QRESYNC failed|BODY.PEEK\[HEADER")  # it has read no header again
+        self.assertEqual([2, 4, 6], sorted(map(int, flagged)))
+        # After VANISHED, neomutt 20220429 also reads all flags again, as it does with Dovecot.
+        self.ok(c.uid("STORE", "2,5", "+FLAGS", "(\\Deleted)"))
+        self.ok(c.expunge())
+        log, flagged = self.session()
+        self.assertEqual(["2", "5"], re.findall(r"Expunging message UID (\d+)", log))
+        self.assertEqual([4, 6], sorted(map(int, flagged)))
+
+
 def main():
-    wanted = [n for n in ("Curl", "Swaks", "Fetchmail", "Mbsync") if len(sys.argv) < 2 or n.lower() in sys.argv[1:]]
+    wanted = [n for n in ("Curl", "Swaks", "Fetchmail", "Mbsync", "Neomutt") if len(sys.argv) < 2 or n.lower() in sys.argv[1:]]
     suite = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(globals()[n]) for n in wanted)
     result = unittest.TextTestRunner(verbosity=2, warnings="ignore").run(suite)
     if result.skipped and result.testsRun == 0:
