@@ -1,6 +1,7 @@
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/imap/imap_select.h"
 #include "frontend/imap/imap_session.h"
+#include "frontend/imap/imap_sync.h"
 #include "frontend/imap/imap_updates.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"

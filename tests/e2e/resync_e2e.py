@@ -255,7 +255,7 @@ class Shares(Case):
         self.fill(1, "top/a")
         self.quiet(c)
         self.client(f"SUBSCRIBE {name}", user=self.guest)
-        self.hears(c, f'* LIST (\\HasNoChildren \\Subscribed) "/" {name}')
+        self.hears(c, f'* LIST (\\Subscribed) "/" {name}')
         self.other.must("STORE 1 +FLAGS (\\Deleted)")
         self.other.must("EXPUNGE")
         known = mirror.items_of(mirror.STATUS.fullmatch(c.response().decode())[2])

@@ -41,9 +41,8 @@ static void out_attribute(struct imap_out *o, bool *io_first, const char *name)
 }
 
 /* old_name: NULL unless it was renamed. */
-static void out_list(const struct imap_notify_pass *p, const Pb__MailboxInfo *m, const char *old_name)
+static void out_list(struct imap_out *o, const Pb__MailboxInfo *m, bool own, const char *old_name)
 {
-    struct imap_out *o = &p->s->out;
     bool first = true;
     imap_out_str(o, "* LIST (");
     if (m->nonexistent) {
@@ -55,7 +54,7 @@ static void out_list(const struct imap_notify_pass *p, const Pb__MailboxInfo *m,
     }
     if (m->has_children) {
         out_attribute(o, &first, "\\HasChildren");
-    } else if (is_own(p) && !m->nonexistent) { /* a guest is not told of children that it may not list */
+    } else if (own && !m->nonexistent) { /* of a shared folder it is not always known */
         out_attribute(o, &first, "\\HasNoChildren");
     }
     out_attribute(o, &first, m->subscribed ? "\\Subscribed" : "");
@@ -116,7 +115,7 @@ static void tell_name(const struct imap_notify_pass *p, Pb__MailboxInfo *m, cons
 {
     m->nonexistent = m->nonexistent || m->noselect || !lists(m->rights);
     if ((events & IMAP_NOTIFY_NAME) != 0) {
-        out_list(p, m, old_name);
+        out_list(&p->s->out, m, is_own(p), old_name);
     }
 }
 
@@ -153,7 +152,7 @@ static void tell_metadata(const struct imap_notify_pass *p, const Pb__FolderEven
 static void tell_subscription(const struct imap_notify_pass *p, const Pb__FolderEvent *e, bool own)
 {
     if ((imap_notify_events(p->spec, e->folder->name, own, true) & IMAP_NOTIFY_SUBSCRIPTION) != 0) {
-        out_list(p, e->folder, NULL);
+        out_list(&p->s->out, e->folder, own, NULL);
     }
 }
 
@@ -190,7 +189,7 @@ static void tell_mailbox(const struct imap_notify_pass *p, const Pb__MailboxChan
     unsigned events = events_of(p, m);
     bool refused = p->starts && events != 0 && !watches(m->rights);
     if (refused || (p->announces && (events & IMAP_NOTIFY_NAME) != 0)) {
-        out_list(p, m, NULL);
+        out_list(&p->s->out, m, is_own(p), NULL);
     }
     if (imap_is_selected(p->s, &p->source->account, m->mailbox)) {
         p->source->skipped_modseq = u64_max(p->source->skipped_modseq, m->highestmodseq);
@@ -281,7 +280,6 @@ static enum err subscription_locate(struct imap_session *s, Pb__MailboxInfo *io,
     TRY(imap_mailbox_info(s, &at, RIGHT_LOOKUP, &arena, &shared));
     io->nonexistent = false;
     io->noselect = shared->noselect;
-    io->has_children = shared->has_children;
     return OK;
 }
 
