@@ -195,6 +195,17 @@ class Notify(Case):
         self.hears(below, r'* LIST (\HasNoChildren) "/" "a/b"', r'* LIST (\HasChildren \Subscribed \Flagged) "/" "&AOQ-" ("OLDNAME" ("a"))')
         self.quiet(below)
 
+    def test_with_compress_rev2_and_qresync(self):
+        c = self.client("ENABLE IMAP4rev2 QRESYNC", "SELECT INBOX")
+        c.compress()
+        c.must(f'NOTIFY SET (selected (MessageNew (PREVIEW BINARY.SIZE[1]) MessageExpunge)) (mailboxes "ä" {ALL})')
+        self.other.must("CREATE &AOQ-")
+        self.hears(c, '* LIST (\\HasNoChildren) "/" "ä"')
+        self.fill(1)
+        self.hears(c, "* 1 EXISTS", '* 1 FETCH (UID 1 PREVIEW "b" BINARY.SIZE[1] 3)', "* OK [HIGHESTMODSEQ n] Highest")
+        self.other.must("MOVE 1 &AOQ-")
+        self.hears(c, '* STATUS "ä" (MESSAGES 1 UIDNEXT 2 UIDVALIDITY n UNSEEN 1 HIGHESTMODSEQ n)', "* VANISHED 1", "* OK [HIGHESTMODSEQ n] Highest")
+
     def test_a_refused_notify_leaves_the_last_one_in_force(self):
         c = self.client("NOTIFY SET (personal (MailboxName))")
         self.assertRegex(" ".join(c.ask("NOTIFY SET (personal (Foo))")[:2]), r"^NO \[BADEVENT \(MessageNew .* ServerMetadataChange\)\]")
