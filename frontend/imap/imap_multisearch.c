@@ -5,6 +5,7 @@
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/rights.h"
 
 /* The mailboxes of one account that were searched. */
 struct searched {
@@ -117,42 +118,27 @@ static enum err search_one(struct multisearch *ms, struct account_ref *account, 
 /* The view does not keep the mailbox's name, which others may change. */
 static enum err search_selected(struct multisearch *ms)
 {
-    struct imap_session *s = ms->s;
-    struct account_ref *account = imap_selected_account(s);
-    Pb__ReadSelect req = PB__READ_SELECT__INIT;
-    req.account = account->id.v;
-    req.mailbox = s->view->mailbox.v;
-    req.pages = true;
-    req.from_uid = UINT32_MAX;
+    struct account_ref *account = imap_selected_account(ms->s);
+    const Pb__MailboxInfo *info;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_REPLY(reply);
-    TRY(imap_call(s, account, METHOD_SELECT, &req.base, &arena, &reply));
-    const Pb__MailboxInfo *info = ((const Pb__ReadSelectResult *)reply.message)->info;
-    if (info == NULL) {
-        return ERR_CORRUPT;
-    }
-    return search_one(ms, account, info, imap_client_name(s, account, info->name, &arena));
+    TRY(imap_selected_info(ms->s, &arena, &info));
+    return search_one(ms, account, info, imap_client_name(ms->s, account, info->name, &arena));
 }
 
-static enum err search_named(struct multisearch *ms, const char *name)
+/* A guest needs this right on the mailbox, and storage asks for RIGHT_READ in any case. */
+static enum err search_named(struct multisearch *ms, const char *name, uint32_t right)
 {
     struct imap_location at;
+    Pb__MailboxInfo *info;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_REPLY(reply);
-    TRY(imap_locate(ms->s, name, &arena, &at));
-    Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
-    req.account = at.account->id.v;
-    req.name = (char *)(uintptr_t)at.name;
-    enum err e = imap_call(ms->s, at.account, METHOD_MAILBOXES, &req.base, &arena, &reply);
+    enum err e = imap_locate(ms->s, name, &arena, &at);
+    if (e == OK) {
+        e = imap_mailbox_info(ms->s, &at, right, &arena, &info);
+    }
     if (e == ERR_INVAL || e == ERR_LIMIT) {
         return OK; /* no mailbox can have this name */
     }
     TRY(e);
-    const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
-    if (r->n_mailboxes == 0) {
-        return OK;
-    }
-    const Pb__MailboxInfo *info = r->mailboxes[0];
     return search_one(ms, at.account, info, imap_client_name(ms->s, at.account, info->name, &arena));
 }
 
@@ -161,7 +147,7 @@ static enum err search_all_named(struct multisearch *ms)
     for (size_t i = 0; i < ms->args->n_filters; i++) {
         const struct imap_mailbox_filter *f = &ms->args->filters[i];
         for (size_t k = 0; k < f->n_names && ms->s->out.err == OK; k++) {
-            TRY(unless_missing(search_named(ms, f->names[k])));
+            TRY(unless_missing(search_named(ms, f->names[k], RIGHT_READ)));
         }
     }
     return OK;
@@ -190,7 +176,7 @@ static enum err search_listed(struct multisearch *ms, struct account_ref *accoun
         return OK;
     }
     if (info->nonexistent) {
-        return search_named(ms, name);
+        return search_named(ms, name, RIGHT_LOOKUP);
     }
     return search_one(ms, account, info, name);
 }

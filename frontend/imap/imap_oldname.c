@@ -3,7 +3,6 @@
 #include "frontend/imap/imap_list.h"
 #include "proto/base/scope.h"
 #include "proto/message/normal.h"
-#include "proto/message/utf8.h"
 
 #define LINE_SEPARATOR "\xe2\x80\xa8"
 #define PARAGRAPH_SEPARATOR "\xe2\x80\xa9"
@@ -47,15 +46,18 @@ static enum err describe(struct imap_session *s, const char *name, struct arena 
 
 void imap_oldname_announce(struct imap_session *s, const char *oldname, const char *name)
 {
-    bool same = strcmp(oldname, name) == 0 && utf8_is_ascii(slice_str(name));
-    if (same || !imap_enabled(s, IMAP_ENABLED_REV2)) {
+    if (!imap_enabled(s, IMAP_ENABLED_REV2)) {
         return;
     }
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    char *nfc = composed(name, &arena);
+    if (nfc == NULL || strcmp(nfc, oldname) == 0) {
+        return;
+    }
     Pb__MailboxInfo info = PB__MAILBOX_INFO__INIT;
     enum err e = describe(s, name, &arena, &info);
     if (e == ERR_NOTFOUND) {
-        info.name = composed(name, &arena);
+        info.name = nfc;
         info.nonexistent = true;
     } else if (e != OK) {
         return;

@@ -141,7 +141,8 @@ class Sessions(case.ServerCase):
         self.assertEqual(texts(c, "SEARCH ALL"), ["* ESEARCH (T) ALL 1:6"])
         self.assertEqual(texts(c, "UID SEARCH FLAGGED"), ["* ESEARCH (T) UID ALL 3,5,7"])
         self.assertEqual(texts(c, "SEARCH LARGER 9000000000"), ["* ESEARCH (T)"])
-        self.assertEqual(texts(c, "SEARCH RETURN (SAVE) ALL"), [])
+        self.assertEqual(texts(c, "SEARCH RETURN (SAVE) 1"), [])
+        self.assertEqual(fetched(c, "STORE $ +FLAGS (\\Seen)"), [2])
         self.assertEqual(texts(c, "FETCH 1 BODY.PEEK[TEXT]<0.9000000000>"), ["* 1 FETCH (BODY[TEXT]<0> {3}\r\nx\r\n)"])
 
     def test_rev2_composes_new_names_and_says_so(self):
@@ -151,6 +152,8 @@ class Sessions(case.ServerCase):
         self.assertEqual(texts(c, f'CREATE "{NFD}"'), [line])
         self.assertIn(line, texts(c, f'SELECT "{NFD}"'))
         c.must("UNSELECT")
+        for command in ("SUBSCRIBE", "SUBSCRIBE", "UNSUBSCRIBE", "UNSUBSCRIBE"):
+            c.must(f'{command} "{NFD}"')
         self.assertEqual(texts(c, f'CREATE "{NFC}2"'), [])
         self.assertEqual(texts(c, f'RENAME "{NFC}2" "{NFD}3"'), [f'* LIST (\\HasNoChildren) "/" "{NFC}3" ("OLDNAME" ("{NFC}2"))'])
         self.assertEqual(texts(c, f'DELETE "{NFC}3"'), [])
@@ -259,12 +262,67 @@ class Sessions(case.ServerCase):
         c = self.with_messages("sets")
         c.must("COPY 1:3 Trash")
         self.assertEqual(self.searched(c, "IN (selected personal) 2:*"), {"INBOX": "ALL 3:7", "Trash": "ALL 2:3"})
+        self.assertIn("RECENT 3", texts(c, "STATUS Trash (RECENT)")[0])
         self.assertEqual(self.searched(c, "IN (personal) RETURN (PARTIAL -1:-1 COUNT) YOUNGER 900"),
                          {"INBOX": "PARTIAL (-1:-1 7) COUNT 6", "Trash": "PARTIAL (-1:-1 3) COUNT 3"})
         self.assertEqual(self.searched(c, "RETURN (SAVE) UID 2:3"), {})
         self.assertEqual(self.searched(c, "IN (personal) $"), {"INBOX": "ALL 2:3"})
         self.assertEqual(self.searched(c, "RETURN (SAVE COUNT) DELETED"), {})
         self.assertEqual(fetched(c, "FETCH $ UID"), [])
+
+    # --- with other extensions ---
+
+    def test_a_guest_searches_what_it_may_read(self):
+        owner, guest = self.session(self.new_user("owner"), "UTF8=ACCEPT"), self.session(self.new_user("guest"), "IMAP4rev2")
+        self.wait_for(guest, "ACL")
+        top = "Other Users/" + self.address("owner")
+        for name, rights in ((NFC, "lrk"), (NFC + "/unlisted", "r"), (NFC + "/unread", "l"), ("private", "")):
+            owner.must(f'CREATE "{name}"')
+            owner.append(name, NOTE)
+            owner.must(f'SETACL "{name}" {self.address("guest")} "{rights}"')
+        guest.append("INBOX", NOTE)
+        open_one, unlisted = f"{top}/{NFC}", f"{top}/{NFC}/unlisted"
+        for name in (open_one, unlisted):
+            guest.ask(f'SUBSCRIBE "{name}"')
+        guest.must("UNSUBSCRIBE INBOX")
+        for filters, wanted in (("personal", ["INBOX"]), ('subtree "Other Users"', [open_one]), (f'subtree-one "{top}" inboxes', [open_one, "INBOX"]),
+                                ("subscribed", [open_one]), (f'subtree "{top}/{NFD}" subscribed', [open_one]),
+                                (f'mailboxes ("{unlisted}" "{open_one}/unread" "{top}/private" "Other Users/nobody@example.test/INBOX")', [unlisted])):
+            self.assertEqual(self.searched(guest, f"IN ({filters}) 1:* SUBJECT note"), dict.fromkeys(wanted, "ALL 1"), filters)
+        self.assertIn(f'* LIST () "/" "{open_one}" ("OLDNAME" ("{top}/{NFD}"))', texts(guest, f'SELECT "{top}/{NFD}"'))
+        self.assertEqual(self.searched(guest, "IN (selected personal) ALL"), {open_one: "ALL 1", "INBOX": "ALL 1"})
+        self.assertEqual(texts(guest, f'CREATE "{top}/{NFC}/{NFD}"'), [f'* LIST () "/" "{open_one}/{NFC}" ("OLDNAME" ("{open_one}/{NFD}"))'])
+        guest.must("SELECT INBOX")
+        owner.must(f'DELETEACL "{NFC}" {self.address("guest")}')
+        self.assertEqual(self.searched(guest, f'IN (subtree "{top}" mailboxes "{open_one}") ALL'), {})
+
+    def test_sort_saves_and_pages_in_its_order(self):
+        c = self.with_messages("sorted")
+        self.wait_for(c, "ESORT")
+        c.must("ENABLE IMAP4rev2 UTF8=ACCEPT")
+        self.assertEqual(texts(c, "UID SORT RETURN (SAVE PARTIAL 1:2) (REVERSE SUBJECT) UTF-8 YOUNGER 900"), ["* ESEARCH (T) UID PARTIAL (1:2 7,6)"])
+        self.assertEqual(texts(c, "SORT (REVERSE SUBJECT) US-ASCII $") + texts(c, "UID THREAD REFS UTF-8 $"), ["* SORT 6 5", "* THREAD (6)(7)"])
+        self.refused(c, "SORT (DATE) ISO-8859-1 ALL", "BAD")
+        c = self.session("sorted", mailbox="INBOX")
+        c.must("SEARCH RETURN (SAVE) ALL")
+        self.refused(c, "SORT RETURN (SAVE) (DATE) x-none ALL", "NO", "BADCHARSET")
+        self.assertEqual(fetched(c, "FETCH $ UID"), [])
+
+    def test_all_extensions_in_one_session(self):
+        c, old = self.with_messages("all"), self.session("all")
+        self.wait_for(c, "NOTIFY")
+        c.must("ENABLE IMAP4rev2 UTF8=ACCEPT QRESYNC")
+        c.compress()
+        c.must("NOTIFY SET (selected (MessageNew (UID FLAGS) MessageExpunge)) (personal (MessageNew MessageExpunge MailboxName))")
+        old.must("CREATE B&APw-ro")
+        self.assertRegex(c.response().decode(), f'^\\* LIST .* "{NFC}"$')
+        old.append("INBOX", NOTE)
+        self.assertRegex((c.response() + c.response()).decode(), r"^\* 7 EXISTS\* 7 FETCH \(UID 8 FLAGS \(\)")
+        c.must("SEARCH RETURN (SAVE) FLAGGED")
+        self.assertEqual(fetched(c, "UID FETCH $ FLAGS (CHANGEDSINCE 1 VANISHED PARTIAL -1:-2)"), [5, 7])
+        self.assertIn("* VANISHED 3,5,7", texts(c, f'MOVE $ "{NFC}"'))
+        self.assertEqual(fetched(c, "FETCH $ UID"), [])
+        self.refused(c, "SELECT INBOX (QRESYNC (1 1 $))", "BAD")
 
 
 if __name__ == "__main__":

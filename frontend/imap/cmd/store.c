@@ -71,7 +71,7 @@ static void announce_row(struct imap_session *s, const struct imap_command *cmd,
     imap_out_bytes(o, "* ", 2);
     imap_out_u64(o, row->seq);
     imap_out_bytes(o, " FETCH (", 8);
-    if (cmd->uid || imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
+    if (cmd->uid || imap_enabled(s, IMAP_ENABLED_CONDSTORE | IMAP_ENABLED_REV2)) {
         imap_out_bytes(o, "UID ", 4);
         imap_out_u64(o, row->uid);
         space = " ";
