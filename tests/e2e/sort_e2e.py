@@ -125,6 +125,20 @@ class Orders(SortCase):
             self.assertEqual(answer(c, "SORT (SUBJECT) UTF-8 ALL"), order, user)
             c.must("DELETE same")
 
+    def test_a_guest_gets_the_owners_order_until_the_right_is_revoked(self):
+        owner = self.folder("team", *[(1, f"Subject: {subject}") for subject in "cab"])
+        owner.must(f"SETACL team {self.new_user('erin')} lr")
+        self.assertEqual(answer(owner, "SORT (SUBJECT) UTF-8 ALL"), "2 3 1")
+        guest = self.wire_imap("erin")
+        guest.must("ENABLE IMAP4rev2 UTF8=ACCEPT")
+        guest.compress()
+        guest.must(f'EXAMINE "Other Users/{self.address("alice")}/team"')
+        self.assertEqual(answer(guest, "SORT (SUBJECT) UTF-8 ALL"), "2 3 1")
+        self.assertEqual(answer(guest, "THREAD REFS UTF-8 ALL"), "(1)(2)(3)")
+        owner.must(f"DELETEACL team {self.address('erin')}")
+        status, _, untagged = guest.ask("SORT (SUBJECT) UTF-8 ALL")
+        self.assertEqual((status, [line for line in untagged if b"SORT" in line]), ("NO", []))
+
     def test_keys_that_fill_several_pages(self):
         c = self.folder("pages", *[(1, f"Subject: {'x' * 900}{letter}") for letter in "bca"])
         for _ in range(7):
