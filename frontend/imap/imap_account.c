@@ -68,12 +68,17 @@ enum err imap_owners(struct imap_session *s, struct arena *arena, struct account
     return shares_owners(s->cfg->backend, &s->account, true, arena, out, out_n);
 }
 
-struct account_ref *imap_selected_account(struct imap_session *s)
+struct account_ref *imap_view_account(struct imap_session *s, const struct imap_view *v)
 {
-    if (s->view != NULL && s->view->owner != NULL) {
-        return s->view->owner;
+    if (v != NULL && v->owner != NULL) {
+        return v->owner;
     }
     return &s->account;
+}
+
+struct account_ref *imap_selected_account(struct imap_session *s)
+{
+    return imap_view_account(s, s->view);
 }
 
 bool imap_is_shared(const struct imap_session *s, const struct account_ref *account)

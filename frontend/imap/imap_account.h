@@ -11,6 +11,7 @@ extern "C" {
 #endif
 
 struct imap_session;
+struct imap_view;
 
 /* A mailbox as storage knows it. */
 struct imap_location {
@@ -41,6 +42,8 @@ MUST_CHECK enum err imap_owners(struct imap_session *s, struct arena *arena, str
 
 /* The account of the selected mailbox, valid as long as the view; without one, the session's own. */
 struct account_ref *imap_selected_account(struct imap_session *s);
+/* The same for any view. */
+struct account_ref *imap_view_account(struct imap_session *s, const struct imap_view *v);
 /* Whether the session is a guest in the account. */
 bool imap_is_shared(const struct imap_session *s, const struct account_ref *account);
 bool imap_is_selected(struct imap_session *s, const struct account_ref *account, uint64_t mailbox);

@@ -42,14 +42,14 @@ enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct i
                               imap_chunk_fn fn, void *user)
 {
     Pb__ReadBody req = PB__READ_BODY__INIT;
-    req.account = imap_selected_account(run->s)->id.v;
+    req.account = imap_view_account(run->s, run->view)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.uid = uid;
     req.offset = io_range->from;
     req.length = body_step(io_range->from, io_range->length, CHUNK_BYTES);
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
-    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_BODY, &req.base, &arena, &reply));
+    TRY(imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req.base, &arena, &reply));
     if (reply.attach.n == 0 || reply.attach.n > io_range->length) {
         return ERR_CORRUPT;
     }
@@ -281,28 +281,35 @@ static enum err format_by_record(struct imap_fetch_run *run, const struct imap_f
     return OK;
 }
 
+enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct arena *arena,
+                               struct backend_reply *out_reply, struct imap_row *out)
+{
+    struct account_ref *account = imap_view_account(run->s, run->view);
+    struct imap_page page;
+    Pb__ReadFetch req = PB__READ_FETCH__INIT;
+    SCOPED_UIDSET(one);
+    req.account = account->id.v;
+    req.mailbox = run->view->mailbox.v;
+    req.columns = FETCH_COL_RECORD;
+    TRY(uidset_add(&one, uid));
+    TRY(imap_put_uids(&one, arena, &req.uids));
+    TRY(imap_call(run->s, account, METHOD_FETCH, &req.base, arena, out_reply));
+    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)out_reply->message;
+    if (r->rows != 1) {
+        return ERR_EXPUNGED;
+    }
+    TRY(imap_page_init(&page, r, out_reply->attach, req.columns));
+    return imap_page_row(&page, 0, out);
+}
+
 /* The page has header fields instead of records. This message's are incomplete, so its record is read here. */
 static enum err format_by_read_record(struct imap_fetch_run *run, const struct imap_fetch_arg *arg,
                                       const struct imap_row *row)
 {
-    SCOPED_REPLY(reply);
-    struct imap_page page;
     struct imap_row with_record;
-    Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    SCOPED_UIDSET(one);
-    req.account = imap_selected_account(run->s)->id.v;
-    req.mailbox = run->view->mailbox.v;
-    req.columns = FETCH_COL_RECORD;
-    TRY(uidset_add(&one, row->uid));
-    TRY(imap_put_uids(&one, &arena, &req.uids));
-    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_FETCH, &req.base, &arena, &reply));
-    const Pb__ReadFetchResult *r = (const Pb__ReadFetchResult *)reply.message;
-    if (r->rows != 1) {
-        return ERR_EXPUNGED;
-    }
-    TRY(imap_page_init(&page, r, reply.attach, req.columns));
-    TRY(imap_page_row(&page, 0, &with_record));
+    SCOPED_REPLY(reply);
+    TRY(imap_body_read_record(run, row->uid, &arena, &reply, &with_record));
     return format_by_record(run, arg, &with_record);
 }
 

@@ -1,4 +1,4 @@
-/* Reading the bytes of a message of the selected mailbox, for the FETCH items that send them. All of it may block. */
+/* Reading the bytes of a message of the run's view, for FETCH items and for CATENATE. All of it may block. */
 #ifndef FRONTEND_IMAP_IMAP_BODY_H
 #define FRONTEND_IMAP_IMAP_BODY_H
 
@@ -9,11 +9,16 @@
 extern "C" {
 #endif
 
+struct backend_reply;
+
 typedef enum err (*imap_chunk_fn)(void *user, struct slice bytes);
 
 /* Reads the next chunk of a range, never an empty one, and gives it to fn: *io_range becomes what is left. */
 MUST_CHECK enum err imap_body_read_chunk(struct imap_fetch_run *run, uint32_t uid, struct imap_byte_range *io_range,
                                          imap_chunk_fn fn, void *user);
+/* Reads a row that has only the stored record. It points into the arena and the reply. ERR_EXPUNGED. */
+MUST_CHECK enum err imap_body_read_record(struct imap_fetch_run *run, uint32_t uid, struct arena *arena,
+                                          struct backend_reply *out_reply, struct imap_row *out);
 /* Gives fn a record that has all parts of the message: the stored one if it has them, or else the full record. */
 MUST_CHECK enum err imap_body_use_parts(struct imap_fetch_run *run, uint32_t uid, const struct msg_record *stored,
                                         imap_full_record_fn fn, void *ctx);

@@ -18,12 +18,12 @@ static enum err feed_chunk(struct imap_fetch_run *run, uint32_t uid, struct msg_
     SCOPED_ARENA(arena, 4096);
     SCOPED_REPLY(reply);
     Pb__ReadBody req = PB__READ_BODY__INIT;
-    req.account = imap_selected_account(run->s)->id.v;
+    req.account = imap_view_account(run->s, run->view)->id.v;
     req.mailbox = run->view->mailbox.v;
     req.uid = uid;
     req.offset = msg_parser_at(p);
     req.length = CHUNK_BYTES;
-    TRY(imap_call(run->s, imap_selected_account(run->s), METHOD_BODY, &req.base, &arena, &reply));
+    TRY(imap_call(run->s, imap_view_account(run->s, run->view), METHOD_BODY, &req.base, &arena, &reply));
     *out_size = ((const Pb__ReadBodyResult *)reply.message)->size;
     if (reply.attach.n == 0 && req.offset < *out_size) {
         return ERR_CORRUPT;
@@ -79,7 +79,7 @@ enum err imap_full_record_use(struct imap_fetch_run *run, uint32_t uid, enum ima
                               imap_full_record_fn fn, void *ctx)
 {
     struct imap_full_record_key key = {
-        .account = imap_selected_account(run->s)->id.v, .mailbox = run->view->mailbox.v, .uid = uid};
+        .account = imap_view_account(run->s, run->view)->id.v, .mailbox = run->view->mailbox.v, .uid = uid};
     key.rev2 = run->out->rev2;
     return find_or_make(run, &key, part, fn, ctx);
 }
