@@ -32,7 +32,7 @@ enum imap_state {
 #define IMAP_CMD_NO_SYNC (1u << 2)    /* no untagged updates before its tagged reply */
 #define IMAP_CMD_SYNC (1u << 3)       /* asks storage for changes even when no hint came */
 #define IMAP_CMD_WRITE (1u << 4)      /* refused in a mailbox opened by EXAMINE */
-#define IMAP_CMD_STREAM (1u << 5)     /* runs when its last literal's header has come and reads the bytes itself */
+#define IMAP_CMD_STREAM (1u << 5)     /* may run at a literal's header, and then reads the rest of the command itself */
 #define IMAP_CMD_SECRET (1u << 6)     /* arguments must not reach a log */
 #define IMAP_CMD_LEAVES (1u << 7)     /* may take the selected mailbox away: the session lives on */
 
@@ -89,8 +89,8 @@ enum imap_parsed {
     IMAP_PARSED_BAD, /* reply.text is the reason */
     IMAP_PARSED_MORE /* correct so far, but a literal's bytes have not come */
 };
-/* The text is a whole command, or, for commands that stream, everything up to the line end after the last literal's
- * header. enabled: IMAP_ENABLED_*. out->tag is set whenever there is one. */
+/* The text is a whole command, or, for commands that stream, everything up to the line end after the header of the
+ * first literal that they stream. enabled: IMAP_ENABLED_*. out->tag is set whenever there is one. */
 enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, unsigned enabled,
                                     const struct imap_limits *limits, struct arena *arena, struct imap_command *out);
 /* By name, any case; NULL. */

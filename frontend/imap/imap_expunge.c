@@ -30,12 +30,12 @@ static enum err find_deleted(struct imap_session *s, const struct uidset *within
     return imap_search_uids(s, &both, out, &modseq);
 }
 
-static enum err expunge_chunk(struct imap_session *s, const struct uidset *chunk)
+static enum err expunge_chunk(struct imap_session *s, const struct uidset *chunk, bool only_deleted)
 {
     Pb__OpExpunge req = PB__OP_EXPUNGE__INIT;
     req.account = imap_selected_account(s)->id.v;
     req.mailbox = s->view->mailbox.v;
-    req.only_deleted = true;
+    req.only_deleted = only_deleted;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_UIDSET(gone);
@@ -57,7 +57,7 @@ static enum err expunge_all(struct imap_session *s, const struct uidset *uids)
         if (!more) {
             return OK;
         }
-        TRY(expunge_chunk(s, &chunk));
+        TRY(expunge_chunk(s, &chunk, true));
     }
 }
 
@@ -75,4 +75,9 @@ enum err imap_expunge(struct imap_session *s, const struct uidset *within)
         TRY(uidset_intersect(&chosen, &deleted, within));
     }
     return expunge_all(s, &chosen);
+}
+
+enum err imap_expunge_now(struct imap_session *s, const struct uidset *uids)
+{
+    return expunge_chunk(s, uids, false);
 }

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_frame.h"
 
+#include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
 
 void imap_frame_init(struct imap_frame *f, size_t text_bytes_max)
@@ -81,6 +82,29 @@ static enum err feed_literal(struct imap_frame *f, struct slice in, size_t *out_
     return OK;
 }
 
+/* "+}" behind more digits than the tail holds, or than a size has. Bytes follow, and nobody knows how many. */
+static bool is_endless_literal(struct slice tail)
+{
+    size_t digits = 0;
+    if (tail.n < 2 || tail.p[tail.n - 2] != '+' || tail.p[tail.n - 1] != '}') {
+        return false;
+    }
+    while (digits < tail.n - 2 && tail.p[tail.n - 3 - digits] >= '0' && tail.p[tail.n - 3 - digits] <= '9') {
+        digits++;
+    }
+    return digits >= U64_DEC_BYTES_MAX;
+}
+
+static bool ends_in_literal(struct imap_frame *f, struct slice tail)
+{
+    if (!is_endless_literal(tail)) {
+        return imap_literal_header(tail, &f->literal_bytes, &f->literal_sync);
+    }
+    f->literal_bytes = UINT64_MAX;
+    f->literal_sync = false;
+    return true;
+}
+
 /* A line ended: a literal follows, or the command is complete. */
 static enum imap_frame_status line_end(struct imap_frame *f)
 {
@@ -89,9 +113,10 @@ static enum imap_frame_status line_end(struct imap_frame *f)
         tail.n--;
     }
     f->tail_n = 0;
-    if (imap_literal_header(tail, &f->literal_bytes, &f->literal_sync)) {
+    if (ends_in_literal(f, tail)) {
         f->literals++;
         if (!f->cut && !f->silent) {
+            f->announced = true;
             return IMAP_FRAME_LITERAL;
         }
         if (!f->literal_sync) {
@@ -153,6 +178,7 @@ enum err imap_frame_feed(struct imap_frame *f, struct slice in, size_t *out_cons
 
 void imap_frame_accept(struct imap_frame *f)
 {
+    f->announced = false;
     f->left = f->literal_bytes;
 }
 
@@ -163,6 +189,7 @@ void imap_frame_refuse(struct imap_frame *f)
         return;
     }
     f->left = f->literal_bytes;
+    f->announced = false;
     f->silent = true;
     buf_fini(&f->text);
 }
@@ -176,6 +203,7 @@ void imap_frame_next(struct imap_frame *f)
 {
     buf_fini(&f->text);
     f->text.limit_bytes = f->usual_limit_bytes;
+    f->announced = false;
     f->literals = 0;
     f->left = 0;
     f->cut = false;

@@ -27,6 +27,7 @@ struct imap_frame {
     struct buf text;
     uint64_t literal_bytes; /* of the literal just announced */
     bool literal_sync;      /* the client waits for "+" */
+    bool announced;         /* that literal has been neither accepted, refused nor detached */
     uint32_t literals;      /* seen in this command */
     /* private */
     size_t usual_limit_bytes;            /* of `text` */
@@ -51,7 +52,8 @@ MUST_CHECK enum err imap_frame_feed(struct imap_frame *f, struct slice in, size_
 void imap_frame_accept(struct imap_frame *f);
 /* The command was answered BAD or NO: the rest of it, if any is coming, is skipped without a word. */
 void imap_frame_refuse(struct imap_frame *f);
-/* The caller takes the literal's bytes and the line's end itself; the frame is ready for the next command. */
+/* The caller takes the literal's bytes itself. The frame forgets its text, and reads the line behind them as if a
+ * command began there. */
 void imap_frame_detach(struct imap_frame *f);
 /* Forgets the command and its memory. */
 void imap_frame_next(struct imap_frame *f);

@@ -42,11 +42,12 @@ void imap_junk_copied(struct imap_session *s, const struct imap_location *to, co
     }
 }
 
-void imap_junk_appended(struct imap_session *s, const struct imap_location *to, const Pb__OpAppendResult *appended)
+void imap_junk_appended(struct imap_session *s, const struct imap_location *to, const Pb__OpAppendResult *appended,
+                        uint32_t first_uid)
 {
     SCOPED_UIDSET(uids);
     if (s->cfg->on_junk != NULL && target_find(s, to, (struct mailbox_id){appended->mailbox}) == OK &&
-        uidset_add(&uids, appended->uid) == OK) {
+        uidset_add_range(&uids, first_uid, appended->uid) == OK) {
         notify_junk(s, false, &uids);
     }
 }

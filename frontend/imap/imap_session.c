@@ -12,8 +12,8 @@
 #include "proto/base/mem.h"
 
 #define IN_BYTES_MAX ((size_t)128 * 1024)
-/* Up to this many literals of a command are checked against the grammar before they are accepted; APPEND's message
- * is the second at most. There is a limit because each check reads the command from its start. */
+/* Up to this many literals of a command are checked against the grammar before they are accepted; the first one that
+ * APPEND streams is the second at most. There is a limit because each check reads the command from its start. */
 #define LITERALS_CHECKED 2
 
 const struct imap_limits imap_limits_default = {
@@ -111,16 +111,34 @@ static enum err on_open(struct conn *c, void *session)
     return session_finish(s);
 }
 
-/* Answers a literal that is too long, or whose command is wrong, and skips it. Skipping has a limit, too: beyond it the
- * session ends. */
-static void refuse_literal(struct imap_session *s, struct slice tag, const char *reason)
+/* Skipping has a limit, too: beyond it the session ends. */
+static bool literal_is_skippable(struct imap_session *s)
 {
     if (!s->frame.literal_sync && s->frame.literal_bytes > 2 * s->cfg->limits.message_bytes_max) {
         imap_bye(s, "Literal is too large", "limit");
-        return;
+        return false;
     }
-    imap_dispatch_bad(s, tag, reason);
-    imap_frame_refuse(&s->frame);
+    return true;
+}
+
+/* Answers a literal that is too long, or whose command is wrong, and skips it. */
+static void refuse_literal(struct imap_session *s, struct slice tag, const char *reason)
+{
+    if (literal_is_skippable(s)) {
+        imap_dispatch_bad(s, tag, reason);
+        imap_frame_refuse(&s->frame);
+    }
+}
+
+/* A command that fails stops at the end of one of its lines. If that announces a literal, the rest is skipped. */
+static void run_streamed(struct imap_session *s, struct imap_command *cmd)
+{
+    imap_dispatch_parsed(s, cmd);
+    if (!s->frame.announced) {
+        imap_frame_next(&s->frame);
+    } else if (literal_is_skippable(s)) {
+        imap_frame_refuse(&s->frame);
+    }
 }
 
 static void accept_literal(struct imap_session *s)
@@ -171,8 +189,7 @@ static void on_literal(struct imap_session *s)
     struct imap_command cmd;
     enum imap_parsed parsed = imap_command_parse(text, s->state, s->enabled, &s->cfg->limits, &s->arena, &cmd);
     if (parsed == IMAP_PARSED_OK && (cmd.descriptor->flags & IMAP_CMD_STREAM) != 0) {
-        imap_dispatch_parsed(s, &cmd); /* it has taken the literal and its line's end */
-        imap_frame_detach(&s->frame);
+        run_streamed(s, &cmd);
     } else if (parsed == IMAP_PARSED_BAD && !empty) {
         refuse_literal(s, cmd.tag, cmd.reply.text);
     } else {

@@ -75,7 +75,7 @@ static void event_fire(struct event *ev, enum err listed)
     }
 }
 
-void imap_sieve_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended)
+void imap_sieve_event_appended(struct imap_session *s, const Pb__OpAppendResult *appended, uint32_t first_uid)
 {
     const Pb__ScriptEvent *due = appended->event;
     if (due == NULL) {
@@ -84,7 +84,7 @@ void imap_sieve_event_appended(struct imap_session *s, const Pb__OpAppendResult 
     SCOPED(event_fini) struct event ev = {.script = due->script};
     ev.run =
         (struct imap_sieve){.s = s, .mailbox = {appended->mailbox}, .mailbox_name = due->mailbox, .cause = "APPEND"};
-    event_fire(&ev, uidset_add(&ev.uids, appended->uid));
+    event_fire(&ev, uidset_add_range(&ev.uids, first_uid, appended->uid));
 }
 
 void imap_sieve_event_copied(struct imap_session *s, const struct imap_copied *copied)

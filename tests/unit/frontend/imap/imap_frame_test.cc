@@ -72,6 +72,14 @@ TEST(ImapFrame, AnEmptyLiteralIsALiteral)
     expect_at_every_split("a X {0}\r\n {0+}\r\n\r\n", "literal 0\nliteral 0+\ncommand <a X {0}\r\n {0+}\r\n>\nidle");
 }
 
+TEST(ImapFrame, NothingBehindALiteralPlusOfTooManyDigitsIsACommand)
+{
+    for (const char *size : {"18446744073709551616", "0000000000000000000000000000008"}) {
+        expect_at_every_split(std::string("a X {") + size + "+}\r\nb NOOP\r\n\r\n",
+                              "literal 18446744073709551615+\nrefused\npending");
+    }
+}
+
 TEST(ImapFrame, ARefusedLiteralPlusIsNeverReadAsACommand)
 {
     /* The 25 bytes hold a command; the line after them belongs to the refused one as well. */

@@ -45,6 +45,7 @@ inline const std::map<std::string, Sample> samples = {
     {"NOOP", {"", " x", nullptr}},
     {"NOTIFY", {" SET STATUS (selected (MessageNew (UID) MessageExpunge)) (subtree a NONE)", " SET", nullptr}},
     {"RENAME", {" a b", " a", nullptr}},
+    {"REPLACE", {" 1 INBOX (\\Seen) {5}\r\n", " 1:2 INBOX {5}\r\n", nullptr}},
     {"SEARCH", {" UNSEEN", "", nullptr}},
     {"SELECT", {" INBOX (CONDSTORE)", "", nullptr}},
     {"SETACL", {" INBOX bob@example.test +lrcd", " INBOX bob lrQ", nullptr}},

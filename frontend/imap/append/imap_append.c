@@ -1,0 +1,329 @@
+#include "frontend/imap/append/imap_append.h"
+
+#include "frontend/imap/append/imap_new_message.h"
+#include "frontend/imap/append/imap_url.h"
+#include "frontend/imap/append/imap_url_read.h"
+#include "frontend/imap/imap_in.h"
+#include "frontend/imap/imap_junk.h"
+#include "frontend/imap/imap_sieve_event.h"
+#include "frontend/net/fiber.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+
+#define PARTS_MAX 10000 /* literals and URLs of a command */
+#define PARTS_PER_YIELD 128
+
+struct append {
+    struct imap_session *s;
+    struct imap_command *cmd;
+    struct imap_location to;
+    bool to_checked;
+    struct upload_commit_shard at;       /* of `to`; once a message is staged, the shard that has it */
+    uint32_t replace_uid;                /* 0: this entry replaces nothing */
+    const struct imap_append_step *head; /* of the message that is being read; NULL before the first */
+    struct imap_new_message message;     /* begun with its first part */
+    uint64_t *staged;                    /* the reservations of the messages before it, in the arena */
+    size_t n_staged;
+    uint32_t parts;
+    bool has_line;               /* the frame holds a line that has not been parsed */
+    enum imap_frame_status line; /* how that ended */
+};
+
+static enum err refuse(struct append *ap, const char *code, const char *text)
+{
+    (void)imap_no(ap->cmd, code, text);
+    return ERR_INVAL;
+}
+
+static enum err refuse_syntax(struct append *ap, const char *reason)
+{
+    (void)imap_bad(ap->cmd, reason);
+    return ERR_INVAL;
+}
+
+/* --- reading from the client --- */
+
+static enum err session_over(struct append *ap)
+{
+    ap->cmd->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .silent = true};
+    return ERR_CLOSED;
+}
+
+static enum err read_line(struct append *ap)
+{
+    struct slice in;
+    size_t n;
+    for (ap->line = IMAP_FRAME_MORE; ap->line == IMAP_FRAME_MORE; imap_in_consume(ap->s, n)) {
+        if (!imap_in_wait(ap->s, &in)) {
+            return session_over(ap);
+        }
+        if (imap_frame_feed(&ap->s->frame, in, &n, &ap->line) != OK) {
+            ap->s->out.err = ERR_NOMEM; /* where the command ends is not known any more */
+            return session_over(ap);
+        }
+    }
+    ap->has_line = true;
+    return OK;
+}
+
+/* Gives the literal that the frame has announced to fn, and reads the line behind it. After an error of fn it still
+ * reads both, since the client is sending them. */
+static enum err read_literal(struct append *ap, const struct imap_append_step *literal, imap_chunk_fn fn, void *user)
+{
+    enum err failed = OK;
+    struct slice in;
+    if (literal->sync) {
+        imap_out_str(&ap->s->out, "+ OK\r\n");
+        imap_out_flush(&ap->s->out);
+    }
+    imap_frame_detach(&ap->s->frame);
+    for (uint64_t left = literal->bytes; left > 0; left -= in.n) {
+        if (failed != OK) {
+            fiber_yield(); /* nothing else waits any more */
+        }
+        if (!imap_in_wait(ap->s, &in)) {
+            return session_over(ap);
+        }
+        in.n = size_min(in.n, left);
+        failed = failed == OK ? fn(user, in) : failed;
+        imap_in_consume(ap->s, in.n);
+    }
+    TRY(read_line(ap));
+    return failed;
+}
+
+/* --- storing --- */
+
+static enum err message_begin(struct append *ap, const struct imap_append_step *first)
+{
+    uint64_t bytes = ap->head->catenates ? 0 : first->bytes;
+    return imap_new_message_begin(&ap->message, ap->s->cfg->backend, &ap->at, bytes, first->form != IMAP_LITERAL_PLAIN);
+}
+
+static enum err message_send(struct append *ap, Pb__OpAppend req, struct arena *arena, struct backend_reply *out)
+{
+    if (ap->message.taken_bytes == 0) {
+        return refuse(ap, "CANNOT", "An empty message cannot be stored");
+    }
+    req.account = ap->to.account->id.v;
+    req.mailbox = (char *)(uintptr_t)ap->to.name;
+    req.flags = ap->head->flags.system;
+    req.keywords = ap->head->flags.keywords;
+    req.n_keywords = ap->head->flags.n_keywords;
+    req.internal_s = ap->head->internal_s;
+    req.has_internal_s = ap->head->has_internal_s;
+    TRY(imap_new_message_send(&ap->message, req, arena, out));
+    ap->to.account->shard = out->shard; /* the account may have moved */
+    imap_new_message_fini(&ap->message);
+    return OK;
+}
+
+static enum err message_stage(struct append *ap)
+{
+    Pb__OpAppend req = PB__OP_APPEND__INIT;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    if (ap->staged == NULL) {
+        TRY(backend_require(ap->s->cfg->backend, FEATURE_APPEND, NULL));
+        ap->staged = arena_calloc(ap->cmd->arena, OP_APPEND_MESSAGES_MAX, sizeof(*ap->staged));
+    }
+    if (ap->staged == NULL || ap->n_staged + 1 == OP_APPEND_MESSAGES_MAX) {
+        return ERR_LIMIT;
+    }
+    req.stage = true;
+    TRY(message_send(ap, req, &arena, &reply));
+    ap->at.shard = reply.shard;
+    ap->at.pinned = true;
+    ap->staged[ap->n_staged++] = ((const Pb__OpAppendResult *)reply.message)->staged_index;
+    return OK;
+}
+
+/* RFC 4315, 3. Storage leaves UIDVALIDITY out for a guest who may not read the mailbox. */
+static const char *uid_code(const Pb__OpAppendResult *r, uint32_t first, struct arena *arena)
+{
+    if (r->uidvalidity == 0) {
+        return NULL;
+    }
+    if (first == r->uid) {
+        return arena_printf(arena, "APPENDUID %u %u", r->uidvalidity, r->uid);
+    }
+    return arena_printf(arena, "APPENDUID %u %u:%u", r->uidvalidity, first, r->uid);
+}
+
+static enum err store_all(struct append *ap, struct imap_appended *out)
+{
+    struct imap_session *s = ap->s;
+    Pb__OpAppend req = PB__OP_APPEND__INIT;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    req.staged = ap->staged;
+    req.n_staged = ap->n_staged;
+    if (ap->replace_uid != 0) {
+        req.replace_mailbox = s->view->mailbox.v;
+        req.replace_uid = ap->replace_uid;
+    }
+    TRY(message_send(ap, req, &arena, &reply));
+    const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
+    uint32_t first = r->uid - (uint32_t)ap->n_staged;
+    ap->n_staged = 0;
+    *out = (struct imap_appended){.code = uid_code(r, first, ap->cmd->arena), .replaced = ap->replace_uid != 0};
+    s->dirty = s->dirty || imap_is_selected(s, ap->to.account, r->mailbox);
+    imap_junk_appended(s, &ap->to, r, first);
+    imap_sieve_event_appended(s, r, first);
+    return OK;
+}
+
+/* --- the parts of a message --- */
+
+static enum err check_room(struct append *ap, uint64_t bytes)
+{
+    if (bytes > ap->s->cfg->limits.message_bytes_max - ap->message.taken_bytes) {
+        return refuse(ap, "TOOBIG", "Message is too large");
+    }
+    return OK;
+}
+
+static enum err put_lines(void *user, struct slice bytes)
+{
+    struct append *ap = user;
+    TRY(check_room(ap, bytes.n));
+    return imap_new_message_write(&ap->message, bytes);
+}
+
+static enum err put_binary(void *user, struct slice bytes)
+{
+    struct append *ap = user;
+    return imap_new_message_write_binary(&ap->message, bytes);
+}
+
+/* A client that waits hears NO before it sends the literal. */
+static enum err take_text(struct append *ap, const struct imap_append_step *text)
+{
+    if (text->bytes == 0 && !ap->head->catenates) { /* it is how a client cancels (RFC 3502) */
+        return refuse(ap, "CANNOT", "An empty message cannot be stored");
+    }
+    TRY(check_room(ap, text->bytes));
+    return read_literal(ap, text, text->form == IMAP_LITERAL_BINARY ? put_binary : put_lines, ap);
+}
+
+/* A missing mailbox is reported before a bad URL, and before stored messages are read in vain. */
+static enum err check_target(struct append *ap)
+{
+    Pb__MailboxInfo *info;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    if (ap->to_checked) {
+        return OK;
+    }
+    ap->to_checked = true;
+    return imap_mailbox_info(ap->s, &ap->to, RIGHT_INSERT, &arena, &info);
+}
+
+static enum err take_url(struct append *ap, struct slice url)
+{
+    bool bad;
+    TRY(check_target(ap));
+    enum err e = imap_url_read(ap->s, url, put_lines, ap, &bad);
+    if (bad) {
+        return refuse(ap, imap_url_bad_code(url, ap->cmd->arena), "No such message or part");
+    }
+    return e;
+}
+
+static enum err put_url(void *user, struct slice bytes)
+{
+    return buf_append_slice(user, bytes);
+}
+
+static enum err take_url_literal(struct append *ap, const struct imap_append_step *literal)
+{
+    SCOPED_BUF(url, IMAP_URL_BYTES_MAX);
+    if (literal->bytes > IMAP_URL_BYTES_MAX) {
+        return refuse_syntax(ap, "Literal is too large");
+    }
+    TRY(read_literal(ap, literal, put_url, &url));
+    return take_url(ap, buf_slice(&url));
+}
+
+static enum err take_part(struct append *ap, const struct imap_append_step *part)
+{
+    if (++ap->parts > PARTS_MAX) {
+        return ERR_LIMIT;
+    }
+    if (ap->parts % PARTS_PER_YIELD == 0) {
+        fiber_yield();
+    }
+    if (part == ap->head->next) {
+        TRY(message_begin(ap, part));
+    }
+    if (part->kind == IMAP_APPEND_TEXT) {
+        return take_text(ap, part);
+    }
+    if (part->kind == IMAP_APPEND_URL) {
+        return take_url(ap, part->url);
+    }
+    return take_url_literal(ap, part);
+}
+
+/* --- the command --- */
+
+static enum err take_steps(struct append *ap, const struct imap_append_step *step)
+{
+    for (; step != NULL; step = step->next) {
+        if (step->kind != IMAP_APPEND_MESSAGE) {
+            TRY(take_part(ap, step));
+            continue;
+        }
+        if (ap->head != NULL) {
+            TRY(message_stage(ap));
+        }
+        ap->head = step;
+    }
+    return OK;
+}
+
+static enum err parse_line(struct append *ap, struct imap_append_args *io)
+{
+    struct imap_cursor c;
+    ap->has_line = false;
+    if (ap->line == IMAP_FRAME_TOO_LONG) {
+        return refuse_syntax(ap, "Command line is too long");
+    }
+    imap_cursor_init(&c, buf_slice(&ap->s->frame.text), ap->cmd->arena, &ap->s->cfg->limits);
+    if (!imap_parse_append_line(&c, &io->grammar, &io->steps)) {
+        return refuse_syntax(ap, c.reason);
+    }
+    return OK;
+}
+
+static void append_fini(struct append *ap)
+{
+    imap_new_message_fini(&ap->message);
+    upload_abort_staged(ap->s->cfg->backend, &ap->at, ap->staged, ap->n_staged);
+}
+
+enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct imap_append_args *args,
+                     uint32_t replace_uid, struct imap_appended *out)
+{
+    SCOPED(append_fini) struct append ap = {.s = s, .cmd = cmd};
+    const char *tag = arena_slice_str(cmd->arena, cmd->tag); /* the frame's text gives way to the next line */
+    if (tag == NULL) {
+        return ERR_NOMEM;
+    }
+    cmd->tag = slice_str(tag);
+    cmd->about = IMAP_ABOUT_TARGET;
+    TRY(imap_locate(s, args->mailbox, cmd->arena, &ap.to));
+    if (replace_uid != 0 && ap.to.account->id.v == imap_selected_account(s)->id.v) {
+        ap.replace_uid = replace_uid;
+    }
+    ap.at = (struct upload_commit_shard){.shard = ap.to.account->shard,
+                                         .account = ap.to.account->id,
+                                         .actor = ap.to.account->actor,
+                                         .replaces = ap.replace_uid != 0};
+    TRY(take_steps(&ap, args->steps));
+    while (ap.has_line) {
+        TRY(parse_line(&ap, args));
+        TRY(take_steps(&ap, args->steps));
+    }
+    return store_all(&ap, out);
+}
