@@ -80,6 +80,7 @@ struct imap_command {
     struct arena *arena;
     struct imap_reply reply;
     enum imap_error_about about;
+    bool searches;  /* its result leaves out messages that are expunged, also those that the client still counts */
     bool condstore; /* an enabling command of RFC 7162, 3.1 */
     bool saves;     /* it has the option SAVE (RFC 5182) */
 };

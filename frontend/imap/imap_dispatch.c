@@ -63,7 +63,7 @@ static enum err rights_refresh(struct imap_session *s)
 static enum err imap_dispatch_run(struct imap_session *s, struct imap_command *cmd)
 {
     s->as_guest = cmd->descriptor->states == IMAP_STATE_SELECTED && s->view->owner != NULL;
-    if (s->as_guest && (cmd->descriptor->flags & (IMAP_CMD_NO_SYNC | IMAP_CMD_STREAM)) == 0) {
+    if (s->as_guest && (cmd->descriptor->flags & IMAP_CMD_NO_SYNC) == 0) {
         TRY(rights_refresh(s));
     }
     if ((cmd->descriptor->flags & IMAP_CMD_WRITE) != 0 && s->view != NULL && s->view->read_only) {

@@ -112,9 +112,17 @@ enum err imap_search_resolve(const struct imap_search *search, const struct imap
     return OK;
 }
 
+static bool is_all(const Pb__SearchKey *key)
+{
+    while (key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 1) {
+        key = key->children[0];
+    }
+    return key->op == PB__SEARCH_KEY__OP__ALL;
+}
+
 /* The view takes in new messages first, so that the search covers everything acknowledged before the command. Sequence
  * numbers in the keys are those from before any EXPUNGE response, also in UID SEARCH (RFC 9051, 5.5). */
-enum err imap_search_begin(struct imap_session *s, const struct imap_command *cmd, const struct imap_search *search)
+enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd, const struct imap_search *search)
 {
     if (search->bad_charset) {
         return ERR_CHARSET;
@@ -123,15 +131,11 @@ enum err imap_search_begin(struct imap_session *s, const struct imap_command *cm
     if (s->ended) {
         return OK;
     }
+    /* A message that is expunged from now on is missing from the result, but keeps its number. The hint about it may
+     * come too late for the tagged reply, which has to say EXPUNGEISSUED then. */
+    cmd->searches = true;
+    s->dirty = s->dirty || (!cmd->uid && !is_all(search->key));
     return imap_search_resolve(search, s->view, clock_wall_s(clock_system()), cmd->arena);
-}
-
-static bool is_all(const Pb__SearchKey *key)
-{
-    while (key->op == PB__SEARCH_KEY__OP__AND && key->n_children == 1) {
-        key = key->children[0];
-    }
-    return key->op == PB__SEARCH_KEY__OP__ALL;
 }
 
 enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,

@@ -68,7 +68,7 @@ MUST_CHECK enum err imap_search_resolve(const struct imap_search *search, const 
 
 /* The first step of a command that searches the selected mailbox: brings the view up to date, and resolves the refs in
  * it. ERR_CHARSET. The session may have ended afterwards. */
-MUST_CHECK enum err imap_search_begin(struct imap_session *s, const struct imap_command *cmd,
+MUST_CHECK enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd,
                                       const struct imap_search *search);
 /* The second step: the UIDs of the view that match. *out_modseq: their highest, if the search has a MODSEQ key. */
 MUST_CHECK enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,

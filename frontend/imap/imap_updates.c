@@ -40,6 +40,10 @@ void imap_updates_after(struct imap_session *s, struct imap_command *cmd)
     if ((flags & IMAP_CMD_SYNC) != 0 && cmd->reply.status == IMAP_STATUS_OK) {
         imap_notify_report(s, IMAP_NOTIFY_ASK);
     }
+    if (cmd->searches && s->view != NULL && s->view->gone.n > 0 && cmd->reply.status == IMAP_STATUS_OK &&
+        cmd->reply.code == NULL) {
+        cmd->reply.code = "EXPUNGEISSUED"; /* RFC 5530, 3 */
+    }
     imap_resync_tell_modseq(s, cmd);
 }
 

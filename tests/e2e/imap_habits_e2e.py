@@ -129,6 +129,12 @@ class Races(Habits):
         self.assertEqual([b"\\Draft" in r for r in untagged], [True, True])
         self.assertEqual(b.must("NOOP"), [b"* 1 EXPUNGE"])
 
+    def test_search_says_that_it_has_left_out_what_is_gone(self):
+        b = self.gone(3, "2")
+        self.assertEqual(b.ask("SEARCH LARGER 1"), ("OK", "[EXPUNGEISSUED] SEARCH completed", [b"* SEARCH 1 3"]))
+        b.must("NOOP")
+        self.assertEqual(b.ask("SEARCH LARGER 1"), ("OK", "SEARCH completed", [b"* SEARCH 1 2"]))
+
     def test_search_finds_nothing_for_numbers_past_the_end(self):
         c = self.filled(3)
         for keys, found in (("2:1000", b" 2 3"), ("1000", b""), ("NOT 1000", b" 1 2 3"), ("3,7", b" 3"), ("1000:*", b" 3")):
