@@ -5,6 +5,8 @@
 #include <string>
 
 #include "frontend/backend/share_name.h"
+#include "frontend/imap/append/imap_append_parse.h"
+#include "frontend/imap/append/imap_url.h"
 #include "frontend/imap/imap_cmd.h"
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_list.h"
@@ -101,6 +103,33 @@ void name_between_sessions(struct slice text, unsigned sender, unsigned reader)
     arena_fini(&arena);
 }
 
+/* The input as the lines of an APPEND behind its mailbox, without their literals; and each line as a URL. */
+void append_lines(struct slice rest)
+{
+    struct arena arena;
+    imap_append_grammar grammar = {};
+    bool good = true;
+    arena_init(&arena, 8 << 20);
+    while (rest.n > 0) {
+        size_t lf = slice_find(rest, '\n');
+        imap_append_step *steps;
+        imap_cursor c;
+        imap_url url;
+        if (imap_url_parse(slice_sub(rest, 0, lf), &arena, &url) == OK && (url.uid == 0 || url.section == nullptr)) {
+            abort();
+        }
+        imap_cursor_init(&c, slice_sub(rest, 0, lf + 1), &arena, &imap_limits_default);
+        good = good && imap_parse_append_line(&c, &grammar, &steps);
+        for (; good && steps != nullptr; steps = steps->next) {
+            if (steps->kind == IMAP_APPEND_MESSAGE && steps->next == nullptr) {
+                abort(); /* a message's first part is on its line */
+            }
+        }
+        rest = slice_sub(rest, lf + 1, rest.n);
+    }
+    arena_fini(&arena);
+}
+
 /* If a name decodes, encoding the result gives the name again. */
 void name(struct slice text)
 {
@@ -156,5 +185,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     name_between_sessions(start, IMAP_ENABLED_UTF8, 0);
     name_between_sessions(start, 0, IMAP_ENABLED_UTF8);
     share(std::string(reinterpret_cast<const char *>(data) + 1, size - 1));
+    append_lines(slice_make(data + 1, size - 1));
     return 0;
 }

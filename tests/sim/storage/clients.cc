@@ -285,6 +285,34 @@ void World::op_deliver(const AccountRef &a, Upload *u)
     submit(r);
 }
 
+/* Makes it a step of a MULTIAPPEND, or a REPLACE, and says which. Some name what is gone, or is another account's. */
+const char *World::vary_append(const Account &a, Pb__OpAppend *op, std::vector<uint64_t> *out_staged)
+{
+    const auto &staged = model.shards[a.shard].staged;
+    for (const auto &[index, s] : staged) {
+        if (chance(s.account == a.id && s.message != nullptr ? 90 : 2)) {
+            out_staged->push_back(index);
+        }
+    }
+    if (!out_staged->empty() && chance(45)) {
+        op->staged = out_staged->data();
+        op->n_staged = out_staged->size();
+        return "MULTIAPPEND";
+    }
+    if (staged.size() < 2 * UPLOADS_MAX && chance(50)) {
+        op->stage = true;
+        return "staged message";
+    }
+    std::string name;
+    MailboxRef m = some_mailbox(a, &name);
+    if (m == nullptr || m->id == 0 || chance(30)) {
+        return "APPEND";
+    }
+    op->replace_mailbox = m->id;
+    op->replace_uid = static_cast<uint32_t>(1 + below(m->uidnext));
+    return "REPLACE";
+}
+
 void World::op_append(const AccountRef &a, Upload *u)
 {
     auto content = u == nullptr ? some_content(false) : u->content;
@@ -306,7 +334,14 @@ void World::op_append(const AccountRef &a, Upload *u)
     op.keywords = list.data();
     op.n_keywords = list.size();
     op.internal_s = chance(50) ? 0 : static_cast<int64_t>(below(2000000000)) - 100000;
+    std::vector<uint64_t> staged;
+    std::string kind = options_.level >= LEVEL_APPEND ? vary_append(*a, &op, &staged) : "APPEND";
     RequestRef r = request(a->shard, METHOD_APPEND, a->id, &op.base);
+    r->done = [this, kind](enum err, const std::string &result) {
+        if (result.size() >= APPLY_RESULT_HEAD_BYTES) {
+            counts[kind + " " + err_name(err_from_wire(get_le32(packed_mail::view(result).p)))]++;
+        }
+    };
     r->content = content;
     r->body = content->form.attachment;
     submit(r);

@@ -131,7 +131,8 @@ struct Stage {
     uint64_t account = 0;
     uint64_t entry_ms = 0;
     uint32_t size = 0;
-    std::map<uint64_t, size_t> chunks; /* by offset: bytes */
+    std::map<uint64_t, size_t> chunks;          /* by offset: bytes */
+    std::shared_ptr<Message> message = nullptr; /* that is staged under it; internal_s 0: when it is stored */
     size_t staged() const;
 };
 
@@ -277,6 +278,8 @@ class Model
 
     void wait_for_room(const Entry &e, const Pb__OpDeliver &req, Outcome *o);
     Outcome deliver(const Entry &e);
+    enum err plan_append(const Entry &e, const Account &a, const Pb__OpAppend &req, std::vector<Message> *io) const;
+    Outcome stage_message(const Entry &e, const Pb__OpAppend &req, const Message &m);
     Outcome append(const Entry &e);
     Outcome store(const Entry &e);
     Outcome expunge(const Entry &e);

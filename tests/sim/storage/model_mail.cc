@@ -124,30 +124,80 @@ Outcome Model::deliver(const Entry &e)
     return o;
 }
 
+/* Puts the staged messages before the request's own, and checks that all of them fit. */
+enum err Model::plan_append(const Entry &e, const Account &a, const Pb__OpAppend &req, std::vector<Message> *io) const
+{
+    uint64_t bytes = e.content->body.size();
+    for (size_t i = 0; i < req.n_staged; i++) {
+        auto it = shards[e.shard].staged.find(req.staged[i]);
+        if (it == shards[e.shard].staged.end() || it->second.account != a.id || it->second.message == nullptr) {
+            return ERR_EXPIRED;
+        }
+        io->insert(io->end() - 1, *it->second.message);
+        bytes += it->second.staged();
+    }
+    if (req.replace_mailbox == 0) {
+        return quota(a, io->size(), bytes);
+    }
+    MailboxRef from = by_id(a, req.replace_mailbox);
+    if (from == nullptr || from->messages.count(req.replace_uid) == 0) {
+        return ERR_EXPUNGED;
+    }
+    uint64_t freed = from->messages.at(req.replace_uid).email->content->body.size();
+    bool passes = a.quota_bytes != 0 && a.used_bytes() - freed + bytes > a.quota_bytes;
+    return bytes > freed && passes ? ERR_QUOTA : OK;
+}
+
+Outcome Model::stage_message(const Entry &e, const Pb__OpAppend &req, const Message &m)
+{
+    Outcome o;
+    o.index = req.body->staged_index != 0 ? req.body->staged_index : e.index;
+    Stage &s = shards[e.shard].staged[o.index];
+    if (req.body->staged_index == 0) {
+        s = {req.account, e.entry_ms, 0, {{0, req.body->size}}};
+    }
+    s.size = req.body->size;
+    s.message = std::make_shared<Message>(m);
+    o.changed = true;
+    return o;
+}
+
 Outcome Model::append(const Entry &e)
 {
     auto req = unpack<Pb__OpAppend>(e.op);
     Outcome o;
     AccountRef a = find(e, req->account);
-    std::set<std::string> keywords = names_of(req->keywords, req->n_keywords);
+    std::vector<Message> all(1);
+    all[0].email = o.email = std::make_shared<Email>();
+    all[0].email->content = e.content;
+    all[0].flags = {req->flags & FLAG_SYSTEM_MASK, names_of(req->keywords, req->n_keywords)};
+    all[0].internal_s = req->internal_s;
     o.status = a == nullptr ? ERR_NOTFOUND : named(*a, req->mailbox, &o.mailbox);
     o.status = o.status == OK ? source(e, req->body, {req->account}) : o.status;
-    o.status = o.status == OK ? quota(*a, 1, e.content->body.size()) : o.status;
-    o.status = o.status == OK ? keyword_room(e, *o.mailbox, keywords) : o.status;
+    o.status = o.status == OK ? plan_append(e, *a, *req, &all) : o.status;
+    o.status = o.status == OK ? keyword_room(e, *o.mailbox, all.back().flags.keywords) : o.status;
     if (o.status != OK || e.dry) {
         return o;
     }
-    Message m;
-    m.email = std::make_shared<Email>();
-    m.email->content = e.content;
-    m.flags.system = req->flags & FLAG_SYSTEM_MASK;
-    m.flags.keywords = keywords;
-    m.save_s = static_cast<int64_t>(e.entry_ms / 1000);
-    m.internal_s = req->internal_s != 0 ? req->internal_s : m.save_s;
-    o.uid = o.mailbox->uidnext;
-    o.email = m.email;
-    o.mailbox->keywords.insert(keywords.begin(), keywords.end());
-    add(*a, *o.mailbox, m);
+    if (req->stage) {
+        return stage_message(e, *req, all[0]);
+    }
+    for (Message &m : all) {
+        m.save_s = static_cast<int64_t>(e.entry_ms / 1000);
+        m.internal_s = m.internal_s != 0 ? m.internal_s : m.save_s;
+        o.uid = o.mailbox->uidnext;
+        o.mailbox->keywords.insert(m.flags.keywords.begin(), m.flags.keywords.end());
+        add(*a, *o.mailbox, m);
+    }
+    for (size_t i = 0; i < req->n_staged; i++) {
+        stage_drop(e.shard, req->staged[i]);
+    }
+    if (MailboxRef from = req->replace_mailbox == 0 ? nullptr : by_id(*a, req->replace_mailbox)) {
+        if (e.keep) {
+            keep(e, *a, from, {req->replace_uid});
+        }
+        expunge(*a, *from, {req->replace_uid});
+    }
     use_body(e, req->body);
     o.changed = true;
     return o;

@@ -186,6 +186,10 @@ void check_append(const Check &c)
 {
     auto r = unpack<Pb__OpAppendResult>(c.bytes);
     EXPECT_EQ(r->uid, c.o.uid);
+    EXPECT_EQ(r->staged_index, c.o.index);
+    if (c.o.index != 0) {
+        return;
+    }
     learn_mailbox(c.account(c.e.account), c.o.mailbox, r->mailbox, r->uidvalidity);
     learn_email(c.model, *c.o.email, string_of(r->email_objectid), "");
 }

@@ -68,7 +68,8 @@ TEST(StorageSim, KeepsItsPromisesUnderRandomLoadAndFaults)
         }
     }
     EXPECT_GT(acks, 100u);
-    for (const char *what : {"with something packed", "packed chunk OK", "blobs staged by a handoff"}) {
+    for (const char *what :
+         {"with something packed", "packed chunk OK", "blobs staged by a handoff", "MULTIAPPEND OK", "REPLACE OK"}) {
         EXPECT_TRUE(only != 0 || counts[what] > 0) << what;
     }
     for (const auto &[what, n] : counts) {

@@ -263,8 +263,8 @@ bool World::attempt(const RequestRef &r, struct kv_txn *t)
     h.shard.v = r->shard;
     h.account.v = r->account;
     h.entry_ms = now;
-    h.keep = (r->method == METHOD_EXPUNGE && chance(options_.keep_percent)) ||
-             (r->method == METHOD_ACCOUNT_REMOVE && chance(80));
+    bool expunges = r->method == METHOD_EXPUNGE || (r->method == METHOD_APPEND && needed >= LEVEL_APPEND);
+    h.keep = (expunges && chance(options_.keep_percent)) || (r->method == METHOD_ACCOUNT_REMOVE && chance(80));
     h.issue_ms = r->internal ? now : r->issue_ms;
     memcpy(h.request_id.b, r->id.data(), sizeof(h.request_id.b));
     rng_fill(&rng_, h.random, sizeof(h.random));

@@ -178,6 +178,7 @@ class World : public sim::Workload
     std::vector<std::string> some_keywords();
     std::shared_ptr<const Content> some_content(bool large);
     void op_deliver(const AccountRef &a, Upload *u);
+    const char *vary_append(const Account &a, Pb__OpAppend *op, std::vector<uint64_t> *out_staged);
     void op_append(const AccountRef &a, Upload *u);
     void op_store(const AccountRef &a);
     void op_expunge(const AccountRef &a);

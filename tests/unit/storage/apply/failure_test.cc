@@ -13,6 +13,7 @@ namespace
 
 struct Case : Entry {
     std::vector<cross_copy_test::Sent> crossed = {}; /* these requests of a cross copy are applied first */
+    std::vector<Entry> staging = {};                 /* these steps of a MULTIAPPEND are */
 };
 
 void prepare(Shard &s, const Case &c)
@@ -22,12 +23,67 @@ void prepare(Shard &s, const Case &c)
         cross_copy_test::apply_all(s, c.crossed);
         s.now_ms += c.later_ms;
     }
+    for (const Entry &e : c.staging) {
+        s.level = e.level;
+        ASSERT_EQ(OK, s.apply_head(s.head_of(e.method, e.account, {}), e.op, e.body).status);
+    }
+}
+
+/* An APPEND of Alice's. staged_index 0: the body is attached. */
+Entry append_entry(uint64_t staged_index, const std::function<void(Pb__OpAppend &)> &vary)
+{
+    const Mail m = simple_mail(9);
+    char *keyword = const_cast<char *>("$New");
+    Pb__BodySource body = PB__BODY_SOURCE__INIT;
+    Pb__OpAppend op = PB__OP_APPEND__INIT;
+    body.staged_index = staged_index;
+    body.size = static_cast<uint32_t>(m.raw.size());
+    op.account = kAlice;
+    op.mailbox = const_cast<char *>("INBOX");
+    op.body = &body;
+    op.record = bin(m.record);
+    op.keywords = &keyword;
+    op.n_keywords = 1;
+    vary(op);
+    Entry e = {METHOD_APPEND, pack(op), kAlice, staged_index == 0 ? m.raw : ""};
+    e.level = LEVEL_APPEND;
+    e.keep = true;
+    return e;
+}
+
+/* The steps of a MULTIAPPEND, its end by an abort, and REPLACE. */
+std::vector<Case> append_cases()
+{
+    auto stage = [](Pb__OpAppend &op) { op.stage = true; };
+    const std::vector<Entry> staging = {append_entry(100, stage), append_entry(0, stage)};
+    Shard s;
+    set_up(s);
+    uint64_t staged[] = {100, s.index + 1};
+    auto store = [&staged](Pb__OpAppend &op) {
+        op.staged = staged;
+        op.n_staged = 2;
+    };
+    auto replace = [&s](Pb__OpAppend &op) {
+        op.replace_mailbox = s.mailbox_id(kAlice, "INBOX");
+        op.replace_uid = 6;
+    };
+    Pb__OpStageAbort drop = PB__OP_STAGE_ABORT__INIT;
+    drop.account = kAlice;
+    drop.staged_index = staged[1];
+    return {{staging[0]},
+            {staging[1]},
+            {append_entry(0, store), {}, staging},
+            {{METHOD_STAGE_ABORT, pack(drop), kAlice, ""}, {}, staging},
+            {append_entry(0, replace)}};
 }
 
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
     each_entry([&](uint32_t shard, const Entry &e) { loop(shard, {e}); });
+    for (const Case &c : append_cases()) {
+        loop(1, c);
+    }
     for (const auto &[before, r, later_ms] : crossings) {
         Case c = {{r.method, r.op, r.account, r.body, later_ms}, before};
         c.level = LEVEL_CROSS_COPY;

@@ -396,4 +396,77 @@ TEST_F(Staging, requests_too_old_or_with_a_body_they_do_not_take_are_refused_ear
     buf_fini(&out);
 }
 
+class StagedMessages : public Staging
+{
+  protected:
+    void SetUp() override
+    {
+        Staging::SetUp();
+        s.level = LEVEL_APPEND;
+        mail = simple_mail(1);
+    }
+
+    Result append(bool stages, std::vector<uint64_t> staged = {}, uint64_t account = kAlice, uint64_t body_at = 0)
+    {
+        Pb__BodySource body;
+        Pb__OpAppend op = append_of(&body, body_at);
+        op.account = account;
+        op.stage = stages;
+        op.staged = staged.data();
+        op.n_staged = staged.size();
+        return s.apply(METHOD_APPEND, &op.base, account, body_at == 0 ? mail.raw : "");
+    }
+
+    uint64_t stage()
+    {
+        Result r = append(true);
+        EXPECT_EQ(OK, r.status);
+        return UNPACK(Pb__OpAppendResult, pb__op_append_result, r)->staged_index;
+    }
+};
+
+TEST_F(StagedMessages, EachIsStoredOnceAndOnlyByItsAccount)
+{
+    uint64_t first = stage();
+    uint64_t second = stage();
+    EXPECT_EQ(ERR_EXPIRED, append(false, {first}, 12).status);
+    EXPECT_EQ(ERR_INVAL, append(false, {first, first}).status);
+    EXPECT_EQ(ERR_INVAL, append(true, {first}).status);
+    EXPECT_EQ(ERR_INVAL, append(false, {}, kAlice, first).status) << "its body alone";
+    EXPECT_EQ(ERR_LIMIT, charge(first, 1));
+    EXPECT_EQ("", s.check());
+    Result r = append(false, {first, second});
+    ASSERT_EQ(OK, r.status);
+    EXPECT_EQ(3u, UNPACK(Pb__OpAppendResult, pb__op_append_result, r)->uid);
+    EXPECT_EQ(mail.raw, s.body(kAlice, s.mailbox_id(kAlice, "INBOX"), 1));
+    EXPECT_EQ(ERR_EXPIRED, append(false, {second}).status);
+}
+
+TEST_F(StagedMessages, ThoseThatNobodyStoresExpire)
+{
+    uint64_t at = stage();
+    s.now_ms += STAGE_LIFETIME_MS + 1;
+    s.purge_all();
+    EXPECT_TRUE(s.body_dead(at));
+    EXPECT_EQ(ERR_EXPIRED, append(false, {at}).status);
+}
+
+TEST_F(StagedMessages, TheyLeaveHalfOfTheBudgetToLargeMail)
+{
+    uint64_t at = reserve(STAGE_BODY_BYTES_MAX);
+    ASSERT_EQ(OK, charge(at, STAGE_ACCOUNT_BYTES_MAX / 2));
+    EXPECT_EQ(ERR_LIMIT, append(true).status);
+    EXPECT_EQ(OK, begin(1000).status);
+    s.now_ms += STAGE_LIFETIME_MS + 1;
+    s.purge_all();
+}
+
+TEST_F(StagedMessages, AnEntryOfALowerLevelIgnoresTheirFields)
+{
+    s.level = LEVEL_APPEND - 1;
+    Result r = append(true, {77});
+    ASSERT_EQ(OK, r.status);
+    EXPECT_EQ(1u, UNPACK(Pb__OpAppendResult, pb__op_append_result, r)->uid);
+}
+
 } // namespace
