@@ -3,7 +3,7 @@
  * In: a client's bytes. Out: responses, and calls on the backend. A session is a struct imap_session in the
  * connection's memory; it belongs to the connection's loop. Idle sessions hold no fiber and no buffer: a line that is
  * not finished, the view of the selected mailbox, and the account's reference are all that stays. RFC 3501 and the
- * extensions in README.md. */
+ * extensions in deploy/docs/operating/standards.md. */
 #ifndef FRONTEND_IMAP_IMAP_H
 #define FRONTEND_IMAP_IMAP_H
 
