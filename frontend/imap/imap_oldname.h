@@ -14,8 +14,8 @@ extern "C" {
  * of it, that is IMAP_NO_NAME. */
 bool imap_new_name(struct imap_cursor *c, char *given, char **out);
 
-/* After CREATE, RENAME or DELETE: what the client called `oldname` is now found as `name`, or is gone. The command has
- * succeeded, so the response is left out if storage does not answer. */
+/* After APPEND, CREATE, RENAME or DELETE: what the client called `oldname` is now found as `name`, or is gone. The
+ * command has succeeded, so the response is left out if storage does not answer. */
 void imap_oldname_announce(struct imap_session *s, const char *oldname, const char *name);
 
 /* The LIST response of SELECT and EXAMINE, for the mailbox that `given` has selected. */

@@ -170,6 +170,12 @@ class Append(case.ServerCase):
         self.assertEqual(self.c.finish(b"a")[0], "OK")
         self.assertEqual(self.held(), ["Subject: ä\r\n\r\nx".encode()])
 
+    def test_imap4rev2_hears_the_name_that_the_mailbox_has(self):
+        self.c.must("ENABLE IMAP4rev2")
+        self.c.must('CREATE "\u00e4"')
+        self.assertRegex(self.c.append("a\u0308", message(1))[0].decode(), 'LIST .* "\u00e4" .*OLDNAME.*"a\u0308"')
+        self.assertEqual(self.c.append("\u00e4", message(2)), [])
+
     # --- REPLACE ---
 
     def test_replace_tells_the_new_uid_before_the_expunge(self):

@@ -30,7 +30,7 @@ struct append {
     enum imap_frame_status line; /* how that ended */
 };
 
-static enum err refuse(struct append *ap, const char *code, const char *text)
+static enum err append_refuse(struct append *ap, const char *code, const char *text)
 {
     (void)imap_no(ap->cmd, code, text);
     return ERR_INVAL;
@@ -44,23 +44,23 @@ static enum err refuse_syntax(struct append *ap, const char *reason)
 
 /* --- reading from the client --- */
 
-static enum err session_over(struct append *ap)
+static enum err give_up_session(struct append *ap)
 {
     ap->cmd->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .silent = true};
     return ERR_CLOSED;
 }
 
-static enum err read_line(struct append *ap)
+static enum err read_next_line(struct append *ap)
 {
     struct slice in;
     size_t n;
     for (ap->line = IMAP_FRAME_MORE; ap->line == IMAP_FRAME_MORE; imap_in_consume(ap->s, n)) {
         if (!imap_in_wait(ap->s, &in)) {
-            return session_over(ap);
+            return give_up_session(ap);
         }
         if (imap_frame_feed(&ap->s->frame, in, &n, &ap->line) != OK) {
             ap->s->out.err = ERR_NOMEM; /* where the command ends is not known any more */
-            return session_over(ap);
+            return give_up_session(ap);
         }
     }
     ap->has_line = true;
@@ -69,7 +69,7 @@ static enum err read_line(struct append *ap)
 
 /* Gives the literal that the frame has announced to fn, and reads the line behind it. After an error of fn it still
  * reads both, since the client is sending them. */
-static enum err read_literal(struct append *ap, const struct imap_append_step *literal, imap_chunk_fn fn, void *user)
+static enum err stream_literal(struct append *ap, const struct imap_append_step *literal, imap_chunk_fn fn, void *user)
 {
     enum err failed = OK;
     struct slice in;
@@ -83,13 +83,13 @@ static enum err read_literal(struct append *ap, const struct imap_append_step *l
             fiber_yield(); /* nothing else waits any more */
         }
         if (!imap_in_wait(ap->s, &in)) {
-            return session_over(ap);
+            return give_up_session(ap);
         }
         in.n = size_min(in.n, left);
         failed = failed == OK ? fn(user, in) : failed;
         imap_in_consume(ap->s, in.n);
     }
-    TRY(read_line(ap));
+    TRY(read_next_line(ap));
     return failed;
 }
 
@@ -104,7 +104,7 @@ static enum err message_begin(struct append *ap, const struct imap_append_step *
 static enum err message_send(struct append *ap, Pb__OpAppend req, struct arena *arena, struct backend_reply *out)
 {
     if (ap->message.taken_bytes == 0) {
-        return refuse(ap, "CANNOT", "An empty message cannot be stored");
+        return append_refuse(ap, "CANNOT", "An empty message cannot be stored");
     }
     req.account = ap->to.account->id.v;
     req.mailbox = (char *)(uintptr_t)ap->to.name;
@@ -151,7 +151,7 @@ static const char *uid_code(const Pb__OpAppendResult *r, uint32_t first, struct 
     return arena_printf(arena, "APPENDUID %u %u:%u", r->uidvalidity, first, r->uid);
 }
 
-static enum err store_all(struct append *ap, struct imap_appended *out)
+static enum err store_messages(struct append *ap, struct imap_appended *out)
 {
     struct imap_session *s = ap->s;
     Pb__OpAppend req = PB__OP_APPEND__INIT;
@@ -179,7 +179,7 @@ static enum err store_all(struct append *ap, struct imap_appended *out)
 static enum err check_room(struct append *ap, uint64_t bytes)
 {
     if (bytes > ap->s->cfg->limits.message_bytes_max - ap->message.taken_bytes) {
-        return refuse(ap, "TOOBIG", "Message is too large");
+        return append_refuse(ap, "TOOBIG", "Message is too large");
     }
     return OK;
 }
@@ -198,13 +198,13 @@ static enum err put_binary(void *user, struct slice bytes)
 }
 
 /* A client that waits hears NO before it sends the literal. */
-static enum err take_text(struct append *ap, const struct imap_append_step *text)
+static enum err take_text_literal(struct append *ap, const struct imap_append_step *text)
 {
     if (text->bytes == 0 && !ap->head->catenates) { /* it is how a client cancels (RFC 3502) */
-        return refuse(ap, "CANNOT", "An empty message cannot be stored");
+        return append_refuse(ap, "CANNOT", "An empty message cannot be stored");
     }
     TRY(check_room(ap, text->bytes));
-    return read_literal(ap, text, text->form == IMAP_LITERAL_BINARY ? put_binary : put_lines, ap);
+    return stream_literal(ap, text, text->form == IMAP_LITERAL_BINARY ? put_binary : put_lines, ap);
 }
 
 /* A missing mailbox is reported before a bad URL, and before stored messages are read in vain. */
@@ -225,7 +225,7 @@ static enum err take_url(struct append *ap, struct slice url)
     TRY(check_target(ap));
     enum err e = imap_url_read(ap->s, url, put_lines, ap, &bad);
     if (bad) {
-        return refuse(ap, imap_url_bad_code(url, ap->cmd->arena), "No such message or part");
+        return append_refuse(ap, imap_url_bad_code(url, ap->cmd->arena), "No such message or part");
     }
     return e;
 }
@@ -241,7 +241,7 @@ static enum err take_url_literal(struct append *ap, const struct imap_append_ste
     if (literal->bytes > IMAP_URL_BYTES_MAX) {
         return refuse_syntax(ap, "Literal is too large");
     }
-    TRY(read_literal(ap, literal, put_url, &url));
+    TRY(stream_literal(ap, literal, put_url, &url));
     return take_url(ap, buf_slice(&url));
 }
 
@@ -257,7 +257,7 @@ static enum err take_part(struct append *ap, const struct imap_append_step *part
         TRY(message_begin(ap, part));
     }
     if (part->kind == IMAP_APPEND_TEXT) {
-        return take_text(ap, part);
+        return take_text_literal(ap, part);
     }
     if (part->kind == IMAP_APPEND_URL) {
         return take_url(ap, part->url);
@@ -325,5 +325,5 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
         TRY(parse_line(&ap, args));
         TRY(take_steps(&ap, args->steps));
     }
-    return store_all(&ap, out);
+    return store_messages(&ap, out);
 }

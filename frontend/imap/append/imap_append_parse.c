@@ -19,7 +19,7 @@ static bool step_add(struct line *l, struct imap_append_step step)
     return true;
 }
 
-static bool parse_literal(struct line *l, enum imap_append_step_kind kind, enum imap_literal_form form)
+static bool parse_literal_step(struct line *l, enum imap_append_step_kind kind, enum imap_literal_form form)
 {
     struct imap_append_step step = {.kind = kind, .form = form};
     l->ended = true;
@@ -27,9 +27,9 @@ static bool parse_literal(struct line *l, enum imap_append_step_kind kind, enum 
 }
 
 /* literal / literal8 */
-static bool parse_text(struct line *l)
+static bool parse_text_literal(struct line *l)
 {
-    return parse_literal(l, IMAP_APPEND_TEXT, imap_take(l->c, '~') ? IMAP_LITERAL_BINARY : IMAP_LITERAL_PLAIN);
+    return parse_literal_step(l, IMAP_APPEND_TEXT, imap_take(l->c, '~') ? IMAP_LITERAL_BINARY : IMAP_LITERAL_PLAIN);
 }
 
 /* After "UTF8": SP "(" literal8 ")". Some clients leave out the tilde. */
@@ -39,15 +39,15 @@ static bool parse_utf8(struct line *l)
         return false;
     }
     l->g->in_utf8 = true;
-    return parse_literal(l, IMAP_APPEND_TEXT, imap_take(l->c, '~') ? IMAP_LITERAL_UTF8 : IMAP_LITERAL_PLAIN);
+    return parse_literal_step(l, IMAP_APPEND_TEXT, imap_take(l->c, '~') ? IMAP_LITERAL_UTF8 : IMAP_LITERAL_PLAIN);
 }
 
 /* cat-part = "TEXT" SP (literal / literal8) / "URL" SP astring / "UTF8" SP "(" literal8 ")" */
-static bool parse_part(struct line *l)
+static bool parse_cat_part(struct line *l)
 {
     struct imap_append_step step = {.kind = IMAP_APPEND_URL};
     if (imap_take_word(l->c, "TEXT")) {
-        return imap_parse_sp(l->c) && parse_text(l);
+        return imap_parse_sp(l->c) && parse_text_literal(l);
     }
     if (imap_take_word(l->c, "UTF8")) {
         return parse_utf8(l);
@@ -59,7 +59,7 @@ static bool parse_part(struct line *l)
         return false;
     }
     if (imap_peek(l->c) == '{') {
-        return parse_literal(l, IMAP_APPEND_URL_LITERAL, IMAP_LITERAL_PLAIN);
+        return parse_literal_step(l, IMAP_APPEND_URL_LITERAL, IMAP_LITERAL_PLAIN);
     }
     return imap_parse_astring(l->c, &step.url) && step_add(l, step);
 }
@@ -88,15 +88,15 @@ static bool parse_message(struct line *l)
         return false;
     }
     if (step.catenates) {
-        return imap_parse_sp(c) && imap_parse_char(c, '(') && parse_part(l);
+        return imap_parse_sp(c) && imap_parse_char(c, '(') && parse_cat_part(l);
     }
-    return imap_take_word(c, "UTF8") ? parse_utf8(l) : parse_text(l);
+    return imap_take_word(c, "UTF8") ? parse_utf8(l) : parse_text_literal(l);
 }
 
 static bool parse_rest_of_catenate(struct line *l)
 {
     if (imap_take(l->c, ' ')) {
-        return parse_part(l);
+        return parse_cat_part(l);
     }
     l->g->in_catenate = false;
     return imap_parse_char(l->c, ')');

@@ -4,7 +4,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-static enum err percent_decode(struct slice text, struct buf *out)
+static enum err url_unescape(struct slice text, struct buf *out)
 {
     for (size_t i = 0; i < text.n; i++) {
         int octet = text.p[i];
@@ -41,7 +41,7 @@ static bool take_parameter(struct slice *io_rest, const char *name, struct slice
     return true;
 }
 
-static enum err parse_number(struct slice digits, uint32_t least, uint32_t *out)
+static enum err parse_url_number(struct slice digits, uint32_t least, uint32_t *out)
 {
     uint64_t v;
     if (slice_u64(digits, &v) != OK || v < least || v > UINT32_MAX) {
@@ -61,7 +61,7 @@ static enum err parse_mailbox(struct slice path, struct arena *arena, char **out
     if (path.n == 0) {
         return OK;
     }
-    TRY(percent_decode(slice_sub(path, path.p[0] == '/', path.n), &name));
+    TRY(url_unescape(slice_sub(path, path.p[0] == '/', path.n), &name));
     if (name.len > 0 && buf_slice(&name).p[name.len - 1] == '/') {
         buf_truncate(&name, name.len - 1);
     }
@@ -79,7 +79,7 @@ static enum err parse_section(struct slice encoded, struct arena *arena, struct 
     struct imap_cursor c;
     SCOPED_BUF(text, IMAP_URL_BYTES_MAX);
     TRY(buf_append_u8(&text, '['));
-    TRY(percent_decode(encoded, &text));
+    TRY(url_unescape(encoded, &text));
     TRY(buf_append_u8(&text, ']'));
     const char *kept = arena_slice_str(arena, buf_slice(&text)); /* the names of fields point into it */
     if (kept == NULL) {
@@ -99,9 +99,9 @@ static enum err parse_partial(struct slice range, struct imap_section *io)
     size_t dot = slice_find(range, '.');
     uint32_t from;
     uint32_t length = UINT32_MAX;
-    TRY(parse_number(slice_sub(range, 0, dot), 0, &from));
+    TRY(parse_url_number(slice_sub(range, 0, dot), 0, &from));
     if (dot < range.n) {
-        TRY(parse_number(slice_sub(range, dot + 1, range.n), 1, &length));
+        TRY(parse_url_number(slice_sub(range, dot + 1, range.n), 1, &length));
     }
     io->partial = true;
     io->from = from;
@@ -121,12 +121,12 @@ enum err imap_url_parse(struct slice text, struct arena *arena, struct imap_url 
     }
     TRY(parse_mailbox(take_value(&text), arena, &url.mailbox));
     if (url.mailbox != NULL && take_parameter(&text, ";UIDVALIDITY=", &value)) {
-        TRY(parse_number(value, 1, &url.uidvalidity));
+        TRY(parse_url_number(value, 1, &url.uidvalidity));
     }
     if (!take_parameter(&text, "/;UID=", &value) && (url.mailbox != NULL || !take_parameter(&text, ";UID=", &value))) {
         return ERR_INVAL;
     }
-    TRY(parse_number(value, 1, &url.uid));
+    TRY(parse_url_number(value, 1, &url.uid));
     if (take_parameter(&text, "/;SECTION=", &section) && section.n == 0) {
         return ERR_INVAL;
     }

@@ -43,7 +43,7 @@ static enum err find_mailbox(struct imap_session *s, struct reading *r, struct a
     return OK;
 }
 
-static enum err find_in_record(void *ctx, const struct msg_record *record)
+static enum err find_url_in_record(void *ctx, const struct msg_record *record)
 {
     struct reading *r = ctx;
     return imap_section_find(r->url.section, record, &r->range);
@@ -57,12 +57,12 @@ static enum err find_range(struct reading *r, struct arena *arena)
     TRY(imap_body_read_record(&r->run, r->url.uid, arena, &reply, &row));
     TRY(msg_record_decode(row.record, &record));
     if (r->url.section->n_part == 0) {
-        return find_in_record(r, &record);
+        return find_url_in_record(r, &record);
     }
-    return imap_body_use_parts(&r->run, r->url.uid, &record, find_in_record, r);
+    return imap_body_use_parts(&r->run, r->url.uid, &record, find_url_in_record, r);
 }
 
-static enum err read_range(struct reading *r, struct imap_byte_range range, imap_chunk_fn fn)
+static enum err read_url_range(struct reading *r, struct imap_byte_range range, imap_chunk_fn fn)
 {
     while (range.length > 0) {
         TRY(imap_body_read_chunk(&r->run, r->url.uid, &range, fn, r));
@@ -88,7 +88,7 @@ static enum err give_picked(void *user, struct slice bytes)
     return give(r, part);
 }
 
-static enum err pick_chunk(void *user, struct slice bytes)
+static enum err pick_url_fields(void *user, struct slice bytes)
 {
     struct reading *r = user;
     for (size_t at = 0; at < bytes.n; at += PICK_STEP_BYTES) {
@@ -102,11 +102,11 @@ static enum err read_section(struct reading *r)
 {
     const struct imap_section *sec = r->url.section;
     if (sec->kind != IMAP_SECTION_FIELDS && sec->kind != IMAP_SECTION_FIELDS_NOT) {
-        return read_range(r, imap_section_clip(sec, r->range), give);
+        return read_url_range(r, imap_section_clip(sec, r->range), give);
     }
     r->picked_left = imap_section_clip(sec, (struct imap_byte_range){0, UINT32_MAX});
     msg_pick_init(&r->pick, sec->names, sec->n_names, sec->kind == IMAP_SECTION_FIELDS_NOT);
-    TRY(read_range(r, r->range, pick_chunk));
+    TRY(read_url_range(r, r->range, pick_url_fields));
     return msg_pick_finish(&r->pick, give_picked, r);
 }
 

@@ -1,4 +1,5 @@
 #include "frontend/imap/append/imap_append.h"
+#include "frontend/imap/imap_oldname.h"
 
 /* append = "APPEND" SP mailbox 1*append-message */
 static bool append_parse(struct imap_cursor *c, struct imap_command *cmd)
@@ -13,8 +14,10 @@ static bool append_parse(struct imap_cursor *c, struct imap_command *cmd)
 
 static enum err append_run(struct imap_session *s, struct imap_command *cmd)
 {
+    struct imap_append_args *a = cmd->args;
     struct imap_appended appended;
-    TRY(imap_append(s, cmd, cmd->args, 0, &appended));
+    TRY(imap_append(s, cmd, a, 0, &appended));
+    imap_oldname_announce(s, a->mailbox, a->mailbox);
     return imap_ok(cmd, appended.code, NULL);
 }
 
