@@ -72,8 +72,9 @@ class Webmail(machine.PageCase):
             f.write(DATABASE)
         cls.follow("Set it up")
         cls.follow("Filters, vacation replies and forwarding")
+        cls.follow("Shared folders")
         add_lines("/etc/roundcube/config.inc.php", "$config['imap_debug'] = true;\n")
-        cls.add_users("alice", "bob", "carol", "dave", "erin", "frank")
+        cls.add_users("alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi")
         cls.add_addresses(HOME, CAFE, GUESSER)
         subprocess.Popen(["php", "-q", "-S", f"[::]:{PORT}", "-t", "/var/lib/roundcube/public_html"], user="www-data", group="www-data")
         machine.wait_port(PORT)
@@ -141,6 +142,24 @@ class Webmail(machine.PageCase):
         self.deliver("erin", "Weiter", "notes")
         self.assertEqual(wait_inbox(self.imap("frank"), 2)[1]["Subject"], "Weiter")
         self.assertIn("Weiter", erin.subjects("INBOX"))
+
+    def test_a_user_reads_and_sorts_a_shared_folder(self):
+        self.deliver("grace", "Zürich", "notes")
+        self.deliver("grace", "Äpfel", "notes")
+        grace, heidi = self.logged_in("grace"), self.logged_in("heidi")
+        name = "Other Users/grace@example.test/INBOX"
+        folder = urllib.parse.quote(name)
+        self.assertNotIn(name, heidi.ask("_task=settings&_action=folders"))
+        grant = {"_act": "save", "_user": "heidi@example.test", "_acl": "lrs", "_mbox": "INBOX"}
+        self.assertIn("confirmation", grace.ask("_task=settings&_action=plugin.acl&_remote=1", grant))
+        self.assertIn(name, heidi.ask("_task=settings&_action=folders"))
+        heidi.ask("_task=settings&_action=subscribe&_remote=1", {"_mbox": name})
+        self.assertIn(folder.replace("/", "%2F"), heidi.ask("_task=mail").replace("+", "%20"))
+        self.assertEqual(heidi.subjects(folder, "list&_sort=subject_ASC"), ["Äpfel", "Zürich"])
+        self.assertIn("UID SORT (SUBJECT)", sh("cat /var/log/roundcube/imap.log"))
+        self.assertIn("Schöne Grüße", heidi.ask(f"_task=mail&_action=show&_mbox={folder}&_uid=1"))
+        heidi.ask("_task=mail&_action=delete&_remote=1", {"_mbox": name, "_uid": "1", "_from": ""})
+        self.assertEqual(sorted(grace.subjects("INBOX")), ["Zürich", "Äpfel"])
 
     def test_wrong_passwords_lock_out_the_guesser_and_not_the_webmail(self):
         for n in range(FAILURES_MAX + 1):
