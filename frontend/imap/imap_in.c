@@ -116,7 +116,7 @@ struct slice imap_in_peek(struct imap_session *s)
 
 bool imap_in_wait(struct imap_session *s, struct slice *out)
 {
-    if (s->compress != NULL) {
+    if (s->compress != NULL && imap_frame_idle(&s->frame)) { /* a literal is read, not the line behind it */
         s->compress->unused_bytes = 0;
     }
     for (;;) {

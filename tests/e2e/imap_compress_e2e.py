@@ -125,6 +125,29 @@ class Sessions(Compressing):
             self.assertTrue(c.closed())
         eventually(lambda: self.metric(USED) == 0, "the budget is given back")
 
+    def test_an_endless_line_behind_a_message_ends_the_session(self):
+        c = self.compressed()
+        c.send(b"a APPEND INBOX {1+}\r\nx")
+        send_until_closed(c, deflated(b" " * KIB * KIB), 10)
+        self.assertTrue(c.line().startswith(b"* BYE [LIMIT]"))
+
+    def test_the_other_extensions_work_compressed_in_a_shared_folder(self):
+        owner = self.wire_imap(self.new_user("owner"))
+        owner.must(f"SETACL INBOX {self.address('alice')} lri")
+        shared = b'"Other Users/owner@example.test/INBOX"'
+        message = b"Content-Transfer-Encoding: base64\r\n\r\naGk=\r\n"
+        c = self.compressed(flush=zlib.Z_PARTIAL_FLUSH)
+        c.must("ENABLE IMAP4rev2 QRESYNC")
+        long = mail.made(4, 2_000_000)  # together more than may be skipped
+        c.must(b"APPEND " + shared + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in (long, long, long, message)))
+        c.must(b"SELECT " + shared)
+        c.must("SORT RETURN (SAVE MIN) (SIZE) UTF-8 ALL")
+        self.assertEqual(c.must("FETCH $ (BINARY[1] PREVIEW)"), [b'* 4 FETCH (BINARY[1] ~{2}\r\nhi PREVIEW "hi")'])
+        self.assertNotIn(b"Seen", c.must("FETCH 4 FLAGS")[0])
+        c.must("NOTIFY SET (selected (MessageNew (uid PREVIEW (LAZY) BINARY.SIZE[1]) MessageExpunge))")
+        owner.append("INBOX", message)
+        self.assertEqual([c.response(), c.response()], [b"* 5 EXISTS", b'* 5 FETCH (UID 5 PREVIEW "hi" BINARY.SIZE[1] 2)'])
+
     def test_commands_renew_the_limit(self):
         c = self.compressed()
         for _ in range(3):
@@ -189,8 +212,7 @@ class Cost(Compressing):
     def idle(self, history):
         c = self.wire_imap("alice", "INBOX")
         if history:
-            if b" NOTIFY" in c.must("CAPABILITY")[0]:
-                c.must("NOTIFY SET (selected (MessageNew MessageExpunge FlagChange)) (personal (MessageNew MessageExpunge MailboxName))")
+            c.must("NOTIFY SET (selected (MessageNew MessageExpunge FlagChange)) (personal (MessageNew MessageExpunge MailboxName))")
             c.compress(zlib.Z_PARTIAL_FLUSH)
             c.must(f'SEARCH SUBJECT "{history}"' if len(history) < 100 else "UID FETCH " + history + " FLAGS")
         c.send("a IDLE\r\n")
