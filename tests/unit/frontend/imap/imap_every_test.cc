@@ -136,6 +136,10 @@ TEST_F(ImapEvery, CommandRunsInEveryState)
             } else {
                 EXPECT_EQ((d->states & state) == 0, reply.find("BAD ") == 0) << reply;
             }
+            if (strcmp(d->name, "COMPRESS") == 0 && reply.find("OK ") == 0) {
+                c = nullptr; /* this client cannot compress */
+                continue;
+            }
             bool ends = strcmp(d->name, "LOGOUT") == 0;
             EXPECT_EQ(ends ? "<eof>" : "OK NOOP completed", run(*c, "NOOP"));
             if (ends) {
