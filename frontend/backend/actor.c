@@ -9,12 +9,22 @@
 
 #define SETTINGS_ARENA_BYTES (64 * 1024)
 
+/* Without a last answer it waits as long as any call. */
+static enum err sharing_get(struct backend *b, const char *name, struct arena *arena, const Pb__Setting **out)
+{
+    enum err e = settings_get_or_last(b, PB__SETTING_KIND__SETTING_SHARING, name, arena, out);
+    if (e != ERR_UNAVAILABLE) {
+        return e;
+    }
+    return settings_get(b, PB__SETTING_KIND__SETTING_SHARING, name, arena, out);
+}
+
 enum err shares_anyone_limit(struct backend *b, const char *domain, struct arena *arena, uint32_t *out)
 {
     const Pb__Setting *setting;
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, domain, arena, &setting));
+    TRY(sharing_get(b, domain, arena, &setting));
     if (setting == NULL) {
-        TRY(settings_get(b, PB__SETTING_KIND__SETTING_SHARING, "*", arena, &setting));
+        TRY(sharing_get(b, "*", arena, &setting));
     }
     *out = SHARE_ANYONE_DEFAULT;
     if (setting != NULL && setting->sharing != NULL) {

@@ -7,6 +7,7 @@
 #include "frontend/backend/gateway.h"
 #include "frontend/backend/gateway_link.h"
 #include "frontend/backend/nodes.h"
+#include "proto/schema/setting.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -29,6 +30,7 @@ struct backend {
     struct directory_read_index directory;
     struct reply_cache *resolved;
     struct reply_cache *settings;
+    struct reply_cache *owners; /* of shares; used only while the directory is down */
     struct reply_cache *programs;
     struct watch_registry *watches;
     struct session_registry *sessions;
@@ -59,6 +61,11 @@ MUST_CHECK enum err session_registry_open(struct backend *b, struct session_regi
 MUST_CHECK enum err session_registry_start(struct session_registry *r);
 void session_registry_stop(struct session_registry *r);
 void session_registry_close(struct session_registry *r);
+
+/* settings.c. As settings_get, but while the directory is down the last answer counts. ERR_UNAVAILABLE after a few
+ * seconds if there has been none. */
+MUST_CHECK enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                                         const Pb__Setting **out);
 
 /* upload.c */
 void upload_metrics_register(void);

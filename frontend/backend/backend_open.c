@@ -25,6 +25,7 @@ static enum err backend_caches_open(struct backend *b)
     (void)pthread_mutex_init(&b->directory.lock, NULL);
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->resolved));
     TRY(reply_cache_open(CACHE_BYTES_MAX, &b->settings));
+    TRY(reply_cache_open(CACHE_BYTES_MAX, &b->owners));
     return reply_cache_open(PROGRAMS_BYTES_MAX, &b->programs);
 }
 
@@ -103,6 +104,7 @@ void backend_close(struct backend *b)
     gateway_link_close(&b->gateway.link);
     reply_cache_close(b->resolved);
     reply_cache_close(b->settings);
+    reply_cache_close(b->owners);
     reply_cache_close(b->programs);
     (void)pthread_mutex_destroy(&b->directory.lock);
     mem_free(b);

@@ -8,6 +8,10 @@
 #define READ_INDEX_MS 1000
 #define RENEW_MS 800
 #define REPLICA_CALL_MS 500
+#define TRY_MS 4000       /* longer than an election */
+#define TRY_AGAIN_MS 1000 /* while the directory is down */
+#define REST_MS 2000      /* between two such tries */
+#define DOWN_MS 30000     /* a failure says nothing about later times */
 
 /* The index that a replica must have applied. 0: this call goes to the leader. */
 static uint64_t read_index_take(struct directory_read_index *read_index, uint64_t now_ms, uint64_t *out_asked_ms)
@@ -59,12 +63,47 @@ enum err directory_read(struct backend *b, const struct backend_request *req, st
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (!spread || !replica_read(b, req, arena, out, &as_of_ms)) {
         TRY(backend_call_as(b, req, NULL, arena, out));
+        __atomic_store_n(&b->directory.failed_ms, 0, __ATOMIC_RELAXED);
         if (spread) {
             read_index_set(&b->directory, out->raw.head.hint, as_of_ms); /* an older leader says 0 */
         }
     }
     *out_as_of_ms = as_of_ms;
     return OK;
+}
+
+static bool has_failed_within(struct backend *b, uint64_t ms)
+{
+    const uint64_t failed_ms = __atomic_load_n(&b->directory.failed_ms, __ATOMIC_RELAXED);
+    return failed_ms != 0 && clock_mono_ms(clock_system()) < failed_ms + ms;
+}
+
+bool directory_is_down(struct backend *b)
+{
+    return has_failed_within(b, DOWN_MS);
+}
+
+enum err directory_try(struct backend *b, const struct backend_request *req, struct arena *arena,
+                       struct backend_reply *out, uint64_t *out_as_of_ms)
+{
+    struct backend_request brief = *req;
+    enum err e;
+    memset(out, 0, sizeof(*out));
+    if (has_failed_within(b, REST_MS)) {
+        return ERR_UNAVAILABLE;
+    }
+    brief.timeout_ms = directory_is_down(b) ? TRY_AGAIN_MS : TRY_MS;
+    if (out_as_of_ms == NULL) {
+        e = backend_call_as(b, &brief, NULL, arena, out);
+    } else {
+        e = directory_read(b, &brief, arena, out, out_as_of_ms);
+    }
+    if (e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_OVERLOAD) {
+        __atomic_store_n(&b->directory.failed_ms, clock_mono_ms(clock_system()), __ATOMIC_RELAXED);
+        return ERR_UNAVAILABLE;
+    }
+    __atomic_store_n(&b->directory.failed_ms, 0, __ATOMIC_RELAXED);
+    return e;
 }
 
 void directory_written(struct backend *b)

@@ -82,10 +82,9 @@ static struct cached *cached_find(struct reply_cache *c, struct slice key, uint6
     return NULL;
 }
 
-bool reply_cache_get(struct reply_cache *c, struct slice key, struct arena *arena, struct slice *out)
+static bool cached_copy(struct reply_cache *c, struct slice key, uint64_t now, struct arena *arena, struct slice *out)
 {
     uint64_t hash = hash_table_key(key.p, key.n);
-    uint64_t now = clock_mono_ms(clock_system());
     struct slice copy = slice_make(NULL, 0);
     pthread_mutex_lock(&c->lock);
     struct cached *r = cached_find(c, key, hash);
@@ -98,6 +97,16 @@ bool reply_cache_get(struct reply_cache *c, struct slice key, struct arena *aren
     }
     *out = copy;
     return true;
+}
+
+bool reply_cache_get(struct reply_cache *c, struct slice key, struct arena *arena, struct slice *out)
+{
+    return cached_copy(c, key, clock_mono_ms(clock_system()), arena, out);
+}
+
+bool reply_cache_get_last(struct reply_cache *c, struct slice key, struct arena *arena, struct slice *out)
+{
+    return cached_copy(c, key, 0, arena, out);
 }
 
 size_t reply_cache_bytes(struct reply_cache *c, struct slice key)

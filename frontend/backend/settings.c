@@ -38,28 +38,31 @@ static bool absence_refuses(Pb__SettingKind kind)
            kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
 }
 
-static enum err settings_query(struct backend *b, Pb__SettingKind kind, const char *name, struct slice key,
+static enum err settings_query(struct backend *b, Pb__SettingKind kind, const char *name, bool briefly,
                                struct arena *arena, const Pb__Setting **out)
 {
+    uint8_t scratch[KEY_BYTES_MAX];
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
     req.name = (char *)(uintptr_t)name;
     struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base};
     SCOPED_REPLY(reply);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
-    if (absence_refuses(kind)) {
+    if (briefly) {
+        TRY(directory_try(b, &call, arena, &reply, &as_of_ms));
+    } else if (absence_refuses(kind)) {
         TRY(backend_call_as(b, &call, NULL, arena, &reply));
     } else {
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     }
-    reply_cache_put(b->settings, key, reply.raw.meta,
+    reply_cache_put(b->settings, cache_key(kind, name, scratch), reply.raw.meta,
                     (uint32_t)u64_minus(as_of_ms + SETTINGS_KEEP_MS, clock_mono_ms(clock_system())));
     *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
     return OK;
 }
 
-enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
-                      const Pb__Setting **out)
+static enum err settings_find(struct backend *b, Pb__SettingKind kind, const char *name, bool or_last,
+                              struct arena *arena, const Pb__Setting **out)
 {
     uint8_t scratch[KEY_BYTES_MAX];
     struct slice key = cache_key(kind, name, scratch);
@@ -69,7 +72,10 @@ enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name,
         return OK;
     }
     if (!reply_cache_get(b->settings, key, arena, &hit)) {
-        return settings_query(b, kind, name, key, arena, out);
+        enum err e = settings_query(b, kind, name, or_last, arena, out);
+        if (!or_last || e != ERR_UNAVAILABLE || !reply_cache_get_last(b->settings, key, arena, &hit)) {
+            return e;
+        }
     }
     ProtobufCAllocator alloc = backend_allocator(arena);
     const Pb__ReadSettingsResult *r = pb__read_settings_result__unpack(&alloc, hit.n, hit.p);
@@ -78,6 +84,19 @@ enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name,
     }
     *out = only_setting(r);
     return OK;
+}
+
+enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                      const Pb__Setting **out)
+{
+    return settings_find(b, kind, name, false, arena, out);
+}
+
+/* A verb has a gateway, and reports what the directory says now. */
+enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                              const Pb__Setting **out)
+{
+    return settings_find(b, kind, name, b->nodes != NULL, arena, out);
 }
 
 enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)

@@ -2,29 +2,81 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "frontend/backend/settings.h"
+#include "frontend/backend/backend_internal.h"
+#include "frontend/backend/reply_cache.h"
 #include "frontend/backend/shares_internal.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 /* --- the directory --- */
 
-enum err shares_locate(struct backend *b, struct pointer_list accounts, const char *domain, struct arena *arena,
-                       const Pb__ReadLocateResult **out)
+struct locating {
+    Pb__ReadLocate req;
+    enum locate_mode {
+        LOCATE_FRESH,
+        LOCATE_AND_KEEP, /* the answer is kept as the last one */
+        LOCATE_OR_LAST,  /* likewise, and while the directory is down the last one counts. ERR_UNAVAILABLE: it has none
+                          */
+    } mode;
+    bool is_old; /* it has got the last answer */
+};
+
+static struct locating locating_make(struct pointer_list accounts, const char *domain, enum locate_mode mode)
 {
-    Pb__ReadLocate req = PB__READ_LOCATE__INIT;
-    const struct backend_request call = {.method = METHOD_LOCATE, .message = &req.base};
+    struct locating l = {.req = PB__READ_LOCATE__INIT, .mode = mode};
+    l.req.accounts = accounts.list;
+    l.req.n_accounts = accounts.n;
+    l.req.domain = (char *)(uintptr_t)domain;
+    return l;
+}
+
+static enum err last_answer(struct backend *b, struct slice key, struct arena *arena, const Pb__ReadLocateResult **out)
+{
+    ProtobufCAllocator alloc = backend_allocator(arena);
+    struct slice last;
+    if (!reply_cache_get_last(b->owners, key, arena, &last)) {
+        return ERR_UNAVAILABLE;
+    }
+    *out = pb__read_locate_result__unpack(&alloc, last.n, last.p);
+    if (*out == NULL) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+static enum err locate(struct backend *b, struct locating *l, struct arena *arena, const Pb__ReadLocateResult **out)
+{
+    const struct backend_request call = {.method = METHOD_LOCATE, .message = &l->req.base};
+    struct slice key;
     SCOPED_REPLY(reply);
-    req.accounts = accounts.list;
-    req.n_accounts = accounts.n;
-    req.domain = (char *)(uintptr_t)domain;
-    TRY(backend_call(b, &call, arena, &reply));
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
+    TRY(backend_request_pack(&l->req.base, &scratch, &key));
+    if (l->mode == LOCATE_OR_LAST) {
+        enum err e = directory_try(b, &call, arena, &reply, NULL);
+        l->is_old = e == ERR_UNAVAILABLE;
+        if (l->is_old) {
+            return last_answer(b, key, arena, out);
+        }
+        TRY(e);
+    } else {
+        TRY(backend_call(b, &call, arena, &reply));
+    }
     const Pb__ReadLocateResult *found = (const Pb__ReadLocateResult *)(const void *)reply.message;
-    if (found->n_accounts != accounts.n) {
+    if (found->n_accounts != l->req.n_accounts) {
         return ERR_CORRUPT;
+    }
+    if (l->mode != LOCATE_FRESH) {
+        reply_cache_put(b->owners, key, reply.raw.meta, 0);
     }
     *out = found;
     return OK;
+}
+
+enum err shares_locate(struct backend *b, struct pointer_list accounts, const char *domain, struct arena *arena,
+                       const Pb__ReadLocateResult **out)
+{
+    struct locating l = locating_make(accounts, domain, LOCATE_FRESH);
+    return locate(b, &l, arena, out);
 }
 
 bool shares_ref(const Pb__AccountPointer *located, struct account_ref *out)
@@ -39,7 +91,8 @@ bool shares_in_domain(const char *address, const char *domain)
     return slice_ieq_str(slice_str(mail_address_domain(address)), domain);
 }
 
-enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena, struct account_ref *out)
+static enum err user_find(struct backend *b, struct slice address, enum locate_mode mode, struct arena *arena,
+                          struct account_ref *out)
 {
     Pb__AccountPointer wanted = PB__ACCOUNT_POINTER__INIT;
     Pb__AccountPointer *one = &wanted;
@@ -51,11 +104,17 @@ enum err shares_user_find(struct backend *b, struct slice address, struct arena 
     if (wanted.address == NULL) {
         return ERR_NOMEM;
     }
-    TRY(shares_locate(b, (struct pointer_list){&one, 1}, "", arena, &found));
+    struct locating l = locating_make((struct pointer_list){&one, 1}, "", mode);
+    TRY(locate(b, &l, arena, &found));
     if (!shares_ref(found->accounts[0], out)) {
-        return ERR_NOTFOUND;
+        return l.is_old ? ERR_UNAVAILABLE : ERR_NOTFOUND;
     }
     return OK;
+}
+
+enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena, struct account_ref *out)
+{
+    return user_find(b, address, LOCATE_FRESH, arena, out);
 }
 
 /* --- owners --- */
@@ -71,22 +130,6 @@ enum err shares_pointers_read(struct backend *b, const struct account_ref *guest
     TRY(backend_call(b, &call, arena, &reply));
     const Pb__ReadSharePointersResult *r = (const Pb__ReadSharePointersResult *)(const void *)reply.message;
     *out = (struct pointer_list){r->owners, r->n_owners};
-    return OK;
-}
-
-enum err shares_owner(struct backend *b, const struct account_ref *guest, struct slice address, struct arena *arena,
-                      struct account_ref *out)
-{
-    struct account_ref found;
-    if (!backend_has(b, FEATURE_SHARES)) {
-        return ERR_NOTFOUND;
-    }
-    TRY(shares_user_find(b, address, arena, &found));
-    if (!shares_in_domain(found.name, mail_address_domain(guest->name))) {
-        return ERR_NOTFOUND;
-    }
-    found.actor = found.id.v == guest->id.v ? NULL : guest;
-    *out = found;
     return OK;
 }
 
@@ -128,40 +171,113 @@ static enum err owners_of(const struct account_ref *guest, const Pb__ReadLocateR
     return OK;
 }
 
-/* From the cache. Whoever writes a domain's first pointer waits until no cache says that there is none. */
-static enum err anyone_is_in_use(struct backend *b, const char *domain, struct arena *arena, bool *out)
+/* The domain's pointers for anyone, from the cache; none while that is forbidden. Whoever writes the first one waits
+ * until no cache says that there is none. A frontend that has never heard of any, and cannot ask, takes it that there
+ * is none: else no user could list any folder without the directory. */
+static enum err anyone_pointers(struct backend *b, const char *domain, struct arena *arena, struct pointer_list *out)
 {
-    const Pb__Setting *setting;
-    uint32_t limit = 0;
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_ANYONE_OWNERS, domain, arena, &setting));
-    if (setting != NULL) {
-        TRY(shares_anyone_limit(b, domain, arena, &limit));
+    const Pb__Setting *setting = NULL;
+    uint32_t limit;
+    enum err e = settings_get_or_last(b, PB__SETTING_KIND__SETTING_ANYONE_OWNERS, domain, arena, &setting);
+    if (e == ERR_UNAVAILABLE && b->nodes != NULL) {
+        return OK;
     }
-    *out = limit > 0;
+    if (e != OK || setting == NULL || setting->anyone_owners == NULL) {
+        return e;
+    }
+    TRY(shares_anyone_limit(b, domain, arena, &limit));
+    if (limit > 0) {
+        *out = (struct pointer_list){setting->anyone_owners->owners, setting->anyone_owners->n_owners};
+    }
     return OK;
+}
+
+static bool has_all(const Pb__ReadLocateResult *found, struct pointer_list anyone)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < anyone.n; i++) {
+        for (size_t k = 0; k < found->n_anyone; k++) {
+            n += found->anyone[k]->account == anyone.list[i]->account;
+        }
+    }
+    return n == anyone.n;
+}
+
+/* waits: without a last answer that has all known owners, it waits as long as any call. */
+static enum err owners_locate(struct backend *b, const struct account_ref *guest, bool has_pointers, bool waits,
+                              struct arena *arena, const Pb__ReadLocateResult **out)
+{
+    const char *domain = mail_address_domain(guest->name);
+    struct pointer_list own = {.n = 0};
+    struct pointer_list anyone = {.n = 0};
+    if (has_pointers) {
+        TRY(shares_pointers_read(b, guest, arena, &own));
+    }
+    TRY(anyone_pointers(b, domain, arena, &anyone));
+    if (own.n == 0 && anyone.n == 0) {
+        return OK;
+    }
+    struct locating l = locating_make(own, anyone.n > 0 ? domain : "", LOCATE_OR_LAST);
+    enum err e = locate(b, &l, arena, out);
+    if (!waits || !l.is_old || (e == OK && has_all(*out, anyone))) {
+        return e;
+    }
+    l.mode = LOCATE_AND_KEEP;
+    return locate(b, &l, arena, out);
 }
 
 enum err shares_owners(struct backend *b, const struct account_ref *guest, bool has_pointers, struct arena *arena,
                        struct account_ref **out, size_t *out_n)
 {
-    const char *domain = mail_address_domain(guest->name);
-    struct pointer_list own = {.n = 0};
-    const Pb__ReadLocateResult *found;
-    bool anyone = false;
+    const Pb__ReadLocateResult *found = NULL;
     *out = NULL;
     *out_n = 0;
-    if (!backend_has(b, FEATURE_SHARES)) {
+    if (backend_has(b, FEATURE_SHARES)) {
+        TRY(owners_locate(b, guest, has_pointers, true, arena, &found));
+    }
+    if (found == NULL) {
         return OK;
     }
-    if (has_pointers) {
-        TRY(shares_pointers_read(b, guest, arena, &own));
-    }
-    TRY(anyone_is_in_use(b, domain, arena, &anyone));
-    if (own.n == 0 && !anyone) {
-        return OK;
-    }
-    TRY(shares_locate(b, own, anyone ? domain : "", arena, &found));
     return owners_of(guest, found, arena, out, out_n);
+}
+
+/* Among the owners of the guest's last folder list. ERR_UNAVAILABLE: it is not. */
+static enum err listed_owner_find(struct backend *b, const struct account_ref *guest, struct slice address,
+                                  struct account_ref *out)
+{
+    const Pb__ReadLocateResult *found = NULL;
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
+    TRY(owners_locate(b, guest, true, false, &scratch, &found));
+    for (size_t i = 0; found != NULL && i < found->n_accounts + found->n_anyone; i++) {
+        const Pb__AccountPointer *p = i < found->n_accounts ? found->accounts[i] : found->anyone[i - found->n_accounts];
+        if (slice_ieq_str(address, p->address) && shares_ref(p, out)) {
+            return OK;
+        }
+    }
+    return ERR_UNAVAILABLE;
+}
+
+enum err shares_owner(struct backend *b, const struct account_ref *guest, struct slice address, struct arena *arena,
+                      struct account_ref *out)
+{
+    struct account_ref found;
+    if (!backend_has(b, FEATURE_SHARES)) {
+        return ERR_NOTFOUND;
+    }
+    enum err e = user_find(b, address, LOCATE_OR_LAST, arena, &found);
+    if (e == ERR_UNAVAILABLE) {
+        e = listed_owner_find(b, guest, address, &found);
+    }
+    if (e == ERR_UNAVAILABLE) {
+        e = user_find(b, address, LOCATE_AND_KEEP, arena, &found);
+    }
+    TRY(e);
+    if (!shares_in_domain(found.name, mail_address_domain(guest->name))) {
+        return ERR_NOTFOUND;
+    }
+    found.actor = found.id.v == guest->id.v ? NULL : guest;
+    *out = found;
+    return OK;
 }
 
 enum err shares_anyone_owners(struct backend *b, const char *domain, struct arena *arena, struct account_ref **out,

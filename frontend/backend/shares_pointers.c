@@ -3,6 +3,7 @@
  * A right must never lack its pointer, although the two lie in different shards. So a pointer has the owner's
  * generation, which rises whenever a grantee is left without rights. The owner's shard gives a grantee its first right
  * only while the generation is that of the pointer, and a pointer is dropped only for a higher one. */
+#include "frontend/backend/directory_read.h"
 #include "frontend/backend/settings.h"
 #include "frontend/backend/shares_internal.h"
 #include "proto/base/scope.h"
@@ -187,7 +188,7 @@ static enum err pointers_prune(struct backend *b, const struct account_ref *owne
 
 void shares_prune(struct backend *b, const struct account_ref *owner, struct arena *arena)
 {
-    if (owner->actor != NULL) {
+    if (owner->actor != NULL && !directory_is_down(b)) {
         (void)!pointers_prune(b, owner, arena); /* the next LIST tries again */
     }
 }

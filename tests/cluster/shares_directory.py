@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+"""The directory has no majority while the accounts' shards have: shares_directory.py.
+
+Open sessions go on listing their folders and opening shares. A list that would lack known shares fails."""
+
+import time
+
+import pillarbox
+from crash_disk import need
+from nodes_groups import groups, wait_settled
+from nodes_rig import SHARDS, Cluster
+from wire import Imap
+
+OWNER, GUEST, LATE, PLAIN = (f"u{n:04}@example.test" for n in range(1, 5))
+STRANGER = "stranger@other.test"
+SETTINGS_KEEP_S = 2
+
+
+def accounts_to_node_1(c: Cluster) -> None:
+    c.ctl("cluster", "replicas", "1")
+    wait_settled(c)
+    for shard, nodes in groups(c).items():
+        target = 3 if shard == 0 else 1
+        if shard <= SHARDS and target not in nodes:
+            c.ctl("shard", "move", str(shard), str(min(nodes)), str(target))
+    wait_settled(c)
+
+
+def the_directory_is_lost(c: Cluster) -> None:
+    accounts_to_node_1(c)
+    c.ctl("domain", "add", "other.test", "--no-dkim")
+    c.ctl("user", "add", STRANGER, stdin="pw\n")
+    c.ctl("share", "add", OWNER, GUEST, "Sent")
+    port = c.frontends()[0].ports["imap"]
+    sessions = {user: Imap(port, timeout=120) for user in (GUEST, LATE, PLAIN, STRANGER)}
+    for user, session in sessions.items():
+        session.login(user, "pw")
+    before = {user: sessions[user].must('LIST "" *') for user in (GUEST, LATE, PLAIN)}
+    assert len(before[GUEST]) > len(before[PLAIN]), before
+    c.ctl("share", "add", PLAIN, LATE, "Sent")
+    c.kill([2, 3])
+    time.sleep(SETTINGS_KEEP_S)
+    for user in GUEST, PLAIN:
+        assert sessions[user].must('LIST "" *') == before[user], user
+    assert sessions[STRANGER].must('LIST "" *') == before[PLAIN]
+    sessions[GUEST].must(f'SELECT "Other Users/{OWNER}/Sent"')
+    status, text = sessions[LATE].ask('LIST "" *')[:2]
+    assert status == "NO" and "[UNAVAILABLE]" in text, (status, text)
+
+
+if __name__ == "__main__":
+    need("mount")
+    cluster = Cluster(pillarbox.binary(), frontends=1, settings=["frontend.rpc_timeout=5 s"])
+    cluster.tell(4, lambda: the_directory_is_lost(cluster))
