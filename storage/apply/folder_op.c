@@ -45,22 +45,29 @@ static bool name_is_inbox_at(uint32_t parent, struct slice name)
     return parent == 0 && slice_eq_str(name, "INBOX");
 }
 
-enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name, uint32_t node,
-                     uint32_t special_use, struct op_mailbox **out)
+struct new_folder {
+    uint32_t parent;
+    struct slice name;
+    uint32_t node; /* 0: it is made too */
+    uint32_t special_use;
+    bool is_private;
+};
+
+static enum err folder_add(struct op_context *ox, struct op_account *a, struct new_folder f, struct op_mailbox **out)
 {
     struct mailbox_row row;
     struct u128 objectid = op_new_id(ox);
     uint64_t modseq = op_modseq(ox, a);
     uint32_t id = a->row.next_mailbox++;
     memset(&row, 0, sizeof(row));
-    if (node == 0) {
-        node = id;
+    if (f.node == 0) {
+        f.node = id;
         a->row.nodes++;
     }
     row.version = ROW_VERSION;
     row.state = MAILBOX_LIVE;
-    row.node = node;
-    row.special_use = special_use;
+    row.node = f.node;
+    row.special_use = f.special_use;
     memcpy(row.objectid, objectid.b, sizeof(row.objectid));
     row.uidvalidity = next_uidvalidity(ox, &a->row);
     row.uidnext = 1;
@@ -69,19 +76,26 @@ enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t paren
     row.created_modseq = modseq;
     row.expunge_floor = modseq;
     row.summarized = ox->head.level >= LEVEL_SUMMARIES ? SUMMARY_WHOLE : 0;
-    struct tree_entry entry = {.node = node, .mailbox = id};
-    TRY(tree_put(&ox->store, a->id, parent, name, entry));
-    if (ox->head.level >= LEVEL_SHARES && !name_is_inbox_at(parent, name)) {
-        TRY(rights_copy_all((struct rights_place){&ox->store, a->id, parent}, node, ox->arena));
+    struct tree_entry entry = {.node = f.node, .mailbox = id};
+    TRY(tree_put(&ox->store, a->id, f.parent, f.name, entry));
+    if (ox->head.level >= LEVEL_SHARES && !f.is_private && !name_is_inbox_at(f.parent, f.name)) {
+        TRY(rights_copy_all((struct rights_place){&ox->store, a->id, f.parent}, f.node, ox->arena));
     }
     TRY(op_mailbox_add(ox, a, id, &row, out));
     (*out)->dirty = true;
     /* Nobody watches an account while it is made, and a fresh INBOX is no event (RFC 5465, 5.4). */
-    if (modseq == 1 || name_is_inbox_at(parent, name)) {
+    if (modseq == 1 || name_is_inbox_at(f.parent, f.name)) {
         return OK;
     }
-    TRY(folder_event_named(ox, a, node));
-    return folder_event_named(ox, a, parent);
+    TRY(folder_event_named(ox, a, f.node));
+    return folder_event_named(ox, a, f.parent);
+}
+
+enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name, uint32_t node,
+                     uint32_t special_use, struct op_mailbox **out)
+{
+    const struct new_folder f = {.parent = parent, .name = name, .node = node, .special_use = special_use};
+    return folder_add(ox, a, f, out);
 }
 
 enum err folder_make_parents(struct op_context *ox, struct op_account *a, const struct name_path *path, size_t depth,
@@ -97,6 +111,7 @@ enum err folder_make_parents(struct op_context *ox, struct op_account *a, const 
 
 enum err folder_place_find(struct op_context *ox, const struct op_account *a, struct folder_place *place)
 {
+    place->is_private = false;
     return tree_descend(&ox->store, a->id, &place->path, &place->depth, &place->at, &place->parent);
 }
 
@@ -108,14 +123,19 @@ bool folder_place_has_mailbox(const struct folder_place *place)
 enum err folder_make_at(struct op_context *ox, struct op_account *a, const struct folder_place *place,
                         uint32_t special_use, struct op_mailbox **out)
 {
-    size_t last = place->path.n - 1;
-    uint32_t node = 0;
-    uint32_t parent = place->at.node;
+    const size_t last = place->path.n - 1;
+    struct new_folder f = {.parent = place->at.node, .is_private = place->is_private};
     if (place->depth == place->path.n) {
-        node = place->at.node;
-        parent = place->parent;
-    } else {
-        TRY(folder_make_parents(ox, a, &place->path, place->depth, last, &parent));
+        f.node = place->at.node;
+        f.parent = place->parent;
     }
-    return folder_make(ox, a, parent, place->path.part[last], node, special_use, out);
+    for (size_t i = place->depth; i < last; i++) {
+        struct op_mailbox *m;
+        f.name = place->path.part[i];
+        TRY(folder_add(ox, a, f, &m));
+        f.parent = m->row.node;
+    }
+    f.name = place->path.part[last];
+    f.special_use = special_use;
+    return folder_add(ox, a, f, out);
 }

@@ -29,6 +29,7 @@ struct folder_place {
     size_t depth; /* components that exist */
     struct tree_entry at;
     uint32_t parent;
+    bool is_private; /* the folders that are made start without rights: what returns to them may have been private */
 };
 
 /* Fills in the rest for the place's path. */

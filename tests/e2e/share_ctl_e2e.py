@@ -125,6 +125,26 @@ class Usual(Shares):
         self.assertEqual((self.shared_with(guest), self.shared_with(other)), (want, want))
         self.assertIn(b"an order", self.wire_imap(other, "Other Users/" + want[0]).must("FETCH 1 BODY.PEEK[]")[0])
 
+    def test_folders_that_come_back_have_no_rights_and_other_new_ones_inherit(self):
+        owner, guest = self.domain("back.test", "owner", "guest")
+        self.ctl("share", "add", owner, guest, "--all")
+        before = self.shared_with(guest)
+        c = self.wire_imap(owner)
+        c.must("CREATE Sent/Private")
+        c.must("DELETEACL Sent/Private guest")
+        c.append("Sent/Private", MESSAGE)
+        backup = os.path.join(self.server.folder, "private")
+        self.ctl("backup", backup)
+        c.must("DELETE Sent/Private")
+        for verb in ("account", "undelete", owner), ("restore", "--from", backup, "--account", owner, "--prefix", ""):
+            self.ctl(*verb)
+            self.assertIn(b"(MESSAGES 1)", c.must("STATUS Sent/Private (MESSAGES)")[-1])
+            self.assertEqual(self.shared_with(guest), before, verb)
+            c.must("DELETE Sent/Private")
+        self.ctl("restore", "--from", backup, "--account", owner, "--prefix", "Old/Mail")
+        c.must("CREATE Zoo")
+        self.assertEqual(self.shared_with(guest), before + [f"{owner}/Zoo"])
+
 
 class Limits(Shares):
     def test_a_team_that_was_cut_short_is_finished_by_the_same_command(self):

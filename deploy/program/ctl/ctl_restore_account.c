@@ -9,6 +9,7 @@
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/folder_create.h"
 #include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
 #include "deploy/program/ctl/ctl.h"
@@ -26,6 +27,7 @@ struct account_run {
     struct arena names;
     struct mail_side from;
     struct mail_side to;
+    bool has_shares; /* the cluster has FEATURE_SHARES */
     struct buf why;
 };
 
@@ -159,12 +161,14 @@ static bool restore_account_wanted(const struct account_run *r, const struct fol
            (strcasecmp(f->name, "INBOX") == 0 && strcasecmp(only, "INBOX") == 0);
 }
 
+/* The folder may have been private, so it does not get its parent's rights. */
 static enum err folder_make(struct account_run *r, const struct folder *f, const char *name)
 {
     Pb__OpMailboxCreate create = PB__OP_MAILBOX_CREATE__INIT;
     Pb__OpMailboxSubscribe subscribe = PB__OP_MAILBOX_SUBSCRIBE__INIT;
     create.account = r->to.account.v;
     create.name = (char *)(uintptr_t)name;
+    create.special_use = r->has_shares ? FOLDER_CREATE_PRIVATE : 0;
     verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
     enum err e = mail_side_call(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
     if (e == ERR_EXISTS) {
@@ -251,6 +255,16 @@ static enum err encoder_open(struct mail_side *to)
     return pack_encoder_new(&to->encoder);
 }
 
+static enum err shares_find(struct account_run *r)
+{
+    enum err e = verb_require(r->verb, FEATURE_SHARES);
+    r->has_shares = e == OK;
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    return e;
+}
+
 static enum err restore_account_run(struct account_run *r)
 {
     enum err e = verb_account(r->verb, r->asked->to, &r->to.shard, &r->to.account);
@@ -263,6 +277,7 @@ static enum err restore_account_run(struct account_run *r)
     }
     TRY(from_open(r));
     TRY(encoder_open(&r->to));
+    TRY(shares_find(r));
     TRY(folders_restore(r));
     if (r->asked->mailbox != NULL) {
         return OK;

@@ -1,10 +1,12 @@
 /* OpMailboxCreate: also for a \NoSelect name, which gets a mailbox again. Missing parents become mailboxes. ERR_EXISTS,
  * ERR_INVAL, ERR_LIMIT. */
+#include "proto/rpc/folder_create.h"
 #include "storage/apply/folder_op.h"
 
 struct plan {
     struct op_account *account;
     struct folder_place place;
+    uint32_t special_use;
 };
 
 /* A guest hears that a folder exists only where it could make one. */
@@ -18,7 +20,8 @@ static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *re
     if (ox->guest != NULL && req->special_use != SPECIAL_USE_NONE) {
         return ERR_PERM;
     }
-    TRY(folder_may_make(ox, p->account, has_node ? place->parent : place->at.node, makes, &rows));
+    TRY(folder_may_make(ox, p->account, has_node ? place->parent : place->at.node, place->is_private ? 0 : makes,
+                        &rows));
     if (exists) {
         return ERR_EXISTS;
     }
@@ -29,23 +32,26 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
 {
     const Pb__OpMailboxCreate *req = request;
     struct plan *p = plan;
-    if (req->special_use > SPECIAL_USE_TRASH) {
+    const bool is_private = ox->head.level >= LEVEL_SHARES && (req->special_use & FOLDER_CREATE_PRIVATE) != 0;
+    p->special_use = is_private ? req->special_use & ~FOLDER_CREATE_PRIVATE : req->special_use;
+    if (p->special_use > SPECIAL_USE_TRASH) {
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
+    p->place.is_private = is_private;
     TRY(check_place(ox, req, p));
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
 static enum err mailbox_create_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
-    const Pb__OpMailboxCreate *req = request;
     const struct plan *p = plan;
     struct op_mailbox *m;
     Pb__OpMailboxCreateResult answer = PB__OP_MAILBOX_CREATE_RESULT__INIT;
-    TRY(folder_make_at(ox, p->account, &p->place, req->special_use, &m));
+    (void)request;
+    TRY(folder_make_at(ox, p->account, &p->place, p->special_use, &m));
     answer.mailbox = m->id;
     answer.mailbox_objectid = pb_bytes(slice_make(m->row.objectid, sizeof(m->row.objectid)));
     answer.uidvalidity = m->row.uidvalidity;

@@ -1,7 +1,7 @@
 /* OpUndelete: makes kept messages of one mailbox messages again. They get new UIDs, and the keywords, internal date,
  * email and flags (except \Deleted) that they had. They go to `into`; without it to their mailbox, if that is live,
- * else to the name that it had when the last of them was expunged. Missing mailboxes are made. Rows that are not kept
- * any more are left out. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
+ * else to the name that it had when the last of them was expunged. Missing mailboxes are made, without rights. Rows
+ * that are not kept any more are left out. ERR_INVAL, ERR_LIMIT, ERR_QUOTA, ERR_NOTFOUND (account). */
 #include "proto/base/scope.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/folder_op.h"
@@ -25,11 +25,8 @@ struct plan {
     size_t n_names;
     struct slice old_name; /* of the mailbox, when the last one went */
     uint64_t old_ms;
-    struct op_mailbox *to; /* NULL: to be made at the path */
-    struct name_path path;
-    size_t depth; /* components that exist */
-    struct tree_entry at;
-    uint32_t parent;
+    struct op_mailbox *to; /* NULL: to be made at the place */
+    struct folder_place place;
     struct op_keywords numbers;
 };
 
@@ -141,15 +138,16 @@ static enum err find_named(struct op_context *ox, struct plan *p, struct slice n
     if (text == NULL) {
         return ERR_NOMEM;
     }
-    TRY(op_name(ox, p->account, text, &p->path));
-    if (name_is_inbox(&p->path)) {
+    TRY(op_name(ox, p->account, text, &p->place.path));
+    if (name_is_inbox(&p->place.path)) {
         return store_required(op_mailbox(ox, p->account, p->account->row.inbox, &p->to));
     }
-    TRY(tree_descend(&ox->store, p->account->id, &p->path, &p->depth, &p->at, &p->parent));
-    if (p->depth == p->path.n && p->at.mailbox != 0) {
-        return store_required(op_mailbox(ox, p->account, p->at.mailbox, &p->to));
+    TRY(folder_place_find(ox, p->account, &p->place));
+    if (folder_place_has_mailbox(&p->place)) {
+        return store_required(op_mailbox(ox, p->account, p->place.at.mailbox, &p->to));
     }
-    return folder_room(ox, p->account, p->path.n - p->depth);
+    p->place.is_private = true;
+    return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
 static enum err find_target(struct op_context *ox, const Pb__OpUndelete *req, struct plan *p)
@@ -188,17 +186,6 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
 }
 
 /* --- the change --- */
-
-static enum err make_target(struct op_context *ox, struct plan *p)
-{
-    size_t last = p->path.n - 1;
-    if (p->depth == p->path.n) { /* \NoSelect gets a mailbox again */
-        return folder_make(ox, p->account, p->parent, p->path.part[last], p->at.node, 0, &p->to);
-    }
-    uint32_t parent = p->at.node;
-    TRY(folder_make_parents(ox, p->account, &p->path, p->depth, last, &parent));
-    return folder_make(ox, p->account, parent, p->path.part[last], 0, 0, &p->to);
-}
 
 static void flags_of(const struct plan *p, const struct returning *c, struct flagset *out)
 {
@@ -239,7 +226,7 @@ static enum err undelete_commit(struct op_context *ox, const void *request, void
         return OK;
     }
     if (p->to == NULL) {
-        TRY(make_target(ox, p));
+        TRY(folder_make_at(ox, p->account, &p->place, SPECIAL_USE_NONE, &p->to));
     }
     TRY(bring_back(ox, p, uids));
     TRY(op_pack_uids(ox, uids, &answer.uids));
