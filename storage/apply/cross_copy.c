@@ -130,7 +130,7 @@ static enum err next_listed(const struct store *s, struct account_id *io)
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     key_shard(&prefix, s, SHARD_CROSS_COPIES);
     cross_copy_list_key(&at, s, *io);
-    key_u8(&at, 0);
+    key_u8(&at, UINT8_MAX); /* also behind the rows of cross_cause.h */
     TRY(scan_open(&sc, s, &prefix));
     TRY(scan_seek(&sc, &at, &rest, &value));
     if (rest.n != 8) {

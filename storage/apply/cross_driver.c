@@ -5,6 +5,7 @@
 #include "proto/message/thread.h"
 #include "replication/log/body.h"
 #include "storage/mailbox/content.h"
+#include "storage/mailbox/moving.h"
 
 /* What one call of cross_driver_next works with. */
 struct driving {
@@ -323,13 +324,35 @@ static enum err make_batch(struct driving *x, const struct account_row *account,
     return make_end(x, end, PB__OP_CROSS_COPY_END__HOW__CANCEL);
 }
 
+/* A shard remembers for MOVED_KEEP_MS where an account has gone. After that the target and its receipt may be in any
+ * shard, so each is asked. The last one is asked for a while, in which this node hears of shards that were added. Only
+ * then does the target count as erased. */
+static enum err target_search(const struct driving *x, uint32_t shards, uint64_t now_ms)
+{
+    Pb__OpCrossCopyEndResult erased = PB__OP_CROSS_COPY_END_RESULT__INIT;
+    struct cross_driver *d = x->d;
+    d->target_unknown = false;
+    if (d->searched == 0) {
+        d->search_ms = now_ms;
+    }
+    if (now_ms > x->row->started_ms + MOVED_KEEP_MS / 2 &&
+        (d->searched < shards || now_ms < d->search_ms + CROSS_STALL_MS)) {
+        d->to.v = d->searched = u32_min(d->searched + 1, shards);
+        return OK;
+    }
+    d->released = x->row->finished;
+    erased.refusal = ERR_UNAVAILABLE;
+    buf_reset(&d->decision);
+    return pb_pack(&erased.base, &d->decision);
+}
+
 static void driving_fini(struct driving *x)
 {
     arena_fini(&x->arena);
     uidset_fini(&x->uids);
 }
 
-enum err cross_driver_next(struct cross_driver *d, const struct store *source, uint64_t now_ms)
+enum err cross_driver_next(struct cross_driver *d, const struct store *source, uint32_t shards, uint64_t now_ms)
 {
     struct account_row account;
     SCOPED(driving_fini) struct driving x = {.d = d, .source = source};
@@ -341,6 +364,9 @@ enum err cross_driver_next(struct cross_driver *d, const struct store *source, u
         return ERR_NOTFOUND;
     }
     TRY(cross_copy_get(source, &d->name, &x.arena, &x.row));
+    if (d->target_unknown) {
+        TRY(target_search(&x, shards, now_ms));
+    }
     return make_batch(&x, &account, now_ms);
 }
 
@@ -358,7 +384,9 @@ static void request_failed(struct cross_driver *d, const struct cross_request *r
     if (r->method == METHOD_CROSS_COPY_FINISH || is_temporary(status)) {
         return;
     }
-    if (status != ERR_MOVED) {
+    if (status == ERR_NOTFOUND && r->method == METHOD_CROSS_COPY_END) {
+        d->target_unknown = true;
+    } else if (status != ERR_MOVED) {
         d->refusal = status == ERR_FULL ? ERR_FULL : ERR_UNAVAILABLE; /* a staging budget, or a lost reservation */
     } else if (result.n == 4) {
         d->to.v = get_le32(result.p);

@@ -34,6 +34,9 @@ struct cross_driver {
     struct shard_id from;
     struct cross_key name;
     struct shard_id to;   /* where the target has moved; 0: it is where the row says */
+    bool target_unknown;  /* the last shard that was asked knows nothing of it */
+    uint32_t searched;    /* it has been looked for in the shards up to this one */
+    uint64_t search_ms;   /* when that began; wall time */
     uint64_t progress_ms; /* wall time of the last batch that succeeded; 0: none has */
     uint32_t added;       /* the target has the emails of the UIDs up to this one */
     uint32_t adding;      /* the same once the batch has succeeded */
@@ -52,9 +55,10 @@ struct cross_driver {
 void cross_driver_init(struct cross_driver *d, struct shard_id from, const struct cross_key *name);
 void cross_driver_fini(struct cross_driver *d);
 
-/* Fills d->batch with d->n requests. now_ms: wall clock. ERR_NOTFOUND: the cross copy is over, or its account is moving
- * or has moved to another shard, whose leader goes on. */
-MUST_CHECK enum err cross_driver_next(struct cross_driver *d, const struct store *source, uint64_t now_ms);
+/* Fills d->batch with d->n requests. shards: the cluster's account shards. now_ms: wall clock. ERR_NOTFOUND: the cross
+ * copy is over, or its account is moving or has moved to another shard, whose leader goes on. */
+MUST_CHECK enum err cross_driver_next(struct cross_driver *d, const struct store *source, uint32_t shards,
+                                      uint64_t now_ms);
 /* status: the transport's or the operation's. result: the result message, or with ERR_MOVED the shard as le32. */
 void cross_driver_answered(struct cross_driver *d, const struct cross_request *r, enum err status, struct slice result);
 /* After the last answer. False: wait a moment before the next batch. */

@@ -120,10 +120,7 @@ enum err receipt_work_begin(struct op_context *ox, uint64_t account, ProtobufCBi
     if (account != ox->head.account.v) {
         return ERR_INVAL;
     }
-    enum err e = op_account_any(ox, account, &w->account);
-    if (e != OK) {
-        return store_optional(e);
-    }
+    TRY(op_account_any(ox, account, &w->account));
     return store_optional(receipt_get(&ox->store, &w->name, ox->arena, &w->row));
 }
 

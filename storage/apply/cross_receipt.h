@@ -41,7 +41,8 @@ struct receipt_work {
     enum err refusal;          /* that this entry decides */
 };
 
-/* For prepare. ERR_INVAL. */
+/* For prepare. ERR_INVAL. ERR_NOTFOUND: the shard knows nothing of the account, which may have left it long ago with
+ * the receipt. That is no refusal. */
 MUST_CHECK enum err receipt_work_begin(struct op_context *ox, uint64_t account, ProtobufCBinaryData id,
                                        struct receipt_work *w);
 static inline bool receipt_is_undecided(const struct receipt_work *w)

@@ -6,6 +6,7 @@
 #include "proto/base/scope.h"
 #include "proto/schema/read.pb-c.h"
 #include "replication/offline/load.h"
+#include "storage/apply/cross_cause.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_output.h"
 #include "storage/mailbox/row.h"
@@ -32,6 +33,15 @@ static enum err record_locked(struct backup_run *r, struct backup_numbers *set, 
     enum err e = backup_numbers_add(set, number);
     pthread_mutex_unlock(&r->lock);
     return e;
+}
+
+static void cause_record(struct backup_run *r, struct backup_cause cause)
+{
+    if (cause.index != 0) {
+        pthread_mutex_lock(&r->lock);
+        r->causes[cause.shard] = u64_max(r->causes[cause.shard], cause.index);
+        pthread_mutex_unlock(&r->lock);
+    }
 }
 
 /* --- a base --- */
@@ -67,9 +77,13 @@ static enum err departure_record(const struct backup_pull *p, uint64_t account, 
 static enum err row_check(struct base_pull *b, const struct load_row *row)
 {
     struct account_row account;
+    struct backup_cause cause;
     const uint8_t *key = row->key.p;
     if (row->letter != 'S') {
         return OK;
+    }
+    if (cross_cause_decode(row->key, row->value, &cause.shard, &cause.index)) {
+        cause_record(b->out.pull->run, cause);
     }
     if (key[0] == SHARD_PURGE && row->key.n == PURGE_KEY_BYTES && get_be32(key + 9) == 0 && row->value.n >= 8) {
         TRY(backup_numbers_add(&b->purging, get_be64(key + 1)));
@@ -170,21 +184,10 @@ static void log_pull_fini(struct log_pull *l)
     backup_output_drop(&l->out);
 }
 
-static enum err cause_record(struct backup_run *r, const struct repl_entry *entry)
-{
-    struct backup_cause cause;
-    TRY(backup_entry_cause(entry, &cause));
-    if (cause.index != 0) {
-        pthread_mutex_lock(&r->lock);
-        r->causes[cause.shard] = u64_max(r->causes[cause.shard], cause.index);
-        pthread_mutex_unlock(&r->lock);
-    }
-    return OK;
-}
-
 static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry, struct slice bytes)
 {
     struct backup_move_step step;
+    struct backup_cause cause;
     TRY(backup_entry_move_step(entry, &step));
     if (l->accounts != NULL) {
         if (step.kind == BACKUP_MOVE_ARRIVES && backup_numbers_has(l->accounts, step.account)) {
@@ -198,7 +201,8 @@ static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry,
     if (step.kind == BACKUP_MOVE_LEAVES) {
         TRY(record_locked(l->pull->run, &l->pull->run->left, step.account));
     }
-    TRY(cause_record(l->pull->run, entry));
+    TRY(backup_entry_cause(entry, &cause));
+    cause_record(l->pull->run, cause);
     return backup_output_add(&l->out, bytes, 1);
 }
 

@@ -201,8 +201,8 @@ static enum err rounds_close(struct taking *t)
         }
     }
     return EXPLAIN(t->why, ERR_STALE,
-                   "accounts move faster than the shards are saved, %d times in a row: raise storage.sole_log on a "
-                   "single node, or try again when fewer move",
+                   "accounts move faster than the shards are saved, or mail between accounts does, %d times in a row: "
+                   "raise storage.sole_log on a single node, or try again when fewer move",
                    ROUNDS_MAX);
 }
 
@@ -222,8 +222,7 @@ static void times_find(struct taking *t)
     t->run.recent_ms = u64_minus(oldest_ms, CLOCKS_MS);
 }
 
-/* The logs behind the bases let all shards end at nearly the same time, and have the causes of all that the bases show.
- */
+/* The logs behind the bases let all shards end at nearly the same time. */
 enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
                      struct buf *why)
 {

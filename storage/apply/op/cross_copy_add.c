@@ -1,6 +1,6 @@
 /* OpCrossCopyAdd: stores one email under a receipt (cross_receipt.h). It refuses the whole cross copy as soon as it is
  * clear that the commit would: so the emails of a receipt stay within the quota. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND
- * (reservation). */
+ * (account, reservation). */
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_receipt.h"
 #include "storage/apply/quota.h"

@@ -1,8 +1,9 @@
 /* OpCrossCopyEnd: decides a cross copy at its target, or releases its receipt (cross_receipt.h). A commit does what
- * OpCopy does, with the receipt's emails in place of a source. ERR_INVAL. */
+ * OpCopy does, with the receipt's emails in place of a source. ERR_INVAL, ERR_NOTFOUND (account). */
 #include "proto/base/plant.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/copying.h"
+#include "storage/apply/cross_cause.h"
 #include "storage/apply/cross_receipt.h"
 #include "storage/apply/quota.h"
 
@@ -145,6 +146,9 @@ static enum err cross_copy_end_commit(struct op_context *ox, const void *request
 {
     const Pb__OpCrossCopyEnd *req = request;
     struct plan *p = plan;
+    if (p->work.row != NULL) {
+        TRY(cross_cause_put(ox, req->after));
+    }
     if (receipt_is_undecided(&p->work)) {
         return commit_and_answer(ox, p, result);
     }

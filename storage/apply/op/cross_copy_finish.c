@@ -2,7 +2,7 @@
  * what the target has, whatever has become of the rights: else the messages would be in both places. The row goes with
  * a refusal, or with a second request, after the receipt. A step that was taken is fine. ERR_INVAL, ERR_LIMIT. */
 #include "proto/base/plant.h"
-#include "storage/apply/cross_copy.h"
+#include "storage/apply/cross_cause.h"
 
 struct plan {
     struct cross_key name;
@@ -64,6 +64,7 @@ static enum err cross_copy_finish_commit(struct op_context *ox, const void *requ
         return cross_copy_del(ox, &p->name);
     }
     ox->unrecorded = false;
+    TRY(cross_cause_put(ox, decision->at));
     if (p->rows.n > 0) {
         TRY(op_rows_expunge(ox, p->from, &p->rows, OP_DISPOSAL_DROP));
     }

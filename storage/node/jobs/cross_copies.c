@@ -77,7 +77,7 @@ static enum err batch_make(const struct cross_copies *c, struct run *r)
     TRY(worker_led_prefix(&c->worker, r->driver.from, s.prefix));
     TRY(kv_begin(node->kv, false, &t));
     s.t = t;
-    return cross_driver_next(&r->driver, &s, clock_wall_ms(node->clock));
+    return cross_driver_next(&r->driver, &s, node_n_shards(node) - 1, clock_wall_ms(node->clock));
 }
 
 static void batch_send(const struct cross_copies *c, struct run *r)

@@ -191,7 +191,7 @@ void Post::cross_drive(cluster::Node *n, uint32_t shard, const struct store *s)
             crossing_ = true;
             continue;
         }
-        const enum err e = cross_driver_next(&d->driver, s, n->clock.wall_ms);
+        const enum err e = cross_driver_next(&d->driver, s, options.shards - 1, n->clock.wall_ms);
         EXPECT_EQ(store_optional(e), OK);
         crossing_ = crossing_ || e == OK; /* else the account has moved, and its rows wait for their purge */
         d->batch++;

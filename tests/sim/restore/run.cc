@@ -237,16 +237,13 @@ uint64_t some_time(const Saved &saved, struct rng *r)
     return e == OK ? in.until_ms : BACKUP_NOW;
 }
 
-/* whole_logs: no shard's log was too short for the backup. */
-void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts, bool whole_logs)
+void offline_check(const Saved &saved, uint64_t until_ms, uint64_t accounts)
 {
     SCOPED_TRACE("until " + std::to_string(until_ms));
     const Offline offline(saved, until_ms, false);
     ASSERT_FALSE(testing::Test::HasFailure());
     shards_check(offline);
-    if (whole_logs) {
-        partners_check(offline.shards);
-    }
+    partners_check(offline.shards);
     for (uint64_t account = 1; account <= accounts && !testing::Test::HasFailure(); account++) {
         SCOPED_TRACE("account " + std::to_string(account));
         account_check(saved, until_ms, offline, account);
@@ -334,7 +331,7 @@ void run(uint64_t seed, Happened *happened)
     const uint64_t times[] = {BACKUP_NOW, some_time(saved, &r), some_time(saved, &r)};
     for (uint64_t until_ms : std::set<uint64_t>(std::begin(times), std::end(times))) {
         ASSERT_FALSE(testing::Test::HasFailure());
-        offline_check(saved, until_ms, o.shards * o.accounts, seed % 4 != 0);
+        offline_check(saved, until_ms, o.shards * o.accounts);
         (*happened)["restores to a time"] += until_ms != BACKUP_NOW;
     }
     ASSERT_FALSE(testing::Test::HasFailure());

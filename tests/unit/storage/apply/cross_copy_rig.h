@@ -72,7 +72,7 @@ class CrossCopy
         struct store s = {};
         EXPECT_EQ(OK, kv_begin(source_.kv, false, &s.t));
         memcpy(s.prefix, source_.prefix, sizeof(s.prefix));
-        const enum err e = cross_driver_next(&driver, &s, source_.now_ms);
+        const enum err e = cross_driver_next(&driver, &s, shards, source_.now_ms);
         kv_abort(s.t);
         EXPECT_EQ(OK, store_optional(e));
         for (size_t i = 0; e == OK && i < driver.n; i++) {
@@ -90,7 +90,8 @@ class CrossCopy
     /* Drives it to its end, and gives the refusal. */
     enum err finish()
     {
-        for (int i = 0; i < 100 && step(); i++) {
+        for (int i = 0; i < 100 && (step() || driver.failed); i++) {
+            source_.now_ms += driver.failed ? 1000 : 0;
         }
         EXPECT_EQ("", source_.check());
         EXPECT_EQ("", target_.check());
@@ -107,6 +108,10 @@ class CrossCopy
     Result send(const Sent &what, const Options &o = {})
     {
         Shard &s = what.account == starting.account ? source_ : target_;
+        return send_to(s, what, o);
+    }
+    Result send_to(Shard &s, const Sent &what, const Options &o)
+    {
         sent.push_back(what);
         const Result r = s.apply_head(s.head_of(what.method, what.account, o), what.op, what.body);
         EXPECT_EQ(OK, r.error);
@@ -120,6 +125,8 @@ class CrossCopy
     std::vector<Sent> sent;
     std::vector<uint32_t> source_uids, dest_uids;
     uint32_t uidvalidity = 0;
+    uint32_t shards = 2;
+    std::map<uint32_t, Shard *> others; /* shards in which the driver may look for the target */
 
   private:
     static std::string text(const struct buf &b)
@@ -144,7 +151,8 @@ class CrossCopy
             return got;
         }
         o.request_id = r.own_id ? id.data() : nullptr;
-        got = send({r.method, r.account.v, text(r.op), text(r.body)}, o);
+        const Sent what = {r.method, r.account.v, text(r.op), text(r.body)};
+        got = others.count(r.shard.v) != 0 ? send_to(*others[r.shard.v], what, o) : send(what, o);
         if (r.own_id) {
             decision_ = got;
         }

@@ -267,6 +267,26 @@ TEST_F(CrossCopies, a_target_that_is_erased_leaves_the_messages_in_the_source)
     expect_untouched();
 }
 
+/* The row names shard 3, which has forgotten the target, as it does a day after an account has left. */
+TEST_F(CrossCopies, a_target_that_has_moved_long_ago_is_looked_for_in_all_shards)
+{
+    Shard old{3, 8};
+    old.level = LEVEL_NOW;
+    for (const bool erased : {false, true}) {
+        CrossCopy c(one, kAlice, two, kBob);
+        c.starting.to_shard = 3;
+        ASSERT_EQ(OK, c.begin(uids({erased ? 2u : 1u})));
+        c.until_sent(METHOD_CROSS_COPY_END);
+        buf_reset(&c.driver.decision); /* the source went down before it had the answer */
+        old.now_ms = one.now_ms = two.now_ms += 48 * UINT64_C(3600) * 1000;
+        c.shards = 3;
+        c.others = {{1, &one}, {2, erased ? &old : &two}, {3, &old}};
+        EXPECT_EQ(erased ? ERR_UNAVAILABLE : OK, c.finish());
+        EXPECT_EQ((Uids{2, 3}), uids_in(one, kAlice, "INBOX"));
+    }
+    EXPECT_EQ(OK, one.move(kAlice, inbox, uid_range(2, 3), "Trash").status) << "the claim is gone";
+}
+
 TEST_F(CrossCopies, requests_of_an_old_leader_change_nothing_however_late_they_come)
 {
     CrossCopy c(one, kAlice, two, kBob);

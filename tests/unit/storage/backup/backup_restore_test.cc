@@ -2,13 +2,16 @@
 #include "storage/backup/backup_restore.h"
 
 #include "files.h"
+#include "proto/base/mem.h"
 #include "proto/rpc/level.h"
 #include "replication/log/saved.h"
 #include "storage/apply/housekeeping.h"
+#include "storage/backup/backup_cuts.h"
+#include "storage/backup/backup_take.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/ahead.h"
-#include "tests/unit/storage/apply/shard.h"
+#include "tests/unit/storage/apply/cross_copy_rig.h"
 
 using namespace backup_test;
 using shard_test::Result;
@@ -494,6 +497,144 @@ TEST_F(Handoffs, OneThatCameLateIsFoundToo)
     uint64_t left = 0;
     EXPECT_EQ(1u, restore(&left));
     EXPECT_EQ(0u, left);
+}
+
+/* A backup of two shards, between which a message is moved while they are saved. */
+class MovedMail : public Handoffs
+{
+  protected:
+    void SetUp() override
+    {
+        Handoffs::SetUp();
+        rng_seeded_init(&b.s.rng, 43);
+        a.s.level = b.s.level = LEVEL_NOW;
+        ASSERT_EQ(OK, a.s.append(5, "INBOX", simple_mail(1)).status);
+    }
+    void move()
+    {
+        cross_copy_test::CrossCopy c(a.s, 5, b.s, 6);
+        ASSERT_EQ(OK, c.begin(shard_test::uid_range(1, 999)));
+        ASSERT_EQ(OK, c.finish());
+    }
+    enum err answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach)
+    {
+        if (request->descriptor == &pb__read_backup_rows__descriptor) {
+            for (const auto &x : from.state()) {
+                TRY(buf_append_slice(attach, slice_of(row(x.first, x.second))));
+            }
+            rows.sequence = rows.last = true;
+            rows.index = from.index();
+            rows.term = from.s.term;
+            *reply = &rows.base;
+            return OK;
+        }
+        const uint64_t wanted = reinterpret_cast<const Pb__ReadBackupLog *>(request)->index;
+        if (short_logs && wanted <= from.index()) {
+            return ERR_NOTFOUND;
+        }
+        for (size_t i = from.log.size() - (from.s.index - wanted); i < from.log.size(); i++) {
+            TRY(buf_append_slice(attach, slice_of(from.log[i])));
+        }
+        entries.last = from.index();
+        *reply = &entries.base;
+        return OK;
+    }
+    enum err take(bool incremental)
+    {
+        struct backup_link link = {this, nullptr, backup_each_in_order, nullptr, nullptr};
+        link.call = [](const struct backup_link *l, struct shard_id shard, enum method, const ProtobufCMessage *request,
+                       ProtobufCMessage **reply, struct buf *attach) {
+            MovedMail *me = static_cast<MovedMail *>(l->ctx);
+            Source *const sources[] = {&me->directory, &me->a, &me->b};
+            buf_reset(attach);
+            me->before(shard.v);
+            return me->answer(*sources[shard.v], request, reply, attach);
+        };
+        link.shards = [](const struct backup_link *, uint32_t *out) {
+            *out = 2;
+            return OK;
+        };
+        struct backup_take_config cfg = {};
+        struct backup_taken taken;
+        cfg.set = &dir.set;
+        cfg.dir = dir.path.c_str();
+        cfg.incremental = incremental;
+        return backup_take(&link, &cfg, &taken, &why.b);
+    }
+    void move_before_shard_2_is_read(int times)
+    {
+        before = [this, times](uint32_t shard) mutable {
+            if (shard == 2 && times-- > 0) {
+                move();
+            }
+        };
+    }
+    uint64_t restored_messages(uint32_t shard, uint64_t account)
+    {
+        Restored r(dir, shard, BACKUP_NOW);
+        struct account_row got = {};
+        struct store s;
+        EXPECT_EQ(OK, r.status) << r.why;
+        memcpy(s.prefix, r.done.prefix, 5);
+        EXPECT_EQ(OK, kv_begin(r.kv, false, &s.t));
+        EXPECT_EQ(OK, account_get(&s, {account}, &got));
+        kv_abort(s.t);
+        return got.used_messages;
+    }
+    std::function<void(uint32_t)> before = [](uint32_t) {};
+    bool short_logs = false;
+    Why why;
+    Pb__ReadBackupRowsResult rows = PB__READ_BACKUP_ROWS_RESULT__INIT;
+    Pb__ReadBackupLogResult entries = PB__READ_BACKUP_LOG_RESULT__INIT;
+};
+
+TEST_F(MovedMail, ALogIsSavedUpToTheCausesThatAnotherNames)
+{
+    save();
+    move_before_shard_2_is_read(1);
+    ASSERT_EQ(OK, take(true)) << why.text();
+    EXPECT_EQ(0u, restored_messages(1, 5));
+    EXPECT_EQ(1u, restored_messages(2, 6));
+}
+
+TEST_F(MovedMail, AShardWhoseLogIsTooShortIsSavedAgain)
+{
+    save();
+    short_logs = true;
+    move_before_shard_2_is_read(1);
+    ASSERT_EQ(OK, take(true)) << why.text();
+    EXPECT_EQ(0u, restored_messages(1, 5));
+    EXPECT_EQ(1u, restored_messages(2, 6));
+}
+
+TEST_F(MovedMail, ABackupThatNeverCatchesUpFails)
+{
+    save();
+    short_logs = true;
+    before = [this](uint32_t shard) {
+        if (shard != 0) {
+            move();
+        }
+    };
+    EXPECT_EQ(ERR_STALE, take(true));
+    EXPECT_NE(std::string::npos, why.text().find("mail between accounts")) << why.text();
+}
+
+TEST_F(MovedMail, ATimeBetweenTheClocksOfBothShardsHasNoStepWithoutItsCause)
+{
+    save();
+    const uint64_t until_ms = a.s.now_ms + 1000;
+    const uint64_t target_end = b.index();
+    a.s.now_ms += 2000;
+    move();
+    for (Source *s : {&directory, &a, &b}) {
+        dir.add(s->logged(until_ms + 5000));
+    }
+    const struct backup_input in = {&dir.set, dir.path.c_str(), until_ms, nullptr};
+    uint64_t *cuts = nullptr;
+    ASSERT_EQ(OK, backup_cuts_find(&in, &cuts, &why.b)) << why.text();
+    EXPECT_EQ(target_end + 2, cuts[2]) << "the receipt and the email, but not the commit";
+    mem_free(cuts);
 }
 
 /* A base and a log, and what is wrong with one of them. */
