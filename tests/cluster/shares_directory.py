@@ -7,7 +7,7 @@ import time
 
 import pillarbox
 from crash_disk import need
-from nodes_groups import groups, wait_settled
+from nodes_groups import DIRECTORY, groups, wait_settled
 from nodes_rig import SHARDS, Cluster
 from wire import Imap
 
@@ -16,18 +16,30 @@ STRANGER = "stranger@other.test"
 SETTINGS_KEEP_S = 2
 
 
-def accounts_to_node_1(c: Cluster) -> None:
+def voters(c: Cluster) -> dict[int, set[int]]:
+    return {shard: {node for node, role in nodes.items() if role == "voter"} for shard, nodes in groups(c).items()}
+
+
+def accounts_to_node_2(c: Cluster) -> None:
+    """Only a shard that was moved by hand stays, so one that is there already goes away first. A move is refused if the planner was faster."""
     c.ctl("cluster", "replicas", "1")
-    wait_settled(c)
-    for shard, nodes in groups(c).items():
-        target = 3 if shard == 0 else 1
-        if shard <= SHARDS and target not in nodes:
-            c.ctl("shard", "move", str(shard), str(min(nodes)), str(target))
-    wait_settled(c)
+    pinned = set()
+    for _ in range(3 * SHARDS):
+        wait_settled(c)
+        found = voters(c)
+        left = [shard for shard in range(1, SHARDS + 1) if shard not in pinned or found[shard] != {2}]
+        left += [DIRECTORY] * (found[DIRECTORY] == {2})
+        if not left:
+            return
+        for shard in left:
+            source = min(found[shard])
+            if c.run("ctl", "--", "shard", "move", str(shard), str(source), "3" if source == 2 else "2", check=False).returncode == 0:
+                pinned.add(shard)
+    raise AssertionError(groups(c))
 
 
 def the_directory_is_lost(c: Cluster) -> None:
-    accounts_to_node_1(c)
+    accounts_to_node_2(c)
     c.ctl("domain", "add", "other.test", "--no-dkim")
     c.ctl("user", "add", STRANGER, stdin="pw\n")
     c.ctl("share", "add", OWNER, GUEST, "Sent")
@@ -38,7 +50,7 @@ def the_directory_is_lost(c: Cluster) -> None:
     before = {user: sessions[user].must('LIST "" *') for user in (GUEST, LATE, PLAIN)}
     assert len(before[GUEST]) > len(before[PLAIN]), before
     c.ctl("share", "add", PLAIN, LATE, "Sent")
-    c.kill([2, 3])
+    c.kill([1, 3])
     time.sleep(SETTINGS_KEEP_S)
     for user in GUEST, PLAIN:
         assert sessions[user].must('LIST "" *') == before[user], user

@@ -11,6 +11,7 @@ import smtplib
 from unittest import mock
 
 import case
+from queue_case import eventually
 
 MESSAGE = b"From: info@example.test\r\nSubject: an order\r\n\r\nText.\r\n"
 
@@ -136,6 +137,7 @@ class Usual(Shares):
         backup = os.path.join(self.server.folder, "private")
         self.ctl("backup", backup)
         c.must("DELETE Sent/Private")
+        eventually(lambda: "an order" in self.ctl("account", "undelete", owner, "--list"), "the kept message")
         for verb in ("account", "undelete", owner), ("restore", "--from", backup, "--account", owner, "--prefix", ""):
             self.ctl(*verb)
             self.assertIn(b"(MESSAGES 1)", c.must("STATUS Sent/Private (MESSAGES)")[-1])

@@ -149,7 +149,7 @@ class Source
         end.term = s.term;
         end.wall_ms = wall_ms;
         end.records = log.size();
-        File f = write_file(head_of(BACKUP_LOG, shard, first, s.term), log, end);
+        File f = write_file(head_of(BACKUP_LOG, shard, first, s.term, shards), log, end);
         log.clear();
         first = s.index;
         return f;
