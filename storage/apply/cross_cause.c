@@ -1,6 +1,13 @@
 #include "storage/apply/cross_cause.h"
 
 #define CAUSE_KEY_BYTES (1 + 8 + 4)
+#define FENCE_BYTES (4 + 8)
+
+static void cause_key(struct key *k, const struct store *s, uint32_t shard)
+{
+    cross_copy_list_key(k, s, (struct account_id){0});
+    key_u32(k, shard);
+}
 
 enum err cross_cause_put(struct op_context *ox, const Pb__EntryPosition *cause)
 {
@@ -9,8 +16,7 @@ enum err cross_cause_put(struct op_context *ox, const Pb__EntryPosition *cause)
     if (cause == NULL || cause->shard == ox->head.shard.v || cause->shard > SHARDS_MAX) {
         return OK;
     }
-    cross_copy_list_key(&k, &ox->store, (struct account_id){0});
-    key_u32(&k, cause->shard);
+    cause_key(&k, &ox->store, cause->shard);
     TRY(store_optional(store_get_row(&ox->store, &k, &known, sizeof(known))));
     if (cause->index <= known) {
         return OK;
@@ -27,4 +33,43 @@ bool cross_cause_decode(struct slice key, struct slice value, uint32_t *out_shar
     *out_shard = get_be32(key.p + CAUSE_KEY_BYTES - 4);
     *out_index = get_le64(value.p);
     return *out_shard <= SHARDS_MAX;
+}
+
+/* --- accounts that move --- */
+
+enum err cross_cause_fence_put(struct op_context *ox)
+{
+    struct key k;
+    if (ox->head.level < LEVEL_CROSS_COPY) {
+        return OK;
+    }
+    cause_key(&k, &ox->store, ox->head.shard.v);
+    return store_put_row(&ox->store, &k, &ox->pos.index, sizeof(ox->pos.index));
+}
+
+enum err cross_cause_fence_append(const struct store *s, struct shard_id shard, struct buf *row)
+{
+    struct key k;
+    uint64_t index;
+    uint8_t fence[FENCE_BYTES];
+    cause_key(&k, s, shard.v);
+    enum err e = store_get_row(s, &k, &index, sizeof(index));
+    if (e != OK) {
+        return store_optional(e);
+    }
+    put_le32(fence, shard.v);
+    put_le64(fence + 4, index);
+    return buf_append(row, fence, sizeof(fence));
+}
+
+bool cross_cause_fence_of(const Pb__OpArriveEnd *req, Pb__EntryPosition *out)
+{
+    if (req->how != PB__OP_ARRIVE_END__HOW__READY || req->row.len != sizeof(struct account_row) + FENCE_BYTES) {
+        return false;
+    }
+    const uint8_t *fence = req->row.data + sizeof(struct account_row);
+    pb__entry_position__init(out);
+    out->shard = get_le32(fence);
+    out->index = get_le64(fence + 4);
+    return true;
 }

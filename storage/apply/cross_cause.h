@@ -1,6 +1,9 @@
 /* For each other shard, the last of its entries from which a step of a cross copy in this shard has followed. A
  * backup's base has no entries, so it names its causes by these rows (deploy/docs/adr/0018). They lie in
- * SHARD_CROSS_COPIES under account 0, followed by be32 the shard; the value is le64 the index. */
+ * SHARD_CROSS_COPIES under account 0, followed by be32 the shard; the value is le64 the index.
+ *
+ * An account that moves takes the effects of its steps along, so its arrival follows from its fence. The row under the
+ * shard's own number has the last fence. OpArriveEnd names it behind the account's row: le32 shard, le64 index. */
 #ifndef STORAGE_APPLY_CROSS_CAUSE_H
 #define STORAGE_APPLY_CROSS_CAUSE_H
 
@@ -14,6 +17,13 @@ extern "C" {
 MUST_CHECK enum err cross_cause_put(struct op_context *ox, const Pb__EntryPosition *cause);
 /* key: without the store's prefix. False: it is another row. */
 bool cross_cause_decode(struct slice key, struct slice value, uint32_t *out_shard, uint64_t *out_index);
+
+/* For the commit of a fence. It does nothing below LEVEL_CROSS_COPY. */
+MUST_CHECK enum err cross_cause_fence_put(struct op_context *ox);
+/* Appends the shard's last fence to the `row` of an OpArriveEnd, if it has noted one. */
+MUST_CHECK enum err cross_cause_fence_append(const struct store *s, struct shard_id shard, struct buf *row);
+/* False: the request names no fence. */
+bool cross_cause_fence_of(const Pb__OpArriveEnd *req, Pb__EntryPosition *out);
 
 #ifdef __cplusplus
 }

@@ -3,6 +3,7 @@
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "storage/apply/cross_cause.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pb.h"
@@ -221,14 +222,17 @@ enum err mover_make_ready(struct mover *m, const struct store *s, const struct m
 {
     Pb__OpArriveEnd op = PB__OP_ARRIVE_END__INIT;
     struct account_row account;
+    SCOPED_BUF(described, SIZE_MAX / 2);
     if (!m->counted) {
         TRY(count_rows(m, s));
     }
     TRY(store_required(account_get(s, m->account, &account)));
+    TRY(buf_append(&described, &account, sizeof(account)));
+    TRY(cross_cause_fence_append(s, m->from, &described));
     op.account = m->account.v;
     op.id = id_of(m);
     op.how = PB__OP_ARRIVE_END__HOW__READY;
-    op.row = pb_bytes(slice_make(&account, sizeof(account)));
+    op.row = pb_bytes(buf_slice(&described));
     op.emails = m->emails;
     op.rows = m->rows;
     op.crc = m->crc;

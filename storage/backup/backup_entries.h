@@ -29,8 +29,8 @@ struct backup_move_step {
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out);
 
-/* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018). Without that entry
- * a restore would lose or double the messages. */
+/* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018), and the copy of an
+ * account that arrives from its fence. Without that entry a restore would lose or double messages. */
 struct backup_cause {
     uint32_t shard;
     uint64_t index; /* 0: the entry has none */

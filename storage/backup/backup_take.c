@@ -164,7 +164,7 @@ static enum err arrivals_take(struct taking *t)
     return shards_step(t, 1, step_arrivals);
 }
 
-/* Whether the new files have a step of a cross copy whose cause is not saved yet. */
+/* Whether the new files have a step of a cross copy, or an arrival, whose cause is not saved yet. */
 static bool causes_are_missing(const struct taking *t)
 {
     for (struct shard_id shard = {1}; shard.v <= t->run.cfg->set->shards; shard.v++) {

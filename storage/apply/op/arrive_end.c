@@ -1,6 +1,7 @@
 /* OpArriveEnd: ends the copy of an account that moves here. READY brings the account's row, and counts and a checksum
  * of what was sent: if they differ from what is here, ERR_STALE. ACTIVATE: the account lives here from now on. CANCEL:
  * the copy is given up and purged. ACTIVATE and CANCEL of an unknown move were done before, and succeed. */
+#include "storage/apply/cross_cause.h"
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/apply/queue_work.h"
@@ -11,11 +12,14 @@ struct plan {
     struct op_account *account;
     struct arrival_row arrival;
     struct account_row row; /* READY */
+    Pb__EntryPosition fence;
+    bool has_fence;
 };
 
-static enum err check_ready(const Pb__OpArriveEnd *req, struct plan *p)
+static enum err check_ready(const struct op_context *ox, const Pb__OpArriveEnd *req, struct plan *p)
 {
-    if (req->row.len != sizeof(p->row)) {
+    p->has_fence = ox->head.level >= LEVEL_CROSS_COPY && cross_cause_fence_of(req, &p->fence);
+    if (req->row.len != sizeof(p->row) && !p->has_fence) {
         return ERR_INVAL;
     }
     memcpy(&p->row, req->row.data, sizeof(p->row));
@@ -41,7 +45,7 @@ static enum err arrive_end_prepare(struct op_context *ox, const void *request, v
     TRY(e);
     switch ((int)req->how) {
     case PB__OP_ARRIVE_END__HOW__READY:
-        return check_ready(req, p);
+        return check_ready(ox, req, p);
     case PB__OP_ARRIVE_END__HOW__ACTIVATE:
         if (!p->arrival.ready) {
             return ERR_STALE;
@@ -87,6 +91,9 @@ static enum err arrive_end_commit(struct op_context *ox, const void *request, vo
     if (req->how == PB__OP_ARRIVE_END__HOW__READY) {
         if (!p->arrival.ready) {
             take_row(&p->account->row, &p->row);
+        }
+        if (p->has_fence) {
+            TRY(cross_cause_put(ox, &p->fence));
         }
         p->arrival.ready = 1;
         return arrival_put(&ox->store, p->account->id, &p->arrival);

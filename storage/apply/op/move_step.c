@@ -2,6 +2,7 @@
  * first two to ABORTING -> over. Other steps are refused, so that one proposed late changes nothing. A step to the
  * state that the move is in succeeds. ERR_NOTFOUND (no such move), ERR_STALE, ERR_INVAL; ERR_LOCKED: the fence has to
  * wait. */
+#include "storage/apply/cross_cause.h"
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/apply/queue_work.h"
@@ -115,6 +116,7 @@ static enum err change_account(struct op_context *ox, const struct plan *p, uint
     }
     if (to == MOVE_FENCED) {
         a->row.state = ACCOUNT_FENCED;
+        TRY(cross_cause_fence_put(ox));
     } else if (to == MOVE_SEALED) {
         a->row.state = ACCOUNT_MOVED;
         a->row.inbox = p->row.to;

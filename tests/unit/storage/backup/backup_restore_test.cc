@@ -6,6 +6,7 @@
 #include "proto/rpc/level.h"
 #include "replication/log/saved.h"
 #include "storage/apply/housekeeping.h"
+#include "storage/apply/mover.h"
 #include "storage/backup/backup_cuts.h"
 #include "storage/backup/backup_take.h"
 #include "storage/directory/cluster.h"
@@ -516,6 +517,52 @@ class MovedMail : public Handoffs
         ASSERT_EQ(OK, c.begin(shard_test::uid_range(1, 999)));
         ASSERT_EQ(OK, c.finish());
     }
+    /* The message goes to account 7 of the same shard, which then moves to shard 2. */
+    void move_with_its_account()
+    {
+        cross_copy_test::CrossCopy c(a.s, 5, a.s, 7);
+        ASSERT_EQ(OK, c.begin(shard_test::uids({1})));
+        ASSERT_EQ(OK, c.finish());
+        Pb__OpMoveStart start = PB__OP_MOVE_START__INIT;
+        start.account = 7;
+        start.to = 2;
+        ASSERT_EQ(OK, a.s.apply(METHOD_MOVE_START, &start.base, 7).status);
+        struct mover m;
+        mover_init(&m, {1}, {7}, 3);
+        for (int i = 0; i < 100 && !m.activated; i++) {
+            mover_step(&m);
+        }
+        ASSERT_TRUE(m.activated);
+    }
+    void mover_step(struct mover *m)
+    {
+        struct mover_request r;
+        struct store s = {};
+        enum mover_next next;
+        mover_request_init(&r);
+        memcpy(s.prefix, a.s.prefix, sizeof(s.prefix));
+        EXPECT_EQ(OK, kv_begin(a.s.kv, false, &s.t));
+        EXPECT_EQ(OK, mover_next(m, &s, a.s.now_ms, &r, &next));
+        kv_abort(s.t);
+        shard_test::Shard &to = r.shard.v == 1 ? a.s : b.s;
+        const Result got =
+            to.apply_head(to.head_of(r.method, 7, {}), string_of(buf_slice(&r.op)), string_of(buf_slice(&r.body)));
+        EXPECT_TRUE(mover_answered(m, &r, got.status, slice_of(got.bytes), a.s.now_ms));
+        mover_request_fini(&r);
+    }
+    void arrival_is_saved_with_its_cause()
+    {
+        a.make_account(7);
+        save();
+        before = [this, times = 1](uint32_t shard) mutable {
+            if (shard == 2 && times-- > 0) {
+                move_with_its_account();
+            }
+        };
+        ASSERT_EQ(OK, take(true)) << why.text();
+        EXPECT_EQ(0u, restored_messages(1, 5));
+        EXPECT_EQ(1u, restored_messages(2, 7));
+    }
     enum err answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach)
     {
         if (request->descriptor == &pb__read_backup_rows__descriptor) {
@@ -635,6 +682,17 @@ TEST_F(MovedMail, ATimeBetweenTheClocksOfBothShardsHasNoStepWithoutItsCause)
     ASSERT_EQ(OK, backup_cuts_find(&in, &cuts, &why.b)) << why.text();
     EXPECT_EQ(target_end + 2, cuts[2]) << "the receipt and the email, but not the commit";
     mem_free(cuts);
+}
+
+TEST_F(MovedMail, AnArrivalInALogNamesItsFence)
+{
+    arrival_is_saved_with_its_cause();
+}
+
+TEST_F(MovedMail, AnArrivalInABaseNamesItsFence)
+{
+    short_logs = true;
+    arrival_is_saved_with_its_cause();
 }
 
 /* A base and a log, and what is wrong with one of them. */
