@@ -2,9 +2,12 @@
 
 #include <stdlib.h>
 
+#include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "replication/offline/load.h"
+#include "storage/apply/cross_cause.h"
 #include "storage/backup/backup_entries.h"
 
 #define AROUND_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
@@ -67,7 +70,7 @@ static enum err cut_search(struct search *x, struct buf *why)
         }
         /* Damage beyond the time must not keep anybody from restoring to it. */
         SCOPED_BUF(quiet, 8192);
-        enum err e = backup_input_read_log(x->in, plan.logs[i], &v, &quiet);
+        enum err e = backup_input_read_file(x->in, plan.logs[i], &v, &quiet);
         if (e == ERR_NOMEM) {
             return e;
         }
@@ -157,5 +160,54 @@ enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct 
         return e;
     }
     *out = x.cuts;
+    return OK;
+}
+
+/* --- bases --- */
+
+struct base_check {
+    const struct backup_input *in;
+    struct shard_id shard;
+    struct buf *why;
+};
+
+/* A cause that no file has is of a history that the cluster has lost, and no other time would have it. */
+static bool is_cut_off(const struct backup_input *in, struct backup_cause cause)
+{
+    return cause.shard <= in->set->shards && cause.index > in->cuts[cause.shard] &&
+           cause.index <= backup_set_index_max(in->set, (struct shard_id){cause.shard});
+}
+
+static enum err rows_check(void *ctx, struct slice rows)
+{
+    const struct base_check *x = ctx;
+    while (rows.n > 0) {
+        struct load_row row;
+        struct backup_cause cause;
+        if (load_row_take(&rows, &row) != OK) {
+            return ERR_CORRUPT;
+        }
+        if (row.letter == 'S' && cross_cause_decode(row.key, row.value, &cause.shard, &cause.index) &&
+            is_cut_off(x->in, cause)) {
+            return EXPLAIN(x->why, ERR_INVAL,
+                           "shard %u was saved with mail that shard %u moved after that time by its own clock, so "
+                           "mail could be lost or doubled: choose a later time, or none",
+                           x->shard.v, cause.shard);
+        }
+    }
+    return OK;
+}
+
+enum err backup_cuts_check(const struct backup_input *in, struct buf *why)
+{
+    struct base_check x = {.in = in, .why = why};
+    const struct backup_visitor v = {.ctx = &x, .rows = rows_check};
+    for (x.shard.v = 1; x.shard.v <= in->set->shards; x.shard.v++) {
+        SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
+        TRY(backup_set_plan(in->set, x.shard, in->until_ms, &plan, why));
+        if (plan.base->wall_ms + AROUND_MS >= in->until_ms) {
+            TRY(backup_input_read_file(in, plan.base, &v, why));
+        }
+    }
     return OK;
 }

@@ -13,6 +13,9 @@ extern "C" {
 /* *out: for backup_input.cuts; the caller frees it (mem_free). It reads the logs around that time. It also finds out
  * whether the backup reaches the time in every shard. Errors as backup_input_read. */
 MUST_CHECK enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct buf *why);
+/* A base cannot be cut. ERR_INVAL: one has a step whose cause in->cuts leaves out. It reads the bases that end shortly
+ * before the time. Other errors as backup_input_read. */
+MUST_CHECK enum err backup_cuts_check(const struct backup_input *in, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -108,12 +108,12 @@ enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
     return OK;
 }
 
-enum err backup_input_read_log(const struct backup_input *in, const struct backup_entry *log,
-                               const struct backup_visitor *v, struct buf *why)
+enum err backup_input_read_file(const struct backup_input *in, const struct backup_entry *file,
+                                const struct backup_visitor *v, struct buf *why)
 {
     struct reading x = {
-        .in = in, .v = v, .why = why, .until_ms = BACKUP_NOW, .cut = UINT64_MAX, .index = log->first - 1};
-    return file_visit(&x, log);
+        .in = in, .v = v, .why = why, .until_ms = BACKUP_NOW, .cut = UINT64_MAX, .index = file->first - 1};
+    return file_visit(&x, file);
 }
 
 enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard, uint64_t *out, struct buf *why)

@@ -31,9 +31,9 @@ struct backup_visitor {
 /* ERR_INVAL, ERR_NOTFOUND (as backup_set_plan), ERR_CORRUPT, ERR_UNSUPPORTED, ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
                                       const struct backup_visitor *v, struct buf *why);
-/* Gives all entries of one log to v->entry, whatever their time. */
-MUST_CHECK enum err backup_input_read_log(const struct backup_input *in, const struct backup_entry *log,
-                                          const struct backup_visitor *v, struct buf *why);
+/* Gives all rows or entries of one file to the visitor, whatever their time. */
+MUST_CHECK enum err backup_input_read_file(const struct backup_input *in, const struct backup_entry *file,
+                                           const struct backup_visitor *v, struct buf *why);
 /* The bytes of rows and entries in the files that would be read. It reads only their ends. */
 MUST_CHECK enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard, uint64_t *out,
                                        struct buf *why);

@@ -66,7 +66,7 @@ static enum err shard_measure(struct loading *x, struct shard_id shard, struct b
     return backup_input_bytes(&x->in, shard, &x->bytes[shard.v], why);
 }
 
-/* Finds out whether the backup can be restored to that time, as far as that needs no reading of the shards. */
+/* Finds out whether the backup can be restored to that time, before the cluster is changed. */
 static enum err backup_open(struct loading *x, struct buf *why)
 {
     const struct backup_load_config *cfg = x->cfg;
@@ -79,6 +79,7 @@ static enum err backup_open(struct loading *x, struct buf *why)
     }
     TRY(backup_cuts_find(&x->in, &x->cuts, why));
     x->in.cuts = x->cuts;
+    TRY(backup_cuts_check(&x->in, why));
     for (struct shard_id shard = {0}; shard.v <= cfg->set->shards; shard.v++) {
         TRY(shard_measure(x, shard, why));
     }

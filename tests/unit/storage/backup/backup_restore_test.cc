@@ -563,6 +563,16 @@ class MovedMail : public Handoffs
         EXPECT_EQ(0u, restored_messages(1, 5));
         EXPECT_EQ(1u, restored_messages(2, 7));
     }
+    enum err restore_until(uint64_t until_ms)
+    {
+        struct kv *kv;
+        struct backup_restored done;
+        EXPECT_EQ(OK, kv_mem_new(&kv));
+        const struct backup_restore_config cfg = {&dir.set, dir.path.c_str(), kv, {1}, until_ms, 900000, true};
+        const enum err e = backup_restore_cluster(&cfg, &done, &why.b);
+        kv_close(kv);
+        return e;
+    }
     enum err answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach)
     {
         if (request->descriptor == &pb__read_backup_rows__descriptor) {
@@ -693,6 +703,21 @@ TEST_F(MovedMail, AnArrivalInABaseNamesItsFence)
 {
     short_logs = true;
     arrival_is_saved_with_its_cause();
+}
+
+TEST_F(MovedMail, ATimeThatCutsOffTheCauseOfABaseIsRefused)
+{
+    save();
+    const uint64_t until_ms = a.s.now_ms + 1000;
+    a.s.now_ms += 2000;
+    move();
+    dir.add(b.base(until_ms));
+    for (Source *s : {&directory, &a, &b}) {
+        dir.add(s->logged(until_ms + 5000));
+    }
+    EXPECT_EQ(OK, restore_until(until_ms + 4000)) << why.text();
+    EXPECT_EQ(ERR_INVAL, restore_until(until_ms));
+    EXPECT_NE(std::string::npos, why.text().find("choose a later time")) << why.text();
 }
 
 /* A base and a log, and what is wrong with one of them. */
