@@ -105,6 +105,13 @@ enum err cross_copy_put(struct op_context *ox, const struct cross_key *name, con
     return store_put_long(&ox->store, &k, buf_slice(&value));
 }
 
+enum err cross_copy_none(const struct store *s, struct account_id a, bool *out)
+{
+    struct key k;
+    key_account(&k, s, a, ACCOUNT_CROSS_COPIES);
+    return store_range_empty(s, &k, out);
+}
+
 enum err cross_copy_del(struct op_context *ox, const struct cross_key *name)
 {
     struct key k;
@@ -112,8 +119,7 @@ enum err cross_copy_del(struct op_context *ox, const struct cross_key *name)
     ox->changed = true;
     cross_key_in(&k, &ox->store, ACCOUNT_CROSS_COPIES, name);
     TRY(store_del_long(&ox->store, &k));
-    key_account(&k, &ox->store, name->account, ACCOUNT_CROSS_COPIES);
-    TRY(store_range_empty(&ox->store, &k, &none));
+    TRY(cross_copy_none(&ox->store, name->account, &none));
     if (!none) {
         return OK;
     }

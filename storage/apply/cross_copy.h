@@ -33,6 +33,7 @@ MUST_CHECK enum err cross_copy_get(const struct store *s, const struct cross_key
 /* Sets the row's `at`. */
 MUST_CHECK enum err cross_copy_put(struct op_context *ox, const struct cross_key *name, const Pb__CrossCopy *row);
 MUST_CHECK enum err cross_copy_del(struct op_context *ox, const struct cross_key *name);
+MUST_CHECK enum err cross_copy_none(const struct store *s, struct account_id a, bool *out);
 /* Steps to the shard's next cross copy; a zeroed name begins. ERR_NOTFOUND. */
 MUST_CHECK enum err cross_copy_next(const struct store *s, struct cross_key *io);
 

@@ -135,7 +135,8 @@ enum err housekeeping_handoff_done(const struct handoff_due *due, enum err statu
 
 /* --- purge --- */
 
-/* Whether OpPurge has work with a removed account. Waiting for its last dedupe records to expire is none. */
+/* Whether OpPurge has work with a removed account. Waiting for its last dedupe records to expire, or for its cross
+ * copies to end, is none. */
 static enum err removed_account_due(struct due *d, struct account_id a, bool *out)
 {
     struct account_row row;
@@ -148,7 +149,10 @@ static enum err removed_account_due(struct due *d, struct account_id a, bool *ou
         return e;
     }
     bool away = row.state != ACCOUNT_REMOVED;
-    *out = e == OK || away || row.dedupe_to == 0 || dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT);
+    bool no_copies;
+    TRY(cross_copy_none(&d->store, a, &no_copies));
+    *out =
+        e == OK || away || (row.dedupe_to == 0 && no_copies) || dedupe_expiry_due(&row, d->wall_ms, DEDUPE_MS_DEFAULT);
     return OK;
 }
 

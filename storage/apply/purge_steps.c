@@ -192,22 +192,37 @@ static enum err first_mailbox(struct op_context *ox, struct account_id a, uint32
     return OK;
 }
 
-static enum err remove_rest(struct op_context *ox, struct account_id a, bool *out_done)
+/* The cross copies of a removed account stay until their driver has ended them: nothing else releases a receipt. */
+static enum err remove_cross_copies(struct op_context *ox, const struct op_account *a, uint32_t *io_budget,
+                                    bool *out_done)
 {
-    static const enum account_table tables[] = {ACCOUNT_NODES,        ACCOUNT_SUBSCRIBED,  ACCOUNT_TREE,
-                                                ACCOUNT_ANNOTATIONS,  ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES,
-                                                ACCOUNT_SCRIPT_ON,    ACCOUNT_SCRIPTS,     ACCOUNT_SCRIPT_DATA,
-                                                ACCOUNT_RIGHTS,       ACCOUNT_GRANTEES,    ACCOUNT_SHARE_POINTERS,
-                                                ACCOUNT_CROSS_COPIES, ACCOUNT_RECEIPTS,    ACCOUNT_RECEIPT_EMAILS,
-                                                ACCOUNT_FOLDER_LOG,   ACCOUNT_SECRET};
+    struct key k;
+    if (a->row.state == ACCOUNT_REMOVED) {
+        return OK;
+    }
+    cross_copy_list_key(&k, &ox->store, a->id);
+    TRY(store_del_any(&ox->store, &k));
+    key_account(&k, &ox->store, a->id, ACCOUNT_CROSS_COPIES);
+    return store_del_range(&ox->store, &k, io_budget, out_done);
+}
+
+static enum err remove_rest(struct op_context *ox, const struct op_account *account, bool *out_done)
+{
+    static const enum account_table tables[] = {
+        ACCOUNT_NODES,       ACCOUNT_SUBSCRIBED,       ACCOUNT_TREE,       ACCOUNT_ANNOTATIONS,
+        ACCOUNT_DUP_RECORDS, ACCOUNT_DUP_RECORD_TIMES, ACCOUNT_SCRIPT_ON,  ACCOUNT_SCRIPTS,
+        ACCOUNT_SCRIPT_DATA, ACCOUNT_RIGHTS,           ACCOUNT_GRANTEES,   ACCOUNT_SHARE_POINTERS,
+        ACCOUNT_RECEIPTS,    ACCOUNT_RECEIPT_EMAILS,   ACCOUNT_FOLDER_LOG, ACCOUNT_SECRET};
+    const struct account_id a = account->id;
     uint32_t budget = PURGE_ROWS_MAX;
     struct key k;
     TRY(index_switch_put(&ox->store, a, false));
-    cross_copy_list_key(&k, &ox->store, a);
-    TRY(store_del_any(&ox->store, &k));
     key_shard(&k, &ox->store, SHARD_COPIES);
     key_u64(&k, a.v);
     TRY(store_del_range(&ox->store, &k, &budget, out_done));
+    if (*out_done) {
+        TRY(remove_cross_copies(ox, account, &budget, out_done));
+    }
     for (size_t i = 0; *out_done && i < sizeof(tables) / sizeof(tables[0]); i++) {
         key_account(&k, &ox->store, a, tables[i]);
         TRY(store_del_range(&ox->store, &k, &budget, out_done));
@@ -216,12 +231,14 @@ static enum err remove_rest(struct op_context *ox, struct account_id a, bool *ou
 }
 
 /* A removed account keeps its records of requests as long as a retry may come, even one of the removal itself. Its row
- * goes with the last of them. */
+ * goes with the last of them, and not before its cross copies. */
 static enum err remove_row(struct op_context *ox, struct op_account *a)
 {
     struct key k;
+    bool no_copies;
+    TRY(cross_copy_none(&ox->store, a->id, &no_copies));
     TRY(dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX));
-    a->dirty = a->row.dedupe_to != 0;
+    a->dirty = a->row.dedupe_to != 0 || !no_copies;
     if (a->dirty) {
         return OK;
     }
@@ -254,7 +271,7 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
 }
 
 /* Deletes what comes first: queued mail, a receipt, a mailbox, kept messages, then other rows. out_done: only the
- * account's own row and its records of requests are left. */
+ * account's own row and its records of requests are left, and the cross copies of a removed one. */
 static enum err purge_content(struct op_context *ox, struct op_account *a, bool *out_done)
 {
     uint32_t mailbox;
@@ -275,7 +292,7 @@ static enum err purge_content(struct op_context *ox, struct op_account *a, bool 
     TRY(store_optional(e));
     TRY(lazy_expunge_drop_account(ox, a->id, KEPT_DROP_MAX, out_done));
     if (*out_done) {
-        return remove_rest(ox, a->id, out_done);
+        return remove_rest(ox, a, out_done);
     }
     return OK;
 }
@@ -381,7 +398,7 @@ enum err purge_cancelled(struct op_context *ox, struct op_account *a)
         TRY(store_del_range(&ox->store, &k, &budget, &done));
     }
     if (done) {
-        TRY(remove_rest(ox, a->id, &done));
+        TRY(remove_rest(ox, a, &done));
     }
     if (done) {
         return remove_away(ox, a);

@@ -267,6 +267,29 @@ TEST_F(CrossCopies, a_target_that_is_erased_leaves_the_messages_in_the_source)
     expect_untouched();
 }
 
+TEST_F(CrossCopies, a_source_that_is_erased_after_the_commit_still_releases_the_receipt)
+{
+    CrossCopy c(one, kAlice, two, kBob);
+    ASSERT_EQ(OK, c.begin(uid_range(1, 2)));
+    c.until_sent(METHOD_CROSS_COPY_END);
+    buf_reset(&c.driver.decision); /* the answer was lost */
+    remove_account(one, kAlice, false);
+    one.now_ms += 24 * 3600 * 1000;
+    EXPECT_LT(one.purge_all(), 10) << "the purge waits without entries";
+    EXPECT_EQ(0u, emails_of(one));
+    EXPECT_EQ(OK, c.finish());
+    EXPECT_EQ((Uids{1, 2}), uids_in(two, kBob, "Archive"));
+    for (const auto &[key, value] : two.state()) {
+        EXPECT_FALSE(key.size() > 9 && key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_RECEIPTS) << "a receipt is left";
+    }
+    one.now_ms += 24 * 3600 * 1000;
+    one.purge_all();
+    for (const auto &[key, value] : one.state()) {
+        const bool hers = key.size() > 8 && get_be64(reinterpret_cast<const uint8_t *>(key.data()) + 1) == kAlice;
+        EXPECT_FALSE(hers) << "a row of the erased account is left in table " << key[0];
+    }
+}
+
 /* The row names shard 3, which has forgotten the target, as it does a day after an account has left. */
 TEST_F(CrossCopies, a_target_that_has_moved_long_ago_is_looked_for_in_all_shards)
 {
