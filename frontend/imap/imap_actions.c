@@ -96,7 +96,7 @@ static enum err target_make(const struct imap_actions *a, const struct sieve_cop
                             struct account_ref **out_account, struct folder *out)
 {
     bool shared;
-    TRY(script_host_create_shared(a->host, copy->mailbox, &shared, out_account, out));
+    TRY(script_host_create_shared(a->host, copy->mailbox, true, &shared, out_account, out));
     if (shared) {
         return OK;
     }

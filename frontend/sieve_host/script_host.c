@@ -8,6 +8,7 @@
 #include "frontend/sieve_host/script_store.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/folder_create.h"
 #include "proto/rpc/rights.h"
 
 /* A loop over the parts of a message could ask without end. */
@@ -98,7 +99,7 @@ enum err script_host_find_folder(struct script_host *h, struct slice name, struc
     return OK;
 }
 
-enum err script_host_create_shared(struct script_host *h, const char *name, bool *out_shared,
+enum err script_host_create_shared(struct script_host *h, const char *name, bool may_share, bool *out_shared,
                                    struct account_ref **out_account, struct folder *out)
 {
     Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
@@ -109,7 +110,11 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
     if (!*out_shared) {
         return OK;
     }
+    if (!may_share) {
+        return ERR_NOTFOUND;
+    }
     op.account = (*out_account)->id.v;
+    op.special_use = h->share_right << FOLDER_CREATE_RIGHTS_SHIFT;
     op.name = (char *)(uintptr_t)within;
     enum err e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0),
                                       h->arena, &reply);

@@ -77,7 +77,7 @@ static enum err copy_find_folder(struct script_plan *p, const struct sieve_actio
     enum err e = script_host_find_folder(p->host, slice_str(copy->mailbox), &account, &found);
     if (e == ERR_NOTFOUND && copy->create) {
         bool shared;
-        TRY(script_host_create_shared(p->host, copy->mailbox, &shared, &account, &found));
+        TRY(script_host_create_shared(p->host, copy->mailbox, action != NULL, &shared, &account, &found));
         if (!shared) {
             return copy_to_new_folder(p, copy, io);
         }

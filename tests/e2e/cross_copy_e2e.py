@@ -147,6 +147,13 @@ class Scripts(Pair):
         self.assertEqual((self.mine(), self.flags(self.guest, "INBOX")[0]), (["m2"], set()))
         self.assertEqual((self.subjects(self.owner, "Archive"), self.subjects(self.owner, "INBOX")), (["m1"], []))
 
+    def test_create_makes_no_folder_that_the_script_cannot_file_into(self):
+        self.grant("Archive", "lrk")
+        self.script('fileinto :create "~/Archive/a/b";')
+        self.deliver(self.guest, message("m1"))
+        self.assertEqual(self.mine(), ["m1"])
+        self.assertEqual(self.wire_imap(self.owner).must('LIST "" "Archive/*"'), [])
+
     def test_mail_for_a_full_share_is_kept_once_for_the_scripts_owner(self):
         self.script('fileinto "~/Archive"; fileinto "~/INBOX"; if header :is "subject" "m2" { keep; }')
         self.fill(self.owner)

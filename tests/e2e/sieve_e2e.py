@@ -353,6 +353,14 @@ class Sending(SieveCase):
         self.assertIn(user, reply["From"])
         self.assertTrue(verify([left.data], self.keys)[0])
 
+    def test_fcc_makes_no_folder_in_a_share(self):
+        owner, sender = self.new_user(fresh(DOMAIN)), fresh()
+        user = self.ruled(f'require ["vacation", "fcc", "mailbox"]; vacation :fcc "Other Users/{owner}/Archive/a" :create "Away.";')
+        self.server.ctl("share", "add", owner, user, "Archive", "--rights", "lrkp")
+        self.deliver(user, note(user, author=sender), sender)
+        self.assertEqual(len(self.left(sender)), 1)
+        self.assertEqual(self.wire_imap(owner).must('LIST "" "Archive/*"'), [])
+
     def test_vacation_answers_no_list_no_robot_no_spam_and_no_mail_to_a_team(self):
         user = self.ruled('require ["vacation", "fileinto", "fcc"]; if exists "X-Spam" { fileinto "Junk"; }'
                           'vacation :from "boss@example.test" :fcc "Sent" "Away.";')

@@ -7,21 +7,27 @@ struct plan {
     struct op_account *account;
     struct folder_place place;
     uint32_t special_use;
+    uint32_t needed; /* rights that a guest must inherit from the parent */
 };
 
 /* A guest hears that a folder exists only where it could make one. */
-static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *req, const struct plan *p)
+static enum err check_place(struct op_context *ox, const struct plan *p)
 {
     const struct folder_place *place = &p->place;
     const bool has_node = place->depth == place->path.n;
     const bool exists = folder_place_has_mailbox(place);
     const size_t makes = has_node ? !exists : place->path.n - place->depth;
+    const uint32_t parent = has_node ? place->parent : place->at.node;
     size_t rows = 0;
-    if (ox->guest != NULL && req->special_use != SPECIAL_USE_NONE) {
+    uint32_t rights;
+    if (ox->guest != NULL && (p->special_use != SPECIAL_USE_NONE || place->is_private)) {
         return ERR_PERM;
     }
-    TRY(folder_may_make(ox, p->account, has_node ? place->parent : place->at.node, place->is_private ? 0 : makes,
-                        &rows));
+    TRY(guest_rights(&ox->store, ox->guest, parent, &rights));
+    if ((rights & p->needed) != p->needed) {
+        return ERR_PERM;
+    }
+    TRY(folder_may_make(ox, p->account, parent, place->is_private ? 0 : makes, &rows));
     if (exists) {
         return ERR_EXISTS;
     }
@@ -34,6 +40,10 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
     struct plan *p = plan;
     const bool is_private = ox->head.level >= LEVEL_SHARES && (req->special_use & FOLDER_CREATE_PRIVATE) != 0;
     p->special_use = is_private ? req->special_use & ~FOLDER_CREATE_PRIVATE : req->special_use;
+    if (ox->head.level >= LEVEL_SHARES) {
+        p->needed = (p->special_use >> FOLDER_CREATE_RIGHTS_SHIFT) & RIGHTS_ALL;
+        p->special_use &= ~(RIGHTS_ALL << FOLDER_CREATE_RIGHTS_SHIFT);
+    }
     if (p->special_use > SPECIAL_USE_TRASH) {
         return ERR_INVAL;
     }
@@ -41,7 +51,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
     TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
     p->place.is_private = is_private;
-    TRY(check_place(ox, req, p));
+    TRY(check_place(ox, p));
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
