@@ -66,6 +66,7 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     TRY(search_run(&s, req->from_uid, &b, &found));
     TRY(method_pack_uids(rc->arena, &found.uids, &answer.uids));
     answer.modseq = found.modseq;
+    answer.highestmodseq = row.modseq;
     answer.next_uid = found.next_uid != 0 ? found.next_uid : rest_uid;
     return pb_pack(&answer.base, meta);
 }
