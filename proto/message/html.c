@@ -17,7 +17,7 @@
 #define GROWTH_MAX 3
 #define BEGUN_BYTES_MAX 64
 
-enum tag_effect { TAG_SPACE, TAG_BREAK, TAG_HIDE };
+enum tag_effect { TAG_SPACE, TAG_BREAK, TAG_QUOTE, TAG_HIDE };
 
 struct tag {
     char name[11];
@@ -27,7 +27,7 @@ struct tag {
 /* In the order of their names. All other tags stand within a line, and may stand within a word. */
 /* clang-format off */
 static const struct tag tags[] = {
-    {"address", TAG_BREAK}, {"article", TAG_BREAK}, {"aside", TAG_BREAK}, {"blockquote", TAG_BREAK},
+    {"address", TAG_BREAK}, {"article", TAG_BREAK}, {"aside", TAG_BREAK}, {"blockquote", TAG_QUOTE},
     {"body", TAG_BREAK}, {"br", TAG_BREAK}, {"button", TAG_SPACE}, {"caption", TAG_BREAK}, {"center", TAG_BREAK},
     {"dd", TAG_BREAK}, {"details", TAG_BREAK}, {"dialog", TAG_BREAK}, {"dir", TAG_BREAK}, {"div", TAG_BREAK},
     {"dl", TAG_BREAK}, {"dt", TAG_BREAK}, {"fieldset", TAG_BREAK}, {"figcaption", TAG_BREAK}, {"figure", TAG_BREAK},
@@ -71,6 +71,9 @@ static void html_show(struct msg_html *h, struct slice text)
     } else if (h->gap == MSG_HTML_BREAK && h->has_text) {
         *h->to++ = '\r';
         *h->to++ = '\n';
+    }
+    if (h->quotes > 0 && h->gap == MSG_HTML_BREAK) {
+        *h->to++ = '>';
     }
     h->gap = MSG_HTML_NO_GAP;
     h->has_text = true;
@@ -252,6 +255,15 @@ static int tag_compare(const void *key, const void *row)
     return name->p[i] - other[i] + (other[i] == '\0');
 }
 
+static void html_quote_count(struct msg_html *h)
+{
+    if (h->is_end_tag) {
+        h->quotes -= h->quotes > 0;
+    } else {
+        h->quotes += h->marks_quotes;
+    }
+}
+
 static void html_tag_end(struct msg_html *h)
 {
     struct slice name = html_word(h);
@@ -262,6 +274,9 @@ static void html_tag_end(struct msg_html *h)
     }
     if (tag->effect == TAG_BREAK) {
         html_gap_widen(h, MSG_HTML_BREAK);
+    } else if (tag->effect == TAG_QUOTE) {
+        html_gap_widen(h, MSG_HTML_BREAK);
+        html_quote_count(h);
     } else if (tag->effect == TAG_SPACE) {
         html_gap_widen(h, MSG_HTML_SPACE);
     } else if (!h->is_end_tag && h->last != '/') {

@@ -87,6 +87,7 @@ static enum err preview_part(struct previewing *p, const struct msg_part *part)
         kind = MSG_VIEW_HTML;
     }
     TRY(msg_view_open(&view, kind, part->encoding, part->charset));
+    view.html.marks_quotes = true;
     p->in_line = false;
     for (uint32_t at = 0; at < part->body_bytes && p->bytes_left > 0 && !preview_is_full(p); at += STEP_BYTES) {
         uint32_t left = part->body_bytes - at;

@@ -79,6 +79,13 @@ TEST(Preview, QuotedLinesCountOnlyWhenThereAreNoOthers)
     EXPECT_EQ(">" + std::string(199, 'x'), preview("\n>" + std::string(300, 'x')));
 }
 
+TEST(Preview, ABlockquoteCountsAsQuotedLines)
+{
+    const std::string quote = "<BLOCKQUOTE type=cite>a<br>b<blockquote>c</blockquote>d</blockquote>";
+    EXPECT_EQ("yes no", preview(HTML + "</blockquote>yes" + quote + "no"));
+    EXPECT_EQ(">a b c d", preview(HTML + quote));
+}
+
 TEST(Preview, TheFirstTextWithWordsCounts)
 {
     const std::string image = "Content-Type: image/png\n\nPNG";
