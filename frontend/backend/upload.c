@@ -174,6 +174,9 @@ static enum err stage_begin(const struct upload *u, struct commit_shard *h)
     op.expected = (uint32_t)u->expected;
     op.away = h->at.stays;
     op.replaces = h->at.replaces;
+    if (h->at.actor != NULL) {
+        op.mailbox = (char *)(uintptr_t)h->at.mailbox;
+    }
     TRY(limit_is_full(backend_call(u->backend, &req, &arena, &reply)));
     h->at.shard = reply.shard; /* where the account lives by now */
     h->staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply.message)->staged_index;

@@ -21,6 +21,7 @@ struct upload_commit_shard {
     struct shard_id shard;
     struct account_id account;
     const struct account_ref *actor; /* as in an account_ref; it outlives the upload */
+    const char *mailbox;             /* with an actor: the folder that the mail is for; the same */
     /* The mail stays in this shard also if the account moves: storage hands it on. Otherwise it follows the account
      * until it is staged. */
     bool stays;

@@ -105,10 +105,11 @@ static enum err rewrite_add(struct rewrite *w, struct slice bytes)
     return upload_write(w->upload, bytes);
 }
 
-static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, const struct account_ref *to,
+static enum err rewrite_upload(struct rewrite *w, const struct imap_mail *m, const struct imap_location *to,
                                struct slice header)
 {
-    const struct upload_commit_shard commit_shard = {.shard = to->shard, .account = to->id, .actor = to->actor};
+    const struct upload_commit_shard commit_shard = {
+        .shard = to->account->shard, .account = to->account->id, .actor = to->account->actor, .mailbox = to->name};
     struct slice piece;
     SCOPED_BUF(scratch, SPOOLED_PIECE_BYTES);
     TRY(msg_parser_new(&msg_limits_default, &w->parser));
@@ -132,7 +133,7 @@ enum err imap_mail_append(struct imap_mail *m, const struct imap_location *to, s
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
     TRY(imap_mail_read_all(m));
-    TRY(rewrite_upload(&w, m, to->account, header));
+    TRY(rewrite_upload(&w, m, to, header));
     TRY(msg_parser_finish(w.parser, &record));
     TRY(upload_finish(w.upload, buf_slice(&record)));
     req.account = to->account->id.v;

@@ -8,7 +8,6 @@
 #include "frontend/sieve_host/script_store.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/folder_create.h"
 #include "proto/rpc/rights.h"
 
 /* A loop over the parts of a message could ask without end. */
@@ -114,7 +113,7 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
         return ERR_NOTFOUND;
     }
     op.account = (*out_account)->id.v;
-    op.special_use = h->share_right << FOLDER_CREATE_RIGHTS_SHIFT;
+    op.needed_rights = h->share_right;
     op.name = (char *)(uintptr_t)within;
     enum err e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0),
                                       h->arena, &reply);

@@ -311,18 +311,6 @@ void op_mask_flags(uint32_t rights, struct flagset *io)
     io->bits &= rights_flags(rights);
 }
 
-enum err op_guest_may_stage(const struct op_context *ox)
-{
-    bool may = true;
-    if (ox->guest != NULL) {
-        TRY(guest_has_anywhere(&ox->store, ox->guest, RIGHT_INSERT | RIGHT_POST, &may));
-    }
-    if (!may) {
-        return ERR_NOTFOUND;
-    }
-    return OK;
-}
-
 /* --- limits --- */
 
 enum err op_uid_room(const struct op_mailbox *m, uint32_t messages)

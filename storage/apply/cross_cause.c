@@ -1,7 +1,6 @@
 #include "storage/apply/cross_cause.h"
 
 #define CAUSE_KEY_BYTES (1 + 8 + 4)
-#define FENCE_BYTES (4 + 8)
 
 static void cause_key(struct key *k, const struct store *s, uint32_t shard)
 {
@@ -47,29 +46,11 @@ enum err cross_cause_fence_put(struct op_context *ox)
     return store_put_row(&ox->store, &k, &ox->pos.index, sizeof(ox->pos.index));
 }
 
-enum err cross_cause_fence_append(const struct store *s, struct shard_id shard, struct buf *row)
+enum err cross_cause_fence_get(const struct store *s, struct shard_id shard, Pb__EntryPosition *out)
 {
     struct key k;
-    uint64_t index;
-    uint8_t fence[FENCE_BYTES];
     cause_key(&k, s, shard.v);
-    enum err e = store_get_row(s, &k, &index, sizeof(index));
-    if (e != OK) {
-        return store_optional(e);
-    }
-    put_le32(fence, shard.v);
-    put_le64(fence + 4, index);
-    return buf_append(row, fence, sizeof(fence));
-}
-
-bool cross_cause_fence_of(const Pb__OpArriveEnd *req, Pb__EntryPosition *out)
-{
-    if (req->how != PB__OP_ARRIVE_END__HOW__READY || req->row.len != sizeof(struct account_row) + FENCE_BYTES) {
-        return false;
-    }
-    const uint8_t *fence = req->row.data + sizeof(struct account_row);
     pb__entry_position__init(out);
-    out->shard = get_le32(fence);
-    out->index = get_le64(fence + 4);
-    return true;
+    out->shard = shard.v;
+    return store_get_row(s, &k, &out->index, sizeof(out->index));
 }

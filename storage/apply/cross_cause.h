@@ -3,7 +3,7 @@
  * SHARD_CROSS_COPIES under account 0, followed by be32 the shard; the value is le64 the index.
  *
  * An account that moves takes the effects of its steps along, so its arrival follows from its fence. The row under the
- * shard's own number has the last fence. OpArriveEnd names it behind the account's row: le32 shard, le64 index. */
+ * shard's own number has the last fence, which OpArriveEnd names. */
 #ifndef STORAGE_APPLY_CROSS_CAUSE_H
 #define STORAGE_APPLY_CROSS_CAUSE_H
 
@@ -20,10 +20,8 @@ bool cross_cause_decode(struct slice key, struct slice value, uint32_t *out_shar
 
 /* For the commit of a fence. It does nothing below LEVEL_CROSS_COPY. */
 MUST_CHECK enum err cross_cause_fence_put(struct op_context *ox);
-/* Appends the shard's last fence to the `row` of an OpArriveEnd, if it has noted one. */
-MUST_CHECK enum err cross_cause_fence_append(const struct store *s, struct shard_id shard, struct buf *row);
-/* False: the request names no fence. */
-bool cross_cause_fence_of(const Pb__OpArriveEnd *req, Pb__EntryPosition *out);
+/* The shard's last fence. ERR_NOTFOUND: it has noted none. */
+MUST_CHECK enum err cross_cause_fence_get(const struct store *s, struct shard_id shard, Pb__EntryPosition *out);
 
 #ifdef __cplusplus
 }

@@ -178,10 +178,9 @@ static enum err check_staged(struct due *d, struct slice rest, struct slice valu
 {
     struct stage_row row;
     (void)rest;
-    if (value.n != sizeof(row)) {
+    if (!stage_decode(value, &row)) {
         return ERR_CORRUPT;
     }
-    memcpy(&row, value.p, sizeof(row));
     if (stage_expired(&row, d->wall_ms)) {
         set_due(d, 0, 0);
     }

@@ -35,7 +35,7 @@ static enum err check_staged(struct op_context *ox, const Pb__BodySource *source
                              struct op_body *out)
 {
     struct stage_row row;
-    TRY(stage_get(&ox->store, source->staged_index, &row));
+    TRY(stage_get_own(ox, source->staged_index, &row));
     bool mine = false;
     for (size_t i = 0; i < n; i++) {
         mine = mine || accounts[i] == row.account;

@@ -222,17 +222,18 @@ enum err mover_make_ready(struct mover *m, const struct store *s, const struct m
 {
     Pb__OpArriveEnd op = PB__OP_ARRIVE_END__INIT;
     struct account_row account;
-    SCOPED_BUF(described, SIZE_MAX / 2);
+    Pb__EntryPosition fence;
     if (!m->counted) {
         TRY(count_rows(m, s));
     }
     TRY(store_required(account_get(s, m->account, &account)));
-    TRY(buf_append(&described, &account, sizeof(account)));
-    TRY(cross_cause_fence_append(s, m->from, &described));
+    enum err e = cross_cause_fence_get(s, m->from, &fence);
+    TRY(store_optional(e));
+    op.fence = e == OK ? &fence : NULL;
     op.account = m->account.v;
     op.id = id_of(m);
     op.how = PB__OP_ARRIVE_END__HOW__READY;
-    op.row = pb_bytes(buf_slice(&described));
+    op.row = pb_bytes(slice_make(&account, sizeof(account)));
     op.emails = m->emails;
     op.rows = m->rows;
     op.crc = m->crc;

@@ -188,8 +188,6 @@ static inline uint32_t op_rights(const struct op_context *ox, size_t need)
 }
 /* Clears the flags and keywords that these rights may not change. */
 void op_mask_flags(uint32_t rights, struct flagset *io);
-/* An upload names no folder yet. ERR_NOTFOUND: the guest may add mail to none. */
-MUST_CHECK enum err op_guest_may_stage(const struct op_context *ox);
 
 /* --- limits (context.c) --- */
 

@@ -147,11 +147,10 @@ static enum err find_staged(struct op_context *ox, uint64_t account, struct stag
         if (e != OK) {
             return store_optional(e);
         }
-        if (rest.n != 8 || value.n != sizeof(f->row)) {
+        if (rest.n != 8 || !stage_decode(value, &f->row)) {
             return ERR_CORRUPT;
         }
         f->index = get_be64(rest.p);
-        memcpy(&f->row, value.p, sizeof(f->row));
         bool dies = f->row.account == account;
         if (account == 0) {
             dies = stage_expired(&f->row, ox->head.entry_ms);

@@ -3,6 +3,8 @@
 #include "replication/volume.h"
 #include "storage/apply/op.h"
 
+#define ROW_SHORT_BYTES offsetof(struct stage_row, guest)
+
 static void stage_key(struct key *k, const struct store *s, uint64_t index)
 {
     key_shard(k, s, SHARD_STAGED);
@@ -15,18 +17,47 @@ static void stage_mail_key(struct key *k, const struct store *s, uint64_t index)
     key_u64(k, index);
 }
 
+bool stage_decode(struct slice value, struct stage_row *out)
+{
+    if (value.n != ROW_SHORT_BYTES && value.n != sizeof(*out)) {
+        return false;
+    }
+    *out = (struct stage_row){.guest = 0};
+    memcpy(out, value.p, value.n);
+    return true;
+}
+
 enum err stage_get(const struct store *s, uint64_t index, struct stage_row *out)
 {
     struct key k;
+    struct slice value;
     stage_key(&k, s, index);
-    return store_get_row(s, &k, out, sizeof(*out));
+    TRY(store_get(s, &k, &value));
+    if (!stage_decode(value, out)) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
-enum err stage_put(const struct store *s, uint64_t index, const struct stage_row *row)
+static uint64_t guest_id(const struct op_context *ox)
+{
+    return ox->guest == NULL ? 0 : ox->guest->actor->account;
+}
+
+enum err stage_get_own(const struct op_context *ox, uint64_t index, struct stage_row *out)
+{
+    TRY(stage_get(&ox->store, index, out));
+    if (out->guest != guest_id(ox)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err stage_put(const struct store *s, uint64_t index, const struct stage_row *row)
 {
     struct key k;
     stage_key(&k, s, index);
-    return store_put_row(s, &k, row, sizeof(*row));
+    return store_put_row(s, &k, row, row->guest == 0 ? ROW_SHORT_BYTES : sizeof(*row));
 }
 
 /* The accounts that a reservation is charged to: its own, and the shard's. */
@@ -42,9 +73,10 @@ static size_t payer_count(struct op_account *const payer[2])
     return payer[0] == payer[1] ? 1 : 2;
 }
 
-enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t size)
+enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t node, uint32_t size)
 {
-    const struct stage_row row = {.account = account, .entry_ms = ox->head.entry_ms, .size = size};
+    const struct stage_row row = {
+        .account = account, .entry_ms = ox->head.entry_ms, .size = size, .guest = guest_id(ox), .node = node};
     struct op_account *payer[2];
     TRY(stage_payers(ox, account, payer));
     TRY(stage_put(&ox->store, ox->pos.index, &row));
@@ -58,9 +90,10 @@ enum err stage_reserve(struct op_context *ox, uint64_t account, uint32_t size)
 
 static enum err has_room(const struct stage_row *row, struct op_account *const payer[2], uint32_t bytes)
 {
+    const uint64_t part = row->guest == 0 ? 1 : 2; /* as stage_half_room */
     bool fits = (uint64_t)row->staged + bytes <= row->size &&
-                (row->account == 0 || payer[0]->row.staged_bytes + bytes <= STAGE_ACCOUNT_BYTES_MAX) &&
-                payer[1]->row.staged_bytes + bytes <= STAGE_SHARD_BYTES_MAX;
+                (row->account == 0 || payer[0]->row.staged_bytes + bytes <= STAGE_ACCOUNT_BYTES_MAX / part) &&
+                payer[1]->row.staged_bytes + bytes <= STAGE_SHARD_BYTES_MAX / part;
     if (!fits) {
         return ERR_LIMIT;
     }
@@ -72,9 +105,14 @@ enum err stage_check_chunk(struct op_context *ox, uint64_t account, uint64_t ind
 {
     struct stage_row row;
     struct op_account *payer[2];
-    TRY(stage_get(&ox->store, index, &row));
+    uint32_t rights;
+    TRY(stage_get_own(ox, index, &row));
     if (row.account != account) {
         return ERR_NOTFOUND;
+    }
+    TRY(guest_rights(&ox->store, ox->guest, (uint32_t)row.node, &rights));
+    if ((rights & RIGHT_INSERT) == 0) {
+        return (rights & RIGHTS_VISIBLE) != 0 ? ERR_PERM : ERR_NOTFOUND;
     }
     if (chunk_bytes == 0 || chunk_bytes > REPL_ENTRY_BYTES_MAX || offset > row.staged) {
         return ERR_INVAL;
@@ -133,7 +171,7 @@ enum err stage_kill(struct op_context *ox, uint64_t index, const struct stage_ro
     return repl_body_kill(ox->store.t, ox->store.prefix, index, 0, ox->head.entry_ms);
 }
 
-enum err stage_mail_room(struct op_context *ox, uint64_t account, uint32_t bytes)
+enum err stage_half_room(struct op_context *ox, uint64_t account, uint32_t bytes)
 {
     struct op_account *payer[2];
     TRY(stage_payers(ox, account, payer));

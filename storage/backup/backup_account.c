@@ -101,10 +101,9 @@ static bool table_is_needed(const struct filter *f, uint8_t table)
 static bool is_others_reservation(const struct filter *f, const struct load_row *row)
 {
     struct stage_row stage;
-    if (f->shared || row->letter != 'S' || row->key.p[0] != SHARD_STAGED || row->value.n != sizeof(stage)) {
+    if (f->shared || row->letter != 'S' || row->key.p[0] != SHARD_STAGED || !stage_decode(row->value, &stage)) {
         return false;
     }
-    memcpy(&stage, row->value.p, sizeof(stage));
     return stage.account != 0 && stage.account != f->account.v;
 }
 

@@ -4,7 +4,6 @@
 #include "proto/rpc/method.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
-#include "storage/apply/cross_cause.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/pb.h"
 
@@ -64,7 +63,6 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
 enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out)
 {
     const Pb__EntryPosition *cause = NULL;
-    Pb__EntryPosition fence;
     struct entry_head head;
     struct slice op;
     ProtobufCMessage *m;
@@ -82,7 +80,7 @@ enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause 
     TRY(e);
     const Pb__OpCrossCopyFinish *finish = (const void *)m;
     if (head.method == METHOD_ARRIVE_END) {
-        cause = cross_cause_fence_of((const void *)m, &fence) ? &fence : NULL;
+        cause = ((const Pb__OpArriveEnd *)(const void *)m)->fence;
     } else if (head.method == METHOD_CROSS_COPY_END) {
         cause = ((const Pb__OpCrossCopyEnd *)(const void *)m)->after;
     } else if (finish->decision != NULL) {

@@ -79,11 +79,10 @@ static enum err staged_row(void *ctx, const struct key *prefix, struct slice res
 {
     struct check_run *r = ctx;
     struct stage_row row;
-    if (rest.n != 8 || value.n != sizeof(row)) {
+    if (rest.n != 8 || !stage_decode(value, &row)) {
         check_problem_row(r, prefix, rest, "a reservation of a bad size");
         return OK;
     }
-    memcpy(&row, value.p, sizeof(row));
     struct counted *mine = counts_get(&r->staged, row.account, 0);
     struct counted *all = counts_get(&r->staged, 0, 0);
     struct counted *upload = counts_get(&r->uploads, get_be64(rest.p), 0);

@@ -1,6 +1,5 @@
 #include "storage/mailbox/access.h"
 
-#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/actor.h"
 #include "storage/mailbox/pb.h"
@@ -92,27 +91,6 @@ enum err guest_rights(const struct store *s, const struct guest *g, uint32_t nod
         return rights_get(at, GRANTEE_ANYONE, out);
     }
     return OK;
-}
-
-static bool is_row_of(const struct guest *g, const struct rights_row *row)
-{
-    return (g->by_name && row->grantee == g->actor->account) || (g->as_anyone && row->grantee == GRANTEE_ANYONE);
-}
-
-enum err guest_has_anywhere(const struct store *s, const struct guest *g, uint32_t any, bool *out)
-{
-    struct rights_row row;
-    SCOPED(scan_close) struct scan sc = {.c = NULL};
-    *out = false;
-    enum err e = rights_scan_open(&sc, (struct rights_place){.store = s, .account = g->owner}, &row);
-    for (; e == OK && !*out; e = rights_scan_next(&sc, &row)) {
-        uint32_t rights = 0;
-        if (is_row_of(g, &row) && (row.rights & any) != 0) {
-            TRY(guest_rights(s, g, row.node, &rights));
-        }
-        *out = (rights & any) != 0;
-    }
-    return store_optional(e);
 }
 
 /* --- the fields of a request --- */

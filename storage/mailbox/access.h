@@ -57,8 +57,6 @@ MUST_CHECK enum err guest_unpack(const struct store *s, struct account_id owner,
                                  struct arena *arena, const struct guest **out);
 /* A user's own rights on a folder replace those of anyone. NULL is the owner, who has all. */
 MUST_CHECK enum err guest_rights(const struct store *s, const struct guest *g, uint32_t node, uint32_t *out);
-/* Whether the guest has one of these rights on some folder. */
-MUST_CHECK enum err guest_has_anywhere(const struct store *s, const struct guest *g, uint32_t any, bool *out);
 
 #ifdef __cplusplus
 }

@@ -9,7 +9,6 @@
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
-#include "proto/rpc/folder_create.h"
 #include "storage/backup/backup_account.h"
 #include "storage/kv/kv_lmdb.h"
 #include "deploy/program/ctl/ctl.h"
@@ -168,7 +167,7 @@ static enum err folder_make(struct account_run *r, const struct folder *f, const
     Pb__OpMailboxSubscribe subscribe = PB__OP_MAILBOX_SUBSCRIBE__INIT;
     create.account = r->to.account.v;
     create.name = (char *)(uintptr_t)name;
-    create.special_use = r->has_shares ? FOLDER_CREATE_PRIVATE : 0;
+    create.no_rights = r->has_shares;
     verb_audit(r->verb, r->to.user, "", arena_printf(&r->names, "mailbox=%s", name));
     enum err e = mail_side_call(&r->to, METHOD_MAILBOX_CREATE, &create.base, slice_str(""), NULL, NULL);
     if (e == ERR_EXISTS) {

@@ -319,6 +319,7 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
     ap.at = (struct upload_commit_shard){.shard = ap.to.account->shard,
                                          .account = ap.to.account->id,
                                          .actor = ap.to.account->actor,
+                                         .mailbox = ap.to.name,
                                          .replaces = ap.replace_uid != 0};
     TRY(take_steps(&ap, args->steps));
     while (ap.has_line) {

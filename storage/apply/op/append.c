@@ -41,7 +41,7 @@ static enum err plan_staged(struct op_context *ox, uint64_t index, struct plan *
     struct stage_row row;
     ProtobufCMessage *stored;
     SCOPED_BUF(request, SIZE_MAX / 2);
-    enum err e = stage_get(&ox->store, index, &row);
+    enum err e = stage_get_own(ox, index, &row);
     if (e == OK) {
         e = row.account == p->mailbox->account->id.v ? stage_mail_get(&ox->store, index, &request) : ERR_NOTFOUND;
     }
@@ -196,19 +196,19 @@ static enum err append_prepare(struct op_context *ox, const void *request, void 
     TRY(check_quota(p));
     TRY(op_uid_room(p->mailbox, (uint32_t)p->n));
     if (p->stages) {
-        TRY(stage_mail_room(ox, req->account, req->body->staged_index == 0 ? req->body->size : 0));
+        TRY(stage_half_room(ox, req->account, req->body->staged_index == 0 ? req->body->size : 0));
     }
     return plan_keywords(ox, p);
 }
 
-static enum err commit_stage(struct op_context *ox, const Pb__OpAppend *req, struct buf *result)
+static enum err commit_stage(struct op_context *ox, const Pb__OpAppend *req, const struct plan *p, struct buf *result)
 {
     Pb__OpAppendResult answer = PB__OP_APPEND_RESULT__INIT;
     SCOPED_BUF(request, SIZE_MAX / 2);
     answer.staged_index = req->body->staged_index;
     if (answer.staged_index == 0) {
         answer.staged_index = ox->pos.index;
-        TRY(stage_reserve(ox, req->account, req->body->size));
+        TRY(stage_reserve(ox, req->account, p->mailbox->row.node, req->body->size));
         TRY(stage_charge(ox, answer.staged_index, req->body->size));
         ox->body_used = true;
     }
@@ -244,7 +244,7 @@ static enum err append_commit(struct op_context *ox, const void *request, void *
     uint8_t emailid[16];
     Pb__OpAppendResult answer = PB__OP_APPEND_RESULT__INIT;
     if (p->stages) {
-        return commit_stage(ox, request, result);
+        return commit_stage(ox, request, p, result);
     }
     TRY(op_keywords_commit(ox, p->mailbox, &p->keywords));
     for (size_t i = 0; i < p->n; i++) {

@@ -12,14 +12,11 @@ struct plan {
     struct op_account *account;
     struct arrival_row arrival;
     struct account_row row; /* READY */
-    Pb__EntryPosition fence;
-    bool has_fence;
 };
 
-static enum err check_ready(const struct op_context *ox, const Pb__OpArriveEnd *req, struct plan *p)
+static enum err check_ready(const Pb__OpArriveEnd *req, struct plan *p)
 {
-    p->has_fence = ox->head.level >= LEVEL_CROSS_COPY && cross_cause_fence_of(req, &p->fence);
-    if (req->row.len != sizeof(p->row) && !p->has_fence) {
+    if (req->row.len != sizeof(p->row)) {
         return ERR_INVAL;
     }
     memcpy(&p->row, req->row.data, sizeof(p->row));
@@ -45,7 +42,7 @@ static enum err arrive_end_prepare(struct op_context *ox, const void *request, v
     TRY(e);
     switch ((int)req->how) {
     case PB__OP_ARRIVE_END__HOW__READY:
-        return check_ready(ox, req, p);
+        return check_ready(req, p);
     case PB__OP_ARRIVE_END__HOW__ACTIVATE:
         if (!p->arrival.ready) {
             return ERR_STALE;
@@ -92,8 +89,8 @@ static enum err arrive_end_commit(struct op_context *ox, const void *request, vo
         if (!p->arrival.ready) {
             take_row(&p->account->row, &p->row);
         }
-        if (p->has_fence) {
-            TRY(cross_cause_put(ox, &p->fence));
+        if (ox->head.level >= LEVEL_CROSS_COPY) {
+            TRY(cross_cause_put(ox, req->fence));
         }
         p->arrival.ready = 1;
         return arrival_put(&ox->store, p->account->id, &p->arrival);

@@ -1,17 +1,14 @@
 /* OpMailboxCreate: also for a \NoSelect name, which gets a mailbox again. Missing parents become mailboxes. ERR_EXISTS,
  * ERR_INVAL, ERR_LIMIT. */
-#include "proto/rpc/folder_create.h"
 #include "storage/apply/folder_op.h"
 
 struct plan {
     struct op_account *account;
     struct folder_place place;
-    uint32_t special_use;
-    uint32_t needed; /* rights that a guest must inherit from the parent */
 };
 
 /* A guest hears that a folder exists only where it could make one. */
-static enum err check_place(struct op_context *ox, const struct plan *p)
+static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *req, const struct plan *p)
 {
     const struct folder_place *place = &p->place;
     const bool has_node = place->depth == place->path.n;
@@ -20,11 +17,9 @@ static enum err check_place(struct op_context *ox, const struct plan *p)
     const uint32_t parent = has_node ? place->parent : place->at.node;
     size_t rows = 0;
     uint32_t rights;
-    if (ox->guest != NULL && (p->special_use != SPECIAL_USE_NONE || place->is_private)) {
-        return ERR_PERM;
-    }
     TRY(guest_rights(&ox->store, ox->guest, parent, &rights));
-    if ((rights & p->needed) != p->needed) {
+    if (ox->guest != NULL &&
+        (req->special_use != SPECIAL_USE_NONE || place->is_private || (req->needed_rights & ~rights) != 0)) {
         return ERR_PERM;
     }
     TRY(folder_may_make(ox, p->account, parent, place->is_private ? 0 : makes, &rows));
@@ -38,30 +33,24 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
 {
     const Pb__OpMailboxCreate *req = request;
     struct plan *p = plan;
-    const bool is_private = ox->head.level >= LEVEL_SHARES && (req->special_use & FOLDER_CREATE_PRIVATE) != 0;
-    p->special_use = is_private ? req->special_use & ~FOLDER_CREATE_PRIVATE : req->special_use;
-    if (ox->head.level >= LEVEL_SHARES) {
-        p->needed = (p->special_use >> FOLDER_CREATE_RIGHTS_SHIFT) & RIGHTS_ALL;
-        p->special_use &= ~(RIGHTS_ALL << FOLDER_CREATE_RIGHTS_SHIFT);
-    }
-    if (p->special_use > SPECIAL_USE_TRASH) {
+    if (req->special_use > SPECIAL_USE_TRASH) {
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
-    p->place.is_private = is_private;
-    TRY(check_place(ox, p));
+    p->place.is_private = ox->head.level >= LEVEL_SHARES && req->no_rights;
+    TRY(check_place(ox, req, p));
     return folder_room(ox, p->account, p->place.path.n - p->place.depth);
 }
 
 static enum err mailbox_create_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpMailboxCreate *req = request;
     const struct plan *p = plan;
     struct op_mailbox *m;
     Pb__OpMailboxCreateResult answer = PB__OP_MAILBOX_CREATE_RESULT__INIT;
-    (void)request;
-    TRY(folder_make_at(ox, p->account, &p->place, p->special_use, &m));
+    TRY(folder_make_at(ox, p->account, &p->place, req->special_use, &m));
     answer.mailbox = m->id;
     answer.mailbox_objectid = pb_bytes(slice_make(m->row.objectid, sizeof(m->row.objectid)));
     answer.uidvalidity = m->row.uidvalidity;
@@ -72,6 +61,8 @@ STORAGE_OP(mailbox_create) = {
     .method = METHOD_MAILBOX_CREATE,
     .access = {.filters = true},
     .grows = true,
+    .level = LEVEL_SHARES,
+    .level_field = 4, /* no_rights */
     .plan_bytes = sizeof(struct plan),
     .prepare = mailbox_create_prepare,
     .commit = mailbox_create_commit,

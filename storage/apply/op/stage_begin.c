@@ -7,6 +7,7 @@
 struct plan {
     struct op_account *account;
     struct op_account *shard;
+    uint32_t node; /* for a guest */
 };
 
 /* A delivery checks the quota of each recipient by itself. The account that the body is staged for is only one of them.
@@ -60,25 +61,30 @@ static enum err stage_begin_prepare(struct op_context *ox, const void *request, 
 {
     const Pb__OpStageBegin *req = request;
     struct plan *p = plan;
-    TRY(op_guest_may_stage(ox));
     TRY(own_account(ox, req, &p->account));
     TRY(op_account_any(ox, 0, &p->shard));
+    if (ox->guest != NULL) {
+        struct op_mailbox *m;
+        TRY(op_mailbox_named(ox, p->account, req->mailbox, &m));
+        p->node = m->row.node;
+        TRY(stage_half_room(ox, req->account, req->expected));
+    }
     return stage_begin_check(ox, req, p);
 }
 
 static enum err stage_begin_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpStageBegin *req = request;
+    const struct plan *p = plan;
     Pb__OpStageBeginResult answer = PB__OP_STAGE_BEGIN_RESULT__INIT;
-    (void)plan;
-    TRY(stage_reserve(ox, req->account, req->size));
+    TRY(stage_reserve(ox, req->account, p->node, req->size));
     answer.staged_index = ox->pos.index;
     return pb_pack(&answer.base, result);
 }
 
 STORAGE_OP(stage_begin) = {
     .method = METHOD_STAGE_BEGIN,
-    .access = {.filters = true},
+    .access = {.needs = {{.name = "mailbox", .all = RIGHT_INSERT}}},
     .grows = true,
     .gate = OP_GATE_AWAY,
     .level = LEVEL_APPEND,

@@ -1,6 +1,6 @@
 /* OpStageChunk never becomes an operation's entry: after this check the leader proposes the chunk as an entry of
  * replication's own (deploy/docs/adr/0004), which asks again when it is applied (stage_charge). ERR_NOTFOUND
- * (reservation), ERR_INVAL (order, size), ERR_LIMIT. */
+ * (reservation), ERR_PERM, ERR_INVAL (order, size), ERR_LIMIT. */
 #include "replication/log/body.h"
 #include "storage/apply/op.h"
 #include "storage/apply/staging.h"
@@ -12,7 +12,6 @@ static enum err stage_chunk_prepare(struct op_context *ox, const void *request, 
     if (!ox->precheck) {
         return ERR_UNSUPPORTED;
     }
-    TRY(op_guest_may_stage(ox));
     return stage_check_chunk(ox, req->account, req->staged_index, req->offset,
                              repl_piece_span(ox->body_bytes, req->raw_bytes));
 }

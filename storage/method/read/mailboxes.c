@@ -88,7 +88,7 @@ static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *r
     } else {
         TRY(list_all(rc, &s, req, &row, &answer));
     }
-    answer.modseq = row.modseq;
+    answer.modseq = rc->guest == NULL ? row.modseq : 0;
     return pb_pack(&answer.base, meta);
 }
 

@@ -225,6 +225,7 @@ void Sharing::append_new(Device *d)
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
     op.account = d->account->id;
     op.size = static_cast<uint32_t>(body.size());
+    op.mailbox = const_cast<char *>("INBOX");
     CallRef begin = call(d, METHOD_STAGE_BEGIN, &op.base);
     ask(begin, [this, d, marker, body, begin](const Answer &a, Span) {
         if (a.status != OK) {

@@ -44,7 +44,7 @@ const std::map<int, Needs> kOpen = {
     {METHOD_MAILBOX_CREATE, {nullptr}},
     {METHOD_MAILBOXES, {nullptr}},
     {METHOD_FOLDER_CHANGES, {nullptr}},
-    {METHOD_STAGE_BEGIN, {nullptr}},
+    {METHOD_STAGE_BEGIN, {"i"}},
     {METHOD_STAGE_CHUNK, {nullptr}},
 };
 

@@ -136,7 +136,7 @@ inline std::vector<ShareCase> share_cases(uint64_t owner)
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
     create.account = remove.account = rename.account = begin.account = owner;
     create.name = rename.to = const_cast<char *>("Work/b/c");
-    remove.name = const_cast<char *>("Work");
+    remove.name = begin.mailbox = const_cast<char *>("Work");
     rename.from = const_cast<char *>("INBOX");
     begin.size = 200000;
     all.push_back({METHOD_RIGHTS_SET, acting(12) + rights_request(owner, "Work", GRANTEE_ANYONE, RIGHT_READ), owner});

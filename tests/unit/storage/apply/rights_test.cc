@@ -407,9 +407,10 @@ TEST_F(Rights, only_a_guest_who_may_add_mail_can_upload)
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
     op.account = kAlice;
     op.size = 200000;
+    op.mailbox = const_cast<char *>("INBOX");
     give("INBOX", "lri", GRANTEE_ANYONE);
     give("INBOX", "lr");
-    EXPECT_EQ(ERR_NOTFOUND, As(s, kBob).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status);
+    EXPECT_EQ(ERR_PERM, As(s, kBob).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status);
     EXPECT_EQ(OK, As(s, kCarol).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status);
 }
 
