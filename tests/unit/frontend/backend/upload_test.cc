@@ -51,7 +51,9 @@ struct Mail {
         std::vector<struct upload_commit_shard> commit_shards;
         struct upload *u = nullptr;
         for (const Account &a : to) {
-            commit_shards.push_back({{a.shard}, {a.id}, true});
+            struct upload_commit_shard shard = {{a.shard}, {a.id}};
+            shard.stays = true;
+            commit_shards.push_back(shard);
         }
         outcomes.assign(to.size(),
                         upload_begin(b, commit_shards.data(), (uint32_t)commit_shards.size(), size_hint, &u));
