@@ -286,7 +286,8 @@ static enum err shards_search(const struct backup_account_config *cfg, const str
     return ERR_NOTFOUND;
 }
 
-/* A backup of some shards has no cuts, and is read by time alone. */
+/* A backup without cuts, such as one of some shards, is read by time alone. If that finds the account nowhere, a time
+ * that was refused is the reason. */
 enum err backup_account_fill(const struct backup_account_config *cfg, struct backup_account *io, struct buf *why)
 {
     struct backup_input in = {.set = cfg->set, .dir = cfg->dir, .until_ms = cfg->until_ms};
@@ -296,12 +297,15 @@ enum err backup_account_fill(const struct backup_account_config *cfg, struct bac
     if (searched == NULL) {
         return ERR_NOMEM;
     }
-    if (backup_cuts_find(&in, &cuts, &quiet) == OK) {
-        in.cuts = cuts;
-    }
+    const bool refused = backup_cuts_find(&in, &cuts, &quiet) == ERR_INVAL;
+    in.cuts = cuts;
     enum err e = shards_search(cfg, &in, io, searched, why);
     mem_free(searched);
     mem_free(cuts);
+    if (e == ERR_NOTFOUND && refused && why->len == 0) {
+        TRY(buf_append_slice(why, buf_slice(&quiet)));
+        return ERR_INVAL;
+    }
     return e;
 }
 

@@ -119,10 +119,9 @@ enum err backup_restore_cluster(const struct backup_restore_config *cfg, struct 
     memset(out_totals, 0, sizeof(*out_totals));
     buf_init(&c.data, SIZE_MAX / 2);
     if (cfg->set != NULL) {
-        struct backup_input in = {.set = cfg->set, .dir = cfg->dir, .until_ms = cfg->until_ms};
+        const struct backup_input in = {.set = cfg->set, .dir = cfg->dir, .until_ms = cfg->until_ms};
         TRY(backup_cuts_find(&in, &c.cuts, why));
-        in.cuts = c.cfg.cuts = c.cuts;
-        TRY(backup_cuts_check(&in, why));
+        c.cfg.cuts = c.cuts;
     }
     TRY(shards_new(&c, why));
     for (uint32_t i = 0; i < c.n; i++) {

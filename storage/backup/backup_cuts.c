@@ -1,213 +1,132 @@
 #include "storage/backup/backup_cuts.h"
 
-#include <stdlib.h>
-
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "replication/offline/load.h"
-#include "storage/apply/cross_cause.h"
-#include "storage/backup/backup_entries.h"
+#include "storage/backup/backup_causes.h"
 
-#define AROUND_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
+#define OTHER_TIMES_MAX 4 /* whose files are read to name one that works */
 
-struct step_seen {
-    struct backup_move_step step;
-    uint32_t shard;
-    uint64_t index;
-};
-
-struct effect_seen {
-    struct backup_cause cause;
-    uint32_t shard;
-    uint64_t index;
-};
-
-struct search {
-    const struct backup_input *in;
-    uint64_t *cuts;
-    uint32_t shard;     /* that is read */
-    struct buf seen;    /* struct step_seen */
-    struct buf effects; /* struct effect_seen */
-};
-
-static enum err effect_record(struct search *x, const struct repl_entry *entry)
+/* Makes each shard reach the causes of what the others cannot do without. True: one reaches further, and may have
+ * another effect with that. */
+static bool least_raise(const struct backup_effect *effects, size_t n, struct backup_span *spans)
 {
-    struct effect_seen seen = {.shard = x->shard, .index = entry->head.index};
-    TRY(backup_entry_cause(entry, &seen.cause));
-    if (seen.cause.index == 0 || seen.cause.shard > x->in->set->shards || seen.index > x->cuts[x->shard]) {
-        return OK;
-    }
-    return buf_append(&x->effects, &seen, sizeof(seen));
-}
-
-static enum err entry_record(void *ctx, const struct repl_entry *entry)
-{
-    struct search *x = ctx;
-    struct step_seen seen = {.shard = x->shard, .index = entry->head.index};
-    if (backup_entry_is_later(entry, x->in->until_ms)) {
-        x->cuts[x->shard] = u64_min(x->cuts[x->shard], entry->head.index - 1);
-    }
-    TRY(effect_record(x, entry));
-    TRY(backup_entry_move_step(entry, &seen.step));
-    if (seen.step.kind == BACKUP_MOVE_NONE) {
-        return OK;
-    }
-    return buf_append(&x->seen, &seen, sizeof(seen));
-}
-
-static enum err cut_search(struct search *x, struct buf *why)
-{
-    const struct backup_visitor v = {.ctx = x, .entry = entry_record};
-    const uint64_t until_ms = x->in->until_ms;
-    SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
-    TRY(backup_set_plan(x->in->set, (struct shard_id){x->shard}, until_ms, &plan, why));
-    x->cuts[x->shard] = plan.n_logs == 0 ? plan.base->index : plan.logs[plan.n_logs - 1]->index;
-    for (size_t i = 0; i < plan.n_all && until_ms != BACKUP_NOW; i++) {
-        if (plan.logs[i]->wall_ms + AROUND_MS < until_ms) {
-            continue;
+    bool moved = false;
+    for (const struct backup_effect *e = effects; e < effects + n; e++) {
+        struct backup_span *other = &spans[e->cause.shard];
+        if (e->index <= spans[e->shard].least && e->cause.index > other->least && e->cause.index <= other->most) {
+            other->least = e->cause.index;
+            moved = true;
         }
-        /* Damage beyond the time must not keep anybody from restoring to it. */
+    }
+    return moved;
+}
+
+static bool lacks_cause(const struct backup_effect *e, const uint64_t *cuts)
+{
+    return e->index <= cuts[e->shard] && e->cause.index > cuts[e->cause.shard];
+}
+
+/* An unknown cause may have come long before, so a cut for it could leave out minutes of mail. True: a cut has moved
+ * back, which may have cut off another cause. */
+static bool cuts_lower(const struct backup_effect *effects, size_t n, const struct backup_span *spans, uint64_t *cuts)
+{
+    bool moved = false;
+    for (const struct backup_effect *e = effects; e < effects + n; e++) {
+        if (lacks_cause(e, cuts) && e->index > spans[e->shard].least && e->cause.index != BACKUP_INDEX_UNKNOWN) {
+            cuts[e->shard] = e->index - 1;
+            moved = true;
+        }
+    }
+    return moved;
+}
+
+/* ERR_STALE, without a reason: *out_unmet stays without its cause. */
+static enum err cuts_fill(const struct backup_input *in, uint64_t *cuts, struct backup_effect *out_unmet,
+                          struct buf *why)
+{
+    SCOPED(backup_causes_fini) struct backup_causes causes = {.spans = NULL};
+    TRY(backup_causes_read(in, &causes, why));
+    const struct backup_effect *effects = (const struct backup_effect *)(const void *)causes.effects.base;
+    const size_t n = causes.effects.len / sizeof(*effects);
+    for (bool moved = n > 0; moved;) {
+        moved = least_raise(effects, n, causes.spans);
+    }
+    for (uint32_t shard = 0; shard <= in->set->shards; shard++) {
+        cuts[shard] = u64_max(causes.spans[shard].least, causes.spans[shard].by_time);
+    }
+    for (bool moved = n > 0; moved;) {
+        moved = cuts_lower(effects, n, causes.spans, cuts);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (lacks_cause(&effects[i], cuts)) {
+            *out_unmet = effects[i];
+            return ERR_STALE;
+        }
+    }
+    return OK;
+}
+
+/* --- a time that is refused --- */
+
+/* The end of the second in which the next base ends, since that is what a time in words means. BACKUP_NOW: none. */
+static uint64_t next_base_ms(const struct backup_set *set, uint64_t after_ms)
+{
+    uint64_t next_ms = BACKUP_NOW;
+    for (const struct backup_entry *f = set->files; f < set->files + set->n; f++) {
+        if (f->kind == BACKUP_BASE && f->wall_ms > after_ms && f->wall_ms < next_ms) {
+            next_ms = f->wall_ms;
+        }
+    }
+    return u64_max(next_ms, next_ms / 1000 * 1000 + 999);
+}
+
+/* A gap ends with a base. BACKUP_NOW: no such time was found to work. cuts: scratch. */
+static uint64_t later_time_ms(struct backup_input in, uint64_t *cuts)
+{
+    for (int tries = 0; tries < OTHER_TIMES_MAX;) {
+        struct backup_effect unmet;
         SCOPED_BUF(quiet, 8192);
-        enum err e = backup_input_read_file(x->in, plan.logs[i], &v, &quiet);
-        if (e == ERR_NOMEM) {
-            return e;
+        in.until_ms = next_base_ms(in.set, in.until_ms);
+        enum err e = cuts_fill(&in, cuts, &unmet, &quiet);
+        if (e == OK || in.until_ms == BACKUP_NOW) {
+            return in.until_ms;
         }
-        if (e != OK || plan.logs[i]->wall_ms > until_ms + AROUND_MS) {
-            break;
-        }
+        tries += e != ERR_INVAL; /* the manifest alone says that a shard does not reach a time */
     }
-    return OK;
+    return BACKUP_NOW;
 }
 
-/* By move; its arrival first, and of repeated steps the first one, since that is the one that counts. */
-static int seen_compare(const void *a, const void *b)
+static enum err refusal_explain(const struct backup_effect *unmet, uint64_t later_ms, struct buf *why)
 {
-    const struct step_seen *x = a;
-    const struct step_seen *y = b;
-    if (x->step.move != y->step.move) {
-        return x->step.move > y->step.move ? 1 : -1;
+    char text[BACKUP_TIME_BYTES];
+    TRY(buf_printf(why,
+                   "shard %u: its files have a gap or damage just after that time, which may hold its part of what "
+                   "shard %u did before, so mail could be lost or doubled: ",
+                   unmet->cause.shard, unmet->shard));
+    if (later_ms == BACKUP_NOW) {
+        return EXPLAIN(why, ERR_INVAL, "choose a time ten minutes earlier, or none");
     }
-    if (x->step.kind != y->step.kind) {
-        return (int)x->step.kind - (int)y->step.kind;
-    }
-    return (x->index > y->index) - (x->index < y->index);
-}
-
-/* True: a cut has moved back, which may have cut off the arrival of another account. */
-static bool cuts_move_back(const struct step_seen *seen, size_t n, uint64_t *cuts)
-{
-    const struct step_seen *first = seen;
-    bool moved = false;
-    for (const struct step_seen *s = seen; s < seen + n; s++) {
-        if (s->step.move != first->step.move) {
-            first = s;
-        }
-        bool cut_off = first->step.kind == BACKUP_MOVE_ARRIVES && first->index > cuts[first->shard];
-        if (cut_off && s->step.kind == BACKUP_MOVE_LEAVES && s->index <= cuts[s->shard]) {
-            cuts[s->shard] = s->index - 1;
-            moved = true;
-        }
-    }
-    return moved;
-}
-
-/* True: a cut has moved back, which may have cut off another cause. */
-static bool effects_cut(const struct search *x)
-{
-    const struct effect_seen *seen = (const struct effect_seen *)(const void *)x->effects.base;
-    bool moved = false;
-    for (size_t i = 0; i < x->effects.len / sizeof(*seen); i++) {
-        const struct effect_seen *s = &seen[i];
-        if (s->cause.index > x->cuts[s->cause.shard] && s->index <= x->cuts[s->shard]) {
-            x->cuts[s->shard] = s->index - 1;
-            moved = true;
-        }
-    }
-    return moved;
-}
-
-static enum err cuts_search(struct search *x, struct buf *why)
-{
-    for (x->shard = 0; x->shard <= x->in->set->shards; x->shard++) {
-        TRY(cut_search(x, why));
-    }
-    struct step_seen *seen = (struct step_seen *)(void *)x->seen.base;
-    size_t n = x->seen.len / sizeof(*seen);
-    if (n > 0) {
-        qsort(seen, n, sizeof(*seen), seen_compare);
-    }
-    for (bool moved = true; moved;) {
-        moved = effects_cut(x) || (n > 0 && cuts_move_back(seen, n, x->cuts));
-    }
-    return OK;
+    backup_time_text(later_ms, text);
+    return EXPLAIN(why, ERR_INVAL, "the next time that works is %s", text);
 }
 
 enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct buf *why)
 {
-    struct search x = {.in = in, .cuts = mem_calloc(in->set->shards + 1, sizeof(uint64_t))};
-    if (x.cuts == NULL) {
+    struct backup_effect unmet = {.shard = 0};
+    uint64_t *cuts = mem_calloc(in->set->shards + 1, sizeof(*cuts));
+    if (cuts == NULL) {
         return ERR_NOMEM;
     }
-    buf_init(&x.seen, SIZE_MAX / 2);
-    buf_init(&x.effects, SIZE_MAX / 2);
-    enum err e = cuts_search(&x, why);
-    buf_fini(&x.seen);
-    buf_fini(&x.effects);
+    enum err e = cuts_fill(in, cuts, &unmet, why);
+    if (e == ERR_STALE) {
+        e = refusal_explain(&unmet, later_time_ms(*in, cuts), why);
+    }
     if (e != OK) {
-        mem_free(x.cuts);
+        mem_free(cuts);
         return e;
     }
-    *out = x.cuts;
-    return OK;
-}
-
-/* --- bases --- */
-
-struct base_check {
-    const struct backup_input *in;
-    struct shard_id shard;
-    struct buf *why;
-};
-
-/* A cause that no file has is of a history that the cluster has lost, and no other time would have it. */
-static bool is_cut_off(const struct backup_input *in, struct backup_cause cause)
-{
-    return cause.shard <= in->set->shards && cause.index > in->cuts[cause.shard] &&
-           cause.index <= backup_set_index_max(in->set, (struct shard_id){cause.shard});
-}
-
-static enum err rows_check(void *ctx, struct slice rows)
-{
-    const struct base_check *x = ctx;
-    while (rows.n > 0) {
-        struct load_row row;
-        struct backup_cause cause;
-        if (load_row_take(&rows, &row) != OK) {
-            return ERR_CORRUPT;
-        }
-        if (row.letter == 'S' && cross_cause_decode(row.key, row.value, &cause.shard, &cause.index) &&
-            is_cut_off(x->in, cause)) {
-            return EXPLAIN(x->why, ERR_INVAL,
-                           "shard %u was saved with mail that shard %u moved after that time by its own clock, so "
-                           "mail could be lost or doubled: choose a later time, or none",
-                           x->shard.v, cause.shard);
-        }
-    }
-    return OK;
-}
-
-enum err backup_cuts_check(const struct backup_input *in, struct buf *why)
-{
-    struct base_check x = {.in = in, .why = why};
-    const struct backup_visitor v = {.ctx = &x, .rows = rows_check};
-    for (x.shard.v = 1; x.shard.v <= in->set->shards; x.shard.v++) {
-        SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
-        TRY(backup_set_plan(in->set, x.shard, in->until_ms, &plan, why));
-        if (plan.base->wall_ms + AROUND_MS >= in->until_ms) {
-            TRY(backup_input_read_file(in, plan.base, &v, why));
-        }
-    }
+    *out = cuts;
     return OK;
 }

@@ -1,6 +1,7 @@
-/* Where each shard's log ends in a restore to a time. The clocks of leaders differ, so by its time alone an account
- * could have left one shard before it has arrived in the other. The source then ends before the account leaves.
- * Likewise a log ends before a step of a cross copy whose cause is cut off. */
+/* Where each shard's log ends in a restore to a time. The clocks of leaders differ, so by its time alone one shard
+ * could have an effect whose cause another lacks: an account could have left it before it has arrived in the other. The
+ * log then ends before the effect. A base cannot be cut, so for an effect in a base the other log goes on to the cause.
+ */
 #ifndef STORAGE_BACKUP_BACKUP_CUTS_H
 #define STORAGE_BACKUP_BACKUP_CUTS_H
 
@@ -10,12 +11,10 @@
 extern "C" {
 #endif
 
-/* *out: for backup_input.cuts; the caller frees it (mem_free). It reads the logs around that time. It also finds out
- * whether the backup reaches the time in every shard. Errors as backup_input_read. */
+/* *out: for backup_input.cuts; the caller frees it (mem_free). It reads files as backup_causes_read does, and also
+ * finds out whether the backup reaches the time in every shard. Errors as backup_input_read; ERR_INVAL also if a cause
+ * may lie in a gap or in a damaged file, and `why` then names another time. */
 MUST_CHECK enum err backup_cuts_find(const struct backup_input *in, uint64_t **out, struct buf *why);
-/* A base cannot be cut. ERR_INVAL: one has a step whose cause in->cuts leaves out. It reads the bases that end shortly
- * before the time. Other errors as backup_input_read. */
-MUST_CHECK enum err backup_cuts_check(const struct backup_input *in, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -13,6 +13,7 @@ struct reading {
     struct backup_source source; /* the current file */
     uint64_t until_ms;
     uint64_t cut;
+    bool any_level;
     uint64_t index; /* of the last entry */
     bool over;      /* an entry has come that is not wanted */
 };
@@ -26,7 +27,8 @@ static enum err damaged(const struct reading *x, enum err e, const char *what)
                    (unsigned long long)backup_reader_block_at(x->source.reader), what, err_text(e));
 }
 
-bool backup_entry_is_later(const struct repl_entry *entry, uint64_t until_ms)
+/* Only entries of commands have a time; other entries belong to the next command. */
+static bool is_later(const struct repl_entry *entry, uint64_t until_ms)
 {
     struct entry_head head;
     struct slice op;
@@ -37,11 +39,11 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
 {
     struct entry_head head;
     struct slice op;
-    x->over = entry->head.index > x->cut || backup_entry_is_later(entry, x->until_ms);
+    x->over = entry->head.index > x->cut || is_later(entry, x->until_ms);
     if (x->over) {
         return OK;
     }
-    if (backup_entry_command(entry, &head, &op) && head.level > LEVEL_NOW) {
+    if (!x->any_level && backup_entry_command(entry, &head, &op) && head.level > LEVEL_NOW) {
         return damaged(x, ERR_UNSUPPORTED, "an entry of a later version of Pillarbox");
     }
     enum err e = entry->head.index == ++x->index ? x->v->entry(x->v->ctx, entry) : ERR_CORRUPT;
@@ -89,6 +91,16 @@ static enum err file_visit(struct reading *x, const struct backup_entry *f)
     return e;
 }
 
+/* A cut may lie behind the time. */
+static size_t logs_needed(const struct backup_input *in, const struct backup_plan *plan)
+{
+    size_t n = plan->n_logs;
+    while (in->cuts != NULL && n < plan->n_all && plan->logs[n]->first <= in->cuts[plan->base->shard.v]) {
+        n++;
+    }
+    return n;
+}
+
 enum err backup_input_read(const struct backup_input *in, struct shard_id shard, const struct backup_visitor *v,
                            struct buf *why)
 {
@@ -97,12 +109,13 @@ enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
     TRY(backup_set_plan(in->set, shard, in->until_ms, &plan, why));
     if (in->cuts != NULL) {
         x.cut = in->cuts[shard.v];
+        x.until_ms = BACKUP_NOW;
     }
     if (v->rows != NULL) {
         TRY(file_visit(&x, plan.base));
     }
     x.index = plan.base->index;
-    for (size_t i = 0; i < plan.n_logs && !x.over; i++) {
+    for (size_t i = 0, n = logs_needed(in, &plan); i < n && !x.over; i++) {
         TRY(file_visit(&x, plan.logs[i]));
     }
     return OK;
@@ -111,8 +124,13 @@ enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
 enum err backup_input_read_file(const struct backup_input *in, const struct backup_entry *file,
                                 const struct backup_visitor *v, struct buf *why)
 {
-    struct reading x = {
-        .in = in, .v = v, .why = why, .until_ms = BACKUP_NOW, .cut = UINT64_MAX, .index = file->first - 1};
+    struct reading x = {.in = in,
+                        .v = v,
+                        .why = why,
+                        .until_ms = BACKUP_NOW,
+                        .cut = UINT64_MAX,
+                        .any_level = true,
+                        .index = file->first - 1};
     return file_visit(&x, file);
 }
 
@@ -122,7 +140,7 @@ enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard
     uint64_t sum;
     TRY(backup_set_plan(in->set, shard, in->until_ms, &plan, why));
     TRY(backup_source_raw_bytes(in->dir, plan.base, &sum, why));
-    for (size_t i = 0; i < plan.n_logs; i++) {
+    for (size_t i = 0, n = logs_needed(in, &plan); i < n; i++) {
         uint64_t bytes = 0;
         if (plan.logs[i]->index >= plan.logs[i]->first) {
             TRY(backup_source_raw_bytes(in->dir, plan.logs[i], &bytes, why));

@@ -13,8 +13,9 @@ extern "C" {
 struct backup_input {
     const struct backup_set *set;
     const char *dir;
-    uint64_t until_ms;    /* later entries are left out; BACKUP_NOW: no entry is */
-    const uint64_t *cuts; /* by shard: no entry behind this index is read (backup_cuts.h). May be NULL */
+    uint64_t until_ms; /* later entries are left out; BACKUP_NOW: no entry is */
+    const uint64_t
+        *cuts; /* by shard: its last entry, which decides in place of the time (backup_cuts.h). May be NULL */
 };
 
 /* An error of these ends the reading. If they have not said why, their place in the file is named. */
@@ -31,14 +32,12 @@ struct backup_visitor {
 /* ERR_INVAL, ERR_NOTFOUND (as backup_set_plan), ERR_CORRUPT, ERR_UNSUPPORTED, ERR_IO, ERR_NOMEM. */
 MUST_CHECK enum err backup_input_read(const struct backup_input *in, struct shard_id shard,
                                       const struct backup_visitor *v, struct buf *why);
-/* Gives all rows or entries of one file to the visitor, whatever their time. */
+/* Gives all rows or entries of one file to the visitor, whatever their time and level. */
 MUST_CHECK enum err backup_input_read_file(const struct backup_input *in, const struct backup_entry *file,
                                            const struct backup_visitor *v, struct buf *why);
 /* The bytes of rows and entries in the files that would be read. It reads only their ends. */
 MUST_CHECK enum err backup_input_bytes(const struct backup_input *in, struct shard_id shard, uint64_t *out,
                                        struct buf *why);
-/* Only entries of commands have a time; other entries belong to the next command. */
-bool backup_entry_is_later(const struct repl_entry *entry, uint64_t until_ms);
 
 #ifdef __cplusplus
 }

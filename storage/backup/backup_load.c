@@ -79,7 +79,6 @@ static enum err backup_open(struct loading *x, struct buf *why)
     }
     TRY(backup_cuts_find(&x->in, &x->cuts, why));
     x->in.cuts = x->cuts;
-    TRY(backup_cuts_check(&x->in, why));
     for (struct shard_id shard = {0}; shard.v <= cfg->set->shards; shard.v++) {
         TRY(shard_measure(x, shard, why));
     }

@@ -36,8 +36,8 @@ struct backup_restored {
     uint64_t settled;      /* of a cluster: handoffs that were delivered before the other shard was saved */
     uint64_t queued;       /* of a cluster: messages in its queue */
     bool queue_stopped;
-    /* Of a cluster: names whose account has left one shard's files and is in no other's, and one of them. Only a
-     * backup of an older program has such. */
+    /* Of a cluster: names whose account has left one shard's files and is in no other's, and one of them. Older
+     * programs did not follow an account while they took a backup. */
     uint64_t lost;
     char lost_name[DIR_ADDRESS_BYTES_MAX + 1];
 };

@@ -29,7 +29,8 @@ extern "C" {
 #define BACKUP_FILES_MAX 2000000 /* that a run adds to; their lines fit into a manifest */
 #define BACKUP_NAME_BYTES_MAX 47
 #define BACKUP_PATH_BYTES_MAX 4096
-#define BACKUP_NOW UINT64_MAX /* as late as the backup reaches */
+#define BACKUP_CLOCKS_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
+#define BACKUP_NOW UINT64_MAX   /* as late as the backup reaches */
 
 struct backup_entry {
     char name[BACKUP_NAME_BYTES_MAX + 1];

@@ -7,7 +7,6 @@
 #include "storage/backup/backup_pull.h"
 
 #define ROUNDS_MAX 20
-#define CLOCKS_MS 600000 /* the most by which the clocks of two leaders differ that take the same requests */
 
 struct taking {
     struct backup_run run;
@@ -15,6 +14,7 @@ struct taking {
     struct buf *why;
     uint64_t absent_ms;         /* until then the cluster had no more shards than the backup knew */
     struct backup_numbers left; /* the accounts whose arrivals this round looks for */
+    enum err *gaps;             /* by shard: why it needs a base; OK: it does not */
 };
 
 static const struct shard_id directory = {0};
@@ -26,6 +26,7 @@ static void taking_fini(struct taking *t)
     backup_numbers_fini(&t->run.known);
     backup_numbers_fini(&t->run.shown);
     mem_free(t->run.causes);
+    mem_free(t->gaps);
     pthread_mutex_destroy(&t->run.lock);
 }
 
@@ -64,7 +65,18 @@ static enum err step_first(const struct backup_link *l, struct shard_id shard, v
     if (!is_asked_for(t, shard)) {
         return OK;
     }
-    return base_after_gap(&p, backup_pull_log(&p));
+    t->gaps[shard.v] = backup_pull_log(&p);
+    if (is_gap(t->gaps[shard.v])) {
+        return OK;
+    }
+    return t->gaps[shard.v];
+}
+
+static enum err step_base(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    return base_after_gap(&p, t->gaps[shard.v]);
 }
 
 /* A shard whose log is too short has its base only. */
@@ -121,6 +133,13 @@ static enum err shards_step(struct taking *t, uint32_t first, backup_step step)
     return t->link->each(t->link, first, cfg->set->shards, step, t, t->why);
 }
 
+/* No log is read beside a base, so a log that follows a base in the manifest has all that happened before it. */
+static enum err shards_take(struct taking *t, uint32_t first)
+{
+    TRY(shards_step(t, first, step_first));
+    return shards_step(t, first, step_base);
+}
+
 /* A backup of some shards without the directory is no cluster's, and gets only what was asked for. */
 static bool has_directory(const struct taking *t)
 {
@@ -138,7 +157,10 @@ static enum err added_take(struct taking *t, bool *out_any)
         return OK;
     }
     set->shards = shards;
-    return shards_step(t, known + 1, has_directory(t) ? step_added : step_first);
+    if (!has_directory(t)) {
+        return shards_take(t, known + 1);
+    }
+    return shards_step(t, known + 1, step_added);
 }
 
 /* What the files so far show is what the next round looks for. */
@@ -219,7 +241,7 @@ static void times_find(struct taking *t)
             t->absent_ms = tip->wall_ms;
         }
     }
-    t->run.recent_ms = u64_minus(oldest_ms, CLOCKS_MS);
+    t->run.recent_ms = u64_minus(oldest_ms, BACKUP_CLOCKS_MS);
 }
 
 /* The logs behind the bases let all shards end at nearly the same time. */
@@ -233,11 +255,12 @@ enum err backup_take(const struct backup_link *l, const struct backup_take_confi
                        BACKUP_FILES_MAX);
     }
     t.run.causes = mem_calloc(SHARDS_MAX + 1, sizeof(*t.run.causes));
-    if (t.run.causes == NULL) {
+    t.gaps = mem_calloc(SHARDS_MAX + 1, sizeof(*t.gaps));
+    if (t.run.causes == NULL || t.gaps == NULL) {
         return ERR_NOMEM;
     }
     times_find(&t);
-    TRY(shards_step(&t, cfg->incremental ? 1 : 0, step_first));
+    TRY(shards_take(&t, cfg->incremental ? 1 : 0));
     if (!cfg->incremental || t.run.taken.bases > 0) {
         TRY(shards_step(&t, 1, step_behind_base));
     }

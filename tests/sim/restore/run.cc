@@ -232,8 +232,6 @@ uint64_t some_time(const Saved &saved, struct rng *r)
     in.dir = saved.dir.c_str();
     in.until_ms = saved.from_ms + rng_below(r, saved.to_ms - saved.from_ms);
     enum err e = backup_cuts_find(&in, &cuts, &why.b);
-    in.cuts = cuts;
-    e = e == OK ? backup_cuts_check(&in, &why.b) : e;
     mem_free(cuts);
     EXPECT_TRUE(e == OK || e == ERR_INVAL) << why.str();
     return e == OK ? in.until_ms : BACKUP_NOW;
