@@ -250,6 +250,20 @@ static enum err make_commit(struct driving *x)
     return make_end(x, op, PB__OP_CROSS_COPY_END__HOW__COMMIT);
 }
 
+/* A body that is half staged would hold the target's budget for an hour. One try is enough. */
+static enum err make_stage_abort(const struct driving *x)
+{
+    Pb__OpStageAbort op = PB__OP_STAGE_ABORT__INIT;
+    struct cross_driver *d = x->d;
+    if (d->staged_index == 0 || d->staged_uid <= d->added) {
+        return OK;
+    }
+    op.account = x->row->start->to_account;
+    op.staged_index = d->staged_index;
+    d->staged_index = 0;
+    return request_add(x, METHOD_STAGE_ABORT, &op.base);
+}
+
 static enum err make_finish(struct driving *x)
 {
     Pb__OpCrossCopyFinish op = PB__OP_CROSS_COPY_FINISH__INIT;
@@ -320,6 +334,7 @@ static enum err make_batch(struct driving *x, const struct account_row *account,
         return OK;
     }
     batch_clear(d);
+    TRY(make_stage_abort(x));
     end.refusal = d->refusal;
     return make_end(x, end, PB__OP_CROSS_COPY_END__HOW__CANCEL);
 }

@@ -1,5 +1,6 @@
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
+#include "storage/apply/cross_copy.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/staging.h"
 #include "storage/check/check_internal.h"
@@ -126,6 +127,22 @@ static enum err staged_mail_row(void *ctx, const struct key *prefix, struct slic
         return OK;
     }
     upload->blob = (op->packed & PACKED_BODY) != 0;
+    return OK;
+}
+
+static enum err cross_copies_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    bool none = true;
+    if (rest.n == 12 && get_be64(rest.p) == 0 && get_be32(rest.p + 8) <= SHARDS_MAX && value.n == 8) {
+        return OK; /* storage/apply/cross_cause.h */
+    }
+    if (rest.n == 8) {
+        TRY(cross_copy_none(&r->store, (struct account_id){get_be64(rest.p)}, &none));
+    }
+    if (none) {
+        check_problem_row(r, prefix, rest, "neither a cause nor an account with cross copies");
+    }
     return OK;
 }
 
@@ -356,7 +373,7 @@ enum err check_shard_rows(struct check_run *r)
     } walks[] = {
         {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},         {SHARD_STAGED, staged_row},
         {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check},  {SHARD_MOVES, move_row_check},
-        {SHARD_PURGE, purge_row},      {SHARD_STAGED_MAIL, staged_mail_row},
+        {SHARD_PURGE, purge_row},      {SHARD_STAGED_MAIL, staged_mail_row}, {SHARD_CROSS_COPIES, cross_copies_row},
     };
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {
         struct key prefix;

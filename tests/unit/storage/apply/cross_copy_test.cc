@@ -352,6 +352,44 @@ TEST_F(CrossCopies, one_that_has_stalled_is_cancelled)
     expect_untouched();
 }
 
+TEST_F(CrossCopies, one_that_is_cancelled_gives_back_what_it_has_staged)
+{
+    const Mail large = simple_mail(4, std::string(300000, 'x') + "\r\n");
+    Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
+    Pb__OpAppend append = PB__OP_APPEND__INIT;
+    Pb__BodySource body = PB__BODY_SOURCE__INIT;
+    begin.account = append.account = kAlice;
+    begin.size = body.size = static_cast<uint32_t>(large.raw.size());
+    body.staged_index = one.index;
+    append.mailbox = const_cast<char *>("INBOX");
+    append.body = &body;
+    append.record = bin(large.record);
+    ASSERT_EQ(OK, one.apply(METHOD_STAGE_BEGIN, &begin.base, kAlice).status);
+    one.put_staged(body.staged_index, large.raw);
+    ASSERT_EQ(OK, one.apply(METHOD_APPEND, &append.base, kAlice).status);
+    CrossCopy c(one, kAlice, two, kBob);
+    ASSERT_EQ(OK, c.begin(uids({4})));
+    c.until_sent(METHOD_STAGE_BEGIN);
+    ASSERT_TRUE(c.step());
+    one.now_ms += CROSS_STALL_MS + 1;
+    EXPECT_EQ(ERR_UNAVAILABLE, c.finish());
+    for (const auto &[key, value] : two.state()) {
+        EXPECT_NE(SHARD_STAGED, key[0]) << "a reservation is left";
+    }
+}
+
+TEST_F(CrossCopies, the_check_finds_a_listed_account_that_has_none)
+{
+    struct store st = {};
+    struct key k;
+    memcpy(st.prefix, one.prefix, sizeof(st.prefix));
+    cross_copy_list_key(&k, &st, {kAlice});
+    ASSERT_EQ(OK, kv_begin(one.kv, true, &st.t));
+    ASSERT_EQ(OK, store_put(&st, &k, slice_str("")));
+    ASSERT_EQ(OK, kv_commit(st.t));
+    EXPECT_NE(std::string::npos, one.check().find("an account with cross copies"));
+}
+
 TEST_F(CrossCopies, a_step_is_refused_when_the_earlier_ones_were_undone)
 {
     const std::string copy_id(16, 'c');
