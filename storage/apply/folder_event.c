@@ -99,11 +99,13 @@ struct grants {
     size_t n;
 };
 
-static enum err grant_add(struct draft *d, struct grants *g, const struct rights_row *row)
+/* *out_at: the grantee's place in the list. */
+static enum err grant_add(struct draft *d, struct grants *g, const struct rights_row *row, size_t *out_at)
 {
     for (size_t i = g->n; i > 0; i--) {
         if (g->list[i - 1]->grantee == row->grantee) {
             g->list[i - 1]->rights |= row->rights;
+            *out_at = i - 1;
             return OK;
         }
     }
@@ -120,43 +122,72 @@ static enum err grant_add(struct draft *d, struct grants *g, const struct rights
     pb__folder_grant__init(grant);
     grant->grantee = row->grantee;
     grant->rights = row->rights;
+    *out_at = g->n;
     g->list[g->n++] = grant;
     return OK;
 }
 
-static enum err describe_grants(struct draft *d)
+static enum err grants_of(struct draft *d, uint32_t node, Pb__FolderGrant ***out, size_t *out_n)
 {
     struct grants g = {.n = 0};
     struct rights_row row;
+    size_t at;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
-    enum err e = rights_scan_open(&sc, (struct rights_place){d->store, d->account, d->event.node}, &row);
-    for (; e == OK && row.node == d->event.node; e = rights_scan_next(&sc, &row)) {
-        TRY(grant_add(d, &g, &row));
+    enum err e = rights_scan_open(&sc, (struct rights_place){d->store, d->account, node}, &row);
+    for (; e == OK && row.node == node; e = rights_scan_next(&sc, &row)) {
+        TRY(grant_add(d, &g, &row, &at));
     }
-    d->event.grants = g.list;
-    d->event.n_grants = g.n;
+    *out = g.list;
+    *out_n = g.n;
     return store_optional(e);
 }
 
+/* The sum of the rights on the folders below a renamed one. */
+struct below {
+    struct grants grants;
+    uint32_t node; /* of the last row */
+    bool counts;   /* it is one of these folders */
+    bool is_open;  /* anyone may list it */
+    uint32_t n_open;
+    uint32_t overruled[RIGHTS_GRANTEES_MAX]; /* on how many of the open ones each grantee has rights of its own */
+};
+
+static enum err below_add(struct draft *d, struct below *b, const struct rights_row *row)
+{
+    size_t at;
+    if (row->node != b->node) {
+        uint32_t anyone;
+        b->node = row->node;
+        TRY(tree_is_below(d->store, d->account, b->node, d->event.node, &b->counts));
+        TRY(rights_get((struct rights_place){d->store, d->account, b->node}, GRANTEE_ANYONE, &anyone));
+        b->counts = b->counts && b->node != d->event.node;
+        b->is_open = b->counts && (anyone & RIGHT_LOOKUP) != 0;
+        b->n_open += b->is_open;
+    }
+    if (b->counts) {
+        TRY(grant_add(d, &b->grants, row, &at));
+        b->overruled[at] += b->is_open;
+    }
+    return OK;
+}
+
+/* A user who lists a folder only as anyone is left without rights of its own, so that those of anyone count. */
 static enum err describe_grants_below(struct draft *d)
 {
-    struct grants g = {.n = 0};
+    struct below b = {.node = 0};
     struct rights_row row;
-    uint32_t node = 0;
-    bool below = false;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
     enum err e = rights_scan_open(&sc, (struct rights_place){d->store, d->account, 1}, &row);
     for (; e == OK; e = rights_scan_next(&sc, &row)) {
-        if (row.node != node) {
-            node = row.node;
-            TRY(tree_is_below(d->store, d->account, node, d->event.node, &below));
-        }
-        if (below && node != d->event.node) {
-            TRY(grant_add(d, &g, &row));
+        TRY(below_add(d, &b, &row));
+    }
+    for (size_t i = 0; i < b.grants.n; i++) {
+        if (b.overruled[i] < b.n_open) {
+            b.grants.list[i]->rights &= RIGHT_LOOKUP;
         }
     }
-    d->event.grants_below = g.list;
-    d->event.n_grants_below = g.n;
+    d->event.grants_below = b.grants.list;
+    d->event.n_grants_below = b.grants.n;
     return store_optional(e);
 }
 
@@ -166,18 +197,30 @@ static enum err describe_node(struct draft *d, uint32_t node)
     d->event.node = node;
     TRY(tree_path(d->store, d->account, node, &name));
     TRY(describe_name(d, buf_slice(&name)));
-    return describe_grants(d);
+    return grants_of(d, node, &d->event.grants, &d->event.n_grants);
 }
 
 /* --- the kinds --- */
 
-enum err folder_event_named(struct op_context *ox, struct op_account *a, uint32_t node)
+enum err folder_event_made(struct op_context *ox, struct op_account *a, uint32_t node)
 {
     SCOPED(draft_fini) struct draft d = {.store = NULL};
-    if (!draft_init(&d, ox, a, PB__FOLDER_EVENT__KIND__NAME) || node == 0) {
+    if (!draft_init(&d, ox, a, PB__FOLDER_EVENT__KIND__NAME)) {
         return OK;
     }
     TRY(describe_node(&d, node));
+    use_of_new(&d, ox, a);
+    return draft_commit(&d, ox, a);
+}
+
+enum err folder_event_child(struct op_context *ox, struct op_account *a, uint32_t node, uint32_t child)
+{
+    SCOPED(draft_fini) struct draft d = {.store = NULL};
+    if (!draft_init(&d, ox, a, PB__FOLDER_EVENT__KIND__CHILD) || node == 0) {
+        return OK;
+    }
+    TRY(describe_node(&d, node));
+    TRY(grants_of(&d, child, &d.event.grants_below, &d.event.n_grants_below));
     use_of_new(&d, ox, a);
     return draft_commit(&d, ox, a);
 }

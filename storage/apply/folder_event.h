@@ -10,8 +10,10 @@
 extern "C" {
 #endif
 
-/* After a folder was made, and after one was made or deleted directly below it. Nothing for node 0. */
-MUST_CHECK enum err folder_event_named(struct op_context *ox, struct op_account *a, uint32_t node);
+/* After a folder was made. */
+MUST_CHECK enum err folder_event_made(struct op_context *ox, struct op_account *a, uint32_t node);
+/* After a child of the node was made or deleted, while that has its rights. Nothing for node 0. */
+MUST_CHECK enum err folder_event_child(struct op_context *ox, struct op_account *a, uint32_t node, uint32_t child);
 /* Before a folder and its rights are deleted. */
 MUST_CHECK enum err folder_event_deleting(struct op_context *ox, struct op_account *a, uint32_t node);
 /* The others come after the change. */

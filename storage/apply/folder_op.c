@@ -29,14 +29,26 @@ enum err folder_room(const struct op_context *ox, const struct op_account *a, si
     return OK;
 }
 
-enum err folder_may_make(struct op_context *ox, const struct op_account *a, uint32_t parent, size_t n, size_t *io_rows)
+enum err folder_nearest(struct op_context *ox, const struct op_account *a, const struct name_path *path, size_t depth,
+                        uint32_t *out_node)
+{
+    struct tree_entry at = {.node = 0};
+    *out_node = 0;
+    for (size_t i = 0; i < depth && i < path->n - 1; i++) {
+        TRY(store_required(tree_child(&ox->store, a->id, at.node, path->part[i], &at)));
+        *out_node = at.mailbox != 0 ? at.node : *out_node;
+    }
+    return OK;
+}
+
+enum err folder_may_make(struct op_context *ox, const struct op_account *a, uint32_t nearest, size_t n, size_t *io_rows)
 {
     uint32_t rights;
-    TRY(guest_rights(&ox->store, ox->guest, parent, &rights));
+    TRY(guest_rights(&ox->store, ox->guest, nearest, &rights));
     if ((rights & RIGHT_CREATE) == 0) {
         return ERR_PERM;
     }
-    return rights_copy_check((struct rights_place){&ox->store, a->id, parent}, n, ox->arena, io_rows);
+    return rights_copy_check((struct rights_place){&ox->store, a->id, nearest}, n, ox->arena, io_rows);
 }
 
 /* The node of INBOX keeps its rights when RENAME gives it a fresh mailbox. */
@@ -47,6 +59,7 @@ static bool name_is_inbox_at(uint32_t parent, struct slice name)
 
 struct new_folder {
     uint32_t parent;
+    uint32_t nearest; /* whose rights it copies */
     struct slice name;
     uint32_t node; /* 0: it is made too */
     uint32_t special_use;
@@ -79,7 +92,7 @@ static enum err folder_add(struct op_context *ox, struct op_account *a, struct n
     struct tree_entry entry = {.node = f.node, .mailbox = id};
     TRY(tree_put(&ox->store, a->id, f.parent, f.name, entry));
     if (ox->head.level >= LEVEL_SHARES && !f.is_private && !name_is_inbox_at(f.parent, f.name)) {
-        TRY(rights_copy_all((struct rights_place){&ox->store, a->id, f.parent}, f.node, ox->arena));
+        TRY(rights_copy_all((struct rights_place){&ox->store, a->id, f.nearest}, f.node, ox->arena));
     }
     TRY(op_mailbox_add(ox, a, id, &row, out));
     (*out)->dirty = true;
@@ -87,25 +100,38 @@ static enum err folder_add(struct op_context *ox, struct op_account *a, struct n
     if (modseq == 1 || name_is_inbox_at(f.parent, f.name)) {
         return OK;
     }
-    TRY(folder_event_named(ox, a, f.node));
-    return folder_event_named(ox, a, f.parent);
+    TRY(folder_event_made(ox, a, f.node));
+    return folder_event_child(ox, a, f.parent, f.node);
 }
 
 enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name, uint32_t node,
                      uint32_t special_use, struct op_mailbox **out)
 {
-    const struct new_folder f = {.parent = parent, .name = name, .node = node, .special_use = special_use};
+    const struct new_folder f = {
+        .parent = parent, .nearest = parent, .name = name, .node = node, .special_use = special_use};
     return folder_add(ox, a, f, out);
 }
 
-enum err folder_make_parents(struct op_context *ox, struct op_account *a, const struct name_path *path, size_t depth,
-                             size_t upto, uint32_t *io_parent)
+/* Leaves in *io the parent of the path's last component. */
+static enum err parents_add(struct op_context *ox, struct op_account *a, const struct name_path *path, size_t depth,
+                            struct new_folder *io)
 {
-    for (size_t i = depth; i < upto; i++) {
+    for (size_t i = depth; i < path->n - 1; i++) {
         struct op_mailbox *m;
-        TRY(folder_make(ox, a, *io_parent, path->part[i], 0, 0, &m));
-        *io_parent = m->row.node;
+        io->name = path->part[i];
+        TRY(folder_add(ox, a, *io, &m));
+        io->parent = m->row.node;
     }
+    return OK;
+}
+
+enum err folder_make_parents(struct op_context *ox, struct op_account *a, const struct name_path *path, size_t depth,
+                             uint32_t *io_parent)
+{
+    struct new_folder f = {.parent = *io_parent};
+    TRY(folder_nearest(ox, a, path, depth, &f.nearest));
+    TRY(parents_add(ox, a, path, depth, &f));
+    *io_parent = f.parent;
     return OK;
 }
 
@@ -123,19 +149,14 @@ bool folder_place_has_mailbox(const struct folder_place *place)
 enum err folder_make_at(struct op_context *ox, struct op_account *a, const struct folder_place *place,
                         uint32_t special_use, struct op_mailbox **out)
 {
-    const size_t last = place->path.n - 1;
     struct new_folder f = {.parent = place->at.node, .is_private = place->is_private};
+    TRY(folder_nearest(ox, a, &place->path, place->depth, &f.nearest));
     if (place->depth == place->path.n) {
         f.node = place->at.node;
         f.parent = place->parent;
     }
-    for (size_t i = place->depth; i < last; i++) {
-        struct op_mailbox *m;
-        f.name = place->path.part[i];
-        TRY(folder_add(ox, a, f, &m));
-        f.parent = m->row.node;
-    }
-    f.name = place->path.part[last];
+    TRY(parents_add(ox, a, &place->path, place->depth, &f));
+    f.name = place->path.part[place->path.n - 1];
     f.special_use = special_use;
     return folder_add(ox, a, f, out);
 }

@@ -10,18 +10,22 @@ extern "C" {
 
 /* ERR_LIMIT: may the account have n more nodes? */
 MUST_CHECK enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n);
-/* Whether the request may put folders below the node. ERR_PERM: a guest lacks the right. ERR_LIMIT: the account has no
+/* The node whose rights count for new folders on a path: the nearest mailbox above its last component, or the root
+ * (RFC 4314, 4). depth: the components that exist. */
+MUST_CHECK enum err folder_nearest(struct op_context *ox, const struct op_account *a, const struct name_path *path,
+                                   size_t depth, uint32_t *out_node);
+/* Whether the request may put folders below that node. ERR_PERM: a guest lacks the right. ERR_LIMIT: the account has no
  * room for the rights of n new ones, which are added to *io_rows. */
-MUST_CHECK enum err folder_may_make(struct op_context *ox, const struct op_account *a, uint32_t parent, size_t n,
+MUST_CHECK enum err folder_may_make(struct op_context *ox, const struct op_account *a, uint32_t nearest, size_t n,
                                     size_t *io_rows);
 /* Makes a mailbox at a node of the tree, with its parent's rights. node 0: also makes the node (the caller has asked
  * folder_room); else the node was \NoSelect. */
 MUST_CHECK enum err folder_make(struct op_context *ox, struct op_account *a, uint32_t parent, struct slice name,
                                 uint32_t node, uint32_t special_use, struct op_mailbox **out);
-/* Makes the missing components [depth, upto) of a path, as mailboxes. *io_parent is the node that they begin below, and
+/* Makes the missing parents of a path, from `depth` on, as mailboxes. *io_parent is the node that they begin below, and
  * then the last one's. */
 MUST_CHECK enum err folder_make_parents(struct op_context *ox, struct op_account *a, const struct name_path *path,
-                                        size_t depth, size_t upto, uint32_t *io_parent);
+                                        size_t depth, uint32_t *io_parent);
 
 /* Where a name lies in the folder tree. */
 struct folder_place {

@@ -1,6 +1,6 @@
 /* An account's last folder events (FolderEvent of folder_changes.proto), by the MODSEQ of their entries. The events of
- * one entry are dropped together. One more row says how far back the log reaches; an account without events has none.
- */
+ * one entry are dropped together. One more row says how far back the log reaches, also for each reader: the owner, a
+ * grantee or anyone misses only the events that it would have been told of. An account without events has none. */
 #ifndef STORAGE_MAILBOX_FOLDER_LOG_H
 #define STORAGE_MAILBOX_FOLDER_LOG_H
 
@@ -13,13 +13,26 @@ extern "C" {
 #define FOLDER_LOG_KEY_BYTES 14
 #define FOLDER_LOG_BYTES_MAX (256 * 1024)
 #define FOLDER_LOG_ROW_BYTES 256 /* that each row counts beside its value: the log has fewer than 1,024 */
+#define FOLDER_LOG_READERS_MAX 128
+
+struct folder_log_reader {
+    uint64_t id;    /* of the owner or a grantee, or GRANTEE_ANYONE */
+    uint64_t floor; /* the MODSEQ of its last event that was dropped */
+};
 
 struct folder_log_head {
     uint64_t floor; /* the log has every event above this MODSEQ */
     uint32_t bytes;
     uint32_t next_ordinal; /* orders the events of one entry */
+    uint64_t common_floor; /* the highest of the readers that had to give way to others; it counts for all */
+    uint64_t n_readers;
+    struct folder_log_reader readers[FOLDER_LOG_READERS_MAX]; /* the row ends after those in use */
 };
 
+/* False: the value is no head. */
+bool folder_log_head_decode(struct slice value, struct folder_log_head *out);
+/* The log has every event for this reader above the MODSEQ that it returns. */
+uint64_t folder_log_floor(const struct folder_log_head *head, uint64_t reader);
 /* Zeros if there is none. ERR_CORRUPT. */
 MUST_CHECK enum err folder_log_head_get(const struct store *s, struct account_id a, struct folder_log_head *out);
 /* modseq is not below that of any earlier event. An entry whose events exceed the log empties it. */

@@ -44,10 +44,10 @@ static bool keep_shared_entries(Pb__FolderEvent *io)
 bool guest_event_mask(const Pb__Actor *actor, Pb__FolderEvent *io)
 {
     Pb__MailboxInfo *m = io->folder;
-    uint32_t below = rights_of(actor, (struct recorded){io->grants_below, io->n_grants_below, NULL});
+    bool below = (rights_of(actor, (struct recorded){io->grants_below, io->n_grants_below, NULL}) & RIGHT_LOOKUP) != 0;
     m->rights = rights_of(actor, (struct recorded){io->grants, io->n_grants, NULL});
     io->old_rights = rights_of(actor, (struct recorded){io->grants, io->n_grants, io->replaced});
-    m->has_children = (below & RIGHT_LOOKUP) != 0;
+    m->has_children = below && io->kind == PB__FOLDER_EVENT__KIND__RENAME;
     m->special_use = 0;
     m->subscribed = false;
     io->old_subscribed = false;
@@ -58,5 +58,14 @@ bool guest_event_mask(const Pb__Actor *actor, Pb__FolderEvent *io)
     if (io->kind == PB__FOLDER_EVENT__KIND__METADATA) {
         return (m->rights & RIGHTS_VISIBLE) == RIGHTS_VISIBLE && keep_shared_entries(io);
     }
-    return (m->rights & RIGHT_LOOKUP) != 0 || m->has_children; /* the other kinds are recorded without grants */
+    if (io->kind == PB__FOLDER_EVENT__KIND__CHILD) {
+        return (m->rights & RIGHT_LOOKUP) != 0 && below;
+    }
+    if ((m->rights & RIGHT_LOOKUP) != 0) { /* subscriptions and owners are recorded without grants */
+        return true;
+    }
+    /* A hidden folder is only a level in the names of those below it, as in the guest's list before and after. */
+    m->noselect = true;
+    m->rights = io->old_rights = 0;
+    return m->has_children;
 }

@@ -244,7 +244,8 @@ static bool row_readable(struct slice key, struct slice value)
                rights_decode(slice_sub(key, 1, key.n), value, &row) == OK;
     }
     if (key.p[0] == ACCOUNT_FOLDER_LOG) { /* the head, or an event */
-        return key.n == 1 ? value.n == sizeof(struct folder_log_head) : key.n == 1 + FOLDER_LOG_KEY_BYTES;
+        struct folder_log_head head;
+        return key.n == 1 ? folder_log_head_decode(value, &head) : key.n == 1 + FOLDER_LOG_KEY_BYTES;
     }
     if (key.p[0] == ACCOUNT_SCRIPTS) {
         return get_be64(key.p + 1) != 0 && script_row_is_valid(value);

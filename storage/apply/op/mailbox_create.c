@@ -14,15 +14,16 @@ static enum err check_place(struct op_context *ox, const Pb__OpMailboxCreate *re
     const bool has_node = place->depth == place->path.n;
     const bool exists = folder_place_has_mailbox(place);
     const size_t makes = has_node ? !exists : place->path.n - place->depth;
-    const uint32_t parent = has_node ? place->parent : place->at.node;
     size_t rows = 0;
     uint32_t rights;
-    TRY(guest_rights(&ox->store, ox->guest, parent, &rights));
+    uint32_t nearest;
+    TRY(folder_nearest(ox, p->account, &place->path, place->depth, &nearest));
+    TRY(guest_rights(&ox->store, ox->guest, nearest, &rights));
     if (ox->guest != NULL &&
         (req->special_use != SPECIAL_USE_NONE || place->is_private || (req->needed_rights & ~rights) != 0)) {
         return ERR_PERM;
     }
-    TRY(folder_may_make(ox, p->account, parent, place->is_private ? 0 : makes, &rows));
+    TRY(folder_may_make(ox, p->account, nearest, place->is_private ? 0 : makes, &rows));
     if (exists) {
         return ERR_EXISTS;
     }

@@ -87,7 +87,6 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
     (void)op_modseq(ox, p->account);
     TRY(folder_event_deleting(ox, p->account, p->at.node));
     TRY(annotation_drop_all((struct annotation_place){&ox->store, p->account->id, p->at.node}));
-    TRY(rights_drop_all((struct rights_place){&ox->store, p->account->id, p->at.node}, ox->arena));
     if (p->has_children) {
         struct tree_entry bare = {.node = p->at.node, .mailbox = 0};
         TRY(tree_put(&ox->store, p->account->id, p->parent, name, bare));
@@ -95,7 +94,8 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
         TRY(tree_del(&ox->store, p->account->id, p->parent, name, p->at.node));
         p->account->row.nodes--;
     }
-    TRY(folder_event_named(ox, p->account, p->parent));
+    TRY(folder_event_child(ox, p->account, p->parent, p->at.node));
+    TRY(rights_drop_all((struct rights_place){&ox->store, p->account->id, p->at.node}, ox->arena));
     if (p->mailbox == NULL) {
         return OK;
     }

@@ -51,14 +51,16 @@ static enum err check_subtree(struct op_context *ox, const struct plan *p)
 static enum err mailbox_rename_check(struct op_context *ox, struct plan *p)
 {
     uint32_t to_parent;
+    uint32_t nearest;
     size_t rights_rows = 0;
     TRY(tree_find(&ox->store, p->account->id, &p->from, &p->node, &p->parent));
     TRY(tree_descend(&ox->store, p->account->id, &p->to, &p->to_depth, &p->to_at, &to_parent));
+    TRY(folder_nearest(ox, p->account, &p->to, p->to_depth, &nearest));
     if (p->to_depth == p->to.n) {
-        TRY(folder_may_make(ox, p->account, to_parent, 0, &rights_rows));
+        TRY(folder_may_make(ox, p->account, nearest, 0, &rights_rows));
         return ERR_EXISTS;
     }
-    TRY(folder_may_make(ox, p->account, p->to_at.node, p->to.n - p->to_depth - 1, &rights_rows));
+    TRY(folder_may_make(ox, p->account, nearest, p->to.n - p->to_depth - 1, &rights_rows));
     /* Room for the missing parents and the new INBOX. Entries of lower levels ask for more than that. */
     size_t makes = p->to.n - p->to_depth - 1 + name_is_inbox(&p->from);
     if (ox->head.level < LEVEL_RENAME_ROOM) {
@@ -130,7 +132,7 @@ static enum err mailbox_rename_commit(struct op_context *ox, const void *request
     (void)request;
     (void)result;
     (void)op_modseq(ox, p->account);
-    TRY(folder_make_parents(ox, p->account, &p->to, p->to_depth, p->to.n - 1, &parent));
+    TRY(folder_make_parents(ox, p->account, &p->to, p->to_depth, &parent));
     if (p->inbox != NULL) {
         TRY(rename_inbox(ox, p, parent));
         return folder_event_renamed(ox, p->account, p->inbox->row.node, &p->from);

@@ -1,6 +1,7 @@
 /* ReadFolderChanges: the events of the folder log after a position, and then the mailboxes that have changed. A pass
  * over the mailboxes may take several pages, each from its own snapshot. It leaves the caller at the MODSEQ of its
  * first page, so what changes meanwhile comes with the next pass. ERR_NOTFOUND. */
+#include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -11,9 +12,8 @@
 #include "storage/method/read.h"
 
 #define PAGE_ITEMS_MAX 128
-#define PAGE_BYTES                                                                                                     \
-    (96 * 1024) /* a page that has reached it takes no further mailbox, and no further entry's events                  \
-                 */
+/* A page that has reached this size takes no further mailbox, and no further entry's events. */
+#define PAGE_BYTES (96 * 1024)
 #define EVENTS_MAX (FOLDER_LOG_BYTES_MAX / FOLDER_LOG_ROW_BYTES)
 
 struct page {
@@ -60,6 +60,9 @@ static enum err event_unpack(const struct page *p, struct slice packed, Pb__Fold
     e->folder->rights = e->old_rights = RIGHTS_ALL;
     bool told =
         p->rc->guest == NULL ? e->kind != PB__FOLDER_EVENT__KIND__RIGHTS : guest_event_mask(p->rc->guest->actor, e);
+    if (e->kind == PB__FOLDER_EVENT__KIND__CHILD) {
+        e->kind = PB__FOLDER_EVENT__KIND__NAME;
+    }
     *out = told ? e : NULL;
     return OK;
 }
@@ -247,12 +250,22 @@ static enum err read_mailboxes(struct page *p)
 
 /* --- the page --- */
 
+static uint64_t callers_floor(const struct page *p, const struct folder_log_head *head)
+{
+    if (p->rc->guest == NULL) {
+        return folder_log_floor(head, p->account.v);
+    }
+    const Pb__Actor *actor = p->rc->guest->actor;
+    return u64_max(folder_log_floor(head, actor->account), actor->anyone ? folder_log_floor(head, GRANTEE_ANYONE) : 0);
+}
+
 static enum err read_page(struct page *p, uint64_t now)
 {
     struct folder_log_head head;
     const uint64_t since = p->at.modseq != 0 ? p->at.modseq : p->at.events_modseq;
     TRY(folder_log_head_get(&p->store, p->account, &head));
-    if (since < head.floor || p->at.events_modseq > now) { /* the second: the account was restored from a backup */
+    if (since < callers_floor(p, &head) ||
+        p->at.events_modseq > now) { /* the second: the account was restored from a backup */
         return ERR_STALE;
     }
     TRY(read_events(p, since));
@@ -274,13 +287,17 @@ static enum err read_page(struct page *p, uint64_t now)
     return OK;
 }
 
-/* A guest whose last right has gone must still hear of that. One of another domain hears nothing. */
+/* A guest whose last right has gone must still hear of that, but not of the owner's later addresses. One of another
+ * domain hears nothing. */
 static enum err owner_name(struct page *p)
 {
     struct secret secret;
     TRY(store_required(secret_get(&p->store, p->account, &secret)));
     if (!slice_ieq_str(mail_address_split(secret.name).domain, p->rc->guest->actor->domain)) {
         return ERR_NOTFOUND;
+    }
+    if (!p->rc->guest->by_name && !p->rc->guest->as_anyone) {
+        return OK;
     }
     p->answer.owner = arena_slice_str(p->rc->arena, secret.name);
     if (p->answer.owner == NULL) {

@@ -65,12 +65,17 @@ enum err answer_to(const MailboxRef &m, uint64_t guest, uint32_t needed)
 
 Rights rights_inherited(const Account &a, const std::string &name)
 {
-    const size_t slash = name.rfind('/');
-    if (slash == std::string::npos && name != "INBOX") {
-        return a.root_rights;
+    if (name == "INBOX") { /* a new one takes over from the old one */
+        auto old = a.tree.find(name);
+        return old == a.tree.end() || old->second == nullptr ? Rights() : old->second->rights;
     }
-    auto parent = a.tree.find(name.substr(0, slash)); /* a new INBOX takes over from the old one */
-    return parent == a.tree.end() || parent->second == nullptr ? Rights() : parent->second->rights;
+    for (size_t slash = name.rfind('/'); slash != std::string::npos; slash = name.rfind('/', slash - 1)) {
+        auto above = a.tree.find(name.substr(0, slash));
+        if (above != a.tree.end() && above->second != nullptr) {
+            return above->second->rights;
+        }
+    }
+    return a.root_rights;
 }
 
 void rights_drop(Account &a, Mailbox &m)

@@ -1,5 +1,6 @@
 /* Rights and pointers: how they follow folders and accounts, their bounds, and what a guest sees and may change. */
 #include "storage/apply/restoring_settle.h"
+#include "storage/apply/staging.h"
 #include "storage/mailbox/rights.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/move_rig.h"
@@ -77,6 +78,7 @@ Texts listed(Shard &s, const std::string &front, const char *name = "", int *out
                           (m->noselect ? " -" : " " + text_of(m->rights) + " " + std::to_string(m->messages)) +
                           (m->has_children ? " +" : ""));
         }
+        EXPECT_EQ(0u, page->modseq);
         after = str(page->last);
         req.from = page->next;
         if (out_pages != nullptr) {
@@ -192,6 +194,23 @@ TEST_F(Rights, they_follow_a_rename_go_with_a_delete_and_are_copied_by_new_folde
     EXPECT_EQ(ERR_NOTFOUND, share(s, kAlice, "Z", kBob, RIGHT_READ));
     make({"Z"});
     EXPECT_EQ((Texts{"Z/B 12 l", "Z/B/C 12 lr", "Z/New 12 lr"}), all_rights(s));
+}
+
+TEST_F(Rights, below_a_name_without_a_mailbox_those_of_the_nearest_one_count)
+{
+    make({"A/B/C", "Secret/Gone/C"});
+    give("A", "lkx");
+    give("A/B/C", "lx");
+    ASSERT_EQ(OK, s.remove(kAlice, "A/B").status);
+    ASSERT_EQ(OK, s.remove(kAlice, "Secret/Gone").status);
+    make({"A/B/Owners"});
+    const As bob(s, kBob);
+    EXPECT_EQ(OK, s.create(kAlice, "A/B/Guests").status);
+    EXPECT_EQ(OK, s.rename(kAlice, "A/B/C", "A/B/New/C").status);
+    EXPECT_EQ(ERR_PERM, s.create(kAlice, "Secret/Gone/Guests").status);
+    EXPECT_EQ(
+        (Texts{"A lkx 0 +", "A/B - +", "A/B/Guests lkx 0", "A/B/New lkx 0 +", "A/B/New/C lx 0", "A/B/Owners lkx 0"}),
+        listed(s, acting(kBob)));
 }
 
 TEST_F(Rights, a_renamed_inbox_and_the_new_one_both_have_its_rights_and_not_the_roots)
@@ -402,16 +421,98 @@ TEST_F(Rights, private_annotations_and_scripts_are_the_owners)
     EXPECT_EQ(nullptr, UNPACK(Pb__OpAppendResult, pb__op_append_result, appended)->event);
 }
 
-TEST_F(Rights, only_a_guest_who_may_add_mail_can_upload)
+class Uploads : public Rights
 {
-    Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
-    op.account = kAlice;
-    op.size = 200000;
-    op.mailbox = const_cast<char *>("INBOX");
-    give("INBOX", "lri", GRANTEE_ANYONE);
-    give("INBOX", "lr");
-    EXPECT_EQ(ERR_PERM, As(s, kBob).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status);
-    EXPECT_EQ(OK, As(s, kCarol).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status);
+  protected:
+    /* The user may be the owner. */
+    enum err begin(uint64_t user, const char *mailbox = "INBOX", uint32_t expected = 0)
+    {
+        Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
+        op.account = kAlice;
+        op.size = STAGE_BODY_BYTES_MAX;
+        op.expected = expected;
+        op.mailbox = const_cast<char *>(mailbox);
+        at = s.index;
+        return As(s, user).s.apply(METHOD_STAGE_BEGIN, &op.base, kAlice).status;
+    }
+    enum err check_chunk(uint64_t user)
+    {
+        Pb__OpStageChunk op = PB__OP_STAGE_CHUNK__INIT;
+        bool done;
+        op.account = kAlice;
+        op.staged_index = at;
+        return As(s, user).s.precheck(METHOD_STAGE_CHUNK, &op.base, kAlice, 1000, {}, &done, nullptr);
+    }
+    /* With the body of the last reservation. */
+    enum err append(uint64_t user, bool stage, uint64_t staged = 0)
+    {
+        Pb__OpAppend op = PB__OP_APPEND__INIT;
+        Pb__BodySource body = PB__BODY_SOURCE__INIT;
+        body.staged_index = staged == 0 ? at : 0;
+        body.size = static_cast<uint32_t>(mail.raw.size());
+        op.account = kAlice;
+        op.mailbox = const_cast<char *>("INBOX");
+        op.body = &body;
+        op.record = bin(mail.record);
+        op.stage = stage;
+        op.staged = &staged;
+        op.n_staged = staged != 0;
+        return As(s, user).s.apply(METHOD_APPEND, &op.base, kAlice, staged == 0 ? "" : mail.raw).status;
+    }
+    const Mail mail = simple_mail(1, std::string(100000, 'x') + "\r\n");
+    uint64_t at = 0;
+};
+
+TEST_F(Uploads, only_a_guest_who_may_insert_into_the_folder_hears_that_the_account_is_full)
+{
+    Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
+    quota.account = kAlice;
+    quota.quota_messages = 1;
+    ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
+    ASSERT_EQ(OK, s.apply(METHOD_QUOTA_SET, &quota.base, kAlice).status);
+    give("INBOX", "lrp");
+    give("Junk", "i", kCarol);
+    EXPECT_EQ(ERR_PERM, begin(kBob));
+    EXPECT_EQ(ERR_NOTFOUND, begin(kCarol));
+    EXPECT_EQ(ERR_QUOTA, begin(kCarol, "Junk"));
+}
+
+TEST_F(Uploads, one_ends_with_the_right_on_its_folder)
+{
+    give("INBOX", "li");
+    give("Junk", "li");
+    ASSERT_EQ(OK, begin(kBob));
+    EXPECT_EQ(OK, check_chunk(kBob));
+    give("INBOX", "l");
+    EXPECT_EQ(ERR_PERM, check_chunk(kBob));
+    s.now_ms += STAGE_LIFETIME_MS + 1;
+    s.purge_all();
+    give("INBOX", "li");
+    EXPECT_EQ(ERR_NOTFOUND, check_chunk(kBob));
+}
+
+TEST_F(Uploads, one_serves_only_the_user_who_has_begun_it)
+{
+    give("INBOX", "i", GRANTEE_ANYONE);
+    for (auto [user, other] : {std::pair{kBob, kCarol}, {kBob, kAlice}, {kAlice, kBob}}) {
+        ASSERT_EQ(OK, begin(user));
+        EXPECT_EQ(ERR_NOTFOUND, check_chunk(other));
+        s.put_staged(at, mail.raw);
+        EXPECT_EQ(ERR_NOTFOUND, append(other, false));
+        ASSERT_EQ(OK, append(user, true));
+        EXPECT_EQ("", s.check());
+        EXPECT_EQ(ERR_EXPIRED, append(other, false, at));
+        EXPECT_EQ(OK, append(user, false, at));
+    }
+}
+
+TEST_F(Uploads, guests_leave_half_of_the_budget_to_the_owner)
+{
+    give("INBOX", "i");
+    ASSERT_EQ(OK, begin(kBob, "INBOX", STAGE_ACCOUNT_BYTES_MAX / 2));
+    s.put_staged(at, mail.raw);
+    EXPECT_EQ(ERR_LIMIT, begin(kBob, "INBOX", STAGE_ACCOUNT_BYTES_MAX / 2));
+    EXPECT_EQ(OK, begin(kAlice, "INBOX", STAGE_ACCOUNT_BYTES_MAX / 2));
 }
 
 TEST_F(Rights, a_retry_after_the_revocation_tells_nothing_new)

@@ -19,6 +19,7 @@ struct Watcher {
     const char *domain = "example.test";
     uint32_t max_items = 0;
     Pb__FolderPosition position = PB__FOLDER_POSITION__INIT;
+    std::string address; /* the owner's, in the last reply */
 
     static std::string line_of(const Pb__FolderEvent &e)
     {
@@ -31,6 +32,9 @@ struct Watcher {
             line += std::string(" ") + e.entries[i];
         }
         EXPECT_EQ(0u, e.n_grants + e.n_grants_below);
+        if (e.kind == PB__FOLDER_EVENT__KIND__RENAME && (e.folder->rights & RIGHT_LOOKUP) == 0) {
+            EXPECT_TRUE(e.folder->noselect && e.folder->rights == 0) << "only a level of other names";
+        }
         return line;
     }
 
@@ -73,6 +77,7 @@ struct Watcher {
                                 std::string(c.info->name));
             }
             position = *r->position;
+            address = r->owner;
             more = r->more;
         }
         return lines;
@@ -99,6 +104,7 @@ class FolderChanges : public ::testing::Test
         Pb__OpRightsSet op = PB__OP_RIGHTS_SET__INIT;
         op.account = kAlice;
         op.mailbox = const_cast<char *>(mailbox);
+        op.subtree = mailbox[0] == '\0';
         op.grantee = grantee;
         op.address = const_cast<char *>(grantee == GRANTEE_ANYONE ? "" : "user12@example.test");
         op.rights = rights;
@@ -106,6 +112,18 @@ class FolderChanges : public ::testing::Test
         Result r = s.apply(METHOD_RIGHTS_SET, &op.base, kAlice);
         ASSERT_EQ(OK, r.status);
         generation = std::max(generation, UNPACK(Pb__OpRightsSetResult, pb__op_rights_set_result, r)->generation);
+    }
+    /* More events than the log holds. */
+    void annotate_often(const char *mailbox, const std::string &root, Watcher *keeping_up = nullptr)
+    {
+        Changes many;
+        for (char c = 'a'; c <= 'z'; c++) {
+            many.push_back({root + std::string(200, c), std::nullopt});
+        }
+        for (int i = 0; i < 60; i++) {
+            ASSERT_EQ(OK, metadata_set(s, kAlice, mailbox, many));
+            ASSERT_TRUE(keeping_up == nullptr || keeping_up->read(s).at(0).rfind("metadata", 0) == 0);
+        }
     }
     size_t log_rows(Shard &of)
     {
@@ -166,16 +184,60 @@ TEST_F(FolderChanges, AChangeBehindAPassComesWithTheNext)
 
 TEST_F(FolderChanges, TheLogIsBoundedAndSaysWhoHasFallenBehind)
 {
-    for (int i = 0; i < 80; i++) {
-        Changes many;
-        for (char c = 'a'; c <= 'z'; c++) {
-            many.push_back({"/shared/" + std::string(200, c), std::nullopt});
-        }
-        ASSERT_EQ(OK, metadata_set(s, kAlice, "INBOX", many));
-        ASSERT_EQ(1u, owner.read(s).size());
-    }
+    Watcher behind = owner;
+    annotate_often("INBOX", "/shared/", &owner);
     EXPECT_LT(log_rows(s), 100u);
-    EXPECT_EQ(Lines{"overflow"}, guest.read(s));
+    EXPECT_EQ(Lines{"overflow"}, behind.read(s));
+}
+
+TEST_F(FolderChanges, AGuestFallsBehindOnlyByEventsThatAreForIt)
+{
+    Watcher other = guest;
+    Watcher anybody = guest;
+    other.actor = 5;
+    anybody.actor = 6;
+    grant("INBOX", kBob, RIGHTS_VISIBLE);
+    grant("Sent", other.actor, RIGHTS_VISIBLE);
+    ASSERT_EQ(2u, guest.read(s).size());
+    ASSERT_EQ(2u, other.read(s).size());
+    annotate_often("Sent", "/shared/");
+    annotate_often("INBOX", "/private/");
+    ASSERT_EQ(OK, s.create(kAlice, "INBOX/a").status);
+    EXPECT_EQ((Lines{"name INBOX/a", "name INBOX", "placed INBOX/a"}), guest.read(s));
+    EXPECT_EQ(Lines{"overflow"}, other.read(s));
+    grant("Junk", GRANTEE_ANYONE, RIGHTS_VISIBLE);
+    ASSERT_EQ(2u, anybody.read(s).size());
+    annotate_often("Junk", "/shared/");
+    EXPECT_EQ(Lines{"overflow"}, anybody.read(s));
+}
+
+TEST_F(FolderChanges, OneEntryThatEmptiesTheLogConcernsOnlyItsGrantee)
+{
+    Watcher other = guest;
+    other.actor = 5;
+    for (int i = 0; i < 64; i++) {
+        ASSERT_EQ(OK, s.create(kAlice, std::to_string(i) + "/b/c/d/e/f/g/h/i/j/k/l/m/n/o/p").status);
+    }
+    owner = Watcher();
+    ASSERT_EQ(Lines(), owner.read(s));
+    grant("", other.actor, RIGHTS_VISIBLE);
+    EXPECT_EQ(Lines{"overflow"}, other.read(s));
+    EXPECT_EQ(Lines(), guest.read(s));
+    EXPECT_EQ(Lines(), owner.read(s));
+}
+
+TEST_F(FolderChanges, NoGuestMissesEventsUnawaresWhenThereAreMany)
+{
+    for (uint64_t i = 0; i < FOLDER_LOG_READERS_MAX + 10; i++) {
+        grant("INBOX", 100 + i, RIGHTS_VISIBLE);
+    }
+    Watcher start;
+    ASSERT_EQ(Lines(), start.read(s));
+    annotate_often("INBOX", "/shared/");
+    for (uint64_t i = 0; i < FOLDER_LOG_READERS_MAX + 10; i++) {
+        start.actor = 100 + i;
+        ASSERT_EQ(Lines{"overflow"}, start.read(s)) << i;
+    }
 }
 
 TEST_F(FolderChanges, AnEntryOfALowerLevelWritesNoEvent)
@@ -215,6 +277,42 @@ TEST_F(FolderChanges, AGuestHearsOfWhatItCouldListAtTheTime)
     EXPECT_EQ((Lines{"rename up from top hidden", "name up/a/b", "name up/a", "name up/a/b gone", "name up/a",
                      "rights up/a hidden"}),
               guest.read(s));
+}
+
+TEST_F(FolderChanges, AGuestDoesNotHearOfAHiddenChild)
+{
+    ASSERT_EQ(OK, s.create(kAlice, "a/secret").status);
+    grant("a", kBob, RIGHTS_VISIBLE);
+    ASSERT_EQ((Lines{"rights a", "placed a"}), guest.read(s));
+    ASSERT_EQ(OK, s.remove(kAlice, "a/secret").status);
+    EXPECT_EQ(Lines(), guest.read(s));
+}
+
+TEST_F(FolderChanges, AHiddenParentIsNamedOnlyToThoseWhoListAFolderBelowIt)
+{
+    Watcher other = guest;
+    other.actor = 5;
+    ASSERT_EQ(OK, s.create(kAlice, "top/a").status);
+    ASSERT_EQ(OK, s.create(kAlice, "top/b").status);
+    grant("top", kBob, RIGHT_POST);
+    grant("top/b", kBob, RIGHT_POST);
+    grant("top/a", other.actor, RIGHT_POST);
+    grant("top/a", GRANTEE_ANYONE, RIGHTS_VISIBLE);
+    ASSERT_EQ((Lines{"rights top/a", "placed top/a"}), guest.read(s));
+    ASSERT_EQ(OK, s.rename(kAlice, "top", "up").status);
+    EXPECT_EQ((Lines{"rename up from top hidden", "placed up/a"}), guest.read(s));
+    EXPECT_EQ(Lines(), other.read(s));
+}
+
+TEST_F(FolderChanges, TheOwnersAddressIsOnlyForThoseWithARight)
+{
+    EXPECT_EQ("", guest.address);
+    grant("INBOX", kBob, RIGHTS_VISIBLE);
+    ASSERT_EQ(2u, guest.read(s).size());
+    EXPECT_EQ("user11@example.test", guest.address);
+    grant("INBOX", kBob, 0);
+    EXPECT_EQ(Lines{"rights INBOX hidden"}, guest.read(s));
+    EXPECT_EQ("", guest.address);
 }
 
 TEST_F(FolderChanges, AnyoneIsNeitherAUserWithOwnRightsNorAnotherDomain)
