@@ -13,8 +13,8 @@ extern "C" {
 #endif
 
 #define IMAP_LIMITS_APPEND                                                                                             \
-    "A limit was exceeded: 1000 messages, 10000 parts and 512 MiB a command; 1024 keywords a mailbox, 255 octets "     \
-    "each, 64000 together"
+    "A limit was exceeded: 1000 messages, 10000 parts, 512 MiB and 128 KiB of keywords a command; 1024 keywords a "    \
+    "mailbox, 255 octets each, 64000 together"
 
 struct imap_appended {
     const char *code; /* "APPENDUID ...", in the command's arena; NULL: the session may not know the UIDs */

@@ -8,7 +8,8 @@
 
 /* What the staged messages of one entry may have together. These bound the time for which it holds up the shard. */
 #define STAGED_REQUEST_BYTES_MAX ((size_t)8 * 1024 * 1024)
-#define STAGED_KEYWORDS_MAX 16384
+#define STAGED_KEYWORD_BYTES_MAX ((size_t)128 * 1024) /* each keyword is compared with all different ones before it */
+#define KEYWORD_EXTRA_BYTES 8                         /* counted for each, so that short ones are bounded too */
 
 #define FIELD_PACKED 10 /* proto/schema/op.proto */
 #define FIELD_STAGE 12
@@ -24,6 +25,7 @@ struct plan {
     struct message *messages; /* the staged ones, then the request's own */
     size_t n;
     size_t staged_request_bytes;
+    size_t staged_keyword_bytes;
     struct op_keywords keywords; /* of all messages */
     bool stages;
     struct op_mailbox *replaced_in; /* NULL: nothing is replaced */
@@ -55,6 +57,12 @@ static enum err plan_staged(struct op_context *ox, uint64_t index, struct plan *
     }
     TRY(pb_unpack_stored(&pb__op_append__descriptor, buf_slice(&request), ox->arena, &stored));
     out->req = (const Pb__OpAppend *)stored;
+    for (size_t k = 0; k < out->req->n_keywords; k++) {
+        p->staged_keyword_bytes += strlen(out->req->keywords[k]) + KEYWORD_EXTRA_BYTES;
+    }
+    if (p->staged_keyword_bytes > STAGED_KEYWORD_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
     return op_mail_staged(OP_MAIL_REQUEST(out->req), index, &row, &out->mail);
 }
 
@@ -161,9 +169,6 @@ static enum err plan_keywords(struct op_context *ox, struct plan *p)
     }
     if (total == 0 || (op_rights(ox, 0) & RIGHT_WRITE) == 0) {
         return OK;
-    }
-    if (total > STAGED_KEYWORDS_MAX) {
-        return ERR_LIMIT;
     }
     struct slice *names = arena_calloc(ox->arena, total, sizeof(*names));
     if (names == NULL) {
