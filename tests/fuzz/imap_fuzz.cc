@@ -60,7 +60,8 @@ std::string run(const uint8_t *data, size_t size, size_t piece, bool parse_them)
             log += std::to_string(status) + ":" + std::string(reinterpret_cast<const char *>(text.p), text.n) + "\n";
             if (parse_them) {
                 parse(text, IMAP_STATE_SELECTED);
-                parse(text, IMAP_STATE_SELECTED, IMAP_ENABLED_UNICODE);
+                parse(text, IMAP_STATE_SELECTED, IMAP_ENABLED_UTF8 | IMAP_ENABLED_QRESYNC | IMAP_ENABLED_CONDSTORE);
+                parse(text, IMAP_STATE_SELECTED, IMAP_ENABLED_REV2);
                 parse(text, IMAP_STATE_NOT_AUTHENTICATED);
             }
             imap_frame_next(&f);
@@ -116,6 +117,10 @@ void append_lines(struct slice rest)
         imap_cursor c;
         imap_url url;
         if (imap_url_parse(slice_sub(rest, 0, lf), &arena, &url) == OK && (url.uid == 0 || url.section == nullptr)) {
+            abort();
+        }
+        const char *code = imap_url_bad_code(slice_sub(rest, 0, lf + 1), &arena);
+        if (code != nullptr && strpbrk(code, "]\r\n") != nullptr) {
             abort();
         }
         imap_cursor_init(&c, slice_sub(rest, 0, lf + 1), &arena, &imap_limits_default);

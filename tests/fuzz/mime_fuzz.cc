@@ -1,11 +1,15 @@
 /* The parser of mail, and the decoder of records from disk. The first byte says how the message is split; one value
  * means that the rest is a record. */
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <initializer_list>
+#include <string>
 
+#include "proto/base/scope.h"
+#include "proto/message/binary.h"
 #include "proto/message/canon.h"
 #include "proto/message/charset.h"
 #include "proto/message/message.h"
@@ -111,20 +115,45 @@ void view_part(slice body, const msg_part &part, size_t piece)
     }
 }
 
-// As BINARY[] sends it. Behind each piece the decoder forgets all but its place, if it says that it can.
-void decode_section(slice message, const msg_record &r, size_t piece, buf *out)
+// As BINARY sends a range: each piece into an empty buffer. Behind each piece the decoder forgets all but its place, if
+// it says that it can.
+std::string decoded_section(slice message, const msg_record &r, uint32_t from, uint32_t end, size_t piece)
 {
-    msg_section_decoder d;
-    err e = msg_section_decoder_init(&d, &r, 0, r.size_bytes);
+    SCOPED(msg_section_decoder_fini) msg_section_decoder d = {};
+    std::string all;
+    err e = msg_section_decoder_init(&d, &r, from, end);
     must(e == OK || e == ERR_UNSUPPORTED);
-    for (size_t at = 0; e == OK && at < message.n; at += piece) {
-        must(msg_section_decoder_feed(&d, slice_sub(message, at, at + piece), out) == OK);
-        must(d.place.decoded == out->len);
+    for (size_t at = from; e == OK && at < end; at += piece) {
+        SCOPED_BUF(out, size_t{1} << 26);
+        must(msg_section_decoder_feed(&d, slice_sub(message, at, std::min<size_t>(at + piece, end)), &out) == OK);
+        all.append(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
+        must(d.place.decoded == all.size());
         if (msg_section_decoder_resumable(&d)) {
             msg_section_decoder_seek(&d, d.place);
         }
     }
-    msg_section_decoder_fini(&d);
+    return all;
+}
+
+void decode_section(slice message, const msg_record &r, uint32_t from, uint32_t bytes, size_t piece)
+{
+    must(decoded_section(message, r, from, from + bytes, SIZE_MAX / 2) ==
+         decoded_section(message, r, from, from + bytes, piece));
+}
+
+// As APPEND stores a binary literal.
+std::string without_binary(slice message, size_t piece)
+{
+    SCOPED_BUF(out, size_t{1} << 26);
+    msg_binary *b;
+    err e = OK;
+    must(msg_binary_new(&b) == OK);
+    for (size_t at = 0; e == OK && at < message.n; at += piece) {
+        e = msg_binary_feed(b, slice_sub(message, at, at + piece), &out);
+    }
+    e = e == OK ? msg_binary_finish(b, &out) : e;
+    msg_binary_free(b);
+    return e == OK ? std::string(reinterpret_cast<const char *>(buf_slice(&out).p), out.len) : err_name(e);
 }
 
 err read_message(void *message, uint32_t offset, uint32_t bytes, buf *out)
@@ -136,15 +165,8 @@ err read_message(void *message, uint32_t offset, uint32_t bytes, buf *out)
 
 void decode_message(slice message, const msg_record &r, size_t piece)
 {
-    buf whole;
-    buf pieces;
-    buf_init(&whole, size_t{1} << 26);
-    buf_init(&pieces, size_t{1} << 26);
-    decode_section(message, r, SIZE_MAX / 2, &whole);
-    decode_section(message, r, piece, &pieces);
-    must(slice_eq(buf_slice(&whole), buf_slice(&pieces)));
-    buf_fini(&whole);
-    buf_fini(&pieces);
+    decode_section(message, r, 0, r.size_bytes, piece);
+    must(without_binary(message, SIZE_MAX / 2) == without_binary(message, piece));
     msg_preview preview;
     utf8_stop stop;
     must(msg_preview_make(&r, read_message, &message, &preview) == OK);
@@ -160,6 +182,8 @@ void decode_parts(slice message, slice record, size_t piece)
         msg_part part;
         must(msg_part_at(&r, i, &part) == OK);
         view_part(slice_sub(message, part.body_off, size_t{part.body_off} + part.body_bytes), part, piece);
+        decode_section(message, r, part.header_off, part.header_bytes, piece);
+        decode_section(message, r, part.body_off, part.body_bytes, piece);
         buf out;
         buf_init(&out, size_t{1} << 26);
         slice header = slice_sub(message, part.header_off, size_t{part.header_off} + part.header_bytes);
