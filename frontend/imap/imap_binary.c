@@ -66,6 +66,7 @@ static enum err binary_find(void *ctx, const struct msg_record *record)
 static enum err binary_open(struct binary *b)
 {
     struct msg_record record;
+    fiber_yield(); /* each item looks at all parts, of which there may be ten thousand */
     TRY(msg_record_decode(b->row->record, &record));
     return imap_body_use_parts(b->run, b->row->uid, &record, binary_find, b);
 }
@@ -231,7 +232,6 @@ static bool picks_fields(const struct imap_section *sec)
 bool imap_binary_answers(struct imap_fetch_run *run, const struct imap_fetch_arg *arg, const struct imap_row *row)
 {
     SCOPED(binary_fini) struct binary b = binary_make(run, arg, row);
-    fiber_yield();
     if (binary_open(&b) == ERR_UNSUPPORTED) {
         run->unknown_cte = true;
         return false;

@@ -95,6 +95,13 @@ class Append(case.ServerCase):
         self.assertEqual(self.held(), [])
         self.c.must(b"APPEND INBOX " + literals([message(i, 333) for i in range(3)]))
 
+    def test_the_keywords_of_all_messages_together_are_bounded(self):
+        """Storage compares them with each other while the shard waits."""
+        flagged = b" (%s) %s" % (b" ".join(b"k" * 245 + b"%03d" % i for i in range(128)), literal(message(1)))
+        self.refused(b"APPEND INBOX" + flagged * 6, "NO [LIMIT]")
+        self.c.must(b"APPEND INBOX" + flagged * 5)
+        self.assertEqual(len(self.held()), 5)
+
     def test_a_lost_connection_stores_none_and_leaves_no_upload(self):
         self.continued(b"a APPEND INBOX %s {9}\r\n" % literals([message(1), message(2, 200000)]))
         self.c.close()
@@ -136,8 +143,9 @@ class Append(case.ServerCase):
     def test_a_url_that_names_nothing_is_reported(self):
         self.c.append("Drafts", MIXED)
         for url in ("/Drafts/;UID=2", "/Missing/;UID=1", "/Drafts;UIDVALIDITY=7/;UID=1", "/Drafts/;UID=1/;SECTION=3", ";UID=1", "nonsense",
-                    "imap://mail.example.test/Drafts/;UID=1"):
+                    "imap://mail.example.test/Drafts/;UID=1", "/%FF/;UID=1", "/Other%20Users/;UID=1"):
             self.refused(b'APPEND INBOX CATENATE (URL /Drafts/;UID=1 URL "%s" TEXT %s)' % (url.encode(), literal(SMUGGLED)), f"NO [BADURL {url}]")
+        self.refused(b"APPEND INBOX CATENATE (URL {0+}\r\n)", 'NO [BADURL ""]')
         self.refused(b"APPEND Missing CATENATE (URL /Drafts/;UID=2)", "NO [TRYCREATE]")
         self.refused(b"APPEND INBOX CATENATE (URL /Drafts/;UID=1/;PARTIAL=9999)", "NO [CANNOT]")
         self.assertEqual(self.held(), [])
@@ -160,9 +168,14 @@ class Append(case.ServerCase):
         stored = [email.message_from_bytes(m) for m in self.held()]
         self.assertEqual([(m["Content-Transfer-Encoding"], m.get_payload(decode=True)) for m in stored], [("base64", OCTETS)] * 3)
 
-    def test_binary_octets_behind_a_plain_header_stay_as_they_are(self):
-        self.c.must(b"APPEND INBOX CATENATE (TEXT %s TEXT %s)" % (literal(BINARY_HEADER), literal(OCTETS, b"~")))
-        self.assertEqual(self.held(), [BINARY_HEADER + OCTETS.replace(b"\0", b"\x80")])
+    def test_a_binary_literal_behind_a_plain_one_is_stored_unchanged_or_refused(self):
+        command = b"APPEND INBOX CATENATE (TEXT %s TEXT %%s TEXT %s)" % (literal(BINARY_HEADER + b"\r"), literal(SMUGGLED))
+        self.refused(command % literal(OCTETS, b"~"), "NO [UNKNOWN-CTE]")
+        self.c.must(command % literal(b"\n\0\r\r\n", b"~"))
+        stored = BINARY_HEADER + b"\r\n\0\r\r\n" + SMUGGLED
+        self.assertEqual(self.held(), [stored.replace(b"\0", b"\x80")])
+        self.assertTrue(self.other.must("FETCH 1 BINARY[]")[0].endswith(stored + b")"))
+        self.assertEqual(self.wire_pop3(self.user).ask("STAT"), b"+OK 1 %d" % len(stored))
 
     def test_a_utf8_message_is_stored_with_crlf(self):
         self.continued(b"a APPEND INBOX (\\Seen) UTF8 (~{14}\r\n")

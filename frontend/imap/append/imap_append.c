@@ -12,7 +12,6 @@
 #include "proto/rpc/flags.h"
 
 #define PARTS_MAX 10000 /* literals and URLs of a command */
-#define PARTS_PER_YIELD 128
 
 struct append {
     struct imap_session *s;
@@ -194,7 +193,10 @@ static enum err put_lines(void *user, struct slice bytes)
 static enum err put_binary(void *user, struct slice bytes)
 {
     struct append *ap = user;
-    return imap_new_message_write_binary(&ap->message, bytes);
+    if (!imap_new_message_takes_binary(&ap->message, bytes)) { /* RFC 3516, 4.4 */
+        return append_refuse(ap, "UNKNOWN-CTE", "A message with binary parts must begin with a binary literal");
+    }
+    return imap_new_message_write(&ap->message, bytes);
 }
 
 /* A client that waits hears NO before it sends the literal. */
@@ -250,9 +252,7 @@ static enum err take_part(struct append *ap, const struct imap_append_step *part
     if (++ap->parts > PARTS_MAX) {
         return ERR_LIMIT;
     }
-    if (ap->parts % PARTS_PER_YIELD == 0) {
-        fiber_yield();
-    }
+    fiber_yield();
     if (part == ap->head->next) {
         TRY(message_begin(ap, part));
     }
@@ -290,6 +290,7 @@ static enum err parse_line(struct append *ap, struct imap_append_args *io)
         return refuse_syntax(ap, "Command line is too long");
     }
     imap_cursor_init(&c, buf_slice(&ap->s->frame.text), ap->cmd->arena, &ap->s->cfg->limits);
+    c.enabled = ap->s->enabled;
     if (!imap_parse_append_line(&c, &io->grammar, &io->steps)) {
         return refuse_syntax(ap, c.reason);
     }

@@ -39,16 +39,24 @@ static enum err store_bytes(struct imap_new_message *m, struct slice bytes)
     return upload_write(m->upload, bytes);
 }
 
+/* The next LF from `at` on that follows no CR; bytes.n if there is none. */
+static size_t bare_lf_find(const struct imap_new_message *m, struct slice bytes, size_t at)
+{
+    for (;; at++) {
+        at += slice_find(slice_sub(bytes, at, bytes.n), '\n');
+        if (at == bytes.n || (at > 0 ? bytes.p[at - 1] : m->last) != '\r') {
+            return at;
+        }
+    }
+}
+
 static enum err store_lines(struct imap_new_message *m, struct slice bytes)
 {
     size_t from = 0;
-    for (size_t at = slice_find(bytes, '\n'); at < bytes.n;
-         at += 1 + slice_find(slice_sub(bytes, at + 1, bytes.n), '\n')) {
-        if ((at > 0 ? bytes.p[at - 1] : m->last) != '\r') {
-            TRY(store_bytes(m, slice_sub(bytes, from, at)));
-            TRY(store_bytes(m, slice_str("\r")));
-            from = at;
-        }
+    for (size_t at = bare_lf_find(m, bytes, 0); at < bytes.n; at = bare_lf_find(m, bytes, at + 1)) {
+        TRY(store_bytes(m, slice_sub(bytes, from, at)));
+        TRY(store_bytes(m, slice_str("\r")));
+        from = at;
     }
     return store_bytes(m, slice_sub(bytes, from, bytes.n));
 }
@@ -64,13 +72,9 @@ enum err imap_new_message_write(struct imap_new_message *m, struct slice bytes)
     return store_lines(m, buf_slice(&encoded));
 }
 
-enum err imap_new_message_write_binary(struct imap_new_message *m, struct slice bytes)
+bool imap_new_message_takes_binary(const struct imap_new_message *m, struct slice bytes)
 {
-    if (m->binary != NULL) {
-        return imap_new_message_write(m, bytes);
-    }
-    m->taken_bytes += bytes.n;
-    return store_bytes(m, bytes);
+    return m->binary != NULL || bare_lf_find(m, bytes, 0) == bytes.n;
 }
 
 static enum err finish_encoding(struct imap_new_message *m)

@@ -22,10 +22,10 @@ struct imap_new_message {
 /* m: zero. bytes: as upload_begin's hint. binary: the message may have parts in the transfer encoding "binary". */
 MUST_CHECK enum err imap_new_message_begin(struct imap_new_message *m, struct backend *b,
                                            const struct upload_commit_shard *at, uint64_t bytes, bool binary);
-/* These fail as upload_write does, and with ERR_LIMIT if a binary message's header is too large. */
+/* Fails as upload_write does, and with ERR_LIMIT if a binary message's header is too large. */
 MUST_CHECK enum err imap_new_message_write(struct imap_new_message *m, struct slice bytes);
-/* The same, but without an encoder the octets stay as they are. */
-MUST_CHECK enum err imap_new_message_write_binary(struct imap_new_message *m, struct slice bytes);
+/* Whether binary octets can be written next. Without an encoder, an LF among them would get a CR. */
+bool imap_new_message_takes_binary(const struct imap_new_message *m, struct slice bytes);
 /* Ends the message and sends the request with it. Returns as backend_call does. */
 MUST_CHECK enum err imap_new_message_send(struct imap_new_message *m, Pb__OpAppend req, struct arena *arena,
                                           struct backend_reply *out);
