@@ -96,8 +96,7 @@ class Append(case.ServerCase):
         self.c.must(b"APPEND INBOX " + literals([message(i, 333) for i in range(3)]))
 
     def test_the_keywords_of_all_messages_together_are_bounded(self):
-        """Storage compares them with each other while the shard waits."""
-        flagged = b" (%s) %s" % (b" ".join(b"k" * 245 + b"%03d" % i for i in range(128)), literal(message(1)))
+        flagged = b" (%s) %s" % (b" ".join(b"%03d" % i + b"k" * 245 for i in range(128)), literal(message(1)))
         self.refused(b"APPEND INBOX" + flagged * 6, "NO [LIMIT]")
         self.c.must(b"APPEND INBOX" + flagged * 5)
         self.assertEqual(len(self.held()), 5)
@@ -182,6 +181,18 @@ class Append(case.ServerCase):
         self.c.send("Subject: ä\n\nx)\r\n".encode())
         self.assertEqual(self.c.finish(b"a")[0], "OK")
         self.assertEqual(self.held(), ["Subject: ä\r\n\r\nx".encode()])
+
+    def test_the_wrapper_that_imaplib_puts_into_the_literal_is_not_stored(self):
+        python = self.imap(self.user)
+        self.ok(python.enable("UTF8=ACCEPT"))
+        self.ok(python.append("INBOX", None, None, message("ä")))
+        self.c.append("INBOX", b"UTF8 (a)")
+        self.c.must("ENABLE UTF8=ACCEPT")
+        self.c.send_slowly(b"a APPEND INBOX %s\r\n" % literals([b"UTF8 (b))", b"UTF8: (c)", b"UTF8 ("]))
+        self.assertEqual(self.c.finish(b"a")[0], "OK")
+        for wrong in (b"UTF8 ()", b"UTF8 (d"):
+            self.refused(b"APPEND INBOX " + literal(wrong), "NO [CANNOT]")
+        self.assertEqual(self.held(), [message("ä"), b"UTF8 (a)", b"b)", b"UTF8: (c)", b"UTF8 ("])
 
     def test_imap4rev2_hears_the_name_that_the_mailbox_has(self):
         self.c.must("ENABLE IMAP4rev2")

@@ -199,6 +199,44 @@ static enum err put_binary(void *user, struct slice bytes)
     return imap_new_message_write(&ap->message, bytes);
 }
 
+/* Python's imaplib puts the UTF8 ( ) of RFC 6855 inside the literal. No header field can begin like that. */
+#define WRAPPER "UTF8 ("
+
+struct unwrapping {
+    struct append *ap;
+    uint64_t left;  /* octets of the literal; at first more than the wrapper has */
+    size_t matched; /* octets of the wrapper, which are held back */
+    bool plain;     /* the literal has no wrapper */
+};
+
+static enum err put_unwrapped(void *user, struct slice bytes)
+{
+    struct unwrapping *u = user;
+    u->left -= bytes.n;
+    while (!u->plain && u->matched < strlen(WRAPPER) && bytes.n > 0) {
+        u->plain = bytes.p[0] != (uint8_t)WRAPPER[u->matched];
+        if (u->plain) {
+            TRY(put_lines(u->ap, slice_make(WRAPPER, u->matched)));
+        } else {
+            u->matched++;
+            bytes = slice_sub(bytes, 1, bytes.n);
+        }
+    }
+    if (!u->plain && u->left == 0) {
+        bytes.n--;
+        if (bytes.p[bytes.n] != ')') {
+            return append_refuse(u->ap, "CANNOT", "The literal begins with UTF8 ( but does not end with )");
+        }
+    }
+    return put_lines(u->ap, bytes);
+}
+
+static bool may_be_wrapped(const struct append *ap, const struct imap_append_step *text)
+{
+    return imap_enabled(ap->s, IMAP_ENABLED_UTF8) && !ap->head->catenates && text->form == IMAP_LITERAL_PLAIN &&
+           text->bytes > strlen(WRAPPER);
+}
+
 /* A client that waits hears NO before it sends the literal. */
 static enum err take_text_literal(struct append *ap, const struct imap_append_step *text)
 {
@@ -206,6 +244,9 @@ static enum err take_text_literal(struct append *ap, const struct imap_append_st
         return append_refuse(ap, "CANNOT", "An empty message cannot be stored");
     }
     TRY(check_room(ap, text->bytes));
+    if (may_be_wrapped(ap, text)) {
+        return stream_literal(ap, text, put_unwrapped, &(struct unwrapping){.ap = ap, .left = text->bytes});
+    }
     return stream_literal(ap, text, text->form == IMAP_LITERAL_BINARY ? put_binary : put_lines, ap);
 }
 
