@@ -34,15 +34,22 @@ def bodies(client: Imap, mailbox: str) -> list[bytes]:
 
 
 class Append(case.ServerCase):
-    """Each test has a user of its own, with the sessions `c` and `other`."""
+    """Each test has the sessions `c` and `other`, and a new INBOX and Drafts."""
 
-    users = ()
+    users = ("alice",)
     settings = {"message_size_max": f"{MESSAGE_MAX} B", "storage.undelete_retention": "1 h", **case.NO_WARNINGS}
 
     def setUp(self) -> None:
-        self.user = self.new_user(f"u{len(self.server.passwords)}")
-        self.c, self.other = self.wire_imap(self.user), self.wire_imap(self.user)
+        self.log_in(self.address("alice"))
         eventually(lambda: b" MULTIAPPEND" in self.c.must("CAPABILITY")[0], "the capability")
+        for command in ("RENAME INBOX Used", "DELETE Used", "DELETE Drafts", "CREATE Drafts"):
+            self.c.must(command)
+
+    def log_in(self, user: str) -> None:
+        self.user, self.c, self.other = user, self.wire_imap(user), self.wire_imap(user)
+
+    def be_a_new_user(self) -> None:
+        self.log_in(self.new_user(f"u{len(self.server.passwords)}"))
 
     def held(self, mailbox: str = "INBOX") -> list[bytes]:
         return bodies(self.other, mailbox)
@@ -89,6 +96,7 @@ class Append(case.ServerCase):
         self.assertEqual(self.held(), [])
 
     def test_the_quota_counts_all_of_them(self):
+        self.be_a_new_user()
         self.server.ctl("user", "quota", self.user, "1000", "3")
         self.refused(b"APPEND INBOX " + literals([message(i, 400) for i in range(3)]), "NO [OVERQUOTA]")
         self.refused(b"APPEND INBOX " + literals([message(i) for i in range(4)]), "NO [OVERQUOTA]")
@@ -110,6 +118,7 @@ class Append(case.ServerCase):
         self.assertEqual(self.held(), [])
 
     def test_a_script_runs_for_each_new_message(self):
+        self.be_a_new_user()
         self.server.ctl("sieve", "put", self.user, "--name", "mark", stdin='require ["imapsieve", "environment", "imap4flags", "variables"];'
                         'if environment :matches "imap.cause" "*" { addflag "${1}"; }')
         self.c.must('SETMETADATA INBOX (/shared/imapsieve/script "mark")')
@@ -203,6 +212,7 @@ class Append(case.ServerCase):
     # --- REPLACE ---
 
     def test_replace_tells_the_new_uid_before_the_expunge(self):
+        self.be_a_new_user()
         self.c.must(b"APPEND Drafts (\\Flagged) %s (\\Deleted) %s" % (literal(message(1)), literal(message(2))))
         self.c.must("SELECT Drafts")
         said = [r for r in self.c.must(b"REPLACE 1 Drafts (\\Draft) " + literal(message(3))) if b"RECENT" not in r]
@@ -235,6 +245,7 @@ class Append(case.ServerCase):
         self.assertEqual(self.held("Drafts"), [message(2)])
 
     def test_the_quota_counts_what_a_replacement_is_larger_by(self):
+        self.be_a_new_user()
         self.c.append("Drafts", message(1, 200000))
         self.c.must("SELECT Drafts")
         self.server.ctl("user", "quota", self.user, "200010", "1")
@@ -282,6 +293,7 @@ class Append(case.ServerCase):
         self.assertEqual((self.c.finish(b"a")[0], len(bodies(self.owner, "INBOX"))), ("NO", 2))
 
     def test_replace_between_two_users_never_leaves_neither(self):
+        self.be_a_new_user()
         self.add_owner()
         drafts = self.share("Drafts", "lrit")
         self.c.must(b'SELECT "%s"' % drafts)
