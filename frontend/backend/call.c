@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "frontend/backend/backend_internal.h"
+#include "frontend/backend/watch_internal.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/clock.h"
 #include "proto/base/fault.h"
@@ -100,6 +101,9 @@ static bool call_follow(struct call *c, bool *out_again)
     metric_inc(&metric_moved);
     a->call.head.shard.v = (uint32_t)to;
     a->route = (struct node_route){.shard = a->call.head.shard};
+    if (c->backend->watches != NULL) {
+        watch_account_moved(c->backend->watches, c->req->account, a->call.head.shard);
+    }
     *out_again = ++c->hops % MOVED_HOPS != 0;
     return true;
 }

@@ -4,7 +4,8 @@
  * Hints may be lost with a slow subscriber or a broken link. So every second each node says how many it has sent
  * (proto/rpc/frame.h). When this process has counted fewer, or heard nothing for 3 s, it asks for the MODSEQs of the
  * accounts that are watched here and live in shards that the node may lead. So it does when the node's epoch or link
- * has changed, and in a shard whose leader has changed.
+ * has changed, and in a shard whose leader has changed. For that it must know each account's shard: it follows a move
+ * by the hint of the old shard, and by the calls that are sent on from there.
  *
  * Threads: on_hint and on_link on the transport's, on_source and on_leader on the map's, add and remove on loops, the
  * checker on its own. Accounts are spread over stripes, each with a lock that is held for moments. */
@@ -88,6 +89,26 @@ static void change_append(struct watched *w, const struct rpc_hint *h)
     }
 }
 
+static void check_later(struct watch_registry *r, struct shard_id shard)
+{
+    pthread_mutex_lock(&r->lock);
+    watch_missed_shard(r, shard);
+    pthread_mutex_unlock(&r->lock);
+}
+
+/* The check learns where it has gone. It waits for its next tick, since accounts often move by the thousand. */
+static void account_left(struct watch_registry *r, struct account_id a)
+{
+    struct stripe *s = stripe_of(r, a);
+    pthread_mutex_lock(&s->lock);
+    const struct watched *w = watched_find(s, a);
+    const struct shard_id shard = w == NULL ? (struct shard_id){0} : w->shard;
+    pthread_mutex_unlock(&s->lock);
+    if (w != NULL) {
+        check_later(r, shard);
+    }
+}
+
 /* Wakes the account's sessions if the hint is new. */
 static void account_hinted(struct watch_registry *r, const struct rpc_hint *h)
 {
@@ -118,14 +139,14 @@ void watch_account_moved(struct watch_registry *r, struct account_id a, struct s
     struct stripe *s = stripe_of(r, a);
     pthread_mutex_lock(&s->lock);
     struct watched *w = watched_find(s, a);
-    if (w != NULL) {
+    const bool news = w != NULL && w->shard.v != to.v;
+    if (news) {
         w->shard = to;
     }
     pthread_mutex_unlock(&s->lock);
-    pthread_mutex_lock(&r->lock);
-    watch_missed_shard(r, to);
-    pthread_mutex_unlock(&r->lock);
-    job_wake(&r->job);
+    if (news) {
+        check_later(r, to);
+    }
 }
 
 /* --- what the nodes say --- */
@@ -162,8 +183,13 @@ static void on_hint(void *user, unsigned slot, const struct rpc_hint *h)
         s->counted++; /* a hint of another epoch: the next heartbeat corrects it */
     }
     pthread_mutex_unlock(&r->lock);
-    if (h->account.v != 0) {
-        metric_inc(&metric_hints);
+    if (h->account.v == 0) {
+        return;
+    }
+    metric_inc(&metric_hints);
+    if (h->modseq == 0) {
+        account_left(r, h->account);
+    } else {
         account_hinted(r, h);
     }
 }
@@ -190,9 +216,7 @@ static void on_source(void *user, unsigned slot, bool open)
 static void on_leader(void *user, struct shard_id shard)
 {
     struct watch_registry *r = user;
-    pthread_mutex_lock(&r->lock);
-    watch_missed_shard(r, shard);
-    pthread_mutex_unlock(&r->lock);
+    check_later(r, shard);
     job_wake(&r->job);
 }
 
@@ -311,9 +335,7 @@ void backend_watch_again(struct backend_watch *w)
     w->account->again = true;
     struct shard_id shard = w->account->shard;
     pthread_mutex_unlock(&w->stripe->lock);
-    pthread_mutex_lock(&r->lock);
-    watch_missed_shard(r, shard);
-    pthread_mutex_unlock(&r->lock);
+    check_later(r, shard);
     job_wake(&r->job);
 }
 

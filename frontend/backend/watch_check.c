@@ -38,6 +38,7 @@ static bool check_send(struct watch_registry *r, struct check *c, struct arena *
         struct shard_id moved = {res->shards.len == c->n * 4 ? get_le32(res->shards.data + i * 4) : 0};
         if (moved.v != 0) {
             watch_account_moved(r, a, moved);
+            job_wake(&r->job);
         } else {
             watch_account_answered(r, a, c->shard, get_le64(res->modseqs.data + i * 8));
         }

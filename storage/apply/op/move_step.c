@@ -3,6 +3,7 @@
  * state that the move is in succeeds. ERR_NOTFOUND (no such move), ERR_STALE, ERR_INVAL; ERR_LOCKED: the fence has to
  * wait. */
 #include "storage/apply/cross_cause.h"
+#include "storage/apply/event_log.h"
 #include "storage/apply/op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/apply/queue_work.h"
@@ -120,6 +121,8 @@ static enum err change_account(struct op_context *ox, const struct plan *p, uint
     } else if (to == MOVE_SEALED) {
         a->row.state = ACCOUNT_MOVED;
         a->row.inbox = p->row.to;
+        /* A hint without a MODSEQ. Else frontends would go on looking for the account's lost hints in this shard. */
+        TRY(event_log_push(ox->events, &(struct storage_event){.shard = ox->head.shard, .account = a->id}));
     } else {
         a->row.state = ACCOUNT_LIVE;
         TRY(queue_announce_account(ox, a->id));

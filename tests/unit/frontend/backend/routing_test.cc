@@ -736,6 +736,25 @@ TEST_F(ClusterHints, AHintFromAnotherShardSaysWhereTheAccountLives)
     EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one->w) == 61; }, 3000));
 }
 
+TEST_F(ClusterHints, TheFirstHintAfterAMoveMayBeLost)
+{
+    watch_two();
+    nodes[1]->change([&] { nodes[1]->moved[101] = 2; });
+    nodes[2]->change([&] { nodes[2]->modseqs[101] = 70; });
+    nodes[1]->publish(1, 101, 0);
+    nodes[2]->seq++;
+    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 70; }, 5000));
+}
+
+TEST_F(ClusterHints, AWatchThatBeganInTheOldShardFollowsTheFirstCall)
+{
+    watch_two();
+    nodes[1]->change([&] { nodes[1]->answer = moved_from(1, 2); });
+    nodes[2]->change([&] { nodes[2]->modseqs[101] = 80; });
+    EXPECT_EQ(2u, call(1));
+    EXPECT_TRUE(eventually([&] { return beat(), backend_watch_modseq(one->w) == 80; }, 5000));
+}
+
 TEST_F(ClusterHints, ACheckFollowsHintsToTheLeader)
 {
     watch_two();
