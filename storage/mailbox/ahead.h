@@ -15,6 +15,13 @@ extern "C" {
 #define AHEAD_UIDS ((uint32_t)1 << 20)
 #define AHEAD_MODSEQS ((uint64_t)1 << 32)
 
+/* Whether the account was moved ahead between these two MODSEQs. Then a client that has seen the first may know of
+ * changes that are lost, and no MODSEQ shows which. */
+static inline bool ahead_between(uint64_t since, uint64_t now)
+{
+    return since / AHEAD_MODSEQS < now / AHEAD_MODSEQS;
+}
+
 /* Moves up to `accounts` of the shard's accounts after *io_last ahead; *io_last is the last of them. ERR_NOTFOUND:
  * there are no more. */
 MUST_CHECK enum err ahead_accounts(const struct store *s, uint32_t accounts, struct account_id *io_last);

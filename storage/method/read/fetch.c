@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/preview.h"
 #include "proto/rpc/fetch_columns.h"
+#include "storage/mailbox/ahead.h"
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
@@ -17,6 +18,7 @@ struct fetch {
     struct account_id account;
     uint32_t mailbox;
     const Pb__ReadFetch *req;
+    uint64_t changed_since; /* 0: all rows; also after a restore, which may have taken back the flags of any */
     struct email_reader emails;
     struct buf envelope; /* one that is rebuilt from the header fields of its record */
     bool reads_emails;
@@ -271,7 +273,7 @@ static enum err fetch_rows(struct fetch *f, const struct uidset *uids)
         if (e != OK) {
             return store_optional(e);
         }
-        if (f->req->changed_since != 0 && row.modseq <= f->req->changed_since) {
+        if (f->changed_since != 0 && row.modseq <= f->changed_since) {
             continue;
         }
         e = add_row(f, uid, &row);
@@ -288,7 +290,7 @@ static enum err narrow_to_changed(struct fetch *f, const struct mailbox_row *row
 {
     SCOPED_UIDSET(changed);
     SCOPED_UIDSET(both);
-    enum err e = changes_uids(f->store, f->account, f->mailbox, f->req->changed_since, row->modseq, &changed);
+    enum err e = changes_uids(f->store, f->account, f->mailbox, f->changed_since, row->modseq, &changed);
     if (e == ERR_LIMIT) {
         return OK;
     }
@@ -300,7 +302,7 @@ static enum err narrow_to_changed(struct fetch *f, const struct mailbox_row *row
 static enum err read_page(struct read_context *rc, struct fetch *f, const struct mailbox_row *row, struct uidset *uids)
 {
     TRY(columns_alloc(rc, f));
-    if (f->req->changed_since != 0) {
+    if (f->changed_since != 0) {
         TRY(narrow_to_changed(f, row, uids));
     }
     if (f->reads_emails) {
@@ -357,6 +359,7 @@ static enum err fetch_run(struct read_context *rc, const ProtobufCMessage *reque
     }
     fetch_init(&f, req, &table);
     f.keywords = row.keywords;
+    f.changed_since = ahead_between(req->changed_since, row.modseq) ? 0 : req->changed_since;
     SCOPED_UIDSET(uids);
     TRY(method_uids(req->uids, &uids));
     TRY(read_page(rc, &f, &row, &uids));

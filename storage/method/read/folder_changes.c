@@ -5,6 +5,7 @@
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "storage/mailbox/ahead.h"
 #include "storage/mailbox/folder_log.h"
 #include "storage/mailbox/guest_event.h"
 #include "storage/mailbox/guest_info.h"
@@ -264,8 +265,8 @@ static enum err read_page(struct page *p, uint64_t now)
     struct folder_log_head head;
     const uint64_t since = p->at.modseq != 0 ? p->at.modseq : p->at.events_modseq;
     TRY(folder_log_head_get(&p->store, p->account, &head));
-    if (since < callers_floor(p, &head) ||
-        p->at.events_modseq > now) { /* the second: the account was restored from a backup */
+    const bool restored = ahead_between(since, now) || p->at.events_modseq > now;
+    if (restored || since < callers_floor(p, &head)) {
         return ERR_STALE;
     }
     TRY(read_events(p, since));
