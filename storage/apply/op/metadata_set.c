@@ -8,6 +8,7 @@
 
 struct plan {
     struct op_account *account;
+    struct op_mailbox *mailbox; /* whose MODSEQ rises; may be NULL */
     struct annotation_place at;
     struct annotation_use totals;       /* of the account, afterwards */
     struct annotation_use folder;       /* the same of the mailbox */
@@ -87,6 +88,20 @@ static enum err changes_fit(const Pb__OpMetadataSet *req, struct plan *p)
     return OK;
 }
 
+/* A server with QRESYNC must raise the mailbox's MODSEQ (RFC 7162, 3.2). */
+static enum err find_mailbox(struct op_context *ox, struct slice name, struct plan *p)
+{
+    struct name_path path;
+    struct tree_entry entry;
+    uint32_t parent;
+    TRY(name_split(name, &path));
+    TRY(tree_find(&ox->store, p->account->id, &path, &entry, &parent));
+    if (entry.mailbox == 0) {
+        return OK;
+    }
+    return store_required(op_mailbox(ox, p->account, entry.mailbox, &p->mailbox));
+}
+
 static enum err metadata_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpMetadataSet *req = request;
@@ -99,6 +114,9 @@ static enum err metadata_set_prepare(struct op_context *ox, const void *request,
     TRY(changes_check(req, p));
     if (ox->guest != NULL) {
         TRY(guest_changes_check(req));
+    }
+    if (ox->head.level >= LEVEL_NOTIFY && mailbox.n > 0 && req->n_changes > 0) {
+        TRY(find_mailbox(ox, mailbox, p));
     }
     return changes_fit(req, p);
 }
@@ -118,6 +136,10 @@ static enum err metadata_set_commit(struct op_context *ox, const void *request, 
         } else {
             TRY(annotation_put(p->at, slice_str(c->name), pb_slice(c->value)));
         }
+    }
+    if (p->mailbox != NULL) {
+        p->mailbox->row.modseq = op_modseq(ox, p->account);
+        p->mailbox->dirty = true;
     }
     TRY(folder_event_metadata(ox, p->account, p->at.node, names, req->n_changes));
     return annotation_totals_put(p->at.store, p->at.account, p->totals);

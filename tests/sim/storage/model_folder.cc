@@ -420,7 +420,10 @@ Outcome Model::metadata_set(const Entry &e)
     }
     o.changed = true;
     if (e.level >= 9 && req->n_changes > 0) {
-        tick(*a);
+        const uint64_t modseq = tick(*a);
+        if (MailboxRef m = name.empty() ? nullptr : a->tree[name_canonical(name)]) {
+            m->modseq = modseq;
+        }
     }
     auto &entries = a->annotations[name.empty() ? name : name_canonical(name)];
     for (size_t i = 0; i < req->n_changes; i++) {

@@ -2,6 +2,7 @@
 #include "proto/rpc/rights.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
+#include "storage/mailbox/ahead.h"
 #include "storage/mailbox/folder_log.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/move_rig.h"
@@ -203,7 +204,7 @@ TEST_F(FolderChanges, AGuestFallsBehindOnlyByEventsThatAreForIt)
     annotate_often("Sent", "/shared/");
     annotate_often("INBOX", "/private/");
     ASSERT_EQ(OK, s.create(kAlice, "INBOX/a").status);
-    EXPECT_EQ((Lines{"name INBOX/a", "name INBOX", "placed INBOX/a"}), guest.read(s));
+    EXPECT_EQ((Lines{"name INBOX/a", "name INBOX", "flags INBOX", "placed INBOX/a"}), guest.read(s));
     EXPECT_EQ(Lines{"overflow"}, other.read(s));
     grant("Junk", GRANTEE_ANYONE, RIGHTS_VISIBLE);
     ASSERT_EQ(2u, anybody.read(s).size());
@@ -240,6 +241,18 @@ TEST_F(FolderChanges, NoGuestMissesEventsUnawaresWhenThereAreMany)
     }
 }
 
+TEST_F(FolderChanges, APositionFromBeforeARestoreOverflows)
+{
+    struct store st = {};
+    struct account_id last = {};
+    ASSERT_EQ(OK, kv_begin(s.kv, true, &st.t));
+    memcpy(st.prefix, s.prefix, sizeof(st.prefix));
+    EXPECT_EQ(ERR_NOTFOUND, ahead_accounts(&st, 10, &last));
+    ASSERT_EQ(OK, kv_commit(st.t));
+    EXPECT_EQ(Lines{"overflow"}, owner.read(s));
+    EXPECT_EQ(Lines(), Watcher().read(s));
+}
+
 TEST_F(FolderChanges, AnEntryOfALowerLevelWritesNoEvent)
 {
     s.level = LEVEL_NOTIFY - 1;
@@ -253,6 +266,9 @@ TEST_F(FolderChanges, APositionHoldsWhenTheAccountMoves)
     ASSERT_EQ(OK, s.create(kAlice, "a").status);
     ASSERT_EQ(OK, rig.start());
     rig.run();
+    const struct storage_event last = s.events().back();
+    EXPECT_EQ(std::make_pair(uint64_t(kAlice), uint64_t(0)), std::make_pair(last.account.v, last.modseq))
+        << "it has left";
     EXPECT_EQ((Lines{"name a", "placed a"}), owner.read(rig.two));
     s.purge_all();
     EXPECT_EQ(0u, log_rows(s));
