@@ -1,5 +1,6 @@
 /* The copies of an outcome. Where each goes is planned first, so that the quota is checked for all of them before a
  * mailbox is made. */
+#include "storage/apply/folder_event.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
 #include "storage/apply/quota.h"
@@ -173,13 +174,18 @@ static enum err target_make(struct op_context *ox, struct op_account *a, struct 
     TRY(op_name_spell(ox, a, t->name, &t->name));
     TRY(name_split(t->name, &place.path));
     TRY(folder_place_find(ox, a, &place));
+    const uint32_t subscriptions = a->row.subscriptions;
+    TRY(target_subscribe(ox, a, t->name)); /* first: the new folder's event has to show it (RFC 5465, 5.4) */
     if (folder_place_has_mailbox(&place)) {
         TRY(store_required(op_mailbox(ox, a, place.at.mailbox, &t->mailbox)));
         t->mailbox->row.special_use = t->special_use;
     } else {
         TRY(folder_make_at(ox, a, &place, t->special_use, &t->mailbox));
     }
-    return target_subscribe(ox, a, t->name);
+    if (a->row.subscriptions == subscriptions) {
+        return OK;
+    }
+    return folder_event_subscription(ox, a, t->name);
 }
 
 /* --- messages --- */
