@@ -80,9 +80,10 @@ struct imap_command {
     struct arena *arena;
     struct imap_reply reply;
     enum imap_error_about about;
-    bool searches;  /* its result leaves out messages that are expunged, also those that the client still counts */
-    bool condstore; /* an enabling command of RFC 7162, 3.1 */
-    bool saves;     /* it has the option SAVE (RFC 5182) */
+    bool searches;       /* its result leaves out messages that are expunged, also those that the client still counts */
+    bool holds_expunges; /* as IMAP_CMD_NO_EXPUNGE, even with the prefix UID */
+    bool condstore;      /* an enabling command of RFC 7162, 3.1 */
+    bool saves;          /* it has the option SAVE (RFC 5182) */
 };
 
 enum imap_parsed {

@@ -124,6 +124,7 @@ static bool is_all(const Pb__SearchKey *key)
  * numbers in the keys are those from before any EXPUNGE response, also in UID SEARCH (RFC 9051, 5.5). */
 enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd, const struct imap_search *search)
 {
+    cmd->holds_expunges = search->has_numbers && imap_enabled(s, IMAP_ENABLED_QRESYNC); /* RFC 7162, 3.2.10.2 */
     if (search->bad_charset) {
         return ERR_CHARSET;
     }

@@ -50,7 +50,7 @@ static bool parse_params(struct imap_cursor *c, struct imap_command *cmd)
     }
     do {
         if (imap_take_word(c, "CONDSTORE")) {
-            cmd->condstore = true;
+            a->condstore = true;
         } else if (a->uidvalidity != 0 || !imap_take_word(c, "QRESYNC")) {
             return imap_parse_fail(c, "Unknown SELECT parameter");
         } else if (!parse_qresync(c, a)) {
@@ -76,12 +76,6 @@ bool imap_parse_select(struct imap_cursor *c, struct imap_command *cmd)
     return imap_parse_end(c);
 }
 
-/* The view need not be the session's yet. */
-static struct account_ref *view_account(struct imap_session *s, struct imap_view *v)
-{
-    return v->owner != NULL ? v->owner : &s->account;
-}
-
 enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb__MailboxInfo *info)
 {
     uint32_t from = info->recent_uid;
@@ -91,12 +85,12 @@ enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb
     }
     if (imap_view_allows(v, RIGHTS_READ_WRITE)) {
         Pb__OpRecentClaim req = PB__OP_RECENT_CLAIM__INIT;
-        req.account = view_account(s, v)->id.v;
+        req.account = imap_view_account(s, v)->id.v;
         req.mailbox = info->mailbox;
         SCOPED_ARENA(arena, 4096);
         SCOPED_REPLY(reply);
         /* A full disk or a lost quorum does not keep anybody from reading: then the next session sees them, too. */
-        if (imap_call(s, view_account(s, v), METHOD_RECENT_CLAIM, &req.base, &arena, &reply) == OK) {
+        if (imap_call(s, imap_view_account(s, v), METHOD_RECENT_CLAIM, &req.base, &arena, &reply) == OK) {
             const Pb__OpRecentClaimResult *r = (const Pb__OpRecentClaimResult *)reply.message;
             from = r->recent_uid;
             if (r->uidnext != 0) {
@@ -177,7 +171,7 @@ static enum err view_fill(struct imap_session *s, struct imap_view *v, const str
     v->uidnext = v->first_new = r->info->uidnext;
     v->modseq = v->told_modseq = r->info->highestmodseq;
     TRY(imap_get_uids(&r->uids, &uids));
-    TRY(imap_read_uids(s, view_account(s, v), r->info, r->next_uid, &uids));
+    TRY(imap_read_uids(s, imap_view_account(s, v), r->info, r->next_uid, &uids));
     TRY(imap_claim_recent(s, v, r->info));
     TRY(imap_view_add(v, &uids));
     TRY(imap_view_set_keywords(v, r->keywords, r->n_keywords, &changed));
@@ -317,6 +311,9 @@ enum err imap_select(struct imap_session *s, struct imap_command *cmd, bool read
         imap_out_str(&s->out, "* OK [CLOSED] Previous mailbox closed\r\n");
     }
     const struct imap_select_args *a = cmd->args;
+    if (a->condstore) { /* not by the dispatcher, which would tell the previous mailbox's HIGHESTMODSEQ */
+        imap_session_enable(s, IMAP_ENABLED_CONDSTORE);
+    }
     TRY(imap_open_mailbox(s, a->name, read_only));
     return imap_ok(cmd, imap_view_allows(s->view, RIGHTS_READ_WRITE) ? "READ-WRITE" : "READ-ONLY", NULL);
 }

@@ -10,6 +10,7 @@ extern "C" {
 
 struct imap_select_args {
     char *name;
+    bool condstore;
     /* The QRESYNC parameter: what the client has in its cache. */
     uint32_t uidvalidity; /* 0: there is no such parameter */
     uint64_t modseq;
@@ -34,8 +35,8 @@ MUST_CHECK enum err imap_selected_info(struct imap_session *s, struct arena *are
  * than IMAP_UID_RUNS_MAX. */
 MUST_CHECK enum err imap_read_uids(struct imap_session *s, struct account_ref *account, const Pb__MailboxInfo *info,
                                    uint32_t next_uid, struct uidset *io);
-/* Before new UIDs come into the view: those that no session has seen yet are \Recent in this one and, unless it only
- * reads, in no other (RFC 3501, 2.3.2). */
+/* For new UIDs of the view (imap_view_mark_recent): those that no session has seen yet are \Recent in this one and,
+ * unless it only reads, in no other (RFC 3501, 2.3.2). */
 MUST_CHECK enum err imap_claim_recent(struct imap_session *s, struct imap_view *v, const Pb__MailboxInfo *info);
 
 #ifdef __cplusplus

@@ -113,31 +113,30 @@ void imap_announce_rights(struct imap_session *s, uint32_t rights)
 
 /* `full`: storage no longer has the changes since our modseq, and sends all UIDs. Those that are missing were
  * expunged; those beyond the view are new. It does not say whose flags have changed (imap_resync_flags). */
-static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r)
+static enum err apply_full(struct imap_session *s, const Pb__ReadSyncResult *r, struct uidset *out_new)
 {
     struct imap_view *v = s->view;
-    SCOPED_UIDSET(now);
     SCOPED_UIDSET(gone);
-    TRY(imap_get_uids(&r->uids, &now));
-    TRY(imap_read_uids(s, imap_selected_account(s), r->info, r->next_uid, &now));
+    TRY(imap_get_uids(&r->uids, out_new));
+    TRY(imap_read_uids(s, imap_selected_account(s), r->info, r->next_uid, out_new));
     TRY(uidset_copy(&gone, &v->uids));
-    TRY(uidset_subtract(&gone, &now));
+    TRY(uidset_subtract(&gone, out_new));
     TRY(imap_view_vanish(v, &gone));
     imap_view_hold_flags(v);
     uint32_t last = uidset_max(&v->uids);
     if (last > 0) {
-        TRY(uidset_remove_range(&now, 1, last));
+        TRY(uidset_remove_range(out_new, 1, last));
     }
-    return imap_view_add(v, &now);
+    return imap_view_add(v, out_new);
 }
 
-static enum err apply_steps(struct imap_view *v, const Pb__ReadSyncResult *r)
+static enum err apply_steps(struct imap_view *v, const Pb__ReadSyncResult *r, struct uidset *out_new)
 {
-    SCOPED_UIDSET(set);
-    TRY(imap_get_uids(&r->new_uids, &set));
-    TRY(imap_view_add(v, &set));
-    TRY(imap_get_uids(&r->vanished, &set));
-    return imap_view_vanish(v, &set);
+    SCOPED_UIDSET(gone);
+    TRY(imap_get_uids(&r->new_uids, out_new));
+    TRY(imap_view_add(v, out_new));
+    TRY(imap_get_uids(&r->vanished, &gone));
+    return imap_view_vanish(v, &gone);
 }
 
 /* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))", unless the message is expunged or the client knows that. */
@@ -194,20 +193,26 @@ static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResul
 static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, bool expunge)
 {
     struct imap_view *v = s->view;
+    SCOPED_UIDSET(fresh);
     if (r->info == NULL) {
         return ERR_CORRUPT;
     }
     imap_announce_rights(s, r->rights);
     TRY(imap_announce_keywords(s, r->keywords, r->n_keywords));
-    TRY(imap_claim_recent(s, v, r->info));
     if (r->full) {
-        TRY(apply_full(s, r));
+        TRY(apply_full(s, r, &fresh));
     } else {
-        TRY(apply_steps(v, r));
+        TRY(apply_steps(v, r, &fresh));
     }
     if (expunge && !s->counts_muted) {
         TRY(imap_announce_expunges(s));
     }
+    if (s->notify != NULL && fresh.n > 0) { /* the claim is a commit, which would double the time of a notification */
+        imap_announce_exists(s);
+        imap_out_flush(&s->out);
+    }
+    TRY(imap_claim_recent(s, v, r->info));
+    TRY(imap_view_mark_recent(v, &fresh));
     imap_announce_exists(s);
     TRY(announce_changes(s, r));
     v->uidnext = r->info->uidnext;
@@ -385,7 +390,7 @@ void imap_sync_after(struct imap_session *s, struct imap_command *cmd)
         return;
     }
     s->leaving = (cmd->descriptor->flags & IMAP_CMD_LEAVES) != 0;
-    bool expunge = cmd->uid || (cmd->descriptor->flags & IMAP_CMD_NO_EXPUNGE) == 0;
+    bool expunge = (cmd->uid && !cmd->holds_expunges) || (cmd->descriptor->flags & IMAP_CMD_NO_EXPUNGE) == 0;
     s->view->ahead = s->view->ahead || (cmd->descriptor->flags & IMAP_CMD_WRITE) == 0; /* FETCH reads the latest */
     enum err e = OK;
     if (must_ask(s, cmd)) {

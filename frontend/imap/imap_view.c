@@ -232,10 +232,15 @@ enum err imap_view_compact(const struct imap_view *v, const struct uidset *uids,
 
 enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids)
 {
+    TRY(uidset_union(&v->uids, new_uids));
+    return imap_view_mark_recent(v, new_uids);
+}
+
+enum err imap_view_mark_recent(struct imap_view *v, const struct uidset *new_uids)
+{
     SCOPED_UIDSET(recent);
     TRY(uidset_intersect(&recent, new_uids, &v->claimed));
     TRY(uidset_union(&v->recent, &recent));
-    TRY(uidset_union(&v->uids, new_uids));
     uint32_t last = uidset_max(&v->uids);
     if (last == 0) {
         return OK;

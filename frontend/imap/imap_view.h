@@ -114,6 +114,8 @@ static inline void imap_view_tell_modseq(struct imap_view *v, uint64_t modseq)
 /* Flags have changed after the view's MODSEQ, and the client is not told yet. */
 void imap_view_hold_flags(struct imap_view *v);
 MUST_CHECK enum err imap_view_add(struct imap_view *v, const struct uidset *new_uids);
+/* For UIDs that were claimed after they were added. */
+MUST_CHECK enum err imap_view_mark_recent(struct imap_view *v, const struct uidset *new_uids);
 /* Makes these UIDs "$". After an error it is empty, as after imap_view_unsave. */
 MUST_CHECK enum err imap_view_save(struct imap_view *v, const struct uidset *uids);
 void imap_view_unsave(struct imap_view *v);

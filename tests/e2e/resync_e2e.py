@@ -1,7 +1,9 @@
 """QRESYNC (RFC 7162) and NOTIFY (RFC 5465) on the wire: in one process, in shares, and when hints are lost."""
 
+import os
 import random
 import re
+import subprocess
 
 import case
 import changes_e2e
@@ -9,6 +11,7 @@ import mirror
 import pillarbox
 from mirror import MAIL
 from queue_case import eventually
+from wire import Imap
 
 COUNTS = "MessageNew MessageExpunge"
 ALL = f"({COUNTS} FlagChange MailboxName SubscriptionChange MailboxMetadataChange ServerMetadataChange)"
@@ -109,6 +112,46 @@ class Qresync(Case):
         self.assertEqual([b"* VANISHED 1"], untagged)
         self.assertIn(f"[HIGHESTMODSEQ {self.known()[1]}]", text)
 
+    def test_a_uid_search_with_message_numbers_says_no_vanished(self):
+        self.fill(2)
+        c = self.client("ENABLE QRESYNC", "SELECT INBOX")
+        self.expunge("1")
+        self.assertEqual(["* SEARCH 2"], [line for line in texts(c.must("UID SEARCH 2")) if not line.startswith("* OK")])
+        self.assertEqual(["* VANISHED 1", "* SEARCH 2"], texts(c.must("UID SEARCH UID 2")))
+
+    def test_select_with_condstore_tells_only_the_new_mailboxs_modseq(self):
+        c = self.client("SELECT Drafts")
+        self.fill(1)
+        self.assertEqual([b"%d" % self.known()[1]], re.findall(rb"HIGHESTMODSEQ (\d+)", b"".join(c.must("SELECT INBOX (CONDSTORE)"))))
+        self.assertIn(b"MODSEQ", c.must("STORE 1 +FLAGS.SILENT (\\Seen)")[0])
+
+    def test_an_annotation_raises_its_mailboxs_modseq(self):
+        before = self.known()
+        self.other.must('SETMETADATA Drafts (/shared/a "1")')
+        self.assertEqual(before, self.known())
+        self.other.must('SETMETADATA INBOX (/shared/a "1")')
+        self.assertGreater(self.known(), before)
+        self.assertEqual([], self.resync(before))
+
+    def test_a_client_takes_back_what_a_restore_has_lost(self):
+        backup, data = (os.path.join(self.server.folder, name) for name in ("backup", "restored"))
+        self.fill(3)
+        self.server.ctl("backup", backup)
+        self.other.must("STORE 1 +FLAGS (\\Seen)")
+        self.expunge("2")
+        self.fill(1)
+        resynced = mirror.Resynced()
+        resynced.connect(self.client())
+        self.assertEqual({1: {"\\Seen"}, 3: set(), 4: set()}, resynced.flags)
+        subprocess.run([self.server.program, "ctl", "--data", data, "restore", "--from", backup], check=True, capture_output=True, timeout=pillarbox.CTL_S)
+        restored = pillarbox.Server({"data_dir": data}, split=False).start()
+        self.addCleanup(restored.stop)
+        with Imap(restored.ports["imap"]) as c:
+            c.login(self.address(self.user), self.password(self.user))
+            resynced.connect(c)
+            self.assertEqual({1: set(), 2: set(), 3: set()}, resynced.flags)
+            self.assertEqual([], c.must(f"UID FETCH 1:* FLAGS (CHANGEDSINCE {resynced.modseq} VANISHED)"))
+
     def test_a_fetch_that_sets_seen_names_the_uid(self):
         self.fill(1)
         self.assertRegex(self.client("ENABLE QRESYNC", "SELECT INBOX").must("FETCH 1 BODY[TEXT]")[0], rb"UID 1 MODSEQ \(\d+\)\)$")
@@ -127,6 +170,12 @@ class Notify(Case):
             self.hears(c, "* 1 EXPUNGE")
             c.send(b"i IDLE\r\n" if uid == 2 else b"DONE\r\n")
             self.hears(c, "+ idling" if uid == 2 else "i OK IDLE completed")
+
+    def test_a_new_message_is_recent_in_the_session_that_was_notified(self):
+        c = self.client("SELECT INBOX", "NOTIFY SET (selected (MessageNew (FLAGS) MessageExpunge))")
+        self.other.append("INBOX", MAIL)
+        self.assertEqual([b"* 1 EXISTS", b"* 1 RECENT", b"* 1 FETCH (UID 1 FLAGS (\\Recent))"], [c.response() for _ in range(3)])
+        self.assertIn(b"* 0 RECENT", self.other.must("SELECT INBOX"))
 
     def test_selected_delayed_holds_expunges_until_a_command_allows_them(self):
         self.fill(2)
@@ -195,6 +244,13 @@ class Notify(Case):
         self.hears(below, r'* LIST (\HasNoChildren) "/" "a/b"', r'* LIST (\HasChildren \Subscribed \Flagged) "/" "&AOQ-" ("OLDNAME" ("a"))')
         self.quiet(below)
 
+    def test_a_folder_that_a_script_makes_comes_subscribed(self):
+        self.server.ctl("sieve", "put", self.user, "--activate", stdin='require ["fileinto", "mailbox"]; fileinto :create "new";')
+        names, subscriptions = (self.client(f"NOTIFY SET (subscribed ({event}))") for event in ("MailboxName", "SubscriptionChange"))
+        self.deliver(self.user, MAIL)
+        for c in (names, subscriptions):
+            self.assertEqual([r'* LIST (\HasNoChildren \Subscribed) "/" "new"'], texts(c.must("NOOP")))
+
     def test_with_compress_rev2_and_qresync(self):
         c = self.client("ENABLE IMAP4rev2 QRESYNC", "SELECT INBOX")
         c.compress()
@@ -202,7 +258,7 @@ class Notify(Case):
         self.other.must("CREATE &AOQ-")
         self.hears(c, '* LIST (\\HasNoChildren) "/" "ä"')
         self.fill(1)
-        self.hears(c, "* 1 EXISTS", '* 1 FETCH (UID 1 PREVIEW "b" BINARY.SIZE[1] 3)', "* OK [HIGHESTMODSEQ n] Highest")
+        self.hears(c, "* 1 EXISTS", '* 1 FETCH (UID 1 PREVIEW "b" BINARY.SIZE[1] 3 MODSEQ n)')
         self.other.must("MOVE 1 &AOQ-")
         self.hears(c, '* STATUS "ä" (MESSAGES 1 UIDNEXT 2 UIDVALIDITY n UNSEEN 1 HIGHESTMODSEQ n)', "* VANISHED 1", "* OK [HIGHESTMODSEQ n] Highest")
 

@@ -6,6 +6,8 @@
 #define UNSENT_BYTES_MAX ((size_t)16 * 1024)
 #define POSTPONE_MS 50
 
+extern const struct imap_fetch_item imap_fetch_modseq;
+
 METRIC_COUNTER(metric_overflows, "pillarbox_imap_notify_overflows_total",
                "IMAP sessions whose NOTIFY ended because they had fallen behind");
 
@@ -109,6 +111,9 @@ enum err imap_notify_recall(const struct imap_session *s, struct arena *arena, s
     c.enabled = s->notify->enabled;
     if (!imap_parse_notify(&c, out)) {
         return ERR_NOMEM; /* the text was right before */
+    }
+    if (out->fetch != NULL && imap_enabled(s, IMAP_ENABLED_CONDSTORE)) {
+        (void)imap_fetch_add(&c, out->fetch, &imap_fetch_modseq); /* RFC 7162, 3.2.4; unless the list is full */
     }
     return OK;
 }

@@ -168,6 +168,7 @@ static void sources_drop_unwanted(struct imap_session *s, const struct imap_noti
         } else {
             imap_notify_unwatch(link);
         }
+        fiber_yield();
     }
 }
 

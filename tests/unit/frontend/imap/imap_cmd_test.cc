@@ -134,9 +134,8 @@ TEST_F(ImapCmd, TagsAreChecked)
 
 TEST_F(ImapCmd, EnablingCommandsOfCondstoreAreKnown)
 {
-    for (const char *text :
-         {"SELECT a (CONDSTORE)", "STATUS a (HIGHESTMODSEQ)", "FETCH 1 MODSEQ", "FETCH 1 FLAGS (CHANGEDSINCE 5)",
-          "SEARCH MODSEQ 5", "STORE 1 (UNCHANGEDSINCE 0) FLAGS ()"}) {
+    for (const char *text : {"STATUS a (HIGHESTMODSEQ)", "FETCH 1 MODSEQ", "FETCH 1 FLAGS (CHANGEDSINCE 5)",
+                             "SEARCH MODSEQ 5", "STORE 1 (UNCHANGEDSINCE 0) FLAGS ()"}) {
         ASSERT_EQ(IMAP_PARSED_OK, parse("a " + std::string(text), IMAP_STATE_SELECTED)) << text;
         EXPECT_TRUE(cmd.condstore) << text;
     }
