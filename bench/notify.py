@@ -46,18 +46,22 @@ def notice_times(writer: Imap, watcher: Imap, changes: int) -> None:
     append = b"APPEND %%s {%d+}\r\n%s" % (len(MAIL), MAIL)
     watcher.must(NOTIFY)
     for what, command, notice in (("new message, with its FETCH", lambda i: append % b"INBOX", rb"\* \d+ FETCH"),
+                                  ("new message", lambda i: append % b"INBOX", rb"\* \d+ EXISTS"),
                                   ("flag", lambda i: b"STORE %d +FLAGS (\\Seen)" % (i + 1), rb"\* \d+ FETCH"),
                                   ("new message in another folder", lambda i: append % b"Drafts", rb"\* STATUS"),
                                   ("new folder", lambda i: b"CREATE f%d" % i, rb"\* LIST")):
-        times = []
+        writer.must("SELECT INBOX" if what == "flag" else "SELECT Sent")  # else it would claim \\Recent in the watcher's place
+        answered, heard = [], []
         for i in range(changes):
-            tag, began = writer.tag(), time.monotonic()
-            writer.send(tag + b" " + command(i) + b"\r\n")
+            began = time.monotonic()
+            writer.must(command(i))
+            answered.append((time.monotonic() - began) * 1000)
             while not re.match(notice, watcher.response()):
                 pass
-            times.append((time.monotonic() - began) * 1000)
-            assert writer.finish(tag)[0] == "OK"
-        print(f"{what}: median {statistics.median(times):.2f} ms, slowest {max(times):.2f} ms", flush=True)
+            heard.append((time.monotonic() - began) * 1000)
+            watcher.must("NOOP")  # the next change finds the session at rest
+        print(f"{what}: median {statistics.median(heard):.2f} ms, slowest {max(heard):.2f} ms; "
+              f"the writer had its OK after {statistics.median(answered):.2f} ms", flush=True)
 
 
 def pss_kib(pid: int) -> int:
