@@ -132,10 +132,7 @@ enum err imap_search_begin(struct imap_session *s, struct imap_command *cmd, con
     if (s->ended) {
         return OK;
     }
-    /* A message that is expunged from now on is missing from the result, but keeps its number. The hint about it may
-     * come too late for the tagged reply, which has to say EXPUNGEISSUED then. */
     cmd->searches = true;
-    s->dirty = s->dirty || (!cmd->uid && !is_all(search->key));
     return imap_search_resolve(search, s->view, clock_wall_s(clock_system()), cmd->arena);
 }
 

@@ -74,10 +74,11 @@ MUST_CHECK enum err imap_search_begin(struct imap_session *s, struct imap_comman
 MUST_CHECK enum err imap_search_find(struct imap_session *s, const struct imap_search *search, struct uidset *out,
                                      uint64_t *out_modseq);
 
-/* All UIDs that storage finds in the selected mailbox, and the greatest modseq of them. */
+/* All UIDs that storage finds in the selected mailbox, and the greatest modseq of them. If the mailbox is ahead of
+ * the view, the command ends with a sync. */
 MUST_CHECK enum err imap_search_uids(struct imap_session *s, Pb__SearchKey *key, struct uidset *out,
                                      uint64_t *out_modseq);
-/* The same in any mailbox. */
+/* The same UIDs and modseq in any mailbox. */
 MUST_CHECK enum err imap_search_mailbox(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
                                         Pb__SearchKey *key, struct uidset *out, uint64_t *out_modseq);
 
