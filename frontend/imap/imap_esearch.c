@@ -20,6 +20,13 @@ struct match_reader {
     struct imap_view_walk walk;
 };
 
+static void yield_at(uint32_t step)
+{
+    if (step % YIELD_STEPS == 0) {
+        fiber_yield();
+    }
+}
+
 static bool has_more(const struct match_reader *r)
 {
     return r->rest.from < r->rest.to;
@@ -95,8 +102,9 @@ static void write_set(struct imap_out *o, const struct imap_matches *m, struct i
 {
     struct match_reader reader = {.m = m, .rest = span};
     struct numbers range = take_numbers(&reader);
-    while (has_more(&reader) && o->err == OK) {
+    for (uint32_t step = 1; has_more(&reader) && o->err == OK; step++) {
         struct numbers next = take_numbers(&reader);
+        yield_at(step); /* output yields too, but one range can take all matches */
         if (next.first == (uint64_t)range.first + range.count) {
             range.count += next.count;
             continue;
@@ -184,13 +192,6 @@ void imap_esearch_write(struct imap_out *o, struct slice tag, const struct imap_
         write_plain(o, m);
     } else if (!only_saves && (m->name == NULL || m->n > 0)) { /* RFC 7377, 2.1: none for a mailbox without matches */
         write_extended(o, tag, returns, m);
-    }
-}
-
-static void yield_at(uint32_t step)
-{
-    if (step % YIELD_STEPS == 0) {
-        fiber_yield();
     }
 }
 

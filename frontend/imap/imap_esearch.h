@@ -22,7 +22,7 @@ struct imap_matches {
     uint32_t uidvalidity;
 };
 
-/* Pure: writes the one response, or none if the options ask for none. */
+/* Writes the one response, or none if the options ask for none. It calls no storage. */
 void imap_esearch_write(struct imap_out *o, struct slice tag, const struct imap_return *returns,
                         const struct imap_matches *m);
 

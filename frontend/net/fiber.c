@@ -47,8 +47,9 @@ void __tsan_switch_to_fiber(void *fiber, unsigned flags);
 #define REMAP_AFTER_MS 200   /* when the system maps no further stack */
 #define FIBERS_MAX_DEFAULT 4096
 
-#define ROUND_MS 5 /* a yielding fiber gives way when the round has lasted this long */
-#define SLICE_MS 2 /* but it may always run for this long */
+/* A yielding fiber gives way after this time. Another session's command waits for two such slices, and for four if it
+ * calls storage. */
+#define SLICE_MS 2
 
 #ifndef MADV_GUARD_INSTALL
 #define MADV_GUARD_INSTALL 102 /* Linux 6.13 */
@@ -360,8 +361,7 @@ void fiber_yield(void)
     struct fiber_pool *pool = &f->loop->fibers;
     uint64_t now_ms = clock_mono_ms(clock_system());
     if (pool->until_ms == 0) {
-        uint64_t round_ms = f->loop->now_ms + ROUND_MS;
-        pool->until_ms = u64_max(round_ms, now_ms + SLICE_MS);
+        pool->until_ms = now_ms + SLICE_MS;
     }
     if (now_ms >= pool->until_ms) {
         list_push_back(&pool->yielding, &f->node);
