@@ -9,6 +9,7 @@
 /* Decoding and casemapping can make many bytes of one. */
 #define SCRATCH_BYTES_MAX ((size_t)64 * MSG_SORT_VALUE_BYTES_MAX)
 #define ID_BYTES_MAX 1000
+#define ENVELOPE_SUBJECT_BYTES_WHOLE 1000 /* a record may have cut a longer one */
 
 void msg_sort_scratch_init(struct msg_sort_scratch *s)
 {
@@ -81,39 +82,45 @@ static enum err map_value(struct msg_sort_scratch *s, struct slice value)
     return msg_casemap(buf_slice(&s->decoded), &s->mapped);
 }
 
-/* The place of the space that the first line ends with, if all white space before it is single spaces; else text.n. */
-static size_t space_before_fold(struct slice text)
-{
-    size_t lf = slice_find(text, '\n');
-    size_t i = 0;
-    if (lf == text.n) {
-        return text.n;
-    }
-    while (text.p[i] > ' ' || (text.p[i] == ' ' && text.p[i + 1] > ' ')) {
-        i++;
-    }
-    return text.p[i] == ' ' && (text.p[i + 1] == '\r' || i + 1 == lf) ? i : text.n;
-}
-
-/* RFC 5256 makes one space of a space and the fold behind it. Dovecot makes two at the first fold, and so does this,
- * so that lists keep their order when users come from there. */
+/* Makes a space of each run of white space or NUL, in place. Other controls stay (NONWSP).
+ *
+ * RFC 5256 makes one space of a space and the fold behind it. Dovecot makes two if all white space before it was single
+ * spaces, and so does this, so that lists keep their order when users come from there. */
 static struct slice collapse_subject(struct buf *subject)
 {
-    size_t kept = space_before_fold(buf_slice(subject));
-    if (kept == subject->len) {
-        return msg_subject_collapse(subject);
+    if (subject->len == 0) {
+        return slice_str("");
     }
-    uint8_t *space = subject->base + subject->off + kept;
-    *space = '_';
-    struct slice collapsed = msg_subject_collapse(subject);
-    *space = ' ';
-    return collapsed;
+    uint8_t *p = subject->base + subject->off;
+    size_t n = 0;
+    bool single_spaces = true;
+    for (size_t i = 0; i < subject->len; i++) {
+        uint8_t c = p[i];
+        if (c > ' ' || (c != 0 && !msg_is_space(c))) {
+            p[n++] = c;
+            continue;
+        }
+        bool begins_run = n == 0 || p[n - 1] != ' ';
+        if (begins_run || (single_spaces && (c == '\r' || c == '\n'))) {
+            p[n++] = ' ';
+        }
+        single_spaces = single_spaces && begins_run && c == ' ';
+    }
+    return slice_make(p, n);
 }
 
 /* Casemapping comes first, so that a no-break space is a space and a full-width colon ends a "Re". */
 enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice value, struct slice *out, bool *out_reply)
 {
-    TRY(map_value(s, slice_sub(msg_trim(value), 0, MSG_SORT_VALUE_BYTES_MAX)));
+    uint8_t bytes[MSG_SORT_VALUE_BYTES_MAX];
+    value = slice_sub(msg_trim(value), 0, sizeof(bytes));
+    if (slice_find(value, '\n') < value.n) { /* decoding drops line ends, but leaves a CR to mark the fold */
+        for (size_t i = 0; i < value.n; i++) {
+            bytes[i] = value.p[i] == '\n' ? '\r' : value.p[i];
+        }
+        value.p = bytes;
+    }
+    TRY(map_value(s, value));
     *out = msg_subject_base(collapse_subject(&s->mapped), out_reply);
     return OK;
 }
@@ -209,8 +216,12 @@ enum err msg_sort_envelope_subject(struct msg_sort_scratch *s, struct slice enve
     uint8_t bytes[MSG_SORT_VALUE_BYTES_MAX];
     struct msg_text subject = {.b = bytes, .cap = sizeof(bytes)};
     struct msg_lex l = envelope_at(envelope, MSG_ENVELOPE_SUBJECT);
+    const uint8_t *from = l.p;
     bool reply;
     (void)read_nstring(&l, &subject);
+    if (l.p - from > ENVELOPE_SUBJECT_BYTES_WHOLE) {
+        return ERR_NOTFOUND;
+    }
     for (size_t i = 1; i < subject.n; i++) {
         if ((bytes[i - 1] == ' ') & (bytes[i] <= ' ')) {
             return ERR_NOTFOUND;

@@ -36,8 +36,8 @@ MUST_CHECK enum err msg_sort_subject(struct msg_sort_scratch *s, struct slice va
 /* The places of fields in an ENVELOPE. */
 enum msg_envelope_item { MSG_ENVELOPE_SUBJECT = 1, MSG_ENVELOPE_FROM = 2, MSG_ENVELOPE_TO = 5, MSG_ENVELOPE_CC = 6 };
 
-/* The base subject from a record's ENVELOPE, which is cheaper to get than the header. ERR_NOTFOUND: it depends on where
- * the Subject was folded, which an ENVELOPE does not tell. */
+/* The base subject from a record's ENVELOPE, which is cheaper to get than the header. ERR_NOTFOUND: the Subject may
+ * have been cut, or the result depends on where it was folded, which an ENVELOPE does not tell. */
 MUST_CHECK enum err msg_sort_envelope_subject(struct msg_sort_scratch *s, struct slice envelope, struct slice *out);
 /* The local part of the first address in a record's ENVELOPE, or the name of the group that the field begins with. A
  * missing field gives an empty text. */

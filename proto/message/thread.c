@@ -206,7 +206,8 @@ struct slice msg_subject_base(struct slice s, bool *out_reply)
     }
 }
 
-struct slice msg_subject_collapse(struct buf *subject)
+/* Makes a space of each run of white space and controls, in place. */
+static struct slice subject_collapse(struct buf *subject)
 {
     if (subject->len == 0) {
         return slice_str("");
@@ -228,7 +229,7 @@ static enum err subject_fold(struct slice value, struct buf *out)
     SCOPED_BUF(text, SUBJECT_BYTES_MAX * SUBJECT_GROWTH_MAX);
     TRY(msg_header_decode(value, &text));
     bool reply;
-    return msg_casemap(msg_subject_base(msg_subject_collapse(&text), &reply), out);
+    return msg_casemap(msg_subject_base(subject_collapse(&text), &reply), out);
 }
 
 enum err msg_subject_hash(struct slice value, uint64_t *out_hash)

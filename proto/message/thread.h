@@ -16,8 +16,6 @@ extern "C" {
 uint64_t msg_id_hash(struct slice value);
 /* In-Reply-To first, then References from the last backwards, each once. Gives how many. */
 size_t msg_references(const struct msg_fields *f, uint64_t out[MSG_REFERENCES_MAX]);
-/* Makes a space of each run of white space and controls, in place. */
-struct slice msg_subject_collapse(struct buf *subject);
 /* Strips what RFC 5256 strips from a decoded and collapsed subject, and gives a view into it. *out_reply: that was the
  * mark of a reply or a forward, and not only blobs and spaces. */
 struct slice msg_subject_base(struct slice subject, bool *out_reply);

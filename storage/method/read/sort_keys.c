@@ -90,17 +90,29 @@ static int64_t sent_date(const struct page *p)
     return p->record.sent_s;
 }
 
+static void take_if_present(struct slice *io, struct slice value)
+{
+    if (value.p != NULL) {
+        *io = value;
+    }
+}
+
 /* p->record has its header lines. wanted: a bit for each field. */
 static enum err read_fields(struct page *p, uint64_t wanted, struct msg_sort_fields *out)
 {
-    struct slice block = p->record.headers;
-    if ((p->record.headers_cut & wanted) != 0) {
-        size_t bytes = size_min(u32_min(p->record.header_bytes, p->email.body_bytes), HEADER_BYTES_MAX);
-        buf_reset(&p->header);
-        TRY(content_read(p->store, &p->email, 0, bytes, &p->header));
-        block = buf_slice(&p->header);
+    *out = msg_sort_fields_read(p->record.headers);
+    if ((p->record.headers_cut & wanted) == 0) {
+        return OK;
     }
-    *out = msg_sort_fields_read(block);
+    size_t bytes = size_min(u32_min(p->record.header_bytes, p->email.body_bytes), HEADER_BYTES_MAX);
+    buf_reset(&p->header);
+    TRY(content_read(p->store, &p->email, 0, bytes, &p->header));
+    /* The record may have fields that lie behind what was read. */
+    struct msg_sort_fields read = msg_sort_fields_read(buf_slice(&p->header));
+    take_if_present(&out->subject, read.subject);
+    take_if_present(&out->message_id, read.message_id);
+    take_if_present(&out->references, read.references);
+    take_if_present(&out->in_reply_to, read.in_reply_to);
     return OK;
 }
 
@@ -210,7 +222,7 @@ static enum err add_rows(struct page *p, struct message_walk *w, uint32_t *out_n
         if (e != OK) {
             return store_optional(e);
         }
-        bool late = n % CLOCK_ROWS == 0 && clock_mono_ms(clock_system()) >= end_ms;
+        bool late = (n % CLOCK_ROWS == 0 || p->header.len > 0) && clock_mono_ms(clock_system()) >= end_ms;
         if (late || p->rows.n > REPLY_BYTES_MAX - ROW_BYTES_MAX) {
             *out_next_uid = uid;
             return OK;

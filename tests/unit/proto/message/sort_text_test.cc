@@ -88,6 +88,7 @@ TEST_F(SortText, OnlyASpaceBeforeTheFirstFoldStays)
 {
     EXPECT_EQ("A B  C D", subject(" a b \r\n\tc \r\n d"));
     EXPECT_EQ("A B C", subject(" a  b \r\n c"));
+    EXPECT_EQ("A  B", subject(" =?utf-8?q?a?= \r\n b"));
     EXPECT_EQ("*A", subject(" Re: \n a"));
     EXPECT_EQ("AB", subject("=?utf-8?q?a?= \r\n =?utf-8?q?b?="));
 }
