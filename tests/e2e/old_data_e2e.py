@@ -89,6 +89,12 @@ class Level2(case.ServerCase):
         self.submission(ALICE).sendmail(ALICE, ["friend@remote.test"], f"From: {ALICE}\r\n".encode() + SMALL)
         self.remote.wait_messages(to="friend@remote.test")
 
+    def test_old_mail_is_sorted_and_threaded(self) -> None:
+        c = self.wire_imap(ALICE, "INBOX")
+        eventually(lambda: b" ESORT" in c.must("CAPABILITY")[0], "the capability")
+        self.assertIn(b"* SORT 3 1", c.must("UID SORT (FROM SUBJECT) UTF-8 UID 1:3"))
+        self.assertIn(b"* THREAD (1)(3)", c.must("UID THREAD REFERENCES UTF-8 UID 1:3"))
+
     def test_its_domain_only_marks_mail_that_fails_dmarc_until_it_is_told_more(self) -> None:
         self.assertIn("dmarc\tmark\n", self.server.ctl("domain", "dmarc", "example.test").stdout)
         self.assertIn("dmarc\treject\n", self.server.ctl("domain", "dmarc", "example.test", "reject").stdout)

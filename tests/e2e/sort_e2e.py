@@ -56,6 +56,13 @@ class Orders(SortCase):
         c = self.folder("folds", *[(1, f"Subject: a{gap}b") for gap in (" ", " \t", " \n\t", "\n ")])
         self.assertEqual(answer(c, "SORT (SUBJECT FROM) UTF-8 ALL"), "3 1 2 4")
         self.assertEqual(answer(c, "THREAD ORDEREDSUBJECT UTF-8 ALL"), "(1 (2)(4))(3)")
+        c = self.folder("folds8", (1, "Subject: ä b"), (1, "Subject: ä \n c"))
+        self.assertEqual(answer(c, "SORT (SUBJECT) UTF-8 ALL"), "2 1")
+
+    def test_controls_and_the_end_of_a_long_subject_count(self):
+        blobs = "[list]" * 300
+        c = self.folder("whole", *[(1, f"Subject: {subject}") for subject in ("!", "\x1b$B", f"{blobs} b", f"{blobs} a")])
+        self.assertEqual(answer(c, "SORT (SUBJECT) UTF-8 ALL"), "2 1 4 3")
 
     def test_numbers_uids_searches_and_return_options(self):
         c = self.folder("options", *[(day, f"Subject: day {day}") for day in (9, 5, 6, 7, 1, 8)])
@@ -95,10 +102,20 @@ class Orders(SortCase):
 
     def test_references_that_the_stored_record_has_no_room_for(self):
         many = "".join(f"\n <{number}@absent.example>" for number in range(20000))
+        too_many = "".join(f"\n <{number:030}@absent.example>" for number in range(100000))
         signatures = "".join(f"DKIM-Signature: b={'x' * size}\n" for size in [900] * 9 + [9] * 40)
         c = self.folder("large", (1, "Message-ID: <a@x>"), (2, f"Message-ID: <b@x>\nReferences:{many}\n <a@x>"),
-                        (3, f"{signatures}Message-ID: <a-rather-long-identifier@x>\nReferences: <a-missing-message@x> <b@x>"))
-        self.assertEqual(answer(c, "THREAD REFERENCES UTF-8 ALL"), "(1 2 3)")
+                        (3, f"{signatures}Message-ID: <a-rather-long-identifier@x>\nReferences: <a-missing-message@x> <b@x>"),
+                        (4, f"References:{too_many}\nMessage-ID: <d@x>"), (5, "In-Reply-To: <d@x>"))
+        self.assertEqual(answer(c, "THREAD REFERENCES UTF-8 ALL"), "(1 2 3)(4 5)")
+
+    def test_a_search_by_numbers_makes_no_more_calls_than_one_by_uids(self):
+        c = self.folder("calls", (1, "Subject: a"))
+        for command in ("SEARCH LARGER 1", "SORT (DATE) UTF-8 LARGER 1"):
+            before = self.metric("pillarbox_backend_calls_total")
+            for _ in range(20):
+                c.must(command)
+            self.assertLess(self.metric("pillarbox_backend_calls_total") - before, 20 * 2.5, command)
 
     def test_later_sessions_read_only_the_keys_of_new_messages(self):
         first = self.folder("cached", *[(1, f"Subject: {subject}") for subject in "dbf"])
@@ -116,6 +133,24 @@ class Orders(SortCase):
         self.assertEqual([line for line in untagged if b"SORT" in line or b"EXPUNGE" in line], [b"* SORT 4 1 5 3"])
         self.assertEqual(answer(first, "UID SORT (SUBJECT) UTF-8 ALL"), "4 1 5 3")
         self.assertEqual(self.metric(KEYS_READ), before + 2)
+
+    def test_a_repeated_thread_follows_the_mailbox_and_each_sessions_numbers(self):
+        first = self.folder("again", (1, "Subject: a"), (2, "Message-ID: <b@x>"), (3, "In-Reply-To: <b@x>"))
+        second = self.wire_imap("alice", "again")
+        self.assertEqual(answer(first, "THREAD REFS UTF-8 ALL"), "(1)(2 3)")
+        cached = self.metric("pillarbox_imap_sort_cache_bytes")
+        self.assertEqual(answer(first, "THREAD ORDEREDSUBJECT UTF-8 ALL"), "(1)(2 3)")
+        self.assertGreater(self.metric("pillarbox_imap_sort_cache_bytes"), cached, "the answer is kept")
+        second.must("STORE 1 +FLAGS.SILENT (\\Deleted)")
+        second.must("EXPUNGE")
+        for _ in range(2):
+            self.assertEqual(answer(second, "THREAD REFS UTF-8 ALL"), "(1 2)")
+            self.assertEqual(answer(first, "THREAD REFS UTF-8 ALL"), "(2 3)")  # it still counts the expunged message
+            self.assertEqual(answer(second, "UID THREAD REFS UTF-8 ALL"), "(2 3)")
+        append(second, "again", (4, "In-Reply-To: <b@x>"))
+        self.assertEqual(answer(second, "UID THREAD REFS UTF-8 ALL"), "(2 (3)(4))")
+        self.assertEqual(answer(second, "UID THREAD ORDEREDSUBJECT UTF-8 ALL"), "(2 (3)(4))")
+        self.assertEqual(answer(second, "UID THREAD REFS UTF-8 UID 3:4"), "((3)(4))")
 
     def test_folders_of_the_same_name_or_number_have_their_own_orders(self):
         for user in ("carol", "dave"):
@@ -161,6 +196,18 @@ class Budget(SortCase):
         self.assertEqual(answer(c, "SORT RETURN (ALL) (DATE) UTF-8 ALL"), "ALL 1:256")
         self.assertGreater(self.metric("pillarbox_imap_sort_cache_bytes"), 0)
         self.assertEqual(self.metric("pillarbox_imap_budget_used_bytes"), 0)
+
+    def test_commands_that_outgrow_their_first_grants_take_turns(self):
+        c = self.folder("turns", (1, f"Subject: {'x' * 100}"))
+        for _ in range(10):  # two commands can begin, but only one can finish
+            c.must("COPY 1:* turns")
+        sessions = [self.wire_imap("alice", "turns") for _ in range(6)]
+        before = self.metric(KEYS_READ)
+        for session in sessions:
+            session.send(b"a SORT RETURN (ALL) (SUBJECT) UTF-8 ALL\r\n")
+        for session in sessions:
+            self.assertEqual(session.finish(b"a")[::2], ("OK", [b'* ESEARCH (TAG "a") ALL 1:1024']))
+        self.assertLess(self.metric(KEYS_READ) - before, 6 * 1024, "those that waited found the keys in the cache")
 
 
 if __name__ == "__main__":

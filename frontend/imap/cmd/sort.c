@@ -1,7 +1,6 @@
 /* SORT (RFC 5256), with the criteria of RFC 5957 and the RETURN options of RFC 5267. */
 #include "frontend/imap/imap_esearch.h"
 #include "frontend/imap/sort/sort_work.h"
-#include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
 struct sort_args {
@@ -69,32 +68,35 @@ static bool sort_parse(struct imap_cursor *c, struct imap_command *cmd)
     return imap_parse_char(c, ')') && imap_parse_sp(c) && sort_parse_search(c, cmd, &a->search);
 }
 
-static void order_free(uint32_t **uids)
+/* The answer is an array of UIDs. */
+static enum err list_uids(struct sort_work *w, const struct imap_command *cmd)
 {
-    mem_free(*uids);
+    size_t bytes = uidset_count(&w->found) * sizeof(uint32_t);
+    struct sort_walk walk = {.table = &w->entry->table, .wanted = &w->found};
+    size_t at = 0;
+    uint8_t *uids;
+    (void)cmd;
+    TRY(sort_work_reserve(w, bytes));
+    TRY(buf_reserve(&w->answer, bytes, &uids));
+    for (const uint8_t *row = sort_walk_next(&walk); row != NULL; row = sort_walk_next(&walk)) {
+        uint32_t uid = sort_row_uid(row);
+        memcpy(uids + at, &uid, sizeof(uid));
+        at += sizeof(uid);
+    }
+    buf_commit(&w->answer, at);
+    return OK;
 }
 
 static enum err sort_run(struct imap_session *s, struct imap_command *cmd)
 {
     struct sort_args *a = cmd->args;
     SCOPED(sort_work_fini) struct sort_work w = {.s = s};
-    TRY(sort_work_begin(&w, cmd, &a->search, slice_make(a->criteria, a->n_criteria)));
+    TRY(sort_work_run(&w, cmd, &a->search, slice_make(a->criteria, a->n_criteria), list_uids));
     if (s->ended) {
         return OK;
     }
-    size_t bytes = uidset_count(&w.found) * sizeof(uint32_t);
-    TRY(sort_work_reserve(&w, bytes));
-    SCOPED(order_free) uint32_t *uids = mem_alloc(bytes);
-    if (uids == NULL) {
-        return ERR_NOMEM;
-    }
-    size_t n = 0;
-    struct sort_walk walk = {.table = &w.entry->table, .wanted = &w.found};
-    for (const uint8_t *row = sort_walk_next(&walk); row != NULL; row = sort_walk_next(&walk)) {
-        uids[n++] = sort_row_uid(row);
-    }
-    TRY(sort_work_shrink(&w, bytes));
-    return imap_esearch_sorted(s, cmd, &a->search, uids, n, w.modseq);
+    const void *uids = buf_slice(&w.answer).p;
+    return imap_esearch_sorted(s, cmd, &a->search, uids, w.answer.len / sizeof(uint32_t), w.modseq);
 }
 
 IMAP_CMD(sort) = {

@@ -20,12 +20,12 @@ struct sort_cache_key {
     uint64_t account; /* the owner */
     uint64_t mailbox;
     uint32_t uidvalidity;
-    uint8_t criteria[SORT_CRITERIA_MAX]; /* filled up with zeros */
+    uint8_t criteria[SORT_CRITERIA_MAX]; /* filled up with zeros; for a kept answer, SORT_KEY_THREAD and its form */
 };
 
 struct sort_entry {
     struct sort_cache_key key;
-    struct sort_table table;
+    struct sort_table table; /* for a kept answer: its messages, and its text in place of rows */
     /* The cache's, under its lock. */
     struct hmap_node by_account;
     struct list by_age;

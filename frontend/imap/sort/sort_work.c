@@ -1,6 +1,8 @@
 #include "frontend/imap/sort/sort_work.h"
 
 #include "frontend/imap/imap_metrics.h"
+#include "frontend/net/fiber.h"
+#include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/schema/sort.pb-c.h"
@@ -19,25 +21,30 @@ bool sort_parse_search(struct imap_cursor *c, struct imap_command *cmd, struct i
 
 enum err sort_work_reserve(struct sort_work *w, size_t bytes)
 {
-    return imap_budget_take(w->s->cfg, w->s->account.id, w->entry_bytes + bytes, &w->grant);
+    bytes = size_max(w->entry_bytes + bytes, w->grant.bytes);
+    enum err e = imap_budget_try(w->s->cfg, w->s->account.id, bytes, &w->grant);
+    if (e != OK) {
+        w->refused_bytes = bytes;
+    }
+    return e;
 }
 
-enum err sort_work_shrink(struct sort_work *w, size_t bytes)
+static void entry_drop(struct sort_work *w)
 {
     sort_entry_unref(w->entry);
     w->entry = NULL;
     w->entry_bytes = 0;
-    return sort_work_reserve(w, bytes);
 }
 
 void sort_work_fini(struct sort_work *w)
 {
     uidset_fini(&w->found);
-    sort_entry_unref(w->entry);
+    entry_drop(w);
+    buf_fini(&w->answer);
     imap_budget_give(&w->grant);
 }
 
-/* The grant is taken whole at the start, so that commands seldom wait for more while they hold some. */
+/* A command that finds no room should find that out before it reads keys. */
 static enum err reserve_likely(struct sort_work *w, const struct sort_table *old, struct slice criteria, size_t n)
 {
     size_t row_bytes = SORT_ROW_HEAD_BYTES + SORT_UID_BYTES;
@@ -63,7 +70,7 @@ static enum err read_keys_page(struct sort_work *w, const struct sort_table *old
     }
     req->from_uid = next_uid;
     TRY(sort_batch_add(batch, reply.attach, asked));
-    return sort_work_reserve(w, size_max(w->grant.bytes, sort_merge_bytes(old, batch->n, batch->bytes)));
+    return sort_work_reserve(w, sort_merge_bytes(old, batch->n, batch->bytes));
 }
 
 static enum err read_keys_of(struct sort_work *w, const struct sort_table *old, struct slice criteria,
@@ -97,7 +104,7 @@ static enum err read_and_merge(struct sort_work *w, const struct sort_table *old
         TRY(imap_chunk_next(&chunks, REQUEST_UIDS_MAX, &asked, &more));
     }
     imap_metrics_sort_keys(batch.n);
-    TRY(sort_work_reserve(w, sort_merge_bytes(old, batch.n, batch.bytes)));
+    w->s->dirty = w->s->dirty || batch.n < uidset_count(missing); /* as in imap_search_uids */
     return sort_table_merge(old, &batch, io_table);
 }
 
@@ -124,6 +131,7 @@ static enum err entry_extend(struct sort_work *w, struct slice criteria, const s
     if (w->entry == NULL) {
         return ERR_NOMEM;
     }
+    fiber_yield();
     TRY(uids_to_keep(w, &old->table, &w->entry->table.uids));
     return read_and_merge(w, &old->table, criteria, missing, &w->entry->table);
 }
@@ -141,19 +149,10 @@ static enum err entry_find_or_new(struct sort_work *w, struct slice criteria)
     return w->entry == NULL ? ERR_NOMEM : OK;
 }
 
-enum err sort_work_begin(struct sort_work *w, struct imap_command *cmd, struct imap_search *search,
-                         struct slice criteria)
+/* Sets w->entry to a table with the rows of all that were found. */
+static enum err entry_get(struct sort_work *w, struct slice criteria)
 {
     SCOPED_UIDSET(missing);
-    if (!backend_has(w->s->cfg->backend, FEATURE_SORT)) {
-        return ERR_UNSUPPORTED;
-    }
-    /* This asks storage for changes, so a guest who has lost the right to read gets nothing from the cache. */
-    TRY(imap_search_begin(w->s, cmd, search));
-    if (w->s->ended) {
-        return OK;
-    }
-    TRY(imap_search_find(w->s, search, &w->found, &w->modseq));
     TRY(entry_find_or_new(w, criteria));
     TRY(uidset_copy(&missing, &w->found));
     TRY(uidset_subtract(&missing, &w->entry->table.uids));
@@ -164,5 +163,81 @@ enum err sort_work_begin(struct sort_work *w, struct imap_command *cmd, struct i
     if (!sort_cache_put(w->entry, imap_budget_cache_bytes(w->s->cfg))) {
         w->entry_bytes = sort_entry_bytes(w->entry);
     }
-    return sort_work_reserve(w, 0);
+    return OK;
+}
+
+static struct sort_cache_key answer_key(const struct sort_work *w, uint8_t form)
+{
+    struct sort_cache_key key = w->entry->key;
+    key.criteria[1] = form;
+    return key;
+}
+
+void sort_work_keep_answer(const struct sort_work *w, uint8_t form)
+{
+    struct sort_cache_key key = answer_key(w, form);
+    SCOPED(entry_release) struct sort_entry *e = sort_entry_new(&key);
+    if (e == NULL || uidset_copy(&e->table.uids, &w->found) != OK) {
+        return;
+    }
+    e->table.rows = mem_dup(buf_slice(&w->answer).p, w->answer.len);
+    e->table.bytes = w->answer.len;
+    if (e->table.rows != NULL) {
+        (void)sort_cache_put(e, imap_budget_cache_bytes(w->s->cfg));
+    }
+}
+
+static bool uids_equal(const struct uidset *a, const struct uidset *b)
+{
+    return a->n == b->n && (a->n == 0 || memcmp(a->runs, b->runs, a->n * sizeof(*a->runs)) == 0);
+}
+
+enum err sort_work_find_answer(struct sort_work *w, uint8_t form)
+{
+    struct sort_cache_key key = answer_key(w, form);
+    SCOPED(entry_release) struct sort_entry *e = sort_cache_get(&key);
+    if (e == NULL || !uids_equal(&e->table.uids, &w->found)) {
+        return ERR_NOTFOUND;
+    }
+    TRY(sort_work_reserve(w, e->table.bytes));
+    return buf_append(&w->answer, e->table.rows, e->table.bytes);
+}
+
+/* Commands that waited for memory while they held some would wait for each other. So a command that finds no room gives
+ * back all that it has, waits for at least twice as much, and begins again. By then the cache may have its keys. */
+static enum err answer_within_budget(struct sort_work *w, const struct imap_command *cmd, struct slice criteria,
+                                     sort_answer_fn make_answer)
+{
+    const struct imap_server_config *cfg = w->s->cfg;
+    for (;;) {
+        w->refused_bytes = 0;
+        enum err e = entry_get(w, criteria);
+        if (e == OK) {
+            e = make_answer(w, cmd);
+        }
+        entry_drop(w);
+        if (w->refused_bytes == 0) {
+            return e;
+        }
+        size_t bytes = size_max(w->refused_bytes, size_min(2 * w->grant.bytes, imap_budget_grant_bytes_max(cfg)));
+        imap_budget_give(&w->grant);
+        TRY(imap_budget_take(cfg, w->s->account.id, bytes, &w->grant));
+    }
+}
+
+enum err sort_work_run(struct sort_work *w, struct imap_command *cmd, struct imap_search *search, struct slice criteria,
+                       sort_answer_fn make_answer)
+{
+    if (!backend_has(w->s->cfg->backend, FEATURE_SORT)) {
+        return ERR_UNSUPPORTED;
+    }
+    /* This asks storage for changes, so a guest who has lost the right to read gets nothing from the cache. */
+    TRY(imap_search_begin(w->s, cmd, search));
+    if (w->s->ended) {
+        return OK;
+    }
+    TRY(imap_search_find(w->s, search, &w->found, &w->modseq));
+    buf_init(&w->answer, SIZE_MAX / 4);
+    TRY(answer_within_budget(w, cmd, criteria, make_answer));
+    return imap_budget_try(w->s->cfg, w->s->account.id, w->answer.len, &w->grant); /* less than it holds */
 }

@@ -20,22 +20,33 @@ struct sort_work {
     struct uidset found; /* the messages of the view that match */
     uint64_t modseq;     /* as imap_search_find gives it */
     struct sort_entry *entry;
-    size_t entry_bytes; /* that the grant holds for the entry: 0 if the cache counts it */
+    struct buf answer;
     struct imap_grant grant;
+    size_t entry_bytes;   /* that the grant holds for the entry: 0 if the cache counts it */
+    size_t refused_bytes; /* that sort_work_reserve could not get */
 };
 
 /* search-criteria = charset 1*(SP search-key), up to the end of the command */
 bool sort_parse_search(struct imap_cursor *c, struct imap_command *cmd, struct imap_search *out);
 
-/* Searches, and sets `entry` to a table with the rows of all that were found. There is no table if the session has
- * ended meanwhile. ERR_UNSUPPORTED: the cluster's level is too low. Otherwise it fails as the search and
- * imap_budget_take do. */
-MUST_CHECK enum err sort_work_begin(struct sort_work *w, struct imap_command *cmd, struct imap_search *search,
-                                    struct slice criteria);
-/* Makes the grant hold `bytes` besides the table. It may wait if that is more than before. */
+/* Fills w->answer from w->entry, whose table has the rows of all that were found. */
+typedef enum err (*sort_answer_fn)(struct sort_work *w, const struct imap_command *cmd);
+
+/* Searches, gets the table, and makes the answer. Afterwards the work holds only the answer, since a client may read
+ * slowly. There is none if the session has ended meanwhile. ERR_UNSUPPORTED: the cluster's level is too low. Otherwise
+ * it fails as the search and imap_budget_take do. */
+MUST_CHECK enum err sort_work_run(struct sort_work *w, struct imap_command *cmd, struct imap_search *search,
+                                  struct slice criteria, sort_answer_fn make_answer);
+/* For make_answer: makes the grant hold at least `bytes` besides the table. It does not wait. After its error
+ * make_answer returns, and may be called again when there is room. */
 MUST_CHECK enum err sort_work_reserve(struct sort_work *w, size_t bytes);
-/* Lets go of the table, and of all memory but `bytes`, before the answer is written: a client may read slowly. */
-MUST_CHECK enum err sort_work_shrink(struct sort_work *w, size_t bytes);
+
+/* For make_answer of THREAD, whose answers cost much more than a walk over the table. A form is not 0, and stands for
+ * all that the answer depends on besides w->found. The cache keeps the last answer of each form, if it has room. */
+void sort_work_keep_answer(const struct sort_work *w, uint8_t form);
+/* Fills w->answer from the cache. ERR_NOTFOUND. Otherwise it fails as sort_work_reserve does. */
+MUST_CHECK enum err sort_work_find_answer(struct sort_work *w, uint8_t form);
+
 void sort_work_fini(struct sort_work *w);
 
 #ifdef __cplusplus
