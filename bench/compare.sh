@@ -183,6 +183,7 @@ measure_row() {
       # Dovecot takes seconds for each search without an index.
       [[ $round -gt 1 && "$row_work $server" == "text dovecot" ]] && continue
       if [[ $name =~ ^(sort|thread)_.*_first$ ]]; then order_forget "$server"; fi
+      if [ "$name" = sort_hold ]; then PILLARBOX_FRONTEND_THREADS=1 order_forget "$server"; fi
       case "$row_work" in
         text) members=$(measure_text "$server") ;;
         order) members=$(order_result "$server") ;;
@@ -201,6 +202,7 @@ for name in $(rows_names); do
   # shellcheck disable=SC2086
   mapfile -t taking_part < <(servers_of pillarbox before $row_servers)
   if [[ $name == disk || $name == sort_answers ]]; then once corpora corpora_generate; fi
+  if [ "$row_work" = order ]; then once order order_begin; fi
   if [ "$row_work" = disk ]; then
     disk_rows "${taking_part[@]}"
   else

@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154,SC2191,SC2206
 # Pillarbox as an operator would run it, with password commands allowed without TLS.
 
 # Limits are counted, and never reached.
@@ -39,7 +40,7 @@ has_index() { [[ $("$1" ctl --help 2>&1) == *"index build"* ]]; } # has_index PR
 
 # index_build SERVER: waits until all of its mail is in its text index. False if it keeps none.
 index_build() {
-  [[ $1 == pillarbox || $1 == before ]] && has_index "$(program_of "$1")" || return 1
+  [[ ($1 == pillarbox || $1 == before) && ${PILLARBOX_STORAGE_TEXT_INDEX:-} != false ]] && has_index "$(program_of "$1")" || return 1
   ctl "$1" index build --wait || fail "$1 cannot build its text index"
 }
 

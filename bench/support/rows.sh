@@ -47,8 +47,9 @@ EOT
     for words in 1in10000 1in1000 1in100 common 2chars 1char; do echo "${key}_$words|text|texts|pillarbox_scan dovecot dovecot_xapian|"; done
   done
   echo "sort_answers|order||dovecot|"
-  # QRESYNC comes last, because it changes the mailbox.
+  # QRESYNC changes the mailbox, and sort_hold leaves a server with one event loop. So they come last.
   for key in sort_{arrival,date,subject,from} thread_references qresync; do printf '%s|order|list|dovecot|\n' "$key"_{first,again}; done
+  echo "sort_hold|order|list||"
 }
 
 rows_names() { rows | cut -d'|' -f1; }

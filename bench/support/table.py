@@ -13,6 +13,7 @@ Row = dict[str, list[Line]]  # the rounds of each server
 
 OURS = "pillarbox"
 NOT_SLOWER = ("rate", "before", 1)
+GROWTH = ("growth", "", 15)
 # row: (what, against which server, figure). "rate" is ops_per_s, "cpu" is CPU per operation the other way round, both as Pillarbox
 # over that server; the others are BOUNDS of Pillarbox's own figures.
 BARS: dict[str, list[tuple[str, str, float]]] = {
@@ -41,13 +42,15 @@ BARS: dict[str, list[tuple[str, str, float]]] = {
     **{f"{key}_{words}": [("rate", "dovecot", 100), ("rate", "dovecot_xapian", 1)]
        for key in ("text", "body") for words in ("1in10000", "1in1000", "1in100")},
     **{f"{key}_{words}": [("rate", "pillarbox_scan", 1)] for key in ("text", "body") for words in ("common", "2chars", "1char")},
-    **{f"sort_{key}_{when}": [("cpu", "dovecot", factor)]
+    **{f"sort_{key}_{when}": [("cpu", "dovecot", factor), GROWTH]
        for key in ("arrival", "date", "subject", "from") for when, factor in (("first", 10), ("again", 4))},
-    "thread_references_first": [("cpu", "dovecot", 10)],
-    "thread_references_again": [("cpu", "dovecot", 1)],
-    "qresync_again": [("cpu", "dovecot", 4)],
+    "thread_references_first": [("cpu", "dovecot", 10), GROWTH],
+    "thread_references_again": [("cpu", "dovecot", 1), GROWTH],
+    "qresync_again": [("cpu", "dovecot", 4), GROWTH],
+    "sort_hold": [("hold_ms", "", 10)],
 }
-BOUNDS = {"notice_p99_ms": "ms", "pss_per_watcher_kib": "KiB"}
+BOUNDS = {"notice_p99_ms": "{} ms", "pss_per_watcher_kib": "{} KiB", "hold_ms": "{} ms", "growth": "{}x"}
+BOUND_NAMES = {"hold_ms": " of waiting", "growth": " the CPU of a tenth"}
 DISK_BARS = {"disk_real": 1.0, "disk_newsletter": 0.35, "disk_attach": 0.8}  # bytes a byte of mail
 INDEX_PERCENT_MAX = 25
 DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
@@ -121,7 +124,8 @@ def rate_verdicts(name: str, row: Row) -> Iterator[Verdict]:
     for what, against, figure in BARS.get(name, []):
         if what in BOUNDS:
             reached = median(row[OURS], what)
-            yield Verdict(f"at most {figure} {BOUNDS[what]}", f"{reached:.1f} {BOUNDS[what]}", reached <= figure)
+            yield Verdict(f"at most {BOUNDS[what].format(figure)}{BOUND_NAMES.get(what, '')}", BOUNDS[what].format(f"{reached:.1f}"),
+                          reached <= figure, row[OURS][0].get("remark", ""))
         elif against in row:
             yield rate_verdict(what, against, figure, row)
     if "wrong" in row[OURS][0]:
@@ -178,7 +182,7 @@ def table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
     disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
-    rates = [text for name, row in rows.items() if not name.startswith(("disk_", "sort_answers")) for text in rate_lines(name, row)]
+    rates = [text for name, row in rows.items() if not name.startswith(("disk_", "sort_answers", "sort_hold")) for text in rate_lines(name, row)]
     if disk:
         yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
     if rates:

@@ -93,6 +93,11 @@ class Table(unittest.TestCase):
         lines = [{"row": "sort_answers", "server": server, "answers": {"DATE": "1", "CC": server}} for server in ("pillarbox", "dovecot")]
         self.assertEqual(verdicts(*lines), {"no other answer than dovecot's": ("1", False)})
 
+    def test_growth_and_waiting_have_bounds(self):
+        self.assertEqual(verdicts({"row": "sort_date_first", "server": "pillarbox", "growth": 16}),
+                         {"at most 15x the CPU of a tenth": ("16.0x", False)})
+        self.assertEqual(verdicts({"row": "sort_hold", "server": "pillarbox", "hold_ms": 9}), {"at most 10 ms of waiting": ("9.0 ms", True)})
+
     def test_disk_bars_are_missed_by_stores_that_lack_messages(self):
         line = {"row": "disk_attach", "server": "pillarbox", "indexed": 5, "sent": {"messages": 5, "octets": 1000},
                 "empty": {"mail": 300, "index": 10}, "full": {"nodes": 1, "stored": 5, "mail": 1100, "index": 210}}
@@ -153,6 +158,7 @@ class Rows(unittest.TestCase):
         self.assertRegex(lines[0], rb"\(\d+ \d+ ")
         self.assertNotEqual(order.digest(lines), order.digest([]))
         self.assertEqual(result["answers"], {"thread_references_again": order.digest(lines)})
+        self.assertGreater(order.hold(login)["hold_ms"], 0)
 
 
 if __name__ == "__main__":
