@@ -131,14 +131,20 @@ class Shares(ShareCase):
         home = self.name(self.folder(self.alice, ALL, 1))
         names = [self.name("Missing"), self.name(hidden), self.name("INBOX"), self.name("INBOX", "carol"), self.name("INBOX", "nobody"),
                  self.name("INBOX", eve), self.name("INBOX", "bob")]
-        commands = [command for command, _ in BY_NAME if "RENAME" not in command]
-        for command in [*commands, 'DELETE "{}"', 'MOVE 1 "{}"', 'GETMETADATA "{}" /shared/comment', 'SETMETADATA "{}" (/shared/comment "x")',
-                        'RENAME "{0}" "{0}2"', 'GETQUOTAROOT "{}"', 'LIST "" "{}"', 'LIST "" "{}/*" RETURN (MYRIGHTS STATUS (MESSAGES))']:
+        commands = [command for command, _ in BY_NAME]
+        commands += ['DELETE "{}"', 'MOVE 1 "{}"', 'UID MOVE 99 "{}"', 'UID COPY 99 "{}"', 'RENAME "{0}" "{0}2"', 'RENAME Drafts "{}"',
+                     'CREATE "{}/child" (USE (\\Trash))', 'GETMETADATA "{}" /shared/comment', 'SETMETADATA "{}" (/shared/comment "x")',
+                     'GETQUOTAROOT "{}"', 'LIST "" "{}"', 'LIST "" "{}/*" RETURN (MYRIGHTS STATUS (MESSAGES))',
+                     'APPEND "{}" {{0}}', 'APPEND "{}" {{999999999}}', 'REPLACE 1 "{}" {{0}}', 'APPEND INBOX CATENATE (URL "/{}/;UID=1")',
+                     'ESEARCH IN (mailboxes "{0}" subtree "{0}") ALL']
+        for command in commands:
             answers = set()
             for name in names:
+                name = name.replace(" ", "%20") if "URL" in command else name
                 bob.must(f'SELECT "{home}"')
                 answers.add(repr(bob.ask(command.format(name))).replace(name, "NAME"))
-            self.assertEqual(len(answers), 1, (command, answers))
+            with self.subTest(command):
+                self.assertEqual(len(answers), 1, answers)
         self.assertEqual(self.alice.ask(f"SETACL {hidden} {eve} lr"), self.alice.ask(f"SETACL {hidden} nobody@other.test lr"))
         self.assertNotIn(eve.encode(), self.alice.must(f"GETACL {hidden}")[0])
 

@@ -355,6 +355,9 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
     cmd->tag = slice_str(tag);
     cmd->about = IMAP_ABOUT_TARGET;
     TRY(imap_locate(s, args->mailbox, cmd->arena, &ap.to));
+    if (imap_is_shared(s, ap.to.account)) {
+        TRY(check_target(&ap)); /* a hidden mailbox is refused as early as an owner who does not exist */
+    }
     if (replace_uid != 0 && ap.to.account->id.v == imap_selected_account(s)->id.v) {
         ap.replace_uid = replace_uid;
     }

@@ -70,10 +70,11 @@ static enum err create_send(struct imap_session *s, struct imap_command *cmd)
         return imap_no(cmd, "USEATTR", "A mailbox can have one of the known special uses");
     }
     struct imap_location at;
-    TRY(imap_locate_new(s, a->name, cmd->arena, &at));
-    if (a->special_use != SPECIAL_USE_NONE && imap_is_shared(s, at.account)) {
+    enum err e = imap_locate_new(s, a->name, cmd->arena, &at);
+    if (a->special_use != SPECIAL_USE_NONE && s->as_guest) { /* whether or not the owner exists */
         return imap_no(cmd, "USEATTR", "Only its owner can give a mailbox a special use");
     }
+    TRY(e);
     Pb__OpMailboxCreate req = PB__OP_MAILBOX_CREATE__INIT;
     req.account = at.account->id.v;
     req.name = (char *)(uintptr_t)at.name;

@@ -46,10 +46,13 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
     bool more = true;
     cmd->about = IMAP_ABOUT_TARGET;
     TRY(imap_resolve(s, cmd, &a->set, &uids));
+    uint32_t wanted = uidset_count(&uids);
+    if (wanted == 0) {
+        return OK;
+    }
     struct copy_request req;
     TRY(imap_copy_request(s, cmd, &req));
     req.move = true;
-    uint32_t wanted = uidset_count(&uids);
     while (s->out.err == OK) {
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
         if (!more) {
@@ -57,7 +60,7 @@ static enum err move_run(struct imap_session *s, struct imap_command *cmd)
         }
         TRY(move_chunk(s, &req, &chunk, &moved));
     }
-    if (moved == 0 && wanted > 0) { /* RFC 2180, 4.4.1: as with COPY */
+    if (moved == 0) { /* RFC 2180, 4.4.1: as with COPY */
         return imap_no(cmd, "EXPUNGEISSUED", "None of the messages exists any more");
     }
     if (moved < wanted) {

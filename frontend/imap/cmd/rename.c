@@ -18,6 +18,16 @@ static bool rename_parse(struct imap_cursor *c, struct imap_command *cmd)
            imap_new_name(c, a->to, &a->to) && imap_parse_end(c);
 }
 
+/* A share that the guest may not see is missing, as it is if its owner does not exist. */
+static enum err refuse_other_account(struct imap_session *s, struct imap_command *cmd, const struct imap_location *from)
+{
+    Pb__MailboxInfo *info;
+    if (imap_is_shared(s, from->account)) {
+        TRY(imap_mailbox_info(s, from, RIGHTS_VISIBLE, cmd->arena, &info));
+    }
+    return imap_no(cmd, "CANNOT", "A mailbox cannot be renamed into another user's account");
+}
+
 static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct rename_args *a = cmd->args;
@@ -29,7 +39,7 @@ static enum err rename_run(struct imap_session *s, struct imap_command *cmd)
         return e;
     }
     if (to.account == NULL || to.account->id.v != from.account->id.v) {
-        return imap_no(cmd, "CANNOT", "A mailbox cannot be renamed into another user's account");
+        return refuse_other_account(s, cmd, &from);
     }
     Pb__OpMailboxRename req = PB__OP_MAILBOX_RENAME__INIT;
     req.account = from.account->id.v;
