@@ -82,11 +82,15 @@ static int held_order(const void *a, const void *b)
 }
 
 /* The user's entry of this name, or else the first one below it; NULL. */
-static struct held *held_find(const struct imap_list_shared *ls, const char *name)
+static struct held *held_find(struct imap_list_shared *ls, const char *name)
 {
     struct held *own = held_array(ls);
     size_t lo = 0;
     size_t hi = ls->n_own;
+    if (!ls->sorted && ls->n_own > 0) {
+        qsort(own, ls->n_own, sizeof(*own), held_order);
+        ls->sorted = true;
+    }
     while (lo < hi) {
         size_t mid = lo + (hi - lo) / 2;
         if (tree_order(own[mid].info->name, name) < 0) {
@@ -103,18 +107,30 @@ static struct held *held_find(const struct imap_list_shared *ls, const char *nam
 
 /* --- the owners' entries --- */
 
-bool imap_list_shared_wants(const struct imap_list_shared *ls, const char *owner)
+/* Subscriptions and special uses are the user's own. */
+static bool selects_only_own(const struct imap_list *l)
+{
+    return l->lsub || l->select_subscribed || l->select_special_use;
+}
+
+/* Whether the answer can have a line for the prefix, which says if there is any share. */
+static bool may_answer_prefix(struct imap_list_shared *ls)
+{
+    const struct imap_list *l = ls->answer->list;
+    const struct held *first = held_find(ls, ls->prefix);
+    const bool by_own = first != NULL && (l->recursive_match || strcmp(first->info->name, ls->prefix) == 0);
+    return (by_own || !selects_only_own(l)) && imap_list_may_match(l, ls->prefix, IMAP_LIST_NAME);
+}
+
+bool imap_list_shared_wants(struct imap_list_shared *ls, const char *owner)
 {
     const struct imap_list *l = ls->answer->list;
     char root[ROOT_BYTES_MAX];
-    if (ls->n_own == 0 && (l->lsub || l->select_subscribed || l->select_special_use)) {
-        return false;
-    }
-    if (ls->owner == NULL && imap_list_may_match(l, ls->prefix, IMAP_LIST_NAME)) {
+    if (ls->owner == NULL && may_answer_prefix(ls)) {
         return true;
     }
     (void)snprintf(root, sizeof(root), "%s/%.*s", ls->prefix, (int)strcspn(owner, "/"), owner);
-    return imap_list_may_match(l, root, IMAP_LIST_SUBTREE);
+    return (!selects_only_own(l) || held_find(ls, root) != NULL) && imap_list_may_match(l, root, IMAP_LIST_SUBTREE);
 }
 
 /* A subscription passes to the owner's folder, and a folder of the user's own takes its place. */
@@ -166,9 +182,6 @@ static enum err owner_begin(struct imap_list_shared *ls, const char *owner, stru
     size_t prefix_bytes = strlen(ls->prefix);
     if (root == NULL) {
         return ERR_LIMIT;
-    }
-    if (ls->owner == NULL && ls->n_own > 0) {
-        qsort(held_array(ls), ls->n_own, sizeof(struct held), held_order);
     }
     for (size_t at = prefix_bytes; root[at] != '\0'; at++) {
         if (root[at] == '/' && (ls->owner == NULL || strncmp(ls->owner, owner, at - prefix_bytes) != 0)) {

@@ -17,6 +17,7 @@ struct imap_list_shared {
     struct arena arena; /* of the entries that are held */
     struct buf held;    /* the user's entries, and after them the owners' that must be answered together with those */
     size_t n_own;
+    bool sorted;       /* the user's entries */
     const char *owner; /* the last one who has had a folder; NULL: none yet */
 };
 
@@ -26,7 +27,7 @@ void imap_list_shared_fini(struct imap_list_shared *ls);
 /* First, for each page of the user's own: takes the entries under the prefix out of it. ERR_LIMIT. */
 MUST_CHECK enum err imap_list_shared_hold(struct imap_list_shared *ls, Pb__MailboxInfo **mailboxes, size_t *io_n);
 /* Whether the owner's next page can change the answer. */
-bool imap_list_shared_wants(const struct imap_list_shared *ls, const char *owner);
+bool imap_list_shared_wants(struct imap_list_shared *ls, const char *owner);
 /* Then, for each page of one owner after the other. `owner` must stay until the end. The entries get the names that the
  * client knows, in the page's arena. ERR_LIMIT. */
 MUST_CHECK enum err imap_list_shared_page(struct imap_list_shared *ls, const char *owner, Pb__MailboxInfo **mailboxes,

@@ -414,8 +414,10 @@ class OtherPrefixBehindProxy(ShareCase):
         alice, bob = self.wire_imap("alice"), self.guest()
         name = self.name(self.folder(alice, "lr"))
         self.proxy.away = {self.reads(alice, "STATUS INBOX (MESSAGES)")[0][1]}
+        bob.must(f'SUBSCRIBE "{self.name("INBOX", "carol")}"')
         try:
-            for command in ('LIST "" INBOX', 'LIST "" INBOX/*', 'LSUB "" *', f'LIST "" "{self.name("*", "carol")}"'):
+            for command in ('LIST "" INBOX', 'LIST "" INBOX/*', 'LSUB "" *', 'LSUB "" %', 'LIST (SUBSCRIBED) "" *',
+                            f'LIST "" "{self.name("*", "carol")}"'):
                 bob.must(command)
             self.assertEqual(code(bob.ask('LIST "" *')), "NO UNAVAILABLE")
         finally:

@@ -39,6 +39,8 @@ void add_folder(Tree &tree, const std::string &name, uint32_t rights)
 class ImapListShared : public ImapTest
 {
   protected:
+    std::set<std::string> asked; /* the owners whose pages were wanted */
+
     /* The lines, sorted, when the owners' folders come in pages of two. */
     std::string merged(const imap_list &l, const Tree &own, const std::map<std::string, Tree> &owners)
     {
@@ -53,6 +55,7 @@ class ImapListShared : public ImapTest
         for (const auto &[owner, tree] : owners) {
             list = infos(tree);
             for (size_t at = 0; at < list.size() && imap_list_shared_wants(&ls, owner.c_str()); at += 2) {
+                asked.insert(owner);
                 n = std::min<size_t>(2, list.size() - at);
                 EXPECT_EQ(OK, imap_list_shared_page(&ls, owner.c_str(), &list[at], n, &arena));
             }
@@ -152,6 +155,24 @@ TEST_F(ImapListShared, AnswersAsIfAllFoldersWereInOneAccount)
         ASSERT_EQ(as_one(l, own, owners), merged(l, own, owners)) << "round " << round << ": " << option << args;
         arena_reset(&arena);
     }
+}
+
+TEST_F(ImapListShared, AListOfSubscriptionsAsksOnlyTheirOwners)
+{
+    Tree own;
+    std::map<std::string, Tree> owners;
+    own["S/b@x/f"].subscribed = true;
+    for (const char *owner : {"a@x", "b@x", "c@x"}) {
+        add_folder(owners[owner], "f", RIGHTS_VISIBLE);
+    }
+    for (const std::string args : {" \"\" *", " (SUBSCRIBED) \"\" *"}) {
+        imap_list l = {};
+        l.lsub = args[1] != '(';
+        imap_cursor c = cursor(args);
+        ASSERT_TRUE(imap_parse_list(&c, &l));
+        EXPECT_EQ(as_one(l, own, owners), merged(l, own, owners));
+    }
+    EXPECT_EQ(std::set<std::string>{"b@x"}, asked);
 }
 
 std::string split(const char *name)
