@@ -63,9 +63,14 @@ class Usual(Shares):
         self.assertIn(b"an order", member.must("FETCH 1 BODY.PEEK[]")[0])
         member.must(f'CREATE "Other Users/{info}/Later"')
         self.assertIn((info, "Later", eve, "lr"), self.rights(eve))
-        self.assertEqual(self.submission(ben).sendmail(info, [ann], MESSAGE), {})
+        office = "office@example.test"
+        self.ctl("user", "rename", info, office)
+        sender = self.submission(ben)
+        self.assertEqual(sender.sendmail(info, [ann], MESSAGE), {})
         self.assertRaises(smtplib.SMTPException, self.submission(eve).sendmail, info, [ann], MESSAGE)
-        self.ctl("team", "remove", info, ben)
+        self.ctl("team", "remove", office, ben)
+        for address in info, office:
+            self.assertRaises(smtplib.SMTPException, sender.sendmail, address, [ann], MESSAGE.replace(info.encode(), address.encode()))
         self.assertEqual((self.rights(ben), self.shared_with(ben)), ([], []))
         self.assertNotIn(info, self.ctl("identity", "list", ben))
         self.assertIn(info, self.ctl("identity", "list", ann))

@@ -88,13 +88,13 @@ static enum err folder_ensure(struct verb *v, const struct account_ref *team, ch
     return e;
 }
 
-static enum err member_add(struct verb *v, struct account_ref *team, const char *member)
+static enum err member_add(struct verb *v, struct account_ref *team, const char *member, size_t *io_revoked)
 {
     const struct share_change change = {
         .folder = "", .subtree = true, .identifier = member, .rights = verb_rights(v, VERB_RIGHTS_WRITE)};
     TRY(verb_share_set(v, team, &change));
     if (verb_given(v, "no_send")) {
-        return verb_identity_revoke(v, member, team->name);
+        return verb_identity_revoke(v, member, team->id, io_revoked);
     }
     return verb_identity_grant(v, member, team->name);
 }
@@ -105,6 +105,7 @@ static enum err team_add_run(struct verb *v)
     const struct verb_texts folders = verb_texts(v, "folder");
     struct account_ref team;
     bool created = false;
+    size_t revoked = 0;
     char *address;
     TRY(verb_require(v, FEATURE_SHARES));
     TRY(verb_name(v, verb_text(v, "address"), &address));
@@ -115,8 +116,9 @@ static enum err team_add_run(struct verb *v)
         TRY(folder_ensure(v, &team, folders.list[i]));
     }
     for (size_t i = 0; i < members.n; i++) {
-        TRY(member_add(v, &team, members.list[i]));
+        TRY(member_add(v, &team, members.list[i], &revoked));
     }
+    verb_identity_await(revoked);
     VERB_FIELDS(v, {"team", .text = team.name}, {"created", .flag = created},
                 {"members", .texts = members.list, .n = members.n});
     verb_say(v, "%s %s; these members have all its folders%s", team.name, created ? "was made" : "existed already",

@@ -11,15 +11,17 @@ static enum err team_remove_run(struct verb *v)
 {
     const struct verb_texts members = verb_texts(v, "member");
     struct account_ref team;
+    size_t revoked = 0;
     TRY(verb_share_user(v, verb_text(v, "address"), &team));
     for (size_t i = 0; i < members.n; i++) {
         struct share_change change = {.folder = "", .subtree = true};
         TRY(verb_share_grantee(v, team.name, members.list[i], &change.identifier));
         TRY(verb_share_set(v, &team, &change));
         if (strcmp(change.identifier, GRANTEE_ANYONE_NAME) != 0) {
-            TRY(verb_identity_revoke(v, change.identifier, team.name));
+            TRY(verb_identity_revoke(v, change.identifier, team.id, &revoked));
         }
     }
+    verb_identity_await(revoked);
     return OK;
 }
 

@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
@@ -135,7 +136,35 @@ enum err verb_identity_grant(struct verb *v, const char *user, const char *addre
     return grant_change(v, user, address, grant_put);
 }
 
-enum err verb_identity_revoke(struct verb *v, const char *user, const char *address)
+static enum err grant_leads_to(struct verb *v, const char *grant, struct account_id account, bool *out)
 {
-    return grant_change(v, user, address, grant_drop);
+    const Pb__ReadResolveResult *found;
+    *out = false;
+    if (!mail_address_is_whole_domain(grant)) {
+        TRY(verb_resolve(v, grant, &found));
+        *out = found->n_targets == 1 && found->targets[0]->account == account.v;
+    }
+    return OK;
+}
+
+enum err verb_identity_revoke(struct verb *v, const char *user, struct account_id account, size_t *io_revoked)
+{
+    Pb__Setting *setting;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_IDENTITIES, user, &setting));
+    for (size_t i = 0; setting != NULL && i < setting->identities->n_grants; i++) {
+        bool leads;
+        TRY(grant_leads_to(v, setting->identities->grants[i], account, &leads));
+        if (leads) {
+            TRY(grant_change(v, user, setting->identities->grants[i], grant_drop));
+            ++*io_revoked;
+        }
+    }
+    return OK;
+}
+
+void verb_identity_await(size_t revoked)
+{
+    if (revoked > 0) {
+        backend_pause(SETTINGS_KEEP_MS);
+    }
 }

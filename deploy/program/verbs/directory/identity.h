@@ -14,6 +14,11 @@ typedef enum err (*verb_identity_edit)(struct verb *v, Pb__Identities *identitie
 MUST_CHECK enum err verb_identity_change(struct verb *v, verb_identity_edit edit);
 /* One grant of a user, whose name is as it is stored. Nothing is written if it is so already. */
 MUST_CHECK enum err verb_identity_grant(struct verb *v, const char *user, const char *address);
-MUST_CHECK enum err verb_identity_revoke(struct verb *v, const char *user, const char *address);
+/* Takes away the user's grants for all addresses that lead only to the account, and counts them. After a rename the
+ * user has one for the old address too. */
+MUST_CHECK enum err verb_identity_revoke(struct verb *v, const char *user, struct account_id account,
+                                         size_t *io_revoked);
+/* Waits until no frontend has a revoked grant in its cache. */
+void verb_identity_await(size_t revoked);
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_IDENTITY_H */
