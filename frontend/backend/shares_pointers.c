@@ -138,12 +138,13 @@ enum err shares_pointer_put(struct backend *b, const struct share_grantee *g, co
     return pointer_call(b, g, owner, generation, &op);
 }
 
-enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena)
+enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena, bool *out_shares)
 {
     const struct share_grantee anyone = {.domain = mail_address_domain(owner->name)};
     const Pb__ReadRightsResult *rights;
     TRY(shares_grantees_read(b, owner, GRANTEE_ANYONE, arena, &rights));
-    if (rights->n_grantees == 0) {
+    *out_shares = rights->n_grantees > 0;
+    if (!*out_shares) {
         return OK;
     }
     return shares_pointer_put(b, &anyone, owner, rights->generation);

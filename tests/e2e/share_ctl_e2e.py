@@ -183,7 +183,7 @@ class Limits(Shares):
         self.ctl("share", "anyone", "open.test", "--max", "0")
         self.assertEqual(self.wire_imap(guest).ask(f'SELECT "Other Users/{two}/Sent"')[0], "NO")
         self.assertIn("forbidden", self.refusal("share", "add", two, "anyone", "Drafts"))
-        self.ctl("user", "rename", two, "two@next.test", "--no-alias")
+        self.assertIn("open to the users of next.test", self.server.ctl("user", "rename", two, "two@next.test", "--no-alias").stderr)
         self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([], ["two@next.test/Sent"]))
 
     def test_removed_users_make_room_for_another_grantee(self):

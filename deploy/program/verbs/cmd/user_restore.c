@@ -150,7 +150,7 @@ static void shares_restore(struct verb *v, const struct restoring *r)
 {
     struct account_ref owner = {.id = {r->found->account}, .shard = r->shard};
     snprintf(owner.name, sizeof(owner.name), "%s", r->name);
-    if (verb_share_announce(v, &owner) != OK) {
+    if (verb_share_announce(v, &owner, r->found->name) != OK) {
         verb_warn_on(v, r->name, "if it shares with anyone, repeat one `pillarbox ctl share add` to have that listed");
     }
 }

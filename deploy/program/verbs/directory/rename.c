@@ -257,7 +257,7 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user));
-    return verb_share_follow(v, mail_address_domain(r->from), mail_address_domain(r->to));
+    return verb_share_follow(v, r->from, r->to);
 }
 
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)

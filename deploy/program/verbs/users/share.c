@@ -158,12 +158,20 @@ enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct 
 
 /* --- owners who come into a domain --- */
 
-enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
+enum err verb_share_announce(struct verb *v, const struct account_ref *owner, const char *old_address)
 {
-    enum err e = shares_announce(v->backend, owner, &v->arena);
+    const char *domain = mail_address_domain(owner->name);
+    bool shares = false;
+    enum err e = shares_announce(v->backend, owner, &v->arena, &shares);
+    if (shares && old_address != NULL && strcmp(mail_address_domain(old_address), domain) != 0) {
+        verb_warn_on(v, owner->name,
+                     "what it shares with anyone is open to the users of %s now; `pillarbox ctl share remove %s "
+                     "anyone` ends that",
+                     domain, owner->name);
+    }
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
         verb_warn_on(v, owner->name, "what it shares with anyone is not listed (see `pillarbox ctl share anyone %s`)",
-                     mail_address_domain(owner->name));
+                     domain);
         return OK;
     }
     if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; it is being removed */
@@ -172,8 +180,10 @@ enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
     return e;
 }
 
-enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain)
+enum err verb_share_follow(struct verb *v, const char *from, const char *to)
 {
+    const char *old_domain = mail_address_domain(from);
+    const char *new_domain = mail_address_domain(to);
     struct account_ref *owners;
     size_t n;
     if (strcmp(old_domain, new_domain) == 0) {
@@ -186,7 +196,7 @@ enum err verb_share_follow(struct verb *v, const char *old_domain, const char *n
     TRY(e);
     for (size_t i = 0; i < n; i++) {
         if (strcmp(mail_address_domain(owners[i].name), new_domain) == 0) {
-            TRY(verb_share_announce(v, &owners[i]));
+            TRY(verb_share_announce(v, &owners[i], strcmp(owners[i].name, to) == 0 ? from : NULL));
         }
     }
     return OK;

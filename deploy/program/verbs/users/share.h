@@ -23,9 +23,10 @@ MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *owner, const 
 /* Replaces rights, with a line in the audit log. */
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
 
-/* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. */
-MUST_CHECK enum err verb_share_announce(struct verb *v, const struct account_ref *owner);
-/* The same for the owners who have been renamed from one domain into the other. */
-MUST_CHECK enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain);
+/* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. It also warns
+ * if old_address is in another domain; NULL: the user has come with all others of that domain. */
+MUST_CHECK enum err verb_share_announce(struct verb *v, const struct account_ref *owner, const char *old_address);
+/* The same after the rename of a user, or of "@domain". */
+MUST_CHECK enum err verb_share_follow(struct verb *v, const char *from, const char *to);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_SHARE_H */
