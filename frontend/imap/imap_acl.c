@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_acl.h"
 
+#include "proto/base/log.h"
 #include "proto/message/utf8.h"
 
 #define IDENTIFIER_BYTES_MAX 512
@@ -63,6 +64,18 @@ static enum err answer_for_owner(struct imap_command *cmd, const struct imap_acl
     return imap_no(cmd, "CANNOT", "The owner always has all rights");
 }
 
+static void change_log(const struct imap_session *s, const struct account_ref *owner, const struct share_change *change)
+{
+    static const char *const modes[] = {[PB__OP_RIGHTS_SET__MODE__REPLACE] = "replace",
+                                        [PB__OP_RIGHTS_SET__MODE__ADD] = "add",
+                                        [PB__OP_RIGHTS_SET__MODE__REMOVE] = "remove"};
+    char letters[RIGHTS_TEXT_BYTES];
+    log_info("imap.acl", "a user has set rights on a folder", LOG_STR("user", s->account.name),
+             LOG_STR("ip", conn_peer_ip(s->conn)), LOG_STR("owner", owner->name), LOG_STR("mailbox", change->folder),
+             LOG_STR("grantee", change->identifier), LOG_STR("mode", modes[change->mode]),
+             LOG_STR("rights", rights_format(change->rights, false, letters)), LOG_U64("conn", conn_id(s->conn)));
+}
+
 enum err imap_acl_change(struct imap_session *s, struct imap_command *cmd)
 {
     const struct imap_acl_args *a = cmd->args;
@@ -75,6 +88,9 @@ enum err imap_acl_change(struct imap_session *s, struct imap_command *cmd)
         .folder = at.name, .identifier = a->identifier, .mode = a->mode, .rights = a->rights};
     s->dirty = s->dirty || imap_is_shared(s, imap_selected_account(s)); /* a guest may change its own rights */
     enum err e = shares_set(s->cfg->backend, at.account, &change, cmd->arena);
+    if (e == OK) {
+        change_log(s, at.account, &change);
+    }
     if (e == ERR_NOPARENT) {
         return imap_no(cmd, "CANNOT", "The owner's domain has no such user");
     }

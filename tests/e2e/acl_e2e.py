@@ -431,6 +431,13 @@ class OtherPrefixBehindProxy(ShareCase):
         self.assertIn(b"* 1 EXISTS", bob.must(f'SELECT "{name}"'))
         bob.must(f'CREATE "{PREFIX}/alice@example.test/own"')
 
+    def test_a_change_of_rights_is_logged(self):
+        folder = self.folder(self.alice, "la")
+        self.guest().must(f'SETACL "{self.name(folder)}" carol +p')
+        self.addCleanup(self.alice.must, f"DELETEACL {folder} carol")
+        wanted = rf"imap\.acl.*user\W+bob@.*owner\W+alice@.*mailbox\W+{folder}\W+grantee\W+carol\W+mode\W+add\W+rights\W+p\b"
+        eventually(lambda: re.search(wanted, self.server.logs()), "the line in the log")
+
     def test_a_prefix_that_is_no_level_of_a_name_is_refused(self):
         r = subprocess.run([pillarbox.binary(), "config", "--set", "imap.shared_prefix=shared/"], capture_output=True, text=True, timeout=60)
         self.assertEqual(r.returncode, 2)
