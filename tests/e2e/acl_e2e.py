@@ -327,6 +327,17 @@ class Owners(ShareCase):
         self.assertEqual(set(self.shared(guest, 'LIST "" */INBOX')), {self.name("INBOX", owner) for owner in owners})
         self.assertEqual(len(self.shared(guest, 'LIST "" (% %/%)')), 1 + len(owners))
 
+    def test_addresses_with_slashes_wildcards_and_other_letters(self):
+        self.server.add_domain("bücher.test")
+        user, owners = self.new_user("guest@xn--bcher-kva.test"), ("a/b", "a.b", "a%b", "jürgen")
+        for owner in owners:
+            self.server.ctl("team", "add", f"{owner}@bücher.test", user, "--no-send")
+        guest = self.guest(user)
+        guest.must("ENABLE UTF8=ACCEPT")
+        self.assertEqual(set(self.shared(guest, 'LIST "" */Sent')), {self.name("Sent", f"{owner}@xn--bcher-kva.test") for owner in owners})
+        for owner in owners:
+            guest.must(f'SELECT "{self.name("inbox", owner.upper() + "@bücher.test")}"')
+
     def test_anyone_means_the_users_of_the_domain(self):
         carol, folder = self.guest("carol"), self.folder(self.alice, "ls", guest="carol")
         self.alice.must(f"SETACL {folder} anyone lr")
