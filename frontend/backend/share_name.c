@@ -1,5 +1,6 @@
 #include "frontend/backend/share_name.h"
 
+#include "frontend/backend/backend_caches.h"
 #include "frontend/backend/shares.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
@@ -127,4 +128,27 @@ enum err share_name_locate_new(struct backend *b, struct account_ref *user, cons
         return OK;
     }
     return share_name_locate(b, user, prefix, name, arena, out_account, out_folder);
+}
+
+enum err share_name_locate_alias(struct backend *b, const struct account_ref *user, const char *prefix,
+                                 const char *name, struct arena *arena, struct account_ref **out_account,
+                                 const char **out_folder)
+{
+    struct share_name parts;
+    const Pb__ReadResolveResult *found;
+    if (!share_name_split(prefix, name, &parts)) {
+        return ERR_NOTFOUND;
+    }
+    enum err e = backend_resolve_with(b, parts.owner, RESOLVE_FRESH, arena, &found);
+    if (e == ERR_INVAL || e == ERR_LIMIT) {
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    if (found->n_targets != 1 || found->n_aliases == 0 || mail_address_is_whole_domain(found->aliases[0])) {
+        return ERR_NOTFOUND;
+    }
+    parts.owner = slice_str(found->targets[0]->name);
+    TRY(owner_find(b, user, &parts, arena, out_account));
+    *out_folder = parts.folder;
+    return OK;
 }

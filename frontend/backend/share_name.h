@@ -32,6 +32,11 @@ MUST_CHECK enum err share_name_locate(struct backend *b, struct account_ref *use
 MUST_CHECK enum err share_name_locate_new(struct backend *b, struct account_ref *user, const char *prefix,
                                           const char *name, struct arena *arena, struct account_ref **out_account,
                                           const char **out_folder);
+/* For a name that those two have not found: its address may be an alias of one user, such as a renamed owner's old
+ * address. A catch-all does not count. */
+MUST_CHECK enum err share_name_locate_alias(struct backend *b, const struct account_ref *user, const char *prefix,
+                                            const char *name, struct arena *arena, struct account_ref **out_account,
+                                            const char **out_folder);
 
 #ifdef __cplusplus
 }

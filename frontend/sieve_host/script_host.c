@@ -85,6 +85,16 @@ static enum err find_shared(struct script_host *h, const struct account_ref *own
     return OK;
 }
 
+/* A script keeps the address that a share's owner had when it was written. e: of the search by today's addresses. */
+static enum err or_by_alias(struct script_host *h, enum err e, const char *name, struct account_ref **out_account,
+                            const char **out_folder)
+{
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    return share_name_locate_alias(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, out_folder);
+}
+
 enum err script_host_find_folder(struct script_host *h, struct slice name, struct account_ref **out_account,
                                  struct folder *out)
 {
@@ -92,7 +102,8 @@ enum err script_host_find_folder(struct script_host *h, struct slice name, struc
     const char *within;
     char *text;
     TRY(question_begin(h, name, &text));
-    TRY(share_name_locate(h->backend, h->account, h->shared_prefix, text, h->arena, &account, &within));
+    enum err e = share_name_locate(h->backend, h->account, h->shared_prefix, text, h->arena, &account, &within);
+    TRY(or_by_alias(h, e, text, &account, &within));
     TRY(account == h->account ? find_own(h, text, out) : find_shared(h, account, within, out));
     *out_account = account;
     return OK;
@@ -104,7 +115,8 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
     Pb__OpMailboxCreate op = PB__OP_MAILBOX_CREATE__INIT;
     const char *within;
     SCOPED_REPLY(reply);
-    TRY(share_name_locate_new(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, &within));
+    enum err e = share_name_locate_new(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, &within);
+    TRY(or_by_alias(h, e, name, out_account, &within));
     *out_shared = *out_account != h->account;
     if (!*out_shared) {
         return OK;
@@ -115,8 +127,8 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
     op.account = (*out_account)->id.v;
     op.needed_rights = h->share_right;
     op.name = (char *)(uintptr_t)within;
-    enum err e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0),
-                                      h->arena, &reply);
+    e = backend_account_call(h->backend, *out_account, METHOD_MAILBOX_CREATE, &op.base, slice_make(NULL, 0), h->arena,
+                             &reply);
     if (e == ERR_PERM || e == ERR_LIMIT || e == ERR_INVAL) {
         return ERR_NOTFOUND;
     }

@@ -147,6 +147,15 @@ class Scripts(Pair):
         self.assertEqual((self.mine(), self.flags(self.guest, "INBOX")[0]), (["m2"], set()))
         self.assertEqual((self.subjects(self.owner, "Archive"), self.subjects(self.owner, "INBOX")), (["m1"], []))
 
+    def test_a_script_finds_a_renamed_owner_by_its_old_address(self):
+        self.script('fileinto "~/Archive"; fileinto :create "~/New";')
+        renamed = "new-" + self.owner
+        self.server.ctl("user", "rename", self.owner, renamed)
+        self.deliver(self.guest, message("m1"))
+        self.assertEqual(self.mine(), [])
+        for folder in "Archive", "New":
+            eventually(lambda: self.subjects(self.guest, f"Other Users/{renamed}/{folder}") == ["m1"], "the copy")
+
     def test_create_makes_no_folder_that_the_script_cannot_file_into(self):
         self.grant("Archive", "lrk")
         self.script('fileinto :create "~/Archive/a/b";')
