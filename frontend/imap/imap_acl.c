@@ -117,3 +117,10 @@ void imap_out_myrights(struct imap_out *o, const char *client_name, uint32_t rig
     imap_out_rights(o, rights);
     imap_out_str(o, "\r\n");
 }
+
+void imap_out_rights_code(struct imap_out *o, uint32_t rights)
+{
+    imap_out_str(o, "* OK [MYRIGHTS ");
+    imap_out_rights(o, rights);
+    imap_out_str(o, "] Your rights\r\n");
+}

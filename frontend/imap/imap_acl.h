@@ -32,6 +32,9 @@ MUST_CHECK enum err imap_acl_change(struct imap_session *s, struct imap_command 
 void imap_out_rights(struct imap_out *o, uint32_t rights);
 /* "* MYRIGHTS <name> lrs" CRLF */
 void imap_out_myrights(struct imap_out *o, const char *client_name, uint32_t rights);
+/* "* OK [MYRIGHTS lrs] ..." CRLF, about the selected share. No RFC has this code. Thunderbird reads it, and otherwise
+ * asks for the rights only once after its start. */
+void imap_out_rights_code(struct imap_out *o, uint32_t rights);
 
 #ifdef __cplusplus
 }

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_select.h"
 
+#include "frontend/imap/imap_acl.h"
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_objectid.h"
 #include "frontend/imap/imap_oldname.h"
@@ -212,6 +213,9 @@ static void select_respond(struct imap_session *s, const Pb__ReadSelectResult *r
     imap_out_str(o, "* OK [MAILBOXID ");
     imap_out_objectid(o, 'F', slice_make(r->info->objectid.data, r->info->objectid.len));
     imap_out_str(o, "] Ok\r\n");
+    if (v->owner != NULL) {
+        imap_out_rights_code(o, v->rights);
+    }
 }
 
 static enum err select_enter(struct imap_session *s, const Pb__ReadSelectResult *r, const struct imap_location *at,

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_sync.h"
 
+#include "frontend/imap/imap_acl.h"
 #include "frontend/imap/imap_fetch_item.h"
 #include "frontend/imap/imap_flag.h"
 #include "frontend/imap/imap_select.h"
@@ -101,6 +102,9 @@ void imap_announce_rights(struct imap_session *s, uint32_t rights)
     }
     bool could_write = imap_view_allows(v, RIGHTS_READ_WRITE);
     bool flags_differ = rights_flags(rights) != rights_flags(v->rights);
+    if (rights != v->rights) {
+        imap_out_rights_code(&s->out, rights);
+    }
     v->rights = rights;
     if (flags_differ && !v->read_only) {
         imap_out_flag_tables(&s->out, v);
@@ -230,6 +234,15 @@ static void mailbox_lost(struct imap_session *s, const char *text, const char *r
     }
 }
 
+/* A guest is not told which of the two has happened. */
+static void mailbox_deleted(struct imap_session *s)
+{
+    const bool shared = s->view->owner != NULL;
+    mailbox_lost(
+        s, shared ? "The selected mailbox is no longer shared, or was deleted" : "The selected mailbox was deleted",
+        "mailbox deleted");
+}
+
 /* RENAME INBOX creates a new INBOX, and gives the old mailbox a new MODSEQ without a change. When a sync returns
  * that, we check whether the name moved. Sessions that had it selected end (ARCHITECTURE, 5). */
 static enum err check_inbox(struct imap_session *s)
@@ -257,7 +270,7 @@ static enum err take_answer(struct imap_session *s, const Pb__ReadSyncResult *r,
 {
     uint64_t since = s->view->modseq;
     if (r->deleted) {
-        mailbox_lost(s, "The selected mailbox was deleted", "mailbox deleted");
+        mailbox_deleted(s);
         return OK;
     }
     TRY(sync_apply(s, r, expunge));
@@ -282,7 +295,7 @@ static enum err round_trip(struct imap_session *s, bool expunge, bool *out_more)
     *out_more = false;
     enum err e = imap_call(s, imap_selected_account(s), METHOD_SYNC, &req.base, &arena, &reply);
     if (e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_PERM) { /* a guest may have lost the right to read */
-        mailbox_lost(s, "The selected mailbox was deleted", "mailbox deleted");
+        mailbox_deleted(s);
         return OK;
     }
     if (e != OK) {

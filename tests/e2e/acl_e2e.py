@@ -18,6 +18,7 @@ RIGHTS = "lrswipkxtea"
 ALL = "lrwstipekxacd"
 MAIL = b"Subject: a mail\r\n\r\ntext\r\n"
 LITERAL = "{%d+}\r\n%s" % (len(MAIL), MAIL.decode())
+BYE = b"* BYE The selected mailbox is no longer shared, or was deleted"
 MAILBOXES, POINTERS, LOCATE = 145, 139, 140  # proto/rpc/method.h
 NUMBERS = itertools.count()
 
@@ -157,6 +158,7 @@ class Shares(ShareCase):
                 self.alice.append(folder, MAIL, "(\\Deleted \\Seen \\Draft) ")
                 _, text, lines = bob.ask(f'SELECT "{self.name(folder)}"')
                 self.assertIn("[READ-WRITE]" if right in "swite" else "[READ-ONLY]", text)
+                self.assertEqual(set(re.search(r"\[MYRIGHTS (\w+)\]", b"".join(lines).decode())[1]) - {"c", "d"}, {"r", right})
                 permanent = set(re.search(r"PERMANENTFLAGS \((.*?)\)", b"".join(lines).decode())[1].split())
                 self.assertEqual(permanent, may_set.get(right, set()) | ({"\\*"} if right == "w" else set()))
                 self.assertIn(b"(RECENT %d)" % (0 if right in "swite" else 3), self.alice.must(f"STATUS {folder} (RECENT)")[0])
@@ -263,8 +265,12 @@ class Shares(ShareCase):
             bob.must("SORT (DATE) UTF-8 ALL")
             self.alice.must(f"DELETEACL {folder} bob" if n % 2 else f"SETACL {folder} bob -r")
             status, _, lines = bob.ask(command)
-            self.assertEqual((status, lines), ("NO", [b"* BYE The selected mailbox was deleted"]), command)
+            self.assertEqual((status, lines), ("NO", [BYE]), command)
         self.assertEqual(self.flags(self.alice, folder), [{"\\Seen"}])
+        self.alice.must(f"SETACL {folder} bob {ALL}")
+        bob = self.guest("bob", self.name(folder))
+        self.alice.must(f"DELETE {folder}")
+        self.assertEqual(bob.ask(command)[::2], ("NO", [BYE]), "a deleted folder looks the same")
 
     def test_a_guest_who_idles_hears_of_mail_flags_and_rights(self):
         folder = self.folder(self.alice, "lrs", 1)
@@ -273,6 +279,7 @@ class Shares(ShareCase):
         self.alice.must("STORE 1 +FLAGS (\\Flagged)")
         self.assertIn(b"\\Flagged", bob.line())
         self.alice.must(f"SETACL {folder} bob lr")
+        self.assertEqual(bob.line(), b"* OK [MYRIGHTS lr] Your rights")
         self.assertEqual([bob.line()[:22] for _ in range(3)], [b"* FLAGS (\\Answered \\Fl", b"* OK [PERMANENTFLAGS (", b"* OK [READ-ONLY] The r"])
         self.alice.must("UNSELECT")
         self.alice.append(folder, MAIL)
@@ -280,7 +287,7 @@ class Shares(ShareCase):
         self.alice.must(f"SELECT {folder}")
         self.alice.must(f"DELETEACL {folder} bob")
         self.alice.must("STORE 1 +FLAGS (\\Answered)")
-        self.assertEqual(bob.line(), b"* BYE The selected mailbox was deleted")
+        self.assertEqual(bob.line(), BYE)
         self.assertTrue(bob.closed())
 
     def test_a_session_with_imap4rev2_hears_a_shares_name(self):
@@ -369,7 +376,7 @@ class Owners(ShareCase):
         self.assertEqual(code(guest.ask(f'SELECT "{self.name("INBOX", owner)}"')), "NO NONEXISTENT")
         self.server.ctl("user", "remove", renamed)
         self.assertEqual(self.shared(guest), {})
-        self.assertEqual(idler.line(), b"* BYE The selected mailbox was deleted")
+        self.assertEqual(idler.line(), BYE)
         self.server.ctl("user", "restore", renamed)
         self.assertIn(b"* 4 EXISTS", guest.must(f'SELECT "{self.name("INBOX", renamed)}"'))
 
@@ -380,7 +387,7 @@ class Owners(ShareCase):
         guest = self.guest(user, self.name("INBOX", owner))
         self.server.ctl("user", "rename", owner, "gone@elsewhere.test")
         self.assertEqual(self.shared(self.guest(user)), {})
-        self.assertEqual(guest.ask("SEARCH ALL")[::2], ("NO", [b"* BYE The selected mailbox was deleted"]))
+        self.assertEqual(guest.ask("SEARCH ALL")[::2], ("NO", [BYE]))
 
 
 class ListProxy(rpc_proxy.Proxy):
