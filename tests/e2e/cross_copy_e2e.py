@@ -21,9 +21,12 @@ class Pair(case.ServerCase):
     settings = case.NO_WARNINGS
 
     def setUp(self):
-        self.owner, self.guest = (self.new_user(f"{name}{len(self.server.passwords)}") for name in ("owner", "guest"))
+        self.owner, self.guest = self.new_user(f"owner{len(self.server.passwords)}"), self.empty_guest()
         self.theirs = f"Other Users/{self.owner}/"
         self.server.ctl("share", "add", self.owner, self.guest, "--all", "--rights", "write")
+
+    def empty_guest(self):
+        return self.new_user(f"guest{len(self.server.passwords)}")
 
     def grant(self, folder, rights):
         self.server.ctl("share", "add", self.owner, self.guest, folder, "--rights", rights)
@@ -125,6 +128,14 @@ class Copies(Pair):
 
 
 class Scripts(Pair):
+    users = ("guest",)  # for all tests, since a user's first script takes five seconds
+
+    def empty_guest(self):
+        c = self.wire_imap("guest", "INBOX")
+        c.must("UID STORE 1:* +FLAGS (\\Deleted)")
+        c.must("CLOSE")
+        return self.address("guest")
+
     def script(self, text, *options):
         require = 'require ["fileinto", "mailbox", "imap4flags", "copy", "editheader"];\n'
         self.server.ctl("sieve", "put", self.guest, *(options or ("--activate",)), stdin=require + text.replace("~/", self.theirs))
