@@ -192,10 +192,12 @@ static enum err list_subscription(struct lister *l, struct slice rest, struct sl
     struct tree_entry entry;
     uint32_t parent;
     struct listed *x;
-    if (rest.n != SUBSCRIPTION_KEY_BYTES || name_split(name, &path) != OK) {
+    enum err e = name_split(name, &path);
+    if (rest.n != SUBSCRIPTION_KEY_BYTES || e == ERR_INVAL) {
         return ERR_CORRUPT;
     }
-    enum err e = tree_find(l->store, l->account, &path, &entry, &parent);
+    /* A share's name may be deeper than any folder's. */
+    e = e == OK ? tree_find(l->store, l->account, &path, &entry, &parent) : ERR_NOTFOUND;
     TRY(store_optional(e));
     if ((e == OK && !l->order.by_subscription) || list_skips(l)) {
         return OK;

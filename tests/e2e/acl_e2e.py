@@ -236,6 +236,16 @@ class Shares(ShareCase):
         self.assertEqual(guest.must('LIST "" *'), before)
         self.assertIn("\\NonExistent", self.shared(guest, 'LIST (SUBSCRIBED) "" *')[b])
 
+    def test_the_deepest_folder_can_be_subscribed(self):
+        bob, folder = self.guest(), self.folder(self.alice, "lr") + "/a" * 15
+        self.alice.must(f"CREATE {folder}")
+        name = self.name(folder)
+        bob.must(f'SUBSCRIBE "{name}"')
+        self.assertEqual(self.shared(bob, 'LSUB "" *'), {name: set()})
+        self.assertEqual(code(bob.ask(f'SUBSCRIBE "{name}/a"')), "NO LIMIT")
+        bob.must(f'UNSUBSCRIBE "{name}"')
+        self.assertEqual(self.shared(bob, 'LSUB "" *'), {})
+
     def test_own_folders_under_the_prefix_stay_reachable(self):
         user = self.someone()
         guest, both, other = self.guest(user), self.folder(self.alice, "lr", 2, user), self.folder(self.alice, "lr", 3, user)

@@ -1,5 +1,6 @@
 /* OpMailboxSubscribe: adds a name to the account's subscriptions, or removes it. No mailbox need have the name.
  * ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account). */
+#include "proto/message/mail_address.h"
 #include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/mailbox/subscription.h"
@@ -10,17 +11,35 @@ struct plan {
     bool already;
 };
 
+/* In a share's name, a prefix and an address stand before all the levels that a folder can have. */
+static enum err subscription_name(struct op_context *ox, struct slice name, struct slice *out)
+{
+    struct name_path path;
+    enum err e = name_canonical(ox->arena, name, out);
+    if (e != ERR_LIMIT || ox->head.level < LEVEL_SHARES || name.n > NAME_BYTES_MAX) {
+        return e;
+    }
+    size_t owner_end = slice_find(name, '/');
+    while (owner_end < name.n && !mail_address_has_at(slice_sub(name, 0, owner_end))) {
+        owner_end += 1 + slice_find(slice_sub(name, owner_end + 1, name.n), '/');
+    }
+    TRY(name_split(slice_sub(name, 0, owner_end), &path));
+    TRY(name_split(slice_sub(name, owner_end + 1, name.n), &path));
+    *out = name;
+    return OK;
+}
+
 /* A subscription is spelled as its mailbox. But one that is stored in another spelling is found by its octets. */
 static enum err find_subscription(struct op_context *ox, struct slice name, struct plan *p, bool *out_has)
 {
     struct slice spelled;
-    TRY(name_canonical(ox->arena, name, &p->name));
+    TRY(subscription_name(ox, name, &p->name));
     TRY(subscription_has(&ox->store, p->account->id, p->name, out_has));
     if (*out_has) {
         return OK;
     }
     TRY(op_name_spell(ox, p->account, p->name, &spelled));
-    TRY(name_canonical(ox->arena, spelled, &p->name));
+    TRY(subscription_name(ox, spelled, &p->name));
     return subscription_has(&ox->store, p->account->id, p->name, out_has);
 }
 
