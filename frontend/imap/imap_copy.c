@@ -71,6 +71,16 @@ enum err imap_copy_step(struct imap_session *s, struct copy_request req, const s
     return copied_add(io, r);
 }
 
+void imap_copy_keep_alive(struct imap_session *s, const struct copy_request *req, uint32_t left)
+{
+    if (left > 0 && req->to->id.v != req->from->id.v) {
+        imap_out_str(&s->out, "* OK ");
+        imap_out_u64(&s->out, left);
+        imap_out_str(&s->out, " messages to go\r\n");
+        imap_out_flush(&s->out);
+    }
+}
+
 static enum err code_text(const struct imap_copied *c, struct arena *arena, const char **out)
 {
     const char *source;

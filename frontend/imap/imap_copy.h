@@ -34,6 +34,8 @@ void imap_copied_fini(struct imap_copied *c);
 /* Copies or moves up to OP_UIDS_MAX messages, and adds them to `io`. */
 MUST_CHECK enum err imap_copy_step(struct imap_session *s, struct copy_request req, const struct uidset *uids,
                                    struct imap_copied *io);
+/* After a step. Between accounts a command can take longer than clients wait for a silent server. */
+void imap_copy_keep_alive(struct imap_session *s, const struct copy_request *req, uint32_t left);
 /* "COPYUID 38505 304,319 3956:3957" in the arena; NULL when nothing was copied, the user may not read the destination,
  * or there are too many runs of UIDs. */
 MUST_CHECK enum err imap_copied_code(const struct imap_copied *c, struct arena *arena, const char **out);

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_quota.h"
 
+#include "frontend/backend/folders.h"
 #include "frontend/imap/imap_search.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -7,15 +8,21 @@
 
 #define STORAGE_UNIT_BYTES 1024
 
-enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out)
+static enum err account_read(struct imap_session *s, struct account_ref *account, struct arena *arena,
+                             const Pb__ReadAccountResult **out)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     SCOPED_REPLY(reply);
-    req.account = s->account.id.v;
-    req.have_version = s->account.version;
-    TRY(imap_call(s, &s->account, METHOD_ACCOUNT, &req.base, arena, &reply));
+    req.account = account->id.v;
+    req.have_version = account->version;
+    TRY(imap_call(s, account, METHOD_ACCOUNT, &req.base, arena, &reply));
     *out = (const Pb__ReadAccountResult *)reply.message;
     return OK;
+}
+
+enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out)
+{
+    return account_read(s, &s->account, arena, out);
 }
 
 /* quota-resource = resource-name SP resource-usage SP resource-limit, with numbers of 63 bits */
@@ -43,11 +50,16 @@ void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account)
     imap_out_str(o, ")\r\n");
 }
 
-/* --- DELETED-STORAGE --- */
+/* --- the size of a set of messages --- */
+
+struct usage {
+    uint64_t messages;
+    uint64_t bytes;
+};
 
 /* Adds the sizes of one page, and moves the request to the next. */
 static enum err add_page_sizes(struct imap_session *s, struct account_ref *account, Pb__ReadFetch *req,
-                               uint64_t *io_bytes)
+                               struct usage *io)
 {
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
@@ -57,45 +69,90 @@ static enum err add_page_sizes(struct imap_session *s, struct account_ref *accou
         return ERR_CORRUPT; /* it would never end */
     }
     for (size_t at = 0; at + 4 <= r->size.len; at += 4) {
-        *io_bytes += get_le32(r->size.data + at);
+        io->bytes += get_le32(r->size.data + at);
+        io->messages++;
     }
     req->from_uid = r->next_uid;
     return OK;
 }
 
-static enum err add_sizes(struct imap_session *s, struct account_ref *account, const struct uidset *uids,
-                          Pb__MailboxInfo *io)
+static enum err add_chunk_sizes(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
+                                const struct uidset *chunk, struct usage *io)
 {
     Pb__ReadFetch req = PB__READ_FETCH__INIT;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     req.account = account->id.v;
-    req.mailbox = io->mailbox;
+    req.mailbox = mailbox.v;
     req.columns = FETCH_COL_SIZE;
-    TRY(imap_put_uids(uids, &arena, &req.uids));
+    TRY(imap_put_uids(chunk, &arena, &req.uids));
     do {
-        TRY(add_page_sizes(s, account, &req, &io->deleted_bytes));
+        TRY(add_page_sizes(s, account, &req, io));
     } while (req.from_uid != 0);
     return OK;
 }
 
-static enum err measure_deleted(struct imap_session *s, struct account_ref *account, Pb__MailboxInfo *io)
+static enum err add_sizes(struct imap_session *s, struct account_ref *account, struct mailbox_id mailbox,
+                          const struct uidset *uids, struct usage *io)
 {
-    Pb__SearchKey key = PB__SEARCH_KEY__INIT;
-    SCOPED_UIDSET(deleted);
     SCOPED_UIDSET(chunk);
-    struct imap_chunks chunks = {.set = &deleted};
-    uint64_t modseq;
-    key.op = PB__SEARCH_KEY__OP__FLAGS;
-    key.flags_set = FLAG_DELETED;
-    TRY(imap_search_mailbox(s, account, (struct mailbox_id){io->mailbox}, &key, &deleted, &modseq));
+    struct imap_chunks chunks = {.set = uids};
     for (;;) {
         bool more;
         TRY(imap_chunk_next(&chunks, OP_UIDS_MAX, &chunk, &more));
         if (!more) {
             return OK;
         }
-        TRY(add_sizes(s, account, &chunk, io));
+        TRY(add_chunk_sizes(s, account, mailbox, &chunk, io));
     }
+}
+
+/* --- room for a MOVE --- */
+
+/* Trash may pass the quota by a tenth. */
+static bool exceeds(uint64_t used, uint64_t limit, const struct folder *to)
+{
+    return limit != 0 && u64_minus(used, limit) > (to->use == SPECIAL_USE_TRASH ? limit / 10 : 0);
+}
+
+/* Storage tells a guest neither the quota nor the special use, so these are read as the owner. */
+enum err imap_quota_check_room(struct imap_session *s, const struct imap_location *to, const struct uidset *uids)
+{
+    struct account_ref owner = *to->account;
+    const Pb__ReadAccountResult *account;
+    Pb__MailboxInfo *info;
+    struct folder folder;
+    SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
+    owner.actor = NULL;
+    TRY(imap_mailbox_info(s, to, RIGHT_INSERT, &arena, &info));
+    TRY(account_read(s, &owner, &arena, &account));
+    if (account->quota_bytes == 0 && account->quota_messages == 0) {
+        return OK;
+    }
+    struct usage after = {.messages = account->used_messages, .bytes = account->used_bytes};
+    TRY(folders_find_named(s->cfg->backend, &owner, to->name, &arena, &folder));
+    TRY(add_sizes(s, imap_selected_account(s), s->view->mailbox, uids, &after));
+    if (exceeds(after.messages, account->quota_messages, &folder) ||
+        exceeds(after.bytes, account->quota_bytes, &folder)) {
+        return ERR_QUOTA;
+    }
+    return OK;
+}
+
+/* --- DELETED-STORAGE --- */
+
+static enum err measure_deleted(struct imap_session *s, struct account_ref *account, Pb__MailboxInfo *io)
+{
+    const struct mailbox_id mailbox = {io->mailbox};
+    Pb__SearchKey key = PB__SEARCH_KEY__INIT;
+    SCOPED_UIDSET(deleted);
+    struct usage usage = {.bytes = 0};
+    uint64_t modseq;
+    key.op = PB__SEARCH_KEY__OP__FLAGS;
+    key.flags_set = FLAG_DELETED;
+    TRY(imap_search_mailbox(s, account, mailbox, &key, &deleted, &modseq));
+    TRY(add_sizes(s, account, mailbox, &deleted, &usage));
+    io->deleted_bytes = usage.bytes;
+    return OK;
 }
 
 enum err imap_quota_measure_deleted(struct imap_session *s, struct account_ref *account,

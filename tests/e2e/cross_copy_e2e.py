@@ -90,11 +90,28 @@ class Copies(Pair):
             c.must("COPY 1:* INBOX")
         self.server.ctl("user", "quota", self.owner, "0", "1100")
         self.assertEqual(self.refusal(c, f'COPY 1:* "{self.theirs}INBOX"'), "[OVERQUOTA]")
+        self.assertEqual(self.refusal(c, f'MOVE 1:* "{self.theirs}INBOX"'), "[OVERQUOTA]")
+        self.grant("Sent", "s")
+        self.assertEqual(self.refusal(c, f'MOVE 1:* "{self.theirs}Sent"'), "[TRYCREATE]")
+        self.server.ctl("user", "quota", self.owner, str(1100 * len(message(0))), "0")
+        self.assertEqual(self.refusal(c, f'MOVE 1:* "{self.theirs}INBOX"'), "[OVERQUOTA]")
         self.server.ctl("user", "quota", self.owner, "0", "5")
         self.assertEqual(self.refusal(c, f'MOVE 1:6 "{self.theirs}INBOX"'), "[OVERQUOTA]")
         self.assertEqual((len(self.flags(self.guest, "INBOX")), self.flags(self.owner, "INBOX")), (1152, []))
-        self.server.ctl("user", "quota", self.owner, "0", "0")
-        self.assertRegex(c.ask(f'COPY 1:1001 "{self.theirs}Archive"')[1], r"\[COPYUID \d+ 1:1001 1:1001\]")
+        self.server.ctl("user", "quota", self.owner, "0", "1001")
+        _, text, lines = c.ask(f'COPY 1:1001 "{self.theirs}Archive"')
+        self.assertRegex(text, r"\[COPYUID \d+ 1:1001 1:1001\]")
+        self.assertEqual(lines, [b"* OK 1 messages to go"])
+
+    def test_a_move_in_several_steps_has_one_copyuid_before_its_expunges(self):
+        c = self.filled(self.guest, 8)
+        for _ in range(7):
+            c.must("COPY 1:* INBOX")
+        self.server.ctl("user", "quota", self.owner, "0", "1000")  # Trash takes a tenth more
+        for folder, first in ("Archive", []), (self.theirs + "Trash", [b"* OK 24 messages to go"]):
+            lines = [re.sub(rb"COPYUID \d+", b"COPYUID", line) for line in c.must(f'MOVE 1:* "{folder}"')]
+            self.assertEqual(lines, first + [b"* OK [COPYUID 1:1024 1:1024] Moved"] + [b"* 1 EXPUNGE"] * 1024)
+            c.must("SELECT Archive")
 
     def test_racing_moves_put_each_message_in_one_place(self):
         count = 40

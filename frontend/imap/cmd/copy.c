@@ -17,6 +17,7 @@ static enum err copy_steps(struct imap_session *s, struct copy_request req, cons
         req.last = left == 0;
         TRY(imap_copy_step(s, req, &chunk, copied));
         s->dirty = s->dirty || imap_is_selected(s, req.to, copied->to.v);
+        imap_copy_keep_alive(s, &req, left);
     }
     return OK;
 }
