@@ -186,6 +186,17 @@ class Limits(Shares):
         self.assertIn("open to the users of next.test", self.server.ctl("user", "rename", two, "two@next.test", "--no-alias").stderr)
         self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([], ["two@next.test/Sent"]))
 
+    def test_an_upload_that_never_ends_does_not_keep_an_owner_from_moving(self):
+        def uploaded():
+            return re.search(r"^pillarbox_upload_octets_total (.*)", self.server.get("/metrics")[1], re.M)[1]
+        owner, guest = self.domain("stalled.test", "owner", "guest")
+        self.ctl("share", "add", owner, guest, "INBOX", "--rights", "write")
+        before, target = uploaded(), self.shard_of(owner) % 4 + 1
+        self.wire_imap(guest).send(f'a APPEND "Other Users/{owner}/INBOX" {{2000000+}}\r\n' + os.urandom(500_000).hex())
+        eventually(lambda: uploaded() != before, "the first chunk")
+        self.ctl("account", "move", owner, "--to-shard", str(target))
+        self.assertEqual(self.shard_of(owner), target)
+
     def test_removed_users_make_room_for_another_grantee(self):
         owner, = self.domain("full.test", "owner")
         self.server.ctl("user", "add-many", "full.test", "501", stdin="secret\n")

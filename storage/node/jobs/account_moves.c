@@ -186,10 +186,14 @@ static void log_end(const struct move_run *t)
 
 /* Whether the account's run ends here, between two batches. A fenced account is moved to the end, since its clients
  * wait. Nor does a run end inside of a body that is sent in chunks: the next run would send it from its beginning, and
- * one that takes longer than a run would never arrive. */
+ * one that takes longer than a run would never arrive. Nor while the fence waits for uploads: the next run would begin
+ * to count again, and an upload that was abandoned would hold up the move for an hour. */
 static bool move_run_over(const struct move_run *t, uint64_t until_ms)
 {
-    bool may_end = t->row.state == MOVE_COPYING && t->mover.staged_index == 0;
+    const uint64_t locked_ms = t->mover.locked_ms;
+    bool waits =
+        locked_ms != 0 && clock_wall_ms(t->moves->node->clock) < locked_ms + MOVER_UPLOADS_MS_MAX + MOVE_RUN_MS;
+    bool may_end = t->row.state == MOVE_COPYING && t->mover.staged_index == 0 && !waits;
     return job_stopping(&t->moves->job) || (may_end && clock_mono_ms(t->moves->node->clock) >= until_ms);
 }
 
