@@ -84,8 +84,14 @@ Outcome Model::undelete(const Entry &e)
         return o;
     }
     if (o.mailbox == nullptr) {
+        const auto before = a->tree;
         make_parents(*a, name);
         o.mailbox = make(*a, name, 0);
+        for (const auto &[path, m] : a->tree) { /* what is made here has no rights */
+            if (m != nullptr && (before.count(path) == 0 || m == o.mailbox)) {
+                m->rights.clear();
+            }
+        }
     }
     o.mailbox->keywords.insert(keywords.begin(), keywords.end());
     for (const auto &[key, k] : found) {
