@@ -191,11 +191,16 @@ enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct
 
 /* --- its row: applied, the log's last index, the four numbers, crc --- */
 
+static struct repl_key usage_key(uint32_t replica)
+{
+    return key_beside_meta(replica, 'b');
+}
+
 enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, const struct usage *u)
 {
     const uint64_t fields[ROW_FIELDS] = {m->applied,          m->log_last,       (uint64_t)u->state,
                                          (uint64_t)u->bodies, (uint64_t)u->dead, (uint64_t)u->log};
-    struct repl_key k = key_beside_meta(replica, 'b');
+    struct repl_key k = usage_key(replica);
     uint8_t row[ROW_BYTES];
     for (size_t i = 0; i < ROW_FIELDS; i++) {
         put_le64(row + 8 * i, fields[i]);
@@ -206,19 +211,23 @@ enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m
 
 enum err usage_drop(struct kv_txn *t, uint32_t replica)
 {
-    struct repl_key k = key_beside_meta(replica, 'b');
+    struct repl_key k = usage_key(replica);
     bool found;
     return row_optional(kv_del(t, key_slice(&k)), &found);
 }
 
 bool usage_is_dropped_by(const struct kv_write *w)
 {
-    return w->new_bytes == KV_WRITE_NO_ROW && slice_eq_str(key_without_replica(w->key), "Mb");
+    if (w->new_bytes != KV_WRITE_NO_ROW) {
+        return false;
+    }
+    const struct repl_key k = usage_key(0);
+    return slice_eq(key_without_replica(w->key), key_without_replica(key_slice(&k)));
 }
 
 enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, struct usage *out)
 {
-    struct repl_key k = key_beside_meta(replica, 'b');
+    struct repl_key k = usage_key(replica);
     struct slice row;
     TRY(kv_get(t, key_slice(&k), &row));
     if (row.n != ROW_BYTES || get_le32(row.p + ROW_BYTES - 4) != crc32c(0, row.p, ROW_BYTES - 4) ||
