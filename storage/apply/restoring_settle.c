@@ -29,7 +29,8 @@ static enum err account_describe(const struct store *s, struct shard_id shard, s
                                    .elsewhere = account_is_away(row->state) ? row->inbox : 0,
                                    .state = (uint16_t)row->state,
                                    .whole = sealed || !account_is_away(row->state),
-                                   .moving = leaves || row->state == ACCOUNT_ARRIVING || row->state == ACCOUNT_ARRIVED};
+                                   .moving = leaves || row->state == ACCOUNT_ARRIVING || row->state == ACCOUNT_ARRIVED,
+                                   .next_mailbox = row->next_mailbox};
     return grantee_last(s, a, &out->last_grantee);
 }
 

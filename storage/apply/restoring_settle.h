@@ -21,8 +21,9 @@ struct restoring_account {
     uint32_t shard;        /* that has this */
     uint32_t elsewhere;    /* the shard to which it would send the account's mail; 0: none */
     uint16_t state;        /* enum account_state */
-    uint16_t whole;        /* 1: all rows of the account are here, as they were at some moment */
-    uint32_t moving;       /* 1: it has a row of a move or of an arrival */
+    uint8_t whole;         /* 1: all rows of the account are here, as they were at some moment */
+    uint8_t moving;        /* 1: it has a row of a move or of an arrival */
+    uint32_t next_mailbox; /* as in its row. Each fence skips one */
 };
 
 /* The account is to live in that shard. */

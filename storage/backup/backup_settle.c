@@ -158,12 +158,16 @@ static uint64_t saved_ms(const struct settling *x, uint32_t shard)
 }
 
 /* Whether one whole copy is later than another. A MODSEQ moves with its account, and counts every change of its mail.
- * A copy that a run has chosen and made live stays the latest. */
+ * Cross copies, queued mail and settings change without it, so each fence counts too. A copy that a run has chosen and
+ * made live stays the latest. */
 static bool is_later_copy(const struct settling *x, const struct restoring_account *a,
                           const struct restoring_account *b)
 {
     if (a->modseq != b->modseq) {
         return a->modseq > b->modseq;
+    }
+    if (a->next_mailbox != b->next_mailbox) {
+        return a->next_mailbox > b->next_mailbox;
     }
     if (was_served(a) != was_served(b)) {
         return was_served(a);

@@ -5,7 +5,7 @@
  *   minutes, and the mail would be delivered again.
  *
  * The shards are asked by OpRestore (storage/apply/restoring_settle.h). A run may be broken off and repeated, also
- * beside another one: each comes to the same decisions. It keeps 32 bytes for each account in memory. */
+ * beside another one: each comes to the same decisions. It keeps 40 bytes for each account in memory. */
 #ifndef STORAGE_BACKUP_BACKUP_SETTLE_H
 #define STORAGE_BACKUP_BACKUP_SETTLE_H
 

@@ -117,6 +117,7 @@ static enum err change_account(struct op_context *ox, const struct plan *p, uint
     }
     if (to == MOVE_FENCED) {
         a->row.state = ACCOUNT_FENCED;
+        a->row.next_mailbox += ox->head.level >= LEVEL_CROSS_COPY; /* by which a restore tells the latest copy */
         TRY(cross_cause_fence_put(ox));
     } else if (to == MOVE_SEALED) {
         a->row.state = ACCOUNT_MOVED;

@@ -339,6 +339,20 @@ TEST_F(MovedMail, AnArrivalInABaseNamesItsFence)
     arrival_is_saved_with_its_cause();
 }
 
+/* The start of a cross copy changes no MODSEQ, and the older copy is in the shard whose files end later. */
+TEST_F(MovedMail, AnAccountThatMovesTwiceKeepsTheCrossCopyThatItBeganBetween)
+{
+    move_until(1, 2, MOVE_SEALED);
+    move_step(1, 1);
+    ASSERT_EQ(OK, cross_start(1, 4));
+    cross_step(2);
+    cross_step(2); /* the commit */
+    move_until(1, 3, MOVE_FENCED);
+    at(1).now_ms += 5000;
+    take(true);
+    EXPECT_EQ(Owners({{mail, 4}}), restored());
+}
+
 /* The same, with a clock that is five seconds ahead. */
 class Clocks : public MovedMail
 {
