@@ -267,14 +267,12 @@ static enum err make_stage_abort(const struct driving *x)
 static enum err make_finish(struct driving *x)
 {
     Pb__OpCrossCopyFinish op = PB__OP_CROSS_COPY_FINISH__INIT;
+    ProtobufCMessage *m;
     op.account = x->d->name.account.v;
     op.id = x->row->start->id;
-    if (!x->row->finished) {
-        ProtobufCMessage *m;
-        TRY(pb_unpack(&pb__op_cross_copy_end_result__descriptor, buf_slice(&x->d->decision), &x->arena, &m));
-        op.decision = (Pb__OpCrossCopyEndResult *)m;
-        x->d->batch[0].own_id = true;
-    }
+    TRY(pb_unpack(&pb__op_cross_copy_end_result__descriptor, buf_slice(&x->d->decision), &x->arena, &m));
+    op.decision = (Pb__OpCrossCopyEndResult *)m;
+    x->d->batch[0].own_id = !x->row->finished;
     return request_add(x, METHOD_CROSS_COPY_FINISH, &op.base);
 }
 
@@ -356,7 +354,9 @@ static enum err target_search(const struct driving *x, uint32_t shards, uint64_t
         return OK;
     }
     d->released = x->row->finished;
-    erased.refusal = ERR_UNAVAILABLE;
+    if (!d->released) {
+        erased.refusal = ERR_UNAVAILABLE;
+    }
     buf_reset(&d->decision);
     return pb_pack(&erased.base, &d->decision);
 }
@@ -442,10 +442,9 @@ void cross_driver_answered(struct cross_driver *d, const struct cross_request *r
         e = stage_begun(d, result);
     } else if (r->method == METHOD_STAGE_CHUNK) {
         d->staged += repl_piece_span((uint32_t)r->body.len, r->staged_raw_bytes);
-    } else if (d->finished) {
-        d->released = true;
     } else if (r->method != METHOD_CROSS_COPY_FINISH) {
         e = decision_take(d, result);
+        d->released = d->finished && e == OK;
     }
     d->failed = d->failed || e != OK;
 }

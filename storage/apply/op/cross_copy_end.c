@@ -121,17 +121,23 @@ static enum err messages_store(struct op_context *ox, struct plan *p, uint32_t *
     return copy_step_commit(ox, &p->step, p->copying.to, *out_first, (uint32_t)rows->n, p->work.row->last);
 }
 
+static Pb__EntryPosition entry_position(const struct op_context *ox)
+{
+    Pb__EntryPosition at = PB__ENTRY_POSITION__INIT;
+    at.shard = ox->head.shard.v;
+    at.index = ox->pos.index;
+    return at;
+}
+
 static enum err commit_and_answer(struct op_context *ox, struct plan *p, struct buf *result)
 {
     Pb__OpCrossCopyEndResult decision = PB__OP_CROSS_COPY_END_RESULT__INIT;
     Pb__OpCopyResult copied = PB__OP_COPY_RESULT__INIT;
-    Pb__EntryPosition at = PB__ENTRY_POSITION__INIT;
+    Pb__EntryPosition at = entry_position(ox);
     Pb__CrossCopyReceipt row = *p->work.row;
     uint32_t first = 0;
     TRY(messages_store(ox, p, &first));
     TRY(op_copying_answer(ox, &p->copying, first, &copied));
-    at.shard = ox->head.shard.v;
-    at.index = ox->pos.index;
     decision.copied = &copied;
     decision.at = &at;
     row.decision = &decision;
@@ -140,6 +146,18 @@ static enum err commit_and_answer(struct op_context *ox, struct plan *p, struct 
         TRY(receipt_del(ox, &p->work.name));
     }
     return pb_pack(&decision.base, result);
+}
+
+/* A backup in which the source has forgotten the cross copy needs this entry, or the receipt would stay for ever. */
+static enum err release_and_answer(struct op_context *ox, const struct plan *p, struct buf *result)
+{
+    Pb__OpCrossCopyEndResult released = PB__OP_CROSS_COPY_END_RESULT__INIT;
+    Pb__EntryPosition at = entry_position(ox);
+    released.at = &at;
+    if (p->work.row != NULL) {
+        TRY(receipt_del(ox, &p->work.name));
+    }
+    return pb_pack(&released.base, result);
 }
 
 static enum err cross_copy_end_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -155,10 +173,7 @@ static enum err cross_copy_end_commit(struct op_context *ox, const void *request
     if (req->how != PB__OP_CROSS_COPY_END__HOW__RELEASE) {
         return receipt_work_end(ox, &p->work, result);
     }
-    if (p->work.row == NULL) {
-        return OK;
-    }
-    return receipt_del(ox, &p->work.name);
+    return release_and_answer(ox, p, result);
 }
 
 STORAGE_OP(cross_copy_end) = {

@@ -11,6 +11,12 @@ struct plan {
     struct op_rows rows; /* to be expunged */
 };
 
+/* Otherwise it says that the receipt is released. */
+static bool is_decision(const Pb__OpCrossCopyEndResult *r)
+{
+    return r != NULL && (r->refusal != OK || r->copied != NULL);
+}
+
 /* Also in a removed account that is kept, which may be brought back. */
 static enum err plan_expunge(struct op_context *ox, ProtobufCBinaryData moved, struct plan *p)
 {
@@ -36,15 +42,16 @@ static enum err cross_copy_finish_prepare(struct op_context *ox, const void *req
     Pb__CrossCopy *row;
     ox->unrecorded = true;
     TRY(cross_key_of(req->account, req->id, &p->name));
-    if (req->account != ox->head.account.v || (decision != NULL && (decision->refusal == OK) != !!decision->copied)) {
+    if (req->account != ox->head.account.v ||
+        (decision != NULL && decision->refusal != OK && decision->copied != NULL)) {
         return ERR_INVAL;
     }
     enum err e = cross_copy_get(&ox->store, &p->name, ox->arena, &row);
-    if (e != OK || row->finished != (decision == NULL)) {
+    if (e != OK || row->finished == is_decision(decision)) {
         return store_optional(e);
     }
     p->row = row;
-    if (decision == NULL || !row->start->move) {
+    if (row->finished || !row->start->move) {
         return OK;
     }
     if (decision->copied != NULL) {
@@ -60,11 +67,13 @@ static enum err cross_copy_finish_commit(struct op_context *ox, const void *requ
     if (p->row == NULL) {
         return OK;
     }
-    if (decision == NULL) {
+    if (decision != NULL) {
+        TRY(cross_cause_put(ox, decision->at));
+    }
+    if (!is_decision(decision)) {
         return cross_copy_del(ox, &p->name);
     }
     ox->unrecorded = false;
-    TRY(cross_cause_put(ox, decision->at));
     if (p->rows.n > 0) {
         TRY(op_rows_expunge(ox, p->from, &p->rows, OP_DISPOSAL_DROP));
     }

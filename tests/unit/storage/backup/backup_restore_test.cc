@@ -339,6 +339,22 @@ TEST_F(MovedMail, AnArrivalInABaseNamesItsFence)
     arrival_is_saved_with_its_cause();
 }
 
+TEST_F(MovedMail, ASourceThatHasForgottenACrossCopyLeavesNoReceipt)
+{
+    cross_move(1, 2);
+    ASSERT_EQ(OK, cross_start(2, 1));
+    for (int i = 0; i < 3; i++) { /* add, commit, finish */
+        cross_step(2);
+    }
+    before_reading(2, [this] {
+        cross_step(2);
+        cross_step(2);
+        EXPECT_FALSE(cross_step(2));
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 1}}), restored());
+}
+
 /* The start of a cross copy changes no MODSEQ, and the older copy is in the shard whose files end later. */
 TEST_F(MovedMail, AnAccountThatMovesTwiceKeepsTheCrossCopyThatItBeganBetween)
 {

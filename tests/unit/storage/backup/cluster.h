@@ -9,6 +9,7 @@
 
 #include "proto/base/clock.h"
 #include "source.h"
+#include "storage/apply/copy_record.h"
 #include "storage/apply/cross_driver.h"
 #include "storage/apply/mover.h"
 #include "storage/backup/backup_account.h"
@@ -393,7 +394,7 @@ class RestoredCluster : public Cluster
         kv_close(kv_);
     }
 
-    /* Does what the leaders would. Then one shard must serve each account. */
+    /* Does what the leaders would. Then one shard must serve each account, and no receipt may be left. */
     Owners finish()
     {
         Owners owners;
@@ -405,6 +406,7 @@ class RestoredCluster : public Cluster
             tick(5000);
         }
         EXPECT_FALSE(busy);
+        tick(COPY_IDLE_MS);
         EXPECT_EQ(0u, totals.lost) << totals.lost_name;
         for (uint64_t account = 1; account <= kAccounts; account++) {
             EXPECT_EQ(1u, homes(account).size()) << "account " << account;
@@ -427,6 +429,7 @@ class RestoredCluster : public Cluster
     static void row_count(const std::string &key, const std::string &value, Owners *owners)
     {
         struct message_row message;
+        EXPECT_FALSE(key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_RECEIPTS) << "a receipt is left";
         if (key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_MESSAGES) {
             memcpy(&message, value.data(), sizeof(message));
             owners->emplace(message.size, get_be64(reinterpret_cast<const uint8_t *>(&key[1])));
