@@ -8,6 +8,9 @@
 #include "replication/offline/load.h"
 #include "storage/apply/cross_cause.h"
 
+#define RECORD_KEY_BYTES 32 /* table, account, table, bucket, request id, piece */
+#define RECORD_ID_AT 14
+
 struct step_seen {
     struct backup_move_step step;
     uint32_t shard;
@@ -22,7 +25,7 @@ struct search {
     struct backup_causes *out;
     const struct backup_entry *last_base; /* of those that end shortly before the time; NULL: none does */
     const struct backup_entry *counted;   /* the directory's next file. The shards were counted before it */
-    uint32_t gap_shard;                   /* one whose files have a gap or damage shortly after the time; 0: none has */
+    uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
     /* The shard that is read, and its last complete file so far. */
     uint32_t shard;
@@ -68,11 +71,12 @@ static bool is_before_base(const struct search *x)
 
 /* --- logs --- */
 
-static enum err step_record(struct search *x, const struct repl_entry *entry, uint64_t entry_ms)
+static enum err step_record(struct search *x, const struct repl_entry *entry)
 {
     struct step_seen seen = {.shard = x->shard, .index = entry->head.index, .before_base = is_before_base(x)};
     TRY(backup_entry_move_step(entry, &seen.step));
-    if (seen.step.kind == BACKUP_MOVE_NONE || (seen.step.kind == BACKUP_MOVE_ARRIVES && is_long_after(x, entry_ms))) {
+    if (seen.step.kind == BACKUP_MOVE_NONE ||
+        (seen.step.kind == BACKUP_MOVE_ARRIVES && is_long_after(x, seen.step.entry_ms))) {
         return OK;
     }
     return buf_append(&x->steps, &seen, sizeof(seen));
@@ -94,7 +98,7 @@ static enum err entry_record(void *ctx, const struct repl_entry *entry)
     }
     TRY(backup_entry_cause(entry, &cause));
     TRY(effect_add(x, x->shard, entry->head.index, cause));
-    return step_record(x, entry, head.entry_ms);
+    return step_record(x, entry);
 }
 
 /* Damage beyond the time must not keep anybody from restoring to it. */
@@ -125,6 +129,7 @@ static enum err gap_record(struct search *x)
         return OK;
     }
     x->gap_shard = x->shard;
+    x->out->spans[x->shard].ends_in_gap = true;
     if (is_before_base(x) && x->complete != x->last_base) {
         return base_effect_add(x, (struct backup_cause){x->shard, BACKUP_INDEX_UNKNOWN});
     }
@@ -158,15 +163,30 @@ static enum err logs_read(struct search *x, const struct backup_plan *plan, stru
 
 /* --- bases --- */
 
+/* The shard's own dedupe records have the handoffs that it has taken lately. */
+static enum err arrival_record(struct search *x, struct slice key)
+{
+    struct step_seen seen = {.shard = x->shard, .index = x->out->spans[x->shard].least};
+    if (key.n != RECORD_KEY_BYTES || key.p[0] != SHARD_ACCOUNTS || get_be64(key.p + 1) != 0 ||
+        key.p[9] != ACCOUNT_DEDUPE) {
+        return OK;
+    }
+    seen.step = (struct backup_move_step){.kind = BACKUP_MOVE_ARRIVES, .move = get_le64(key.p + RECORD_ID_AT)};
+    return buf_append(&x->steps, &seen, sizeof(seen));
+}
+
 /* A cause that no file has is of a history that the cluster has lost, and no other time would have it. */
 static enum err row_record(struct search *x, const struct load_row *row)
 {
     struct backup_cause cause;
-    if (row->letter == 'S' && cross_cause_decode(row->key, row->value, &cause.shard, &cause.index) &&
+    if (row->letter != 'S') {
+        return OK;
+    }
+    if (cross_cause_decode(row->key, row->value, &cause.shard, &cause.index) &&
         cause.index <= backup_set_index_max(x->in->set, (struct shard_id){cause.shard})) {
         return effect_add(x, x->shard, x->out->spans[x->shard].least, cause);
     }
-    return OK;
+    return arrival_record(x, row->key);
 }
 
 static enum err rows_record(void *ctx, struct slice rows)
@@ -195,23 +215,36 @@ static int seen_compare(const void *a, const void *b)
     return (x->index > y->index) - (x->index < y->index);
 }
 
-/* steps: all of one move. Its end follows from its first arrival. If the logs lack the arrival, that may lie in a gap.
- * If they lack the end, that may lie in a base. */
+/* The end of an account's move does not name the destination. */
+static enum err unseen_arrival_record(struct search *x, const struct step_seen *end)
+{
+    const uint32_t to = end->step.account != 0 ? x->gap_shard : end->step.to;
+    if (to > x->in->set->shards || !x->out->spans[to].ends_in_gap) {
+        return OK;
+    }
+    return effect_add(x, end->shard, end->index, (struct backup_cause){to, BACKUP_INDEX_UNKNOWN});
+}
+
+/* steps: all of one move or handoff. If the logs lack its arrival, that may lie in a gap. If they lack its end, that
+ * may lie in a base. An account arrives with the first try, but a handoff is tried until it is taken. A handoff that
+ * was made to pass another one on must not arrive without the entry that took that one, or it would come twice. */
 static enum err move_record(struct search *x, const struct step_seen *steps, size_t n)
 {
-    struct backup_cause arrival = {.shard = x->gap_shard, .index = x->gap_shard == 0 ? 0 : BACKUP_INDEX_UNKNOWN};
-    size_t arrivals = 0;
-    while (arrivals < n && steps[arrivals].step.kind == BACKUP_MOVE_ARRIVES) {
-        arrivals++;
+    const struct step_seen *end = steps;
+    while (end < steps + n && end->step.kind == BACKUP_MOVE_ARRIVES) {
+        end++;
     }
-    if (arrivals > 0) {
-        arrival = (struct backup_cause){steps->shard, steps->index};
+    if (end == steps) {
+        return unseen_arrival_record(x, end);
     }
-    if (arrivals < n) {
-        return effect_add(x, steps[arrivals].shard, steps[arrivals].index, arrival);
+    const struct step_seen *arrival = steps->step.account != 0 ? steps : end - 1;
+    const struct backup_cause cause = {arrival->shard, arrival->index};
+    if (end < steps + n) {
+        TRY(effect_add(x, arrival->shard, arrival->index, (struct backup_cause){end->shard, end->step.made}));
+        return effect_add(x, end->shard, end->index, cause);
     }
-    if (steps->before_base) {
-        return base_effect_add(x, arrival);
+    if (arrival->before_base) {
+        return base_effect_add(x, cause);
     }
     return OK;
 }

@@ -21,6 +21,7 @@ struct backup_span {
     uint64_t least;   /* its base's */
     uint64_t by_time; /* the last one that is not after the time by the shard's own clock */
     uint64_t most;    /* the last one that was read */
+    bool ends_in_gap; /* a gap or damage follows that, shortly after the time */
 };
 
 struct backup_causes {

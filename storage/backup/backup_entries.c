@@ -4,10 +4,13 @@
 #include "proto/rpc/method.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/op.pb-c.h"
+#include "proto/schema/queue.pb-c.h"
+#include "storage/apply/handoff.h"
+#include "storage/apply/housekeeping.h"
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/pb.h"
 
-#define ARENA_BYTES (16 * REPL_ENTRY_BYTES_MAX)
+#define ARENA_BYTES (256 * REPL_ENTRY_BYTES_MAX)
 
 enum err backup_entries_each(struct slice block, enum err (*take)(void *ctx, const struct repl_entry *e), void *ctx)
 {
@@ -26,12 +29,49 @@ bool backup_entry_command(const struct repl_entry *entry, struct entry_head *out
     return entry->head.type == REPL_ENTRY_COMMAND && entry_decode(entry->head.data, out, out_op) == OK;
 }
 
-static struct backup_move_step step_of(enum backup_move_kind kind, bool is, uint64_t account, ProtobufCBinaryData id)
+static struct backup_move_step account_step(enum backup_move_kind kind, bool is, uint64_t account,
+                                            ProtobufCBinaryData id)
 {
-    if (!is || id.len != MOVE_ID_BYTES) {
+    if (!is || account == 0 || id.len != MOVE_ID_BYTES) {
         return (struct backup_move_step){.kind = BACKUP_MOVE_NONE};
     }
     return (struct backup_move_step){.kind = kind, .account = account, .move = get_le64(id.data)};
+}
+
+static struct backup_move_step handoff_end(struct shard_id from, const Pb__OpHandoffDone *done)
+{
+    const struct u128 id = housekeeping_handoff_id(from, done->index, done->shard);
+    return (struct backup_move_step){
+        .kind = BACKUP_MOVE_LEAVES, .to = done->shard & HANDOFF_SHARD_MAX, .made = done->index, .move = get_le64(id.b)};
+}
+
+static struct backup_move_step step_of(const struct entry_head *head, const void *op)
+{
+    const Pb__OpMoveStep *step = op;
+    const Pb__OpArriveEnd *end = op;
+    const Pb__OpDeliver *deliver = op;
+    const Pb__OpSend *send = op;
+    if (head->method == METHOD_MOVE_STEP) {
+        return account_step(BACKUP_MOVE_LEAVES, step->state == MOVE_OVER, step->account, step->id);
+    }
+    if (head->method == METHOD_ARRIVE_END) {
+        return account_step(BACKUP_MOVE_ARRIVES, end->how == PB__OP_ARRIVE_END__HOW__ACTIVATE, end->account, end->id);
+    }
+    if (head->method == METHOD_HANDOFF_DONE) {
+        return handoff_end(head->shard, op);
+    }
+    if ((head->method == METHOD_SEND && send->handoff) || (head->method == METHOD_DELIVER && deliver->handoff)) {
+        return (struct backup_move_step){.kind = BACKUP_MOVE_ARRIVES, .move = get_le64(head->request_id.b)};
+    }
+    return (struct backup_move_step){.kind = BACKUP_MOVE_NONE};
+}
+
+static bool may_be_step(const struct entry_head *head)
+{
+    if (head->method == METHOD_DELIVER || head->method == METHOD_SEND) {
+        return head->account.v == 0;
+    }
+    return head->method == METHOD_MOVE_STEP || head->method == METHOD_ARRIVE_END || head->method == METHOD_HANDOFF_DONE;
 }
 
 enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out)
@@ -40,8 +80,7 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
     struct slice op;
     ProtobufCMessage *m;
     *out = (struct backup_move_step){.kind = BACKUP_MOVE_NONE};
-    if (!backup_entry_command(entry, &head, &op) ||
-        (head.method != METHOD_MOVE_STEP && head.method != METHOD_ARRIVE_END)) {
+    if (!backup_entry_command(entry, &head, &op) || !may_be_step(&head)) {
         return OK;
     }
     SCOPED_ARENA(arena, ARENA_BYTES);
@@ -50,13 +89,8 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
         return OK; /* apply has refused it too */
     }
     TRY(e);
-    if (head.method == METHOD_MOVE_STEP) {
-        const Pb__OpMoveStep *step = (const Pb__OpMoveStep *)(const void *)m;
-        *out = step_of(BACKUP_MOVE_LEAVES, step->state == MOVE_OVER, step->account, step->id);
-    } else {
-        const Pb__OpArriveEnd *end = (const Pb__OpArriveEnd *)(const void *)m;
-        *out = step_of(BACKUP_MOVE_ARRIVES, end->how == PB__OP_ARRIVE_END__HOW__ACTIVATE, end->account, end->id);
-    }
+    *out = step_of(&head, m);
+    out->entry_ms = head.entry_ms;
     return OK;
 }
 

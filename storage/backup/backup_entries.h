@@ -16,15 +16,19 @@ MUST_CHECK enum err backup_entries_each(struct slice block, enum err (*take)(voi
 /* False: it is no command that apply could decode. */
 bool backup_entry_command(const struct repl_entry *entry, struct entry_head *out, struct slice *out_op);
 
-/* The two steps of an account's move that a backup must have in their order (deploy/docs/adr/0008). */
+/* The two steps by which an account, or the mail of a handoff, moves to another shard. A backup must have them in
+ * their order (deploy/docs/adr/0008). */
 struct backup_move_step {
     enum backup_move_kind {
         BACKUP_MOVE_NONE,
-        BACKUP_MOVE_ARRIVES, /* the destination makes its copy live */
-        BACKUP_MOVE_LEAVES,  /* the source ends the move, and may purge the account from then on */
+        BACKUP_MOVE_ARRIVES, /* the destination makes its copy live, or is offered the mail */
+        BACKUP_MOVE_LEAVES,  /* the source ends the move or the handoff, and may purge what it had */
     } kind;
-    uint64_t account;
-    uint64_t move; /* half of its id */
+    uint32_t to;      /* of a handoff's end: the destination */
+    uint64_t made;    /* and the index of the entry that made the handoff */
+    uint64_t account; /* 0: it is a handoff */
+    uint64_t move;    /* half of the move's id, or of the handoff's request id */
+    uint64_t entry_ms;
 };
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out);

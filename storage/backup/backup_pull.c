@@ -7,6 +7,7 @@
 #include "proto/schema/read.pb-c.h"
 #include "replication/offline/load.h"
 #include "storage/apply/cross_cause.h"
+#include "storage/apply/dedupe.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_output.h"
 #include "storage/mailbox/row.h"
@@ -165,6 +166,13 @@ enum err backup_pull_base(const struct backup_pull *p)
 
 /* --- a log --- */
 
+/* What is wanted of a handoff. It is added to the handoff's number. */
+enum handoff_want {
+    WANT_ARRIVAL,
+    WANT_END,
+    WANT_ORIGIN, /* the entry that made it, which only its end names */
+};
+
 struct log_pull {
     const struct backup_pull *pull;
     struct backup_entry tip;
@@ -173,10 +181,12 @@ struct log_pull {
     uint64_t until;   /* not 0: it ends here if the leader has more */
     uint64_t index;   /* of the last whole entry */
     uint64_t term;
-    /* Either the entries are saved, or the last arrival of one of the accounts is looked for. */
+    uint64_t read_ms; /* the leader's clock at its last answer */
+    /* Either the entries are saved, or `wants` says for each step up to which entry the log is needed; 0: to none. */
     struct backup_output out;
-    const struct backup_numbers *accounts;
-    uint64_t arrival;
+    uint64_t (*wants)(const struct log_pull *l, const struct backup_move_step *step, uint64_t index);
+    const struct backup_numbers *wanted;
+    uint64_t found;
 };
 
 static void log_pull_fini(struct log_pull *l)
@@ -184,23 +194,38 @@ static void log_pull_fini(struct log_pull *l)
     backup_output_drop(&l->out);
 }
 
+/* An end needs its arrival, and an arrival its origin. An arrival needs its end too before its dedupe record expires,
+ * by which alone a restore knows not to deliver it again. But an end is later than its arrival, and on a busy cluster
+ * there would always be another, so young arrivals in a log that is saved only up to some entry go without. */
+static enum err step_follow(const struct log_pull *l, const struct backup_move_step *step)
+{
+    struct backup_run *r = l->pull->run;
+    if (step->kind == BACKUP_MOVE_LEAVES && step->account != 0) {
+        return record_locked(r, &r->left, step->account);
+    }
+    if (step->kind == BACKUP_MOVE_LEAVES) {
+        return record_locked(r, &r->handoffs, step->move + WANT_ARRIVAL);
+    }
+    if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
+        return OK;
+    }
+    const bool needs_end = (l->until == 0 && l->found == 0) || u64_minus(l->read_ms, step->entry_ms) > DEDUPE_BUCKET_MS;
+    return record_locked(r, &r->handoffs, step->move + (needs_end ? WANT_END : WANT_ORIGIN));
+}
+
 static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry, struct slice bytes)
 {
     struct backup_move_step step;
     struct backup_cause cause;
     TRY(backup_entry_move_step(entry, &step));
-    if (l->accounts != NULL) {
-        if (step.kind == BACKUP_MOVE_ARRIVES && backup_numbers_has(l->accounts, step.account)) {
-            l->arrival = entry->head.index;
-        }
+    if (l->wants != NULL) {
+        l->found = u64_max(l->found, l->wants(l, &step, entry->head.index));
         return OK;
     }
     if (l->out.writer == NULL) {
         TRY(backup_output_open(l->pull, &l->tip, &l->out));
     }
-    if (step.kind == BACKUP_MOVE_LEAVES) {
-        TRY(record_locked(l->pull->run, &l->pull->run->left, step.account));
-    }
+    TRY(step_follow(l, &step));
     TRY(backup_entry_cause(entry, &cause));
     cause_record(l->pull->run, cause);
     return backup_output_add(&l->out, bytes, 1);
@@ -249,6 +274,7 @@ static enum err log_read(struct log_pull *l)
             l->upto = l->until;
             l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
         }
+        l->read_ms = got->wall_ms;
         pull.index = got->next_index;
         pull.offset = got->next_offset;
         TRY(buf_append_slice(&carry, buf_slice(&attach)));
@@ -290,20 +316,55 @@ enum err backup_pull_log(const struct backup_pull *p)
     return log_save(&l);
 }
 
-enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts)
+static enum err log_search_and_save(struct log_pull *l)
 {
-    SCOPED(log_pull_fini) struct log_pull l = {.pull = p, .upto = UINT64_MAX, .accounts = accounts};
-    if (!backup_pull_tip(p, &l.tip)) {
+    if (!backup_pull_tip(l->pull, &l->tip)) {
         return ERR_NOTFOUND;
     }
-    TRY(log_explain(&l, log_read(&l)));
-    if (l.arrival == 0) {
+    TRY(log_explain(l, log_read(l)));
+    if (l->found <= l->tip.index) {
         return OK;
     }
-    l.accounts = NULL;
-    l.upto = l.arrival;
-    l.wall_ms = l.tip.wall_ms; /* the file does not have all of any later time */
-    return log_save(&l);
+    l->wants = NULL;
+    l->upto = l->found;
+    l->wall_ms = l->tip.wall_ms; /* the file does not have all of any later time */
+    return log_save(l);
+}
+
+static uint64_t arrival_wants(const struct log_pull *l, const struct backup_move_step *step, uint64_t index)
+{
+    if (step->kind == BACKUP_MOVE_ARRIVES && backup_numbers_has(l->wanted, step->account)) {
+        return index;
+    }
+    return 0;
+}
+
+enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts)
+{
+    SCOPED(log_pull_fini)
+    struct log_pull l = {.pull = p, .upto = UINT64_MAX, .wants = arrival_wants, .wanted = accounts};
+    return log_search_and_save(&l);
+}
+
+static uint64_t handoff_wants(const struct log_pull *l, const struct backup_move_step *step, uint64_t index)
+{
+    if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
+        return 0;
+    }
+    if (backup_numbers_has(l->wanted, step->move + (step->kind == BACKUP_MOVE_ARRIVES ? WANT_ARRIVAL : WANT_END))) {
+        return index;
+    }
+    if (backup_numbers_has(l->wanted, step->move + WANT_ORIGIN)) {
+        return u64_min(step->made, index);
+    }
+    return 0;
+}
+
+enum err backup_pull_handoffs(const struct backup_pull *p, const struct backup_numbers *handoffs)
+{
+    SCOPED(log_pull_fini)
+    struct log_pull l = {.pull = p, .upto = UINT64_MAX, .wants = handoff_wants, .wanted = handoffs};
+    return log_search_and_save(&l);
 }
 
 enum err backup_pull_until(const struct backup_pull *p, uint64_t index)

@@ -15,9 +15,10 @@ struct backup_run {
     struct backup_numbers known; /* `shown` of the rounds before; it changes only between them */
     pthread_mutex_t lock;        /* for the set, and for what follows */
     struct backup_taken taken;
-    struct backup_numbers left;  /* accounts that have left a shard, as the new files show */
-    struct backup_numbers shown; /* the departures that bases have shown, each by a number of its own */
-    uint64_t *causes;            /* by shard: its last entry that is the cause of one in the new files; 0: none */
+    struct backup_numbers left;     /* accounts that have left a shard, as the new files show */
+    struct backup_numbers shown;    /* the departures that bases have shown, each by a number of its own */
+    struct backup_numbers handoffs; /* the other steps of the handoffs in the new files, each by a number */
+    uint64_t *causes;               /* by shard: its last entry that is the cause of one in the new files; 0: none */
 };
 
 /* The work on one shard. */
@@ -38,6 +39,8 @@ MUST_CHECK enum err backup_pull_base(const struct backup_pull *p);
 MUST_CHECK enum err backup_pull_log(const struct backup_pull *p);
 /* The same, but only up to the last arrival of one of these accounts. Without one no file is added. */
 MUST_CHECK enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts);
+/* The same for these steps, from backup_run.handoffs. */
+MUST_CHECK enum err backup_pull_handoffs(const struct backup_pull *p, const struct backup_numbers *handoffs);
 /* The same, but only up to this entry. If the files have it, none is added. */
 MUST_CHECK enum err backup_pull_until(const struct backup_pull *p, uint64_t index);
 /* The files of a shard that did not exist until a time. Its log goes on from them. */

@@ -12,9 +12,10 @@ struct taking {
     struct backup_run run;
     const struct backup_link *link;
     struct buf *why;
-    uint64_t absent_ms;         /* until then the cluster had no more shards than the backup knew */
-    struct backup_numbers left; /* the accounts whose arrivals this round looks for */
-    enum err *gaps;             /* by shard: why it needs a base; OK: it does not */
+    uint64_t absent_ms;             /* until then the cluster had no more shards than the backup knew */
+    struct backup_numbers left;     /* the accounts whose arrivals this round looks for */
+    struct backup_numbers handoffs; /* and the steps of handoffs */
+    enum err *gaps;                 /* by shard: why it needs a base; OK: it does not */
 };
 
 static const struct shard_id directory = {0};
@@ -22,7 +23,9 @@ static const struct shard_id directory = {0};
 static void taking_fini(struct taking *t)
 {
     backup_numbers_fini(&t->left);
+    backup_numbers_fini(&t->handoffs);
     backup_numbers_fini(&t->run.left);
+    backup_numbers_fini(&t->run.handoffs);
     backup_numbers_fini(&t->run.known);
     backup_numbers_fini(&t->run.shown);
     mem_free(t->run.causes);
@@ -110,6 +113,18 @@ static enum err step_arrivals(const struct backup_link *l, struct shard_id shard
     return base_after_gap(&p, backup_pull_arrivals(&p, &t->left));
 }
 
+/* A new base would not help: on a busy shard it has the ends of further handoffs. */
+static enum err step_handoffs(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    enum err e = backup_pull_handoffs(&p, &t->handoffs);
+    if (is_gap(e)) {
+        return OK;
+    }
+    return e;
+}
+
 static enum err step_causes(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
@@ -186,6 +201,19 @@ static enum err arrivals_take(struct taking *t)
     return shards_step(t, 1, step_arrivals);
 }
 
+/* What is saved for one handoff may have steps of earlier ones. */
+static enum err handoffs_take(struct taking *t)
+{
+    for (int round = 0; round < ROUNDS_MAX && t->run.handoffs.n > 0; round++) {
+        backup_numbers_fini(&t->handoffs);
+        t->handoffs = t->run.handoffs;
+        t->run.handoffs = (struct backup_numbers){.at = NULL};
+        backup_numbers_sort(&t->handoffs);
+        TRY(shards_step(t, 1, step_handoffs));
+    }
+    return OK;
+}
+
 /* Whether the new files have a step of a cross copy, or an arrival, whose cause is not saved yet. */
 static bool causes_are_missing(const struct taking *t)
 {
@@ -198,21 +226,23 @@ static bool causes_are_missing(const struct taking *t)
     return false;
 }
 
-/* Goes on until every account that has left a saved shard has arrived in one, and every step of a cross copy has its
- * cause. The directory comes last: it then knows every account, and a level that is at least that of all rows and
- * entries. */
+/* Goes on until every account and handoff that has left a saved shard has arrived in one, and every step of a cross
+ * copy has its cause. The directory comes last: it then knows every account, and a level that is at least that of all
+ * rows and entries. */
 static enum err rounds_close(struct taking *t)
 {
     const struct backup_pull p = {.run = &t->run, .link = t->link, .shard = directory, .why = t->why};
     bool directory_due = has_directory(t);
     for (int round = 0; round < ROUNDS_MAX; round++) {
         bool added;
+        directory_due = directory_due || (t->run.handoffs.n > 0 && has_directory(t));
+        TRY(handoffs_take(t));
         TRY(departures_take(t));
         TRY(added_take(t, &added));
         if (added || t->left.n > 0) {
             directory_due = has_directory(t);
             TRY(arrivals_take(t));
-        } else if (causes_are_missing(t)) {
+        } else if (t->run.handoffs.n > 0 || causes_are_missing(t)) {
             directory_due = has_directory(t);
             TRY(shards_step(t, 1, step_causes));
         } else if (directory_due) {

@@ -249,7 +249,15 @@ class Shards : public ::testing::Test, protected SavedCluster
     }
 };
 
-using Handoffs = Shards;
+class Handoffs : public Shards
+{
+  protected:
+    /* The delivery and the end. */
+    void handoff(uint32_t shard)
+    {
+        EXPECT_TRUE(handoff_step(shard) && handoff_step(shard));
+    }
+};
 
 TEST_F(Handoffs, MailThatTheOtherShardHasIsNotDeliveredAgain)
 {
@@ -275,6 +283,61 @@ TEST_F(Handoffs, OneThatCameLateIsFoundToo)
     handoff_step(1);
     take(false);
     EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
+/* It has waited since before the backup, as mail with a future release does. */
+TEST_F(Handoffs, OneThatIsDeliveredBetweenTheLogsOfBothShardsIsNotLost)
+{
+    const uint32_t mail = accept(2, 1);
+    take(false);
+    before_reading(2, [this] { handoff(2); });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 1}}), restored());
+}
+
+TEST_F(Handoffs, OneWhoseRecordExpiresDuringTheBackupIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    take(false);
+    before_reading(2, [this] {
+        handoff(1);
+        tick(3600000);
+        at(2).purge_all();
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
+TEST_F(Handoffs, OneThatIsPassedOnToAMovedAccountIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    move_until(2, 3, MOVE_OVER);
+    take(false);
+    at(1).now_ms += 5000;
+    at(2).now_ms += 5000;
+    const uint64_t until_ms = at(3).now_ms + 2000;
+    before_reading(3, [this] {
+        handoff(1);
+        handoff(2);
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
+}
+
+TEST_F(Handoffs, ATimeBetweenTheClocksOfBothShardsLosesNone)
+{
+    const uint32_t mail = accept(1, 2);
+    take(false);
+    tick(10000);
+    at(2).now_ms += 5000;
+    handoff(1);
+    const uint64_t until_ms = at(1).now_ms;
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
 }
 
 /* Account 1 has a message, which moves. */
