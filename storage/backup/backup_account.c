@@ -265,23 +265,29 @@ static enum err shard_search(const struct backup_account_config *cfg, const stru
 }
 
 /* The directory may have been saved before or after a move. A shard that has had the account names the next one to
- * look in; without that, all others are searched. */
+ * look in; without that, all others are searched. A sealed copy is whole, but the next shard may have later mail. */
 static enum err shards_search(const struct backup_account_config *cfg, const struct backup_input *in,
                               struct backup_account *io, bool *searched, struct buf *why)
 {
     const uint32_t shards = cfg->set->shards;
-    for (uint32_t other = 1; io->shard.v != 0 && io->shard.v <= shards;) {
+    struct restoring_account best = {.whole = 0};
+    struct backup_account at = *io;
+    for (uint32_t other = 1; at.shard.v != 0 && at.shard.v <= shards;) {
         struct restoring_account found;
-        searched[io->shard.v] = true;
-        TRY(shard_search(cfg, in, io, &found, why));
-        if (found.whole) {
-            return OK;
+        searched[at.shard.v] = true;
+        TRY(shard_search(cfg, in, &at, &found, why));
+        if (found.whole && (!best.whole || found.modseq > best.modseq)) {
+            best = found;
+            *io = at;
         }
         while (other <= shards && (searched[other] || backup_set_tip(cfg->set, (struct shard_id){other}) == NULL)) {
             other++;
         }
         bool named = found.elsewhere != 0 && found.elsewhere <= shards && !searched[found.elsewhere];
-        io->shard.v = named ? found.elsewhere : other;
+        if (best.whole && (!named || in->cuts == NULL)) {
+            return OK;
+        }
+        at.shard.v = named ? found.elsewhere : other;
     }
     return ERR_NOTFOUND;
 }

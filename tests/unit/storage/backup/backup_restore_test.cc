@@ -418,6 +418,15 @@ TEST_F(MovedMail, ASourceThatHasForgottenACrossCopyLeavesNoReceipt)
     EXPECT_EQ(Owners({{mail, 1}}), restored());
 }
 
+TEST_F(MovedMail, OneAccountHasWhatItGotBeforeTheDirectoryHeardOfItsMove)
+{
+    move_until(1, 2, MOVE_SEALED);
+    move_step(1, 1);
+    append(1);
+    take(true);
+    EXPECT_EQ(2, messages_alone(1, BACKUP_NOW));
+}
+
 /* The start of a cross copy changes no MODSEQ, and the older copy is in the shard whose files end later. */
 TEST_F(MovedMail, AnAccountThatMovesTwiceKeepsTheCrossCopyThatItBeganBetween)
 {
@@ -459,7 +468,7 @@ class Clocks : public MovedMail
         log_drop(1);
         take_twice();
         EXPECT_EQ(Owners({{mail, 1}}), restored(base_ms(1))) << "shard 2 goes on up to the arrival, and no further";
-        EXPECT_EQ("1 message", account_alone(1, base_ms(1)));
+        EXPECT_EQ(1, messages_alone(1, base_ms(1)));
     }
     void arrival_is_in_a_gap(bool departure_is_in_a_base)
     {
@@ -478,7 +487,8 @@ class Clocks : public MovedMail
         EXPECT_EQ(ERR_INVAL, refused.status);
         EXPECT_NE(std::string::npos, refused.why.text().find(std::string("the next time that works is ") + later))
             << refused.why.text();
-        EXPECT_EQ(refused.why.text(), account_alone(1, until_ms));
+        EXPECT_EQ(-1, messages_alone(1, until_ms));
+        EXPECT_EQ(refused.why.text(), why.text());
         EXPECT_EQ(Owners({{mail, 1}}), restored(base_ms(2) / 1000 * 1000 + 999));
     }
 };

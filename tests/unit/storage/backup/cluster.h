@@ -307,23 +307,23 @@ class SavedCluster : public Cluster
         return backup_take(&link, &cfg, &taken, &why.b);
     }
 
-    /* What a restore of that account finds, or why it fails. */
-    std::string account_alone(uint64_t account, uint64_t until_ms)
+    /* What a restore of that account finds. -1: it fails, and `why` has the reason. */
+    int messages_alone(uint64_t account, uint64_t until_ms)
     {
         struct backup_account_config cfg = {&dir.set, dir.path.c_str(), until_ms, 900000, nullptr};
         struct backup_account found = {};
         struct account_row row = {};
         struct store s = {};
-        Why reason;
+        buf_reset(&why.b);
         EXPECT_EQ(OK, kv_mem_new(&cfg.kv));
-        enum err e = backup_account_find(&cfg, slice_of(name_of(account)), &found, &reason.b);
-        e = e == OK ? backup_account_fill(&cfg, &found, &reason.b) : e;
+        enum err e = backup_account_find(&cfg, slice_of(name_of(account)), &found, &why.b);
+        e = e == OK ? backup_account_fill(&cfg, &found, &why.b) : e;
         memcpy(s.prefix, found.prefix, sizeof(s.prefix));
         EXPECT_EQ(OK, kv_begin(cfg.kv, false, &s.t));
         e = e == OK ? account_get_live(&s, {account}, &row) : e;
         kv_abort(s.t);
         kv_close(cfg.kv);
-        return e == OK ? std::to_string(row.used_messages) + " message" : reason.text();
+        return e == OK ? static_cast<int>(row.used_messages) : -1;
     }
 
     Dir dir;
