@@ -185,8 +185,9 @@ class Sessions(Compressing):
                     "Channel inbox\nFar :far:\nNear :near:\nSyncState *\n")
         counters = ("pillarbox_bytes_in_total", "pillarbox_bytes_out_total")
         before = [self.metric(name) for name in counters]
-        r = subprocess.run(["mbsync", "-c", store + ".rc", "-a"], capture_output=True, timeout=120)
+        r = subprocess.run(["mbsync", "-Dn", "-c", store + ".rc", "-a"], capture_output=True, timeout=120)
         self.assertEqual(r.returncode, 0, r)
+        self.assertRegex(r.stdout, rb"(?s)>>> (\d+) COMPRESS DEFLATE.*\n\1 OK DEFLATE active")
         for name, was in zip(counters, before):
             self.assertLess(self.metric(name) - was, 250_000, name)  # half of the mail; the metrics count too
         self.assertEqual(len(os.listdir(os.path.join(store, "new")) + os.listdir(os.path.join(store, "cur"))), 20)

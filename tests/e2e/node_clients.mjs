@@ -17,6 +17,10 @@ setTimeout(() => {
     process.exit(1);
 }, 120000).unref();
 
+/* What the server has sent to any client. */
+const responses = [];
+const log = (entry) => entry.src === 's' && responses.push(entry.msg);
+
 function imap(user, secure) {
     return new ImapFlow({
         host: 'localhost',
@@ -25,7 +29,7 @@ function imap(user, secure) {
         doSTARTTLS: secure ? undefined : true,
         auth: { user: user.address, pass: user.password },
         tls: { ca },
-        logger: false,
+        logger: { trace: log, debug: log, info: log, warn: log, error: log, fatal: log },
         disableIMAP4rev2: !setup.rev2,
     });
 }
@@ -122,4 +126,10 @@ assert.deepEqual(await client.search({ seen: true, since: new Date(Date.now() - 
 await client.mailboxDelete('Büro');
 await client.logout();
 await watcher.logout();
+const seen = (pattern) => responses.some((line) => pattern.test(line));
+assert.equal(seen(/^\* ENABLED .*IMAP4rev2/i), setup.rev2);
+assert.equal(seen(/^\* ESEARCH /), setup.rev2);
+assert.equal(seen(/^\* SEARCH/), !setup.rev2);
+assert.equal(seen(/^\* \d+ RECENT/), !setup.rev2);
+assert.ok(!seen(/^\S+ BAD /));
 console.log('all done');

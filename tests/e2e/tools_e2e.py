@@ -241,18 +241,18 @@ SyncState *
 class Neomutt(Tools):
     tool = "neomutt"
 
-    def session(self):
-        """Opens INBOX with its header cache, and copies the flagged messages out. Gives the debug log and their markers."""
+    def session(self, keys=""):
+        """Opens INBOX with its header cache, types the keys, and copies the flagged messages out. Gives the debug log and their markers."""
         home, out = self.server.folder, self.file("flagged", "")
         rc = self.file("muttrc", f"""set imap_user={self.address("alice")} imap_pass={self.password("alice")} imap_qresync=yes imap_condstore=yes
 set ssl_ca_certificates_file={self.server.ca} header_cache={home}/headers spoolfile=imaps://localhost:{self.server.ports["imaps"]}/INBOX
-set folder={home} confirmappend=no mark_old=no sleep_time=0
-push "<tag-pattern>~F<enter><tag-prefix><copy-message><kill-line>{out}<enter><quit>"
+set folder={home} confirmappend=no mark_old=no delete=yes sleep_time=0
+push "{keys}<tag-pattern>~F<enter><tag-prefix><copy-message><kill-line>{out}<enter><quit>"
 """)
-        self.must(["script", "-qec", f"neomutt -n -F {rc} -d 2 -l {home}/debug", "/dev/null"],  # it wants a terminal
+        self.must(["script", "-qec", f"neomutt -n -F {rc} -d 5 -l {home}/debug", "/dev/null"],  # it wants a terminal
                   stdin=subprocess.DEVNULL, env=dict(os.environ, HOME=home, TERM="vt100"), timeout=60)
         with open(f"{home}/debug0", errors="replace") as log, open(out) as copied:
-            return log.read(), re.findall(r"X-Marker: m-(\d+)", copied.read())
+            return log.read(), sorted(map(int, re.findall(r"X-Marker: m-(\d+)", copied.read())))
 
     def test_its_cache_is_brought_up_to_date_by_qresync(self):
         c = case.imaplib.IMAP4_SSL("localhost", self.server.ports["imaps"], ssl_context=self.tls())
@@ -260,20 +260,28 @@ push "<tag-pattern>~F<enter><tag-prefix><copy-message><kill-line>{out}<enter><qu
         c.login(self.address("alice"), self.password("alice"))
         for i in range(1, 7):
             self.ok(c.append("INBOX", "(\\Flagged)" if i in (1, 2, 6) else None, None, mail.made(i)))
-        self.assertEqual([1, 2, 6], sorted(map(int, self.session()[1])))
+        log, flagged = self.session("<delete-pattern>~s 'm 3'<enter><sync-mailbox>")
+        self.assertIn("* VANISHED 3\n", log)
+        self.assertEqual([1, 2, 6], flagged)
         self.ok(c.select("INBOX"))
         self.ok(c.uid("STORE", "1", "-FLAGS", "(\\Flagged)"))
         self.ok(c.uid("STORE", "4", "+FLAGS", "(\\Flagged)"))
+        self.ok(c.append("INBOX", "(\\Flagged)", None, mail.made(7)))
         log, flagged = self.session()
         self.assertRegex(log, r"CHANGEDSINCE \d+ VANISHED")
-        self.assertNotRegex(log, r"QRESYNC failed|BODY.PEEK\[HEADER")  # it has read no header again
-        self.assertEqual([2, 4, 6], sorted(map(int, flagged)))
-        # After VANISHED, neomutt 20220429 also reads all flags again, as it does with Dovecot.
+        self.assertIn("* VANISHED (EARLIER) 3\n", log)
+        self.assertNotIn("QRESYNC failed", log)
+        self.assertEqual(["1", "4"], re.findall(r"FETCH \(UID (\d+) FLAGS \([^)]*\) MODSEQ \(\d+\)\)", log))
+        self.assertEqual(["6"], re.findall(r"FETCH (\S+) .*BODY.PEEK\[HEADER", log))  # only the new message
+        self.assertEqual([2, 4, 6, 7], flagged)
+
+        # When VANISHED names a message of its cache, neomutt 20220429 frees that message's data but leaves it in the list that it then
+        # checks. So it says "QRESYNC failed" with any server, and reads the flags again.
         self.ok(c.uid("STORE", "2,5", "+FLAGS", "(\\Deleted)"))
         self.ok(c.expunge())
         log, flagged = self.session()
-        self.assertEqual(["2", "5"], re.findall(r"Expunging message UID (\d+)", log))
-        self.assertEqual([4, 6], sorted(map(int, flagged)))
+        self.assertIn("* VANISHED (EARLIER) 2,5\n", log)
+        self.assertEqual([4, 6, 7], flagged)
 
 
 def main():
