@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that Pillarbox needs: `install_deps.sh build` to compile and run it,
-# `install_deps.sh test` for the test suite as well, `install_deps.sh bench` for what bench/compare.sh compares with. Works as root and with sudo, on Debian 12 and 13.
+# `install_deps.sh test` for the test suite as well, `install_deps.sh desktop` for the graphical clients that tests/README.md names,
+# `install_deps.sh bench` for what bench/compare.sh compares with. Works as root and with sudo, on Debian 12 and 13.
 # Installs only what is missing, so a second run costs a fraction of a second.
 set -euo pipefail
 
@@ -15,6 +16,7 @@ test_pkgs=(libgtest-dev mold clang clang-format clang-tidy llvm libclang-rt-14-d
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect
   php-common php-cgi roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
+desktop_pkgs=(chromium thunderbird xvfb imagemagick fonts-dejavu-core)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
 as_root() {
@@ -67,6 +69,7 @@ if [ "$want" = test ]; then
   pkgs+=("${test_pkgs[@]}")
   command -v npm >/dev/null 2>&1 || pkgs+=(nodejs npm)
 fi
+if [ "$want" = desktop ]; then pkgs+=("${desktop_pkgs[@]}"); fi
 if [ "$want" = bench ]; then pkgs+=("${bench_pkgs[@]}"); fi
 
 missing=()

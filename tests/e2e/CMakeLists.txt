@@ -130,9 +130,10 @@ pb_e2e(bounce bounce)
 pb_e2e(notices notices)
 pb_e2e(downgrade downgrade)
 # The pages about other programs, each on a machine of its own.
-foreach(suite postfix spam roundcube fail2ban haproxy prometheus)
+foreach(suite postfix spam fail2ban haproxy prometheus)
   pb_e2e(${suite} ${suite} LONG)
 endforeach()
+pb_e2e(roundcube roundcube LONG ARGS Webmail)
 pb_e2e(quickstart quickstart)
 # Hostile clients; not two at a time, since each measures what another user feels meanwhile.
 function(pb_hostile name suite)

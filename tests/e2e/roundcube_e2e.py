@@ -1,4 +1,5 @@
-"""deploy/docs/operating/roundcube.md, followed as it stands: Debian's Roundcube under PHP's own web server, used by HTTP as a browser does."""
+"""deploy/docs/operating/roundcube.md, followed as it stands: Debian's Roundcube under PHP's own web server.
+`Webmail` uses it by HTTP as a browser does, and `InChromium` with the mouse."""
 
 import email.message
 import http.client
@@ -10,6 +11,7 @@ import subprocess
 import urllib.parse
 
 import machine
+from chromium import Chromium
 from machine import PASSWORD, add_lines, eventually, sh
 from reports import wait_inbox
 
@@ -60,7 +62,7 @@ class Browser:
         return self.ask(f"_task=settings&_action=plugin.managesieve-{page}", form)
 
 
-class Webmail(machine.PageCase):
+class Roundcube(machine.PageCase):
     page = "roundcube.md"
     packages = ("roundcube-core", "roundcube-sqlite3", "roundcube-plugins", "php-net-sieve")
 
@@ -74,7 +76,7 @@ class Webmail(machine.PageCase):
         cls.follow("Filters, vacation replies and forwarding")
         cls.follow("Shared folders")
         add_lines("/etc/roundcube/config.inc.php", "$config['imap_debug'] = true;\n")
-        cls.add_users("alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi")
+        cls.add_users(*cls.users)
         cls.add_addresses(HOME, CAFE, GUESSER)
         subprocess.Popen(["php", "-q", "-S", f"[::]:{PORT}", "-t", "/var/lib/roundcube/public_html"], user="www-data", group="www-data")
         machine.wait_port(PORT)
@@ -82,6 +84,10 @@ class Webmail(machine.PageCase):
 
     def tearDown(self):
         self.assertEqual(re.findall(r"S: A\d+ BAD.*", sh("cat /var/log/roundcube/imap.log")), [])
+
+
+class Webmail(Roundcube):
+    users = ("alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi")
 
     def logged_in(self, user, source=HOME):
         browser = Browser(source)
@@ -168,5 +174,115 @@ class Webmail(machine.PageCase):
         self.logged_in("dave")
 
 
+class InChromium(Roundcube):
+    packages = Roundcube.packages + ("chromium",)
+    users = ("alice", "bob", "carol")
+    # In the order of arrival: the sender's name, the subject, the day in the Date field, and the message that it answers.
+    MAIL = (("Sales", "Offer for Zürich", 3, None), ("Übersetzung", "banana prices", 1, None), ("Billing", "Re: Offer for Zürich", 5, 0),
+            ("Warehouse", "Äpfel", 4, None), ("Accounts", "A new subject", 6, 2), ("Support", "Fwd: Cherries", 2, None))
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.browser = Chromium()
+        cls.addClassCleanup(cls.browser.close)
+
+    def tearDown(self):
+        self.browser.screenshot("roundcube-end-of-" + self._testMethodName)
+        self.assertEqual(re.findall(r"S: A\d+ (?:BAD|NO).*", sh("cat /var/log/roundcube/imap.log")), [])
+
+    def deliver(self, user):
+        with smtplib.LMTP("127.0.0.1", 2424) as c:
+            for number, (sender, subject, day, parent) in enumerate(self.MAIL):
+                message = email.message.EmailMessage()
+                message["From"], message["To"], message["Subject"] = f"{sender} <{number}@far.test>", f"{user}@example.test", subject
+                message["Date"], message["Message-ID"] = f"{day} Mar 2025 10:00 +0000", f"<{number}@far.test>"
+                if parent is not None:
+                    message["References"] = f"<{parent}@far.test>"
+                message.set_content("Schöne Grüße")
+                message.add_attachment(bytes(range(256)) * 200, "application", "octet-stream", filename="list.bin")
+                c.send_message(message)
+
+    def log_in(self, user):
+        self.browser.call("Network.clearBrowserCookies")
+        self.browser.open(f"http://127.0.0.1:{PORT}/")
+        self.browser.fill("#rcmloginuser", f"{user}@example.test")
+        self.browser.fill("#rcmloginpwd", PASSWORD)
+        self.browser.click("#rcmloginsubmit")
+        self.browser.find("#mailboxlist")
+
+    def must_list(self, *numbers):
+        """The list shows these messages of MAIL, in this order."""
+        shown = "!rcmail.busy && $('#messagelist tr.message:visible span.subject a').get().map(a => a.innerText)"
+        eventually(lambda: self.browser.value(shown) == [self.MAIL[n][1] for n in numbers], f"the messages {numbers}")
+
+    def set_list_options(self, column, order, mode="list"):
+        self.browser.click("#layout-list a.options")
+        self.browser.find(".ui-dialog select")
+        for name, choice in (("sort_col", column), ("sort_ord", order), ("mode", mode)):
+            self.browser.value(f"$('.ui-dialog select[name={name}]').val('{choice}')")
+        self.browser.click(".ui-dialog button.mainaction")
+
+    def open_folder_settings(self):
+        self.browser.click("#taskmenu a.settings")
+        self.browser.click("#settings-menu a", "Folders")
+
+    def test_a_user_sees_the_quota_sorts_and_follows_threads(self):
+        sh("pillarbox ctl user quota carol@example.test 1MiB")
+        self.deliver("carol")
+        self.log_in("carol")
+        self.browser.find("#quotadisplay", "41%")
+        for column, order, numbers in (("date", "DESC", (4, 2, 3, 0, 5, 1)), ("from", "ASC", (4, 2, 0, 5, 1, 3)), ("subject", "ASC", (4, 3, 1, 5, 0, 2))):
+            self.set_list_options(column, order)
+            self.must_list(*numbers)
+            self.browser.screenshot("roundcube-by-" + column)
+        self.set_list_options("date", "ASC", "threads")
+        self.must_list(1, 5, 3, 0)
+        self.browser.click("#layout-list a.threads")
+        self.browser.click("#threadselect-menu a", "Expand All")
+        self.must_list(1, 5, 3, 0, 2, 4)
+        self.assertEqual(self.browser.value("[1, 3, 5].map(uid => rcmail.message_list.rows[uid].depth)"), [0, 1, 2])
+        self.browser.click("#messagelist span.subject a", "A new subject")
+        self.browser.find("#messagebody", "Schöne Grüße")
+        self.browser.screenshot("roundcube-threads")
+        commands = sh("grep ' C: ' /var/log/roundcube/imap.log")
+        for command in ("GETQUOTAROOT", r"SORT .*\(DATE\)", r"SORT .*\(DISPLAYFROM\)", r"SORT .*\(SUBJECT\)", "THREAD REFS"):
+            self.assertRegex(commands, command)
+
+    def test_a_user_shares_a_folder_and_the_guest_reads_and_moves_mail(self):
+        self.deliver("alice")
+        self.log_in("alice")
+        self.open_folder_settings()
+        self.browser.click("#subscription-table a", "Inbox")
+        self.browser.click("#acllist-footer a.create")
+        self.browser.fill(".ui-dialog #acluser", "bob@example.test")
+        for right in ("write", "delete"):  # "read" is on
+            self.browser.click(f".ui-dialog label[for=acl{right}]")
+        self.browser.click(".ui-dialog button.mainaction")
+        self.browser.find("#acltable td", "bob@example.test")
+        self.browser.screenshot("roundcube-sharing")
+
+        share = "Other Users/alice@example.test/INBOX"
+        self.log_in("bob")
+        self.open_folder_settings()
+        self.browser.click(f"#subscription-table input[value='{share}'] + label")
+        self.browser.find("#messagestack", "subscribed")
+        self.browser.screenshot("roundcube-subscribing")
+        self.browser.click("#taskmenu a.mail")
+        self.browser.click(f"#mailboxlist a[rel='{share}']")
+        self.must_list(5, 4, 3, 2, 1, 0)
+        self.browser.click("#messagelist span.subject a", "Äpfel")
+        self.browser.find("#messagebody", "Schöne Grüße")
+        self.browser.screenshot("roundcube-shared-folder")
+        self.browser.click("#toolbar-menu a.more")
+        self.browser.click("#message-menu a.move")
+        self.browser.click("#folder-selector a", "Archive")
+        self.must_list(5, 4, 2, 1, 0)
+        self.browser.click("#mailboxlist a[rel=Archive]")
+        self.must_list(3)
+        self.log_in("alice")
+        self.must_list(5, 4, 2, 1, 0)
+
+
 if __name__ == "__main__":
-    machine.main(Webmail)
+    machine.main(Webmail, InChromium)

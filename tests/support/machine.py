@@ -59,6 +59,14 @@ def wait_port(port: int) -> None:
     eventually(listens, f"a listener on port {port}")
 
 
+def save_screenshot(name: str, take: Callable[[], bytes]) -> None:
+    """Writes a PNG into the folder PB_SCREENSHOTS, if that is set."""
+    if folder := os.environ.get("PB_SCREENSHOTS"):
+        os.makedirs(folder, exist_ok=True)
+        with open(os.path.join(folder, name + ".png"), "wb") as f:
+            f.write(take())
+
+
 def add_lines(path: str, lines: str) -> None:
     """Appends them, as an operator would. Keys that Pillarbox's file has already are replaced."""
     old = []
@@ -176,12 +184,22 @@ class PageCase(unittest.TestCase):
 
 def missing(packages: tuple[str, ...]) -> str:
     """Why a machine cannot be made here, or nothing."""
-    for package in ("systemd",) + packages:
+    for package in packages:
         if sh(f"dpkg-query -W -f='${{db:Status-Status}}' {package}", check=False) != "installed":
             return f"{package} is not installed"
     if os.geteuid() != 0 or subprocess.run(UNSHARE + ["true"]).returncode != 0:
         return "namespaces need root"
     return ""
+
+
+def run_isolated(packages: tuple[str, ...], *arguments: str) -> int:
+    """Runs this script again, in new namespaces and with PB_MACHINE set. Returns its exit status."""
+    if why := missing(packages):
+        print("skipped:", why)
+        sys.exit(pillarbox.SKIP)
+    # The shell stays as process 1, and collects the daemons that end.
+    return subprocess.run(UNSHARE + ["bash", "-c", 'ip link set lo up && "$@"; exit', "init", sys.executable, sys.argv[0], *arguments],
+                          env=dict(os.environ, PB_MACHINE="1"), preexec_fn=pillarbox.die_with_parent).returncode
 
 
 def main(*classes: type[PageCase]) -> None:
@@ -192,11 +210,6 @@ def main(*classes: type[PageCase]) -> None:
         source = f.read()
     for heading, blocks in sections(classes[0].page).items():
         assert not blocks or f'follow("{heading}"' in source, f"no test follows the section '{heading}'"
-    if why := missing(classes[0].packages):
-        print("skipped:", why)
-        sys.exit(pillarbox.SKIP)
-    # The shell stays as process 1, and collects the daemons that end.
-    runs = [subprocess.run(UNSHARE + ["bash", "-c", 'ip link set lo up && "$@"; exit', "init", sys.executable, sys.argv[0], name],
-                           env=dict(os.environ, PB_MACHINE="1"), preexec_fn=pillarbox.die_with_parent)
-            for name in sys.argv[1:] or [c.__name__ for c in classes]]
-    sys.exit(any(r.returncode != 0 for r in runs))
+    packages = {c.__name__: ("systemd",) + c.packages for c in classes}
+    statuses = [run_isolated(packages[name.split(".")[0]], name) for name in sys.argv[1:] or packages]
+    sys.exit(any(statuses))
