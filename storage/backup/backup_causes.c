@@ -27,6 +27,7 @@ struct search {
     const struct backup_entry *counted;   /* the directory's next file. The shards were counted before it */
     uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
+    struct buf unended;                   /* of those, by move: the deliveries of handoffs whose ends are in no log */
     /* The shard that is read, and its last complete file so far. */
     uint32_t shard;
     const struct backup_entry *complete;
@@ -35,6 +36,7 @@ struct search {
 static void search_fini(struct search *x)
 {
     buf_fini(&x->steps);
+    buf_fini(&x->unended);
 }
 
 static bool is_long_before(const struct search *x, uint64_t ms)
@@ -243,8 +245,36 @@ static enum err move_record(struct search *x, const struct step_seen *steps, siz
         TRY(effect_add(x, arrival->shard, arrival->index, (struct backup_cause){end->shard, end->step.made}));
         return effect_add(x, end->shard, end->index, cause);
     }
+    if (arrival->step.account == 0) {
+        TRY(buf_append(&x->unended, arrival, sizeof(*arrival)));
+        x->out->spans[arrival->shard].has_unended = true;
+    }
     if (arrival->before_base) {
         return base_effect_add(x, cause);
+    }
+    return OK;
+}
+
+static int move_compare(const void *move, const void *seen)
+{
+    const uint64_t *x = move;
+    const struct step_seen *y = seen;
+    return (*x > y->step.move) - (*x < y->step.move);
+}
+
+/* Without its end, only its request id shows that a handoff was made by this delivery of another one. */
+static enum err origin_record(struct search *x, const struct step_seen *origin)
+{
+    for (uint32_t to = 1; to <= x->in->set->shards; to++) {
+        if (!x->out->spans[to].has_unended) {
+            continue;
+        }
+        const uint64_t move = backup_handoff_move((struct shard_id){origin->shard}, origin->index, to);
+        const struct step_seen *arrival =
+            bsearch(&move, x->unended.base, x->unended.len / sizeof(*arrival), sizeof(*arrival), move_compare);
+        if (arrival != NULL) {
+            TRY(effect_add(x, arrival->shard, arrival->index, (struct backup_cause){origin->shard, origin->index}));
+        }
     }
     return OK;
 }
@@ -260,6 +290,12 @@ static enum err moves_record(struct search *x)
         if (end == n || all[end].step.move != all[first].step.move) {
             TRY(move_record(x, all + first, end - first));
             first = end;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (all[i].step.kind == BACKUP_MOVE_ARRIVES && all[i].step.account == 0 &&
+            all[i].index > x->out->spans[all[i].shard].least) {
+            TRY(origin_record(x, &all[i]));
         }
     }
     return OK;
@@ -301,6 +337,7 @@ enum err backup_causes_read(const struct backup_input *in, struct backup_causes 
     const uint32_t shards = in->set->shards;
     SCOPED(search_fini) struct search x = {.in = in, .out = out};
     buf_init(&x.steps, SIZE_MAX / 2);
+    buf_init(&x.unended, SIZE_MAX / 2);
     buf_init(&out->effects, SIZE_MAX / 2);
     out->spans = mem_calloc(shards + 1, sizeof(*out->spans));
     if (out->spans == NULL) {

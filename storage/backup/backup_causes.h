@@ -22,6 +22,7 @@ struct backup_span {
     uint64_t by_time; /* the last one that is not after the time by the shard's own clock */
     uint64_t most;    /* the last one that was read */
     bool ends_in_gap; /* a gap or damage follows that, shortly after the time */
+    bool has_unended; /* it has taken a handoff whose end was not read */
 };
 
 struct backup_causes {

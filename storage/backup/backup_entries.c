@@ -38,11 +38,17 @@ static struct backup_move_step account_step(enum backup_move_kind kind, bool is,
     return (struct backup_move_step){.kind = kind, .account = account, .move = get_le64(id.data)};
 }
 
+uint64_t backup_handoff_move(struct shard_id from, uint64_t index, uint32_t slot)
+{
+    const struct u128 id = housekeeping_handoff_id(from, index, slot);
+    return get_le64(id.b);
+}
+
 static struct backup_move_step handoff_end(struct shard_id from, const Pb__OpHandoffDone *done)
 {
-    const struct u128 id = housekeeping_handoff_id(from, done->index, done->shard);
+    const uint64_t move = backup_handoff_move(from, done->index, done->shard);
     return (struct backup_move_step){
-        .kind = BACKUP_MOVE_LEAVES, .to = done->shard & HANDOFF_SHARD_MAX, .made = done->index, .move = get_le64(id.b)};
+        .kind = BACKUP_MOVE_LEAVES, .to = done->shard & HANDOFF_SHARD_MAX, .made = done->index, .move = move};
 }
 
 static struct backup_move_step step_of(const struct entry_head *head, const void *op)

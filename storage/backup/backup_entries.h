@@ -32,6 +32,8 @@ struct backup_move_step {
 };
 /* ERR_NOMEM. */
 MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_move_step *out);
+/* The `move` of the handoff that this entry has made. The slot of one that passes another on is its target. */
+uint64_t backup_handoff_move(struct shard_id from, uint64_t index, uint32_t slot);
 
 /* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018), and the copy of an
  * account that arrives from its fence. Without that entry a restore would lose or double messages. */

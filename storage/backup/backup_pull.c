@@ -53,6 +53,7 @@ struct base_pull {
     struct backup_output out;
     struct backup_numbers moved;
     struct backup_numbers purging; /* accounts, each followed by the time */
+    struct backup_base_handoffs handoffs;
 };
 
 static void base_pull_fini(struct base_pull *b)
@@ -60,6 +61,7 @@ static void base_pull_fini(struct base_pull *b)
     backup_output_drop(&b->out);
     backup_numbers_fini(&b->moved);
     backup_numbers_fini(&b->purging);
+    backup_base_handoffs_fini(&b->handoffs);
 }
 
 /* A shard that is copied again shows the same departure again, which must not count twice. */
@@ -83,6 +85,7 @@ static enum err row_check(struct base_pull *b, const struct load_row *row)
     if (row->letter != 'S') {
         return OK;
     }
+    TRY(backup_base_handoffs_add(&b->handoffs, b->out.pull->shard, row));
     if (cross_cause_decode(row->key, row->value, &cause.shard, &cause.index)) {
         cause_record(b->out.pull->run, cause);
     }
@@ -95,6 +98,7 @@ static enum err row_check(struct base_pull *b, const struct load_row *row)
         return OK;
     }
     memcpy(&account, row->value.p, sizeof(account));
+    b->handoffs.passes_on = b->handoffs.passes_on || (account_is_away(account.state) && account.inbox != 0);
     if (account.state != ACCOUNT_MOVED) {
         return OK;
     }
@@ -131,6 +135,7 @@ static enum err base_once(const struct backup_pull *p)
     Pb__ReadBackupRows pull = PB__READ_BACKUP_ROWS__INIT;
     SCOPED(base_pull_fini) struct base_pull b = {.out = {.writer = NULL}};
     SCOPED_BUF(rows, REPLY_BYTES_MAX);
+    const uint64_t began = backup_handoffs_moment(p->run->unlogged);
     TRY(backup_output_open(p, NULL, &b.out));
     pull.copy = rng_u64(rng_system()) | 1;
     for (;;) {
@@ -147,7 +152,8 @@ static enum err base_once(const struct backup_pull *p)
         TRY(batch_take(&b, buf_slice(&rows)));
         if (batch->last) {
             TRY(purges_check(&b));
-            return backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms);
+            TRY(backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms));
+            return backup_handoffs_base_saved(p->run->unlogged, p->shard, began, batch->index, &b.handoffs);
         }
     }
 }
@@ -170,7 +176,7 @@ enum err backup_pull_base(const struct backup_pull *p)
 enum handoff_want {
     WANT_ARRIVAL,
     WANT_END,
-    WANT_ORIGIN, /* the entry that made it, which only its end names */
+    WANT_ORIGIN, /* the entry that made it, which its end names, and its request id */
 };
 
 struct log_pull {
@@ -226,6 +232,7 @@ static enum err entry_pulled(struct log_pull *l, const struct repl_entry *entry,
         TRY(backup_output_open(l->pull, &l->tip, &l->out));
     }
     TRY(step_follow(l, &step));
+    TRY(backup_handoffs_step(l->pull->run->unlogged, l->pull->shard, entry->head.index, &step));
     TRY(backup_entry_cause(entry, &cause));
     cause_record(l->pull->run, cause);
     return backup_output_add(&l->out, bytes, 1);
@@ -313,7 +320,10 @@ enum err backup_pull_log(const struct backup_pull *p)
     if (!backup_pull_tip(p, &l.tip)) {
         return ERR_NOTFOUND;
     }
-    return log_save(&l);
+    const uint64_t began = backup_handoffs_moment(p->run->unlogged);
+    TRY(log_save(&l));
+    backup_handoffs_log_saved(p->run->unlogged, p->shard, began, l.index);
+    return OK;
 }
 
 static enum err log_search_and_save(struct log_pull *l)
@@ -346,6 +356,18 @@ enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_n
     return log_search_and_save(&l);
 }
 
+/* Whether this delivery has made a handoff whose own delivery is saved. That one may not have ended yet. */
+static bool is_origin(const struct log_pull *l, uint64_t index)
+{
+    for (uint32_t to = 1; to <= l->pull->run->cfg->set->shards; to++) {
+        const uint64_t move = backup_handoff_move(l->pull->shard, index, to);
+        if (backup_numbers_has(l->wanted, move + WANT_END) || backup_numbers_has(l->wanted, move + WANT_ORIGIN)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static uint64_t handoff_wants(const struct log_pull *l, const struct backup_move_step *step, uint64_t index)
 {
     if (step->kind == BACKUP_MOVE_NONE || step->account != 0) {
@@ -353,6 +375,9 @@ static uint64_t handoff_wants(const struct log_pull *l, const struct backup_move
     }
     if (backup_numbers_has(l->wanted, step->move + (step->kind == BACKUP_MOVE_ARRIVES ? WANT_ARRIVAL : WANT_END))) {
         return index;
+    }
+    if (step->kind == BACKUP_MOVE_ARRIVES) {
+        return is_origin(l, index) ? index : 0;
     }
     if (backup_numbers_has(l->wanted, step->move + WANT_ORIGIN)) {
         return u64_min(step->made, index);

@@ -5,12 +5,13 @@
 
 #include <pthread.h>
 
-#include "storage/backup/backup_numbers.h"
+#include "storage/backup/backup_handoffs.h"
 #include "storage/backup/backup_take.h"
 
 /* Shared by the threads. */
 struct backup_run {
     const struct backup_take_config *cfg;
+    struct backup_handoffs *unlogged;
     uint64_t recent_ms;          /* an account that left a shard before this time is in its new shard's files */
     struct backup_numbers known; /* `shown` of the rounds before; it changes only between them */
     pthread_mutex_t lock;        /* for the set, and for what follows */

@@ -7,6 +7,7 @@
 #include "storage/backup/backup_pull.h"
 
 #define ROUNDS_MAX 20
+#define CATCH_UPS_MAX 4 /* each may cost a base of every shard whose log is too short */
 
 struct taking {
     struct backup_run run;
@@ -28,6 +29,7 @@ static void taking_fini(struct taking *t)
     backup_numbers_fini(&t->run.handoffs);
     backup_numbers_fini(&t->run.known);
     backup_numbers_fini(&t->run.shown);
+    backup_handoffs_free(t->run.unlogged);
     mem_free(t->run.causes);
     mem_free(t->gaps);
     pthread_mutex_destroy(&t->run.lock);
@@ -82,16 +84,41 @@ static enum err step_base(const struct backup_link *l, struct shard_id shard, vo
     return base_after_gap(&p, t->gaps[shard.v]);
 }
 
-/* A shard whose log is too short has its base only. */
+/* e: what became of the log. Whether a gap needs a new base is decided later. */
+static enum err gap_record(const struct backup_pull *p, enum err e)
+{
+    struct backup_entry tip;
+    if (!is_gap(e)) {
+        return e;
+    }
+    if (backup_pull_tip(p, &tip)) {
+        backup_handoffs_gap(p->run->unlogged, p->shard);
+    }
+    return OK;
+}
+
 static enum err step_behind_base(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
     const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
-    enum err e = backup_pull_log(&p);
-    if (is_gap(e)) {
-        return OK;
-    }
-    return e;
+    return gap_record(&p, backup_pull_log(&p));
+}
+
+static bool is_due(struct taking *t, struct shard_id shard)
+{
+    const struct backup_pull p = {.run = &t->run, .shard = shard};
+    struct backup_entry tip;
+    return backup_handoffs_is_due(t->run.unlogged, shard) && backup_pull_tip(&p, &tip);
+}
+
+static enum err step_due_log(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
+    const enum err e = is_due(t, shard) ? backup_pull_log(&p) : OK;
+    TRY(gap_record(&p, e));
+    t->gaps[shard.v] = is_due(t, shard) ? e : OK;
+    return OK;
 }
 
 static enum err step_added(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
@@ -113,16 +140,11 @@ static enum err step_arrivals(const struct backup_link *l, struct shard_id shard
     return base_after_gap(&p, backup_pull_arrivals(&p, &t->left));
 }
 
-/* A new base would not help: on a busy shard it has the ends of further handoffs. */
 static enum err step_handoffs(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
 {
     struct taking *t = user;
     const struct backup_pull p = {.run = &t->run, .link = l, .shard = shard, .why = why};
-    enum err e = backup_pull_handoffs(&p, &t->handoffs);
-    if (is_gap(e)) {
-        return OK;
-    }
-    return e;
+    return gap_record(&p, backup_pull_handoffs(&p, &t->handoffs));
 }
 
 static enum err step_causes(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
@@ -258,6 +280,44 @@ static enum err rounds_close(struct taking *t)
                    ROUNDS_MAX);
 }
 
+static bool any_is_due(struct taking *t)
+{
+    for (struct shard_id shard = {1}; shard.v <= t->run.cfg->set->shards; shard.v++) {
+        if (is_due(t, shard)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void doubts_tell(struct taking *t)
+{
+    const struct backup_take_config *cfg = t->run.cfg;
+    uint64_t latest_ms = 0;
+    for (struct shard_id shard = {1}; shard.v <= cfg->set->shards; shard.v++) {
+        const struct backup_entry *tip = backup_set_tip(cfg->set, shard);
+        latest_ms = u64_max(latest_ms, tip == NULL ? 0 : tip->wall_ms);
+    }
+    for (struct shard_id shard = {1}; cfg->unsure != NULL && shard.v <= cfg->set->shards; shard.v++) {
+        const char *reason = backup_handoffs_doubt(t->run.unlogged, shard, latest_ms);
+        if (reason != NULL) {
+            cfg->unsure(cfg->ctx, shard, reason);
+        }
+    }
+}
+
+/* Saves the shards again that may lack a step of a handoff which no log shows. */
+static enum err shards_catch_up(struct taking *t)
+{
+    for (int i = 0; i < CATCH_UPS_MAX && any_is_due(t); i++) {
+        TRY(shards_step(t, 1, step_due_log));
+        TRY(shards_step(t, 1, step_base));
+        TRY(rounds_close(t));
+    }
+    doubts_tell(t);
+    return OK;
+}
+
 static void times_find(struct taking *t)
 {
     const struct backup_set *set = t->run.cfg->set;
@@ -286,7 +346,8 @@ enum err backup_take(const struct backup_link *l, const struct backup_take_confi
     }
     t.run.causes = mem_calloc(SHARDS_MAX + 1, sizeof(*t.run.causes));
     t.gaps = mem_calloc(SHARDS_MAX + 1, sizeof(*t.gaps));
-    if (t.run.causes == NULL || t.gaps == NULL) {
+    t.run.unlogged = backup_handoffs_new(cfg->set);
+    if (t.run.causes == NULL || t.gaps == NULL || t.run.unlogged == NULL) {
         return ERR_NOMEM;
     }
     times_find(&t);
@@ -295,6 +356,9 @@ enum err backup_take(const struct backup_link *l, const struct backup_take_confi
         TRY(shards_step(&t, 1, step_behind_base));
     }
     TRY(rounds_close(&t));
+    if (has_directory(&t)) {
+        TRY(shards_catch_up(&t));
+    }
     *out = t.run.taken;
     return OK;
 }

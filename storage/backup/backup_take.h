@@ -21,6 +21,8 @@ struct backup_take_config {
     bool (*wanted)(void *ctx, struct shard_id shard);
     /* Tells why a shard's log is not enough. May be NULL. Any thread. */
     void (*new_base)(void *ctx, struct shard_id shard, const char *reason);
+    /* The shard's log was too short to make sure that a restore of this run has each handoff once. May be NULL. */
+    void (*unsure)(void *ctx, struct shard_id shard, const char *reason);
 };
 
 struct backup_taken {

@@ -37,6 +37,16 @@ static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
     verb_advise(c->asked->verb, "shard %u: %s: a new base is taken", shard.v, reason);
 }
 
+static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
+{
+    const struct choice *c = ctx;
+    verb_warn(c->asked->verb,
+              "shard %u: a log is too short to last for one run, and %s: a restore of this run may lack or double mail "
+              "that was on its way between shards. Raise storage.sole_log on a single node, else storage.log_size, "
+              "storage.log_entries or storage.log_retention, or free disk space",
+              shard.v, reason);
+}
+
 void ctl_backup_report(const struct ctl_backup *b)
 {
     double s = (double)(clock_perf_us() - b->began_us) / 1e6;
@@ -87,7 +97,8 @@ static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, 
                                            .wall_ms = clock_wall_ms(clock_system()),
                                            .ctx = &choice,
                                            .wanted = shard_is_wanted,
-                                           .new_base = new_base_tell};
+                                           .new_base = new_base_tell,
+                                           .unsure = unsure_tell};
     SCOPED(ctl_link_close) struct ctl_link link = {.shared = NULL};
     TRY(set_open(b, map, why));
     const size_t n_before = b->set->n;

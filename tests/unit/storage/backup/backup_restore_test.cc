@@ -1,6 +1,8 @@
 /* A shard with random contents goes into a backup and comes back, at every time that the backup reaches. */
 #include "storage/backup/backup_restore.h"
 
+#include <algorithm>
+
 #include "cluster.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
@@ -257,6 +259,30 @@ class Handoffs : public Shards
     {
         EXPECT_TRUE(handoff_step(shard) && handoff_step(shard));
     }
+    long bases(uint32_t shard) const
+    {
+        return std::count_if(dir.set.files, dir.set.files + dir.set.n,
+                             [shard](const backup_entry &f) { return f.shard.v == shard && f.kind == BACKUP_BASE; });
+    }
+    /* A handoff waits in shard 2. Whenever a shard is asked, 1 and 2 hand each other more mail. */
+    void busy_run_check(bool all_logs_are_short)
+    {
+        const uint32_t mail = accept(2, 1);
+        short_logs = all_logs_are_short;
+        before = [this](uint32_t) {
+            if (bases(1) > 0) {
+                accept(2, 1);
+                accept(1, 2);
+                handoff(2);
+                handoff(1);
+                log_drop(1);
+            }
+        };
+        take(false);
+        EXPECT_EQ(1u, restored().count(mail));
+        EXPECT_EQ("", warnings);
+        EXPECT_LE(bases(1), 3);
+    }
 };
 
 TEST_F(Handoffs, MailThatTheOtherShardHasIsNotDeliveredAgain)
@@ -325,6 +351,148 @@ TEST_F(Handoffs, OneThatIsPassedOnToAMovedAccountIsNotDoubled)
     tick(20000);
     take(true);
     EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
+}
+
+TEST_F(Handoffs, OneThatIsPassedOnAndHasNotEndedIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    move_until(2, 3, MOVE_OVER);
+    take(false);
+    before_reading(3, [this] {
+        handoff(1);
+        handoff_step(2);
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
+TEST_F(Handoffs, ATimeBeforeOneWasPassedOnDoesNotDoubleItWithoutItsEnd)
+{
+    const uint32_t mail = accept(1, 2);
+    move_until(2, 3, MOVE_OVER);
+    take(false);
+    tick(10000);
+    at(1).now_ms += 5000;
+    at(2).now_ms += 5000;
+    handoff(1);
+    handoff_step(2);
+    const uint64_t until_ms = at(3).now_ms;
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
+}
+
+TEST_F(Handoffs, OneThatIsDeliveredBetweenTheBasesOfBothShardsIsNotLost)
+{
+    const uint32_t mail = accept(2, 1);
+    short_logs = true;
+    before_reading(2, [this] { handoff(2); });
+    take(false);
+    EXPECT_EQ(Owners({{mail, 1}}), restored());
+    EXPECT_EQ("", warnings);
+}
+
+TEST_F(Handoffs, OneThatEndsInALogIsNotLostIfItsTargetsLogIsTooShort)
+{
+    const uint32_t mail = accept(2, 1);
+    take(false);
+    before_reading(2, [this] {
+        handoff(2);
+        log_drop(1);
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 1}}), restored());
+    EXPECT_EQ("", warnings);
+}
+
+TEST_F(Handoffs, OneThatEndsBeforeALateBaseIsNotLost)
+{
+    const uint32_t moved = append(1);
+    const uint32_t mail = accept(1, 4);
+    take(false);
+    before = [this, asked = 0](uint32_t shard) mutable {
+        if (++asked == 2) {
+            cross_move(1, 2); /* shard 1 has to be saved again for this */
+        } else if (asked > 2 && shard == 1 && bases(1) == 1) {
+            handoff_step(1);
+            handoff_step(1);
+            log_drop(1);
+        }
+    };
+    take(true);
+    EXPECT_EQ(2, bases(1));
+    EXPECT_EQ(Owners({{moved, 2}, {mail, 4}}), restored());
+}
+
+TEST_F(Handoffs, OneThatIsDeliveredBetweenTheSecondBasesIsNotLost)
+{
+    const uint32_t mail = accept(2, 1);
+    short_logs = true;
+    before = [this](uint32_t shard) {
+        append(1);
+        append(2);
+        if (shard == 2 && bases(1) == 2 && bases(2) == 1) {
+            handoff(2);
+        }
+    };
+    take(false);
+    EXPECT_FALSE(handoff_step(2));
+    EXPECT_EQ(1u, restored().count(mail));
+    EXPECT_EQ("", warnings);
+}
+
+TEST_F(Handoffs, NewOnesDoNotKeepARunWithShortLogsFromEnding)
+{
+    busy_run_check(true);
+}
+
+TEST_F(Handoffs, NewOnesDoNotKeepARunWithOneShortLogFromEnding)
+{
+    busy_run_check(false);
+}
+
+TEST_F(Handoffs, ARunWarnsIfOldOnesEndAsFastAsItSaves)
+{
+    for (int i = 0; i < 20; i++) {
+        accept(1, 2);
+        accept(2, 1);
+    }
+    short_logs = true;
+    before = [this](uint32_t shard) {
+        if (shard == 1 || shard == 2) {
+            handoff(shard);
+            append(3 - shard);
+        }
+    };
+    take(false);
+    EXPECT_NE(std::string::npos, warnings.find("as fast as")) << warnings;
+}
+
+TEST_F(Handoffs, ARunWarnsIfAShardThatPassesMailOnHasAGap)
+{
+    move_until(2, 3, MOVE_OVER);
+    take(false);
+    EXPECT_EQ("", warnings);
+    log_drop(2);
+    before = [this](uint32_t) {
+        append(4);
+        log_drop(2);
+    };
+    take(true);
+    EXPECT_EQ("2: it passes mail on to accounts that have moved\n", warnings);
+}
+
+TEST_F(Handoffs, ARunWarnsIfARecordMayHaveExpiredBehindAShortLog)
+{
+    accept(1, 2);
+    short_logs = true;
+    before = [this](uint32_t) {
+        append(1);
+        append(2);
+        tick(600000);
+    };
+    take(false);
+    EXPECT_EQ("1: its handoffs were saved more than five minutes before other shards\n", warnings);
 }
 
 TEST_F(Handoffs, ATimeBetweenTheClocksOfBothShardsLosesNone)
@@ -514,6 +682,14 @@ TEST_F(Clocks, ALogGoesOnToTheCauseOfAStepInABase)
 TEST_F(Clocks, AnAccountThatHasLeftABaseHasArrived)
 {
     base_has_a_departure();
+}
+
+TEST_F(Clocks, AnAccountThatHasLeftABaseHasArrivedInARunningCluster)
+{
+    base_has_a_departure();
+    RestoredCluster r(dir, base_ms(1), true);
+    ASSERT_EQ(OK, r.status) << r.why.text();
+    EXPECT_EQ(Owners({{mail, 1}}), r.finish());
 }
 
 TEST_F(Clocks, AnAccountThatHasLeftABaseOfAnOlderLevelHasArrived)

@@ -3,16 +3,20 @@
 #ifndef TESTS_UNIT_STORAGE_BACKUP_CLUSTER_H
 #define TESTS_UNIT_STORAGE_BACKUP_CLUSTER_H
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <utility>
 
 #include "proto/base/clock.h"
+#include "proto/schema/restore.pb-c.h"
 #include "source.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_driver.h"
 #include "storage/apply/mover.h"
+#include "storage/apply/restoring.h"
 #include "storage/backup/backup_account.h"
+#include "storage/backup/backup_load.h"
 #include "storage/backup/backup_take.h"
 #include "storage/mailbox/moving.h"
 
@@ -27,6 +31,12 @@ constexpr uint64_t kAccounts = 4; /* the odd ones begin in shard 1, the even one
 
 /* Messages are told apart by their sizes. */
 using Owners = std::multimap<uint32_t, uint64_t>;
+
+inline enum err shards_count(const struct backup_link *, uint32_t *out)
+{
+    *out = kShards;
+    return OK;
+}
 
 class Cluster
 {
@@ -294,16 +304,17 @@ class SavedCluster : public Cluster
             }
             return me->log_answer(from, reinterpret_cast<const Pb__ReadBackupLog *>(request)->index, reply, attach);
         };
-        link.shards = [](const struct backup_link *, uint32_t *out) {
-            *out = kShards;
-            return OK;
-        };
+        link.shards = shards_count;
         struct backup_take_config cfg = {};
         struct backup_taken taken;
         cfg.set = &dir.set;
         cfg.dir = dir.path.c_str();
         cfg.incremental = incremental;
         cfg.wall_ms = at(0).now_ms;
+        cfg.ctx = this;
+        cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
+            static_cast<SavedCluster *>(ctx)->warnings += std::to_string(shard.v) + ": " + reason + "\n";
+        };
         return backup_take(&link, &cfg, &taken, &why.b);
     }
 
@@ -328,6 +339,7 @@ class SavedCluster : public Cluster
 
     Dir dir;
     Why why;
+    std::string warnings;
     std::function<void(uint32_t)> before = [](uint32_t) {}; /* a backup asks this shard */
     bool short_logs = false;                                /* they keep no entry */
 
@@ -375,17 +387,21 @@ class SavedCluster : public Cluster
 class RestoredCluster : public Cluster
 {
   public:
-    RestoredCluster(const Dir &dir, uint64_t until_ms)
+    /* running: the shards exist first, and get the backup through their logs. */
+    RestoredCluster(const Dir &dir, uint64_t until_ms, bool running = false)
     {
         EXPECT_EQ(OK, kv_mem_new(&kv_));
         const struct backup_restore_config cfg = {&dir.set, dir.path.c_str(), kv_, {1}, until_ms, 900000, true};
-        status = backup_restore_cluster(&cfg, &totals, &why.b);
+        status = running ? OK : backup_restore_cluster(&cfg, &totals, &why.b);
         for (uint32_t n = 0; status == OK && n <= kShards; n++) { /* replicas are numbered in the order of the shards */
             shards.push_back(views_.emplace_back(std::make_unique<shard_test::Shard>(n, n + 1, kv_)).get());
             rng_seeded_init(&at(n).rng, 200 + n);
             at(n).level = LEVEL_NOW;
             at(n).index = 2 * RESTORING_INDEX_GAP;
             at(n).now_ms = clock_wall_ms(clock_system());
+        }
+        if (running) {
+            load(dir, until_ms);
         }
     }
     ~RestoredCluster()
@@ -426,6 +442,42 @@ class RestoredCluster : public Cluster
     struct backup_restored totals;
 
   private:
+    void load(const Dir &dir, uint64_t until_ms)
+    {
+        struct backup_link link = {this, nullptr, backup_each_in_order, nullptr, nullptr};
+        link.call = [](const struct backup_link *l, struct shard_id shard, enum method method,
+                       const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *) {
+            return static_cast<RestoredCluster *>(l->ctx)->answer(shard.v, method, request, reply);
+        };
+        link.shards = shards_count;
+        struct backup_load_config cfg = {};
+        struct backup_loaded loaded;
+        cfg.set = &dir.set;
+        cfg.dir = dir.path.c_str();
+        cfg.until_ms = until_ms;
+        cfg.dedupe_ms = 900000;
+        status = backup_load(&link, &cfg, &loaded, &why.b);
+        totals = loaded.totals;
+    }
+    /* As a leader without other replicas does. */
+    enum err answer(uint32_t shard, enum method method, const ProtobufCMessage *request, ProtobufCMessage **reply)
+    {
+        if (method == METHOD_SHARD) {
+            group_.log_last = at(shard).index;
+            group_.settled = true;
+            *reply = &group_.base;
+            return OK;
+        }
+        struct restoring_row row;
+        TRY(look(shard, [&](const struct store *s) { return restoring_get(s, &row); }));
+        at(shard).index = std::max(at(shard).index, row.floor + 1);
+        const Result got = send(shard, method, 0, packed(request));
+        TRY(got.status);
+        reply_.reset(protobuf_c_message_unpack(&pb__op_restore_result__descriptor, nullptr, got.bytes.size(),
+                                               slice_of(got.bytes).p));
+        *reply = reply_.get();
+        return OK;
+    }
     static void row_count(const std::string &key, const std::string &value, Owners *owners)
     {
         struct message_row message;
@@ -436,6 +488,9 @@ class RestoredCluster : public Cluster
         }
     }
     struct kv *kv_ = nullptr;
+    Pb__ReadShardResult group_ = PB__READ_SHARD_RESULT__INIT;
+    std::unique_ptr<ProtobufCMessage, void (*)(ProtobufCMessage *)> reply_{
+        nullptr, [](ProtobufCMessage *m) { protobuf_c_message_free_unpacked(m, nullptr); }};
     std::vector<std::unique_ptr<shard_test::Shard>> views_;
 };
 

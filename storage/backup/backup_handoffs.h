@@ -1,0 +1,48 @@
+/* Finds the shards that a run has to save again because of handoffs that no log shows: a base does not say which ones
+ * have ended, nor where its deliveries came from (README.md). For backup_take.c and backup_pull.c. Threads may work on
+ * different shards at the same time. */
+#ifndef STORAGE_BACKUP_BACKUP_HANDOFFS_H
+#define STORAGE_BACKUP_BACKUP_HANDOFFS_H
+
+#include "replication/offline/load.h"
+#include "storage/backup/backup_entries.h"
+#include "storage/backup/backup_numbers.h"
+#include "storage/backup/backup_set.h"
+
+/* What the rows of one base show. All zero is an empty one. */
+struct backup_base_handoffs {
+    struct backup_numbers written; /* handoffs for other shards */
+    struct backup_numbers deleted; /* those that ended during the copy */
+    bool passes_on;                /* it sends the mail of a moved account to another shard */
+};
+
+void backup_base_handoffs_fini(struct backup_base_handoffs *b);
+/* ERR_NOMEM. */
+MUST_CHECK enum err backup_base_handoffs_add(struct backup_base_handoffs *b, struct shard_id shard,
+                                             const struct load_row *row);
+
+struct backup_handoffs;
+
+/* NULL: no memory. The set's number of shards may grow while no shard is read. */
+struct backup_handoffs *backup_handoffs_new(const struct backup_set *set);
+void backup_handoffs_free(struct backup_handoffs *h);
+
+/* To be asked before a base or a complete log is read, and given as `began` when that is saved up to `index`. */
+uint64_t backup_handoffs_moment(struct backup_handoffs *h);
+void backup_handoffs_log_saved(struct backup_handoffs *h, struct shard_id shard, uint64_t began, uint64_t index);
+/* ERR_NOMEM. */
+MUST_CHECK enum err backup_handoffs_base_saved(struct backup_handoffs *h, struct shard_id shard, uint64_t began,
+                                               uint64_t index, struct backup_base_handoffs *b);
+/* For each entry of a log that is being saved. ERR_NOMEM. */
+MUST_CHECK enum err backup_handoffs_step(struct backup_handoffs *h, struct shard_id shard, uint64_t index,
+                                         const struct backup_move_step *step);
+/* The shard's log does not reach back to its last file. After this it is due only if it needs a new base. */
+void backup_handoffs_gap(struct backup_handoffs *h, struct shard_id shard);
+
+/* Whether the shard has to be saved up to the present. */
+bool backup_handoffs_is_due(struct backup_handoffs *h, struct shard_id shard);
+/* At the run's end: why a restore may lose or double a handoff of this shard. NULL: it cannot. latest_ms: the time of
+ * the latest file. */
+const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id shard, uint64_t latest_ms);
+
+#endif /* STORAGE_BACKUP_BACKUP_HANDOFFS_H */
