@@ -101,6 +101,22 @@ static const struct rule *rule_find(struct slice word)
     return NULL;
 }
 
+static bool level_allows(const struct imap_server_config *cfg, const struct rule *rule)
+{
+    return rule->feature == FEATURE_NONE || (cfg->backend != NULL && backend_has(cfg->backend, rule->feature));
+}
+
+/* The usual case. It spares each greeting and login a look at the rules for every word. */
+static bool all_are_allowed(const struct imap_server_config *cfg)
+{
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+        if (!level_allows(cfg, &rules[i])) {
+            return false;
+        }
+    }
+    return list_of(cfg->hidden).n == 0;
+}
+
 static bool is_allowed(const struct imap_server_config *cfg, struct slice word)
 {
     const struct rule *rule = rule_find(word);
@@ -116,7 +132,7 @@ static bool is_allowed(const struct imap_server_config *cfg, struct slice word)
             return false;
         }
     }
-    return rule->feature == FEATURE_NONE || (cfg->backend != NULL && backend_has(cfg->backend, rule->feature));
+    return level_allows(cfg, rule);
 }
 
 bool imap_sieve_capable(const struct imap_session *s)
@@ -127,6 +143,7 @@ bool imap_sieve_capable(const struct imap_session *s)
 /* A walk over the words that a session is offered, or over all that the program has. It ends at the first error. */
 struct walk {
     const struct imap_session *s; /* NULL: all */
+    bool asks_rules;
     enum err (*visit)(const struct walk *w, struct slice word);
     struct buf *text;
     struct slice wanted;
@@ -139,7 +156,7 @@ static enum err walk_list(const struct walk *w, const char *words, bool (*capabl
         return OK;
     }
     for (struct slice list = list_of(words); word_next(&list, &word);) {
-        if (w->s == NULL || is_allowed(w->s->cfg, word)) {
+        if (!w->asks_rules || is_allowed(w->s->cfg, word)) {
             TRY(w->visit(w, word));
         }
     }
@@ -182,7 +199,7 @@ static enum err write_word(const struct walk *w, struct slice word)
 const char *imap_capabilities(const struct imap_session *s, struct arena *arena)
 {
     SCOPED_BUF(text, TEXT_BYTES_MAX);
-    const struct walk w = {.s = s, .visit = write_word, .text = &text};
+    const struct walk w = {.s = s, .asks_rules = !all_are_allowed(s->cfg), .visit = write_word, .text = &text};
     if (buf_append_str(&text, "CAPABILITY IMAP4rev1") != OK || walk_all(&w) != OK) {
         return NULL;
     }
@@ -196,7 +213,7 @@ static enum err stop_at_equal(const struct walk *w, struct slice word)
 
 bool imap_offers(const struct imap_session *s, const char *word)
 {
-    const struct walk w = {.s = s, .visit = stop_at_equal, .wanted = slice_str(word)};
+    const struct walk w = {.s = s, .asks_rules = true, .visit = stop_at_equal, .wanted = slice_str(word)};
     return walk_all(&w) == ERR_EXISTS;
 }
 
