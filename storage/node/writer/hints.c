@@ -6,9 +6,10 @@
 #include "proto/base/minmax.h"
 
 #define HEARTBEAT_MS 1000
-/* Hints within this time leave together, so that a watcher is woken, and reads, once for all of them. The first hint
- * after a pause goes at once. */
-#define GAP_MS 5
+/* Hints within a gap leave together, so that a watcher is woken, and reads, once for all of them. The first hint after
+ * a pause goes at once. The gap grows with the hints that left last, since a long one saves little where few come. */
+#define GAP_MS_PER_HINT 2
+#define GAP_MS_MAX 5
 #define QUIET_MS (RPC_HINT_QUIET_S * 1000)
 
 METRIC_GAUGE(metric_led, "pillarbox_shards_led", "Shards that this node leads, the directory included");
@@ -28,6 +29,7 @@ struct hints {
     uint64_t heartbeat_seq;
     uint64_t heartbeat_ms;
     uint64_t sent_ms; /* the last time that changes were told */
+    uint64_t gap_ms;  /* until the next time */
     int64_t led;      /* shards, when leadership was last looked at */
     struct hinted at[];
 };
@@ -128,13 +130,15 @@ static void changes_publish(struct hints *h, struct rpc_server *to, uint64_t now
     struct shard_id shard;
     const struct storage_event *events;
     size_t n;
-    if (!shards_have_events(h->shards) || now_ms - h->sent_ms < GAP_MS) {
+    if (!shards_have_events(h->shards) || now_ms - h->sent_ms < h->gap_ms) {
         return;
     }
+    const uint64_t seq_before = h->heartbeat_seq;
     while (shards_take_events(h->shards, &shard, &events, &n)) {
         events_publish(h, to, shard, now_ms, events, n);
     }
     h->sent_ms = now_ms;
+    h->gap_ms = u64_min((h->heartbeat_seq - seq_before) * GAP_MS_PER_HINT, GAP_MS_MAX);
 }
 
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
@@ -149,7 +153,7 @@ void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 uint64_t hints_wait_ms(const struct hints *h, uint64_t now_ms)
 {
     if (shards_have_events(h->shards)) {
-        return u64_minus(GAP_MS, now_ms - h->sent_ms);
+        return u64_minus(h->gap_ms, now_ms - h->sent_ms);
     }
     return u64_minus(HEARTBEAT_MS, now_ms - h->heartbeat_ms);
 }
