@@ -23,13 +23,15 @@ fill_list() {
   fi
 }
 
-# order_forget SERVER: makes it lose what earlier commands have left in its caches.
+# order_forget SERVER: makes it lose what earlier commands have left in its caches. Its files are read, since the kernel may have
+# dropped those of one server and not those of the other.
 order_forget() {
   server_down "$1"
   if [ "$(family_of "$1")" = dovecot ]; then
     rm -rf "$(dovecot_index_of "$1")"
     cp -aT "$data/$1/index-as-filled" "$(dovecot_index_of "$1")"
   fi
+  find "$data/$1" -type f -exec cat {} + >/dev/null
   server_up "$1"
 }
 
