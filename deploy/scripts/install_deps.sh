@@ -14,7 +14,7 @@ test_pkgs=(libgtest-dev mold clang clang-format clang-tidy llvm libclang-rt-14-d
   neomutt libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
-  clamav-daemon clamav-milter amavisd-milter sieve-connect
+  clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd
   php-common php-cgi roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
 desktop_pkgs=(chromium thunderbird xvfb imagemagick fonts-dejavu-core)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
@@ -119,6 +119,7 @@ for p in "${missing[@]}"; do # nor may the next boot
     clamav-daemon) units=(clamav-daemon clamav-daemon.socket clamav-freshclam) ;;
     clamav-milter) units=("$p") ;;
     amavisd-milter) units=(amavis "$p") ;;
+    dovecot-imapd) units=(dovecot) ;;
     roundcube-core) units=(roundcube-cleandb.timer roundcube-gc.timer) ;;
     php-common) units=(phpsessionclean.timer) ;;
     *) continue ;;

@@ -10,7 +10,6 @@ The exit status is 0 if ImapTest found no fault and no server crashed."""
 import contextlib
 import os
 import re
-import socket
 import subprocess
 import sys
 import tempfile
@@ -43,11 +42,6 @@ def mbox_entry(i: int) -> str:
     return f"{header}\n{text}\n"
 
 
-def listens(port: int) -> bool:
-    with socket.socket() as s:
-        return s.connect_ex(("127.0.0.1", port)) == 0
-
-
 @contextlib.contextmanager
 def balancer(folder: str, targets: list[int]) -> Iterator[int]:
     """The port of an HAProxy that gives connections to the targets in turn."""
@@ -57,7 +51,7 @@ def balancer(folder: str, targets: list[int]) -> Iterator[int]:
         f.writelines(f" server s{target} 127.0.0.1:{target}\n" for target in targets)
     haproxy = pillarbox.Process("haproxy", ["haproxy", "-db", "-f", "haproxy.cfg"], folder)
     try:
-        eventually(lambda: not haproxy.alive() or listens(port), "HAProxy")
+        eventually(lambda: not haproxy.alive() or ports.listens(port), "HAProxy")
         assert haproxy.alive(), haproxy.log()
         yield port
     finally:

@@ -26,6 +26,11 @@ def _usable(port):
     return True
 
 
+def listens(port: int) -> bool:
+    with socket.socket() as s:
+        return s.connect_ex(("127.0.0.1", port)) == 0
+
+
 def block():
     """BLOCK consecutive free ports, kept for the life of this process."""
     folder = os.path.join(tempfile.gettempdir(), f"pb-ports-{os.getuid()}")
