@@ -108,9 +108,8 @@ static enum err rights_write(struct changing *c)
     op.mode = c->change->mode;
     op.rights = c->change->rights;
     op.generation = c->generation;
-    if (c->grantee.user != NULL) {
-        op.address = c->user.name;
-    }
+    /* A session outlasts its user's rename by seconds, and its `anyone` must not come to mean another domain. */
+    op.address = c->grantee.user != NULL ? c->user.name : c->owner->name;
     TRY(backend_account_call(c->backend, c->owner, METHOD_RIGHTS_SET, &op.base, slice_make(NULL, 0), &arena, &reply));
     const uint64_t generation = ((const Pb__OpRightsSetResult *)(const void *)reply.message)->generation;
     if (generation != 0 && (c->grantee.user == NULL || c->user.shard.v != 0)) {

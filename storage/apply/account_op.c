@@ -1,8 +1,11 @@
 #include "storage/apply/account_op.h"
 
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/restorable.h"
+#include "storage/mailbox/rights.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/subscription.h"
 
@@ -74,10 +77,46 @@ enum err account_op_secret(struct op_context *ox, const struct op_account *a, st
     return OK;
 }
 
+/* Moves to the first node from this one on where anyone has rights. ERR_NOTFOUND. */
+static enum err anyone_seek(struct rights_place *io)
+{
+    struct rights_row row;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    TRY(rights_scan_open(&sc, *io, &row));
+    while (row.grantee != GRANTEE_ANYONE) {
+        TRY(rights_scan_next(&sc, &row));
+    }
+    io->node = row.node;
+    return OK;
+}
+
+/* The rights of anyone were given to the users of one domain, so a name in another one ends them. That needs no folder
+ * events: the old domain's users cannot read them any more, and the new one's have never seen the folders. */
+static enum err anyone_leave(const struct store *s, struct account_id a, struct slice new_name)
+{
+    struct rights_place at = {.store = s, .account = a};
+    struct rights_totals totals;
+    struct secret old;
+    enum err e;
+    TRY(store_required(secret_get(s, a, &old)));
+    if (slice_ieq(mail_address_split(old.name).domain, mail_address_split(new_name).domain)) {
+        return OK;
+    }
+    TRY(rights_totals_get(s, a, &totals));
+    while ((e = anyone_seek(&at)) == OK) {
+        TRY(rights_put(at, GRANTEE_ANYONE, slice_str(""), 0, &totals));
+        TRY(rights_totals_put(s, a, &totals));
+    }
+    return store_optional(e);
+}
+
 enum err account_op_secret_put(struct op_context *ox, struct op_account *a, const struct account_secret *secret)
 {
     struct secret row = {.version = a->row.secret_version + 1, .name = secret->name};
     TRY(pack_credentials(ox, secret->credentials, &row.credentials));
+    if (ox->head.level >= LEVEL_SHARES) {
+        TRY(anyone_leave(&ox->store, a->id, secret->name));
+    }
     a->row.secret_version = row.version;
     a->dirty = true;
     ox->changed = true;

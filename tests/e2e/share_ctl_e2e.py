@@ -2,6 +2,7 @@
 """The verbs for shared folders and teams, and what becomes of rights when users are renamed, moved, removed and restored."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import re
@@ -12,6 +13,7 @@ from unittest import mock
 
 import case
 from queue_case import eventually
+from wire import Closed
 
 MESSAGE = b"From: info@example.test\r\nSubject: an order\r\n\r\nText.\r\n"
 
@@ -168,7 +170,7 @@ class Limits(Shares):
             self.assertIn(team, self.ctl("identity", "list", member))
         self.assertEqual((status, write), (0, 7))
 
-    def test_anyone_is_limited_can_be_forbidden_and_follows_its_owner(self):
+    def test_anyone_is_limited_and_can_be_forbidden(self):
         one, two, guest = self.domain("open.test", "one", "two", "guest")
         outsider, = self.domain("next.test", "outsider")
         self.ctl("share", "anyone", "open.test", "--max", "1")
@@ -183,8 +185,53 @@ class Limits(Shares):
         self.ctl("share", "anyone", "open.test", "--max", "0")
         self.assertEqual(self.wire_imap(guest).ask(f'SELECT "Other Users/{two}/Sent"')[0], "NO")
         self.assertIn("forbidden", self.refusal("share", "add", two, "anyone", "Drafts"))
-        self.assertIn("open to the users of next.test", self.server.ctl("user", "rename", two, "two@next.test", "--no-alias").stderr)
-        self.assertEqual((self.shared_with(guest), self.shared_with(outsider)), ([], ["two@next.test/Sent"]))
+
+    def test_an_owner_who_comes_among_other_users_stops_sharing_with_anyone(self):
+        mover, leaver, merged, guest = self.domain("left.test", "mover", "leaver", "merged", "guest")
+        stranger, = self.domain("joined.test", "stranger")
+        for owner in mover, leaver, merged:
+            self.ctl("share", "add", owner, "anyone", "--all")
+        self.ctl("share", "add", merged, guest, "Sent")
+        before = self.rights(guest)
+        self.refusal("user", "rename", mover, stranger)
+        self.ctl("user", "rename", mover, "within@left.test", "--no-alias")
+        self.ctl("user", "rename", "within@left.test", mover, "--no-alias")
+        self.assertEqual(self.rights(guest), before)
+        self.ctl("user", "remove", leaver)
+        session, outside = self.wire_imap(mover), self.wire_imap(stranger)
+        for name, verb in (("mover", ("user", "rename", mover, "mover@joined.test")),
+                           ("leaver", ("user", "restore", leaver, "--as", "leaver@joined.test")),
+                           ("merged", ("domain", "rename", "left.test", "joined.test"))):
+            said = self.server.ctl(*verb).stderr
+            if name == "mover":  # the session ends only some seconds later
+                with contextlib.suppress(OSError, Closed):
+                    self.assertNotEqual(session.ask("SETACL INBOX anyone lr")[0], "OK")
+            self.assertEqual(outside.ask(f'EXAMINE "Other Users/{name}@joined.test/INBOX"')[0], "NO", verb)
+            self.assertRegex(said, rf"removed \[\(new folders\): lr, INBOX: lr, .*share add {name}@joined.test anyone")
+        self.assertEqual(self.rights("guest@joined.test"), [("merged@joined.test", "Sent", "guest@joined.test", "lr")])
+        self.wire_imap(self.renamed(mover, "mover@joined.test")).must("CREATE Later")
+        self.ctl("share", "add", "mover@joined.test", "anyone", "Junk")
+        self.assertEqual(self.shared_with(stranger), ["mover@joined.test/Junk"])
+
+    def test_renames_that_are_cut_short_open_nothing_and_a_new_name_of_the_domain_keeps_anyone(self):
+        def killed(write, *verb):
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+                return self.server.ctl(*verb, check=False).returncode == -signal.SIGKILL
+        owner, guest = self.domain("cut.test", "owner", "guest")
+        outside = self.wire_imap(self.new_user("onlooker"))
+        self.ctl("share", "add", owner, "anyone", "Sent")
+        verb = "domain", "rename", "cut.test", "whole.test"
+        for write in range(3, 12):
+            if not killed(write, *verb) or "@whole.test" in self.ctl("user", "list"):
+                break
+        self.assertEqual(self.server.ctl(*verb).stderr, "")
+        self.assertEqual(self.shared_with(self.renamed(guest, "guest@whole.test")), ["owner@whole.test/Sent"])
+        verb = "user", "rename", "owner@whole.test", "half@example.test"
+        self.assertTrue(killed(2, *verb))
+        self.assertEqual(outside.ask('EXAMINE "Other Users/half@example.test/Sent"')[0], "NO")
+        self.assertIn("rename is not finished", self.refusal("share", "add", "half@example.test", "anyone", "Junk"))
+        self.assertIn("removed [Sent: lr]", self.server.ctl(*verb).stderr)
+        self.assertEqual(outside.ask('EXAMINE "Other Users/half@example.test/Sent"')[0], "NO")
 
     def test_an_upload_that_never_ends_does_not_keep_an_owner_from_moving(self):
         def uploaded():

@@ -1,11 +1,17 @@
 /* OpAccountRename: changes the name that an account knows itself by. Its sessions end, since they send under the old
- * one. Nothing happens if it has that name. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT. */
+ * one. Nothing happens if it has that name. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT.
+ *
+ * From LEVEL_SHARES on, an address in another domain ends the rights of anyone. The name "@domain" says that the whole
+ * domain is renamed: the account keeps its local part and those rights. */
+#include "proto/message/mail_address.h"
 #include "storage/apply/account_op.h"
+#include "storage/mailbox/secret.h"
 
 struct plan {
     struct op_account *account;
     struct account_secret secret;
     bool same;
+    bool with_domain;
 };
 
 static enum err account_rename_prepare(struct op_context *ox, const void *request, void *plan)
@@ -14,8 +20,17 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
     struct plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(account_op_secret(ox, p->account, &p->secret));
-    p->same = slice_eq_str(p->secret.name, req->name);
-    return account_op_secret_renamed(ox, p->account, req->name, &p->secret);
+    const char *name = req->name;
+    p->with_domain = ox->head.level >= LEVEL_SHARES && mail_address_is_whole_domain(name);
+    if (p->with_domain) {
+        const struct slice local = mail_address_split(p->secret.name).local;
+        name = arena_printf(ox->arena, "%.*s%s", (int)local.n, (const char *)local.p, name);
+    }
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    p->same = slice_eq_str(p->secret.name, name);
+    return account_op_secret_renamed(ox, p->account, name, &p->secret);
 }
 
 static enum err account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -28,6 +43,9 @@ static enum err account_rename_commit(struct op_context *ox, const void *request
     }
     if (ox->head.level >= LEVEL_NOTIFY) {
         (void)op_modseq(ox, p->account); /* its shared folders have other names */
+    }
+    if (p->with_domain) { /* the name goes first, so that account_op_secret_put finds no change of domain */
+        TRY(secret_put(&ox->store, p->account->id, &(struct secret){.name = p->secret.name}));
     }
     return account_op_secret_put(ox, p->account, &p->secret);
 }

@@ -1,6 +1,10 @@
 /* OpRightsSet: changes one grantee's rights on a mailbox, or on all of a subtree. A change takes a MODSEQ of the
- * account and none of a mailbox, so its hint makes sessions ask. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT, ERR_STALE. */
+ * account and none of a mailbox, so its hint makes sessions ask. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT, ERR_STALE.
+ *
+ * For anyone, `address` may be the owner's as the caller knows it. ERR_PERM: the account is in another domain, whose
+ * users the caller has not meant. */
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "storage/apply/folder_event.h"
 #include "storage/apply/op.h"
 #include "storage/mailbox/rights.h"
@@ -87,6 +91,19 @@ static enum err plan_changes(struct op_context *ox, const Pb__OpRightsSet *req, 
     return OK;
 }
 
+static enum err check_domain(struct op_context *ox, const Pb__OpRightsSet *req, const struct plan *p)
+{
+    struct secret secret;
+    if (req->grantee != GRANTEE_ANYONE || req->address[0] == '\0') {
+        return OK;
+    }
+    TRY(store_required(secret_get(&ox->store, p->account->id, &secret)));
+    if (!slice_ieq_str(mail_address_split(secret.name).domain, mail_address_domain(req->address))) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
 static enum err check_new_rows(struct op_context *ox, const Pb__OpRightsSet *req, const struct plan *p)
 {
     struct rights_totals totals;
@@ -99,7 +116,7 @@ static enum err check_new_rows(struct op_context *ox, const Pb__OpRightsSet *req
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    if ((req->grantee == GRANTEE_ANYONE) != (req->address[0] == '\0')) {
+    if (req->grantee != GRANTEE_ANYONE && req->address[0] == '\0') {
         return ERR_INVAL;
     }
     if (totals.grantees >= RIGHTS_GRANTEES_MAX) {
@@ -125,6 +142,7 @@ static enum err rights_set_prepare(struct op_context *ox, const void *request, v
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(plan_changes(ox, req, p));
     if (p->new_rows > 0) {
+        TRY(check_domain(ox, req, p));
         return check_new_rows(ox, req, p);
     }
     return OK;
@@ -139,12 +157,16 @@ static enum err rights_set_commit(struct op_context *ox, const void *request, vo
     Pb__OpRightsSetResult answer = PB__OP_RIGHTS_SET_RESULT__INIT;
     struct rights_totals totals;
     struct grantee_row left = {.folders = 0};
+    struct slice address = slice_str("");
+    if (req->grantee != GRANTEE_ANYONE) {
+        address = slice_str(req->address);
+    }
     ox->changed = true;
     TRY(rights_totals_get(&ox->store, p->account->id, &totals));
     for (size_t i = 0; i < p->n; i++) {
         const struct rights_place at = {&ox->store, p->account->id, p->changes[i].node};
         (void)op_modseq(ox, p->account);
-        TRY(rights_put(at, req->grantee, slice_str(req->address), p->changes[i].rights, &totals));
+        TRY(rights_put(at, req->grantee, address, p->changes[i].rights, &totals));
         TRY(folder_event_rights(ox, p->account, at.node, req->grantee, p->changes[i].old_rights));
     }
     TRY(store_optional(grantee_get(&ox->store, p->account->id, req->grantee, &left)));

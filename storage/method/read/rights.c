@@ -1,5 +1,6 @@
 /* ReadRights: the rights on one mailbox, an account's grantees, or a page of all its rights. Packed messages that
- * follow each other are one message, so each part is appended as a reply of its own. ERR_NOTFOUND, ERR_INVAL. */
+ * follow each other are one message, so each part is appended as a reply of its own. ERR_NOTFOUND, ERR_INVAL.
+ * The pages can also be read of an account that is removed and kept. */
 #include "storage/mailbox/rights.h"
 
 #include "proto/base/scope.h"
@@ -121,7 +122,10 @@ static enum err rights_run(struct read_context *rc, const ProtobufCMessage *requ
     struct rights_totals totals;
     Pb__ReadRightsResult answer = PB__READ_RIGHTS_RESULT__INIT;
     (void)attach;
-    TRY(account_get_live(&s, at.account, &row));
+    TRY(account_get(&s, at.account, &row));
+    if (row.state != ACCOUNT_RESTORABLE || req->scope != PB__READ_RIGHTS__SCOPE__ALL) {
+        TRY(account_readable(row.state));
+    }
     if (req->scope == PB__READ_RIGHTS__SCOPE__MAILBOX) {
         TRY(mailbox_append(at, req->mailbox, rc->arena, meta));
     } else if (rc->guest != NULL) {

@@ -39,6 +39,7 @@ struct member {
     char name[DIR_ADDRESS_BYTES_MAX + 1];
     struct shard_id shard;
     struct account_id account;
+    struct verb_unshared unshared; /* by its step */
 };
 
 /* Users or aliases that get their step at the same time, so that their writes share commits. */
@@ -53,7 +54,8 @@ struct renaming {
     struct verb_rename names;
     const char *old_domain; /* in `names` */
     const char *new_domain;
-    bool merges; /* the new domain was there before */
+    bool merges;       /* the new domain was there before */
+    bool keeps_anyone; /* the cluster has shares, and the new domain has no users of its own */
     bool begun;
     uint64_t conflicts;
     uint64_t users;
@@ -144,13 +146,57 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void 
     return OK;
 }
 
+/* --- whom `anyone` will mean --- */
+
+/* A user whom an earlier run has moved has left an alias. */
+static enum err stranger_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct renaming *r = user;
+    struct verb_targets alias = {.n = 0};
+    if (!r->keeps_anyone) {
+        return OK;
+    }
+    const char *old_name =
+        arena_printf(&v->arena, "%.*s%s", (int)mail_address_split_str(item->name).local.n, item->name, r->names.from);
+    if (old_name == NULL) {
+        return ERR_NOMEM;
+    }
+    if (mail_address_valid(slice_str(old_name), MAIL_ADDRESS_STORED)) {
+        TRY(verb_alias_get(v, old_name, &alias));
+    }
+    r->keeps_anyone = verb_rename_leads_to(v, &alias, item->name);
+    return OK;
+}
+
+static enum err anyone_decide(struct verb *v, struct renaming *r)
+{
+    enum err e = verb_require(v, FEATURE_SHARES);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    r->keeps_anyone = true;
+    if (!r->merges) {
+        return OK;
+    }
+    return verb_list_visit(v, USERS, r->new_domain, stranger_check, r);
+}
+
 /* --- batches --- */
 
 static enum err batch_run(struct verb *v, struct renaming *r)
 {
     size_t n = r->batch.n;
     r->batch.n = 0;
-    TRY(verb_parallel(v, VERB_CALLERS, n, r->batch.step, r));
+    enum err e = verb_parallel(v, VERB_CALLERS, n, r->batch.step, r);
+    for (const struct member *m = r->batch.members; m < r->batch.members + n; m++) {
+        const char *name;
+        if (m->unshared.n > 0) {
+            TRY(verb_rename_address(v, &r->names, m->name, &name));
+            verb_unshared_warn(v, name, &m->unshared);
+        }
+    }
+    TRY(e);
     verb_progress_add(&r->batch.progress, n);
     return OK;
 }
@@ -227,14 +273,22 @@ static enum err user_choose(struct verb *v, const Pb__DirectoryItem *item, void 
     return batch_add(v, r, item);
 }
 
+static enum err account_tell(struct verb *v, const struct renaming *r, const char *name, struct member *m)
+{
+    if (r->keeps_anyone) {
+        TRY(verb_rename_with_domain(v, &r->names, m->shard, m->account));
+    }
+    return verb_rename_in_shard(v, name, m->shard, m->account, &m->unshared);
+}
+
 static enum err user_move(struct verb *v, size_t i, void *user)
 {
-    const struct renaming *r = user;
-    const struct member *m = &r->batch.members[i];
+    struct renaming *r = user;
+    struct member *m = &r->batch.members[i];
     const char *name;
     TRY(verb_rename_address(v, &r->names, m->name, &name));
     TRY(verb_rename_in_directory(v, m->name, name, m->account.v));
-    return verb_rename_in_shard(v, name, m->shard, m->account);
+    return account_tell(v, r, name, m);
 }
 
 /* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its
@@ -246,7 +300,10 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
     const Pb__ResolvedTarget *forwarder;
     TRY(counterpart_find(v, r, item->name, &t));
     if (has_moved(v, item, t.name) && t.user != NULL) { /* an earlier run may have ended between a user's two steps */
-        return verb_rename_in_shard(v, t.name, (struct shard_id){t.user->shard}, (struct account_id){t.user->account});
+        struct member m = {.shard = {t.user->shard}, .account = {t.user->account}};
+        TRY(account_tell(v, r, t.name, &m));
+        verb_unshared_warn(v, t.name, &m.unshared);
+        return OK;
     }
     TRY(user_or_null(v, item->name, &forwarder));
     if (has_moved(v, item, t.name) || forwarder != NULL) {
@@ -292,6 +349,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     if (r->conflicts > 0) {
         return verb_fail(v, ERR_EXISTS, "new_domain", "nothing was changed; rename or remove those addresses first");
     }
+    TRY(anyone_decide(v, r));
     verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),
                arena_printf(&v->arena, "name=%s", r->new_domain));
     TRY(domain_set(v, r->new_domain, false));
@@ -300,6 +358,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_move, r));
     TRY(batches_run(v, r, USERS, user_choose, user_move));
     TRY(verb_rename_references(v, &r->names));
+    TRY(verb_share_follow(v, r->old_domain, r->new_domain));
     if (r->names.keep_old) {
         return OK;
     }

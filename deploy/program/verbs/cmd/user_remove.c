@@ -40,12 +40,15 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     struct account_id account = {t->account};
     struct verb_queue_counts queued = {.oldest_ms = 0};
     const Pb__ReadAccountResult *row;
+    struct verb_unshared unshared;
     enum err e = verb_queue_count(v, shard, account, &queued);
     if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
         TRY(e);
     }
     TRY(verb_account_read(v, shard, account, &row));
-    e = verb_rename_in_shard(v, t->name, shard, account); /* a rename that was cut short: it is kept under this name */
+    /* After a rename that was cut short it is kept under this name. */
+    e = verb_rename_in_shard(v, t->name, shard, account, &unshared);
+    verb_unshared_warn(v, t->name, &unshared);
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
     }

@@ -56,6 +56,7 @@ static enum err user_rename(struct verb *v, struct renaming *r)
 {
     char *from;
     char *to;
+    struct verb_unshared unshared;
     TRY(verb_name(v, verb_text(v, "address"), &from));
     TRY(verb_name(v, verb_text(v, "new_address"), &to));
     TRY(verb_rename_init(v, from, to, &r->names));
@@ -65,7 +66,9 @@ static enum err user_rename(struct verb *v, struct renaming *r)
     if (!r->names.keep_old) {
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));
     }
-    return verb_rename_in_shard(v, r->names.to, r->shard, r->account);
+    TRY(verb_rename_in_shard(v, r->names.to, r->shard, r->account, &unshared));
+    verb_unshared_warn(v, r->names.to, &unshared);
+    return OK;
 }
 
 static enum err rename_explain(struct verb *v, const struct renaming *r, enum err e)

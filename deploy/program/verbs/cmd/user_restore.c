@@ -95,15 +95,28 @@ static enum err name_give(struct verb *v, struct restoring *r)
     return verb_removed_directory_restore(v, r->name, r->found->name, r->found->directory);
 }
 
+static struct account_ref owner_of(const struct restoring *r)
+{
+    struct account_ref owner = {.id = {r->found->account}, .shard = r->shard};
+    snprintf(owner.name, sizeof(owner.name), "%s", r->name);
+    return owner;
+}
+
 /* For some seconds after the removal the shard is still dropping the account's queued mail. */
 static enum err account_revive(struct verb *v, const struct restoring *r)
 {
     Pb__OpAccountRestore op = PB__OP_ACCOUNT_RESTORE__INIT;
+    const struct account_ref owner = owner_of(r);
     op.account = r->found->account;
     op.name = r->name;
     for (int i = 0; i < LOCKED_TRIES; i++) {
+        struct verb_unshared unshared;
+        TRY(verb_unshared_find(v, &owner, r->found->name, &unshared));
         verb_audit(v, r->found->name, "", arena_printf(&v->arena, "name=%s account=%" PRIu64, r->name, op.account));
         enum err e = verb_call(v, r->shard, (struct account_id){op.account}, METHOD_ACCOUNT_RESTORE, &op.base, NULL);
+        if (e == OK) {
+            verb_unshared_warn(v, r->name, &unshared);
+        }
         if (e != ERR_LOCKED) {
             return e;
         }
@@ -145,12 +158,11 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
     return e;
 }
 
-/* Its rights have come back with it. The domain may have dropped its pointer meanwhile, or be another one. */
+/* Its rights have come back with it. The domain may have dropped its pointer meanwhile. */
 static void shares_restore(struct verb *v, const struct restoring *r)
 {
-    struct account_ref owner = {.id = {r->found->account}, .shard = r->shard};
-    snprintf(owner.name, sizeof(owner.name), "%s", r->name);
-    if (verb_share_announce(v, &owner, r->found->name) != OK) {
+    const struct account_ref owner = owner_of(r);
+    if (verb_share_announce(v, &owner) != OK) {
         verb_warn_on(v, r->name, "if it shares with anyone, repeat one `pillarbox ctl share add` to have that listed");
     }
 }

@@ -9,7 +9,6 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
-#include "deploy/program/verbs/users/share.h"
 
 /* --- names --- */
 
@@ -118,11 +117,15 @@ enum err verb_rename_in_directory(struct verb *v, const char *from, const char *
     return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
 }
 
-enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
+enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard, struct account_id account,
+                              struct verb_unshared *out)
 {
+    struct account_ref owner = {.id = account, .shard = shard};
+    struct verb_unshared unshared;
     const Pb__ReadAccountResult *row;
     Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
     struct verb_exchange x = {.shard = shard, .account = account, .method = METHOD_ACCOUNT_RENAME, .message = &op.base};
+    *out = (struct verb_unshared){.n = 0};
     enum err e = verb_account_read(v, shard, account, &row);
     if (e == ERR_NOTFOUND) { /* only its name is there: `user add` or `user remove` was cut short */
         return OK;
@@ -133,6 +136,34 @@ enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id 
     }
     op.account = account.v;
     op.name = (char *)(uintptr_t)name;
+    snprintf(owner.name, sizeof(owner.name), "%s", name);
+    TRY(verb_unshared_find(v, &owner, row->name, &unshared));
+    TRY(verb_exchange(v, &x));
+    *out = unshared;
+    return OK;
+}
+
+enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, struct shard_id shard,
+                                 struct account_id account)
+{
+    const Pb__ReadAccountResult *row;
+    Pb__OpAccountRename op = PB__OP_ACCOUNT_RENAME__INIT;
+    const struct verb_exchange x = {.shard = shard,
+                                    .account = account,
+                                    .method = METHOD_ACCOUNT_RENAME,
+                                    .message = &op.base,
+                                    .needs = FEATURE_SHARES};
+    enum err e = verb_account_read(v, shard, account, &row);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    /* It has moved already, or its own rename from a third domain was cut short. */
+    if (!slice_ieq_str(slice_str(mail_address_domain(row->name)), mail_address_domain(r->from))) {
+        return OK;
+    }
+    op.account = account.v;
+    op.name = (char *)(uintptr_t)r->to;
     return verb_exchange(v, &x);
 }
 
@@ -256,8 +287,7 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
     void *user = (void *)(uintptr_t)r;
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
-    TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user));
-    return verb_share_follow(v, r->from, r->to);
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
 }
 
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)

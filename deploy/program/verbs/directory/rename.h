@@ -4,6 +4,7 @@
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_RENAME_H
 
 #include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/users/share.h"
 #include "storage/directory/directory.h"
 
 /* Holds its names itself, since walks over the directory reset the arena. */
@@ -23,9 +24,14 @@ bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, cons
 
 /* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const char *from, const char *to, uint64_t account);
-/* Tells the account, if it does not know the name yet. Its sessions end. */
+/* Tells the account, if it does not know the name yet. Its sessions end. In another domain it loses the rights of
+ * anyone; *out is for verb_unshared_warn, and is empty after a failure. */
 MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard,
-                                         struct account_id account);
+                                         struct account_id account, struct verb_unshared *out);
+/* Before that, in the rename of a whole domain: an account of the old one comes into the new one with those rights.
+ * Needs FEATURE_SHARES. */
+MUST_CHECK enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, struct shard_id shard,
+                                            struct account_id account);
 /* The targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
 MUST_CHECK enum err verb_rename_references(struct verb *v, const struct verb_rename *r);
 /* Reports the error of a rename that has begun, and how to go on. */

@@ -133,6 +133,9 @@ static enum err share_explain(struct verb *v, const struct account_ref *owner, c
     if (e == ERR_EXISTS) {
         return verb_fail_on(v, e, NULL, owner->name, "the owner always has all rights");
     }
+    if (e == ERR_PERM) {
+        return verb_fail_on(v, e, NULL, owner->name, "its rename is not finished; repeat that command first");
+    }
     if (e == ERR_LOCKED) {
         return verb_fail_on(v, e, NULL, domain, "sharing with anyone is forbidden (see `pillarbox ctl share anyone`)");
     }
@@ -156,19 +159,13 @@ enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct 
     return share_explain(v, owner, change, e);
 }
 
-/* --- owners who come into a domain --- */
+/* --- owners who change their domain --- */
 
-enum err verb_share_announce(struct verb *v, const struct account_ref *owner, const char *old_address)
+enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
 {
     const char *domain = mail_address_domain(owner->name);
     bool shares = false;
     enum err e = shares_announce(v->backend, owner, &v->arena, &shares);
-    if (shares && old_address != NULL && strcmp(mail_address_domain(old_address), domain) != 0) {
-        verb_warn_on(v, owner->name,
-                     "what it shares with anyone is open to the users of %s now; `pillarbox ctl share remove %s "
-                     "anyone` ends that",
-                     domain, owner->name);
-    }
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
         verb_warn_on(v, owner->name, "what it shares with anyone is not listed (see `pillarbox ctl share anyone %s`)",
                      domain);
@@ -180,15 +177,10 @@ enum err verb_share_announce(struct verb *v, const struct account_ref *owner, co
     return e;
 }
 
-enum err verb_share_follow(struct verb *v, const char *from, const char *to)
+enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain)
 {
-    const char *old_domain = mail_address_domain(from);
-    const char *new_domain = mail_address_domain(to);
     struct account_ref *owners;
     size_t n;
-    if (strcmp(old_domain, new_domain) == 0) {
-        return OK;
-    }
     enum err e = shares_anyone_owners(v->backend, old_domain, &v->arena, &owners, &n);
     if (e == ERR_UNSUPPORTED) {
         return OK;
@@ -196,8 +188,79 @@ enum err verb_share_follow(struct verb *v, const char *from, const char *to)
     TRY(e);
     for (size_t i = 0; i < n; i++) {
         if (strcmp(mail_address_domain(owners[i].name), new_domain) == 0) {
-            TRY(verb_share_announce(v, &owners[i], strcmp(owners[i].name, to) == 0 ? from : NULL));
+            TRY(verb_share_announce(v, &owners[i]));
         }
     }
     return OK;
+}
+
+static void unshared_add(struct verb *v, const Pb__FolderRights *folder, struct verb_unshared *u)
+{
+    char letters[RIGHTS_TEXT_BYTES];
+    const size_t n = folder->n_grantees;
+    if (n == 0 || n != folder->n_rights || folder->grantees[n - 1] != GRANTEE_ANYONE) {
+        return;
+    }
+    const size_t used = strlen(u->text);
+    const size_t room = sizeof(u->text) - used;
+    const char *name = folder->name[0] == '\0' ? "(new folders)" : verb_safe(&v->arena, folder->name);
+    u->n++;
+    if (snprintf(u->text + used, room, "%s%s: %s", used == 0 ? "" : ", ", name,
+                 rights_format(folder->rights[n - 1], false, letters)) < (int)room) {
+        u->named++;
+    } else {
+        u->text[used] = '\0';
+    }
+}
+
+static enum err unshared_read(struct verb *v, const struct account_ref *owner, struct verb_unshared *u)
+{
+    Pb__ReadRights req = PB__READ_RIGHTS__INIT;
+    req.account = owner->id.v;
+    req.scope = PB__READ_RIGHTS__SCOPE__ALL;
+    for (;;) {
+        ProtobufCMessage *reply = NULL;
+        TRY(verb_call(v, owner->shard, owner->id, METHOD_RIGHTS, &req.base, &reply));
+        const Pb__ReadRightsResult *page = (const Pb__ReadRightsResult *)(const void *)reply;
+        for (size_t i = 0; i < page->n_folders; i++) {
+            unshared_add(v, page->folders[i], u);
+        }
+        if (page->next_node <= req.from_node) {
+            return OK;
+        }
+        req.from_node = page->next_node;
+    }
+}
+
+enum err verb_unshared_find(struct verb *v, const struct account_ref *owner, const char *old_address,
+                            struct verb_unshared *out)
+{
+    *out = (struct verb_unshared){.n = 0};
+    if (slice_ieq_str(slice_str(mail_address_domain(old_address)), mail_address_domain(owner->name))) {
+        return OK;
+    }
+    enum err e = unshared_read(v, owner, out);
+    if (e == ERR_UNSUPPORTED || e == ERR_NOTFOUND) { /* nobody shares yet; the write will miss the account too */
+        return OK;
+    }
+    TRY(e);
+    if (out->n > 0) {
+        verb_audit(v, owner->name, arena_printf(&v->arena, "grantee=anyone folders=%zu", out->n), "");
+    }
+    return OK;
+}
+
+void verb_unshared_warn(struct verb *v, const char *address, const struct verb_unshared *u)
+{
+    char rest[48] = "";
+    if (u->n == 0) {
+        return;
+    }
+    if (u->named < u->n) {
+        snprintf(rest, sizeof(rest), " and %zu more", u->n - u->named);
+    }
+    verb_warn_on(v, address,
+                 "the rights of anyone were meant for its old domain, and are removed [%s%s]; `pillarbox ctl share add "
+                 "%s anyone FOLDER` shares with the users of %s",
+                 u->text, rest, address, mail_address_domain(address));
 }

@@ -1,5 +1,5 @@
 /* What the verbs for shared folders have in common. The changes themselves are those of IMAP's SETACL
- * (frontend/backend/shares.h). All but the last two functions report their failure. */
+ * (frontend/backend/shares.h). The functions for owners who change their domain do not report their failure. */
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
 #define DEPLOY_PROGRAM_VERBS_USERS_SHARE_H
 
@@ -23,10 +23,24 @@ MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *owner, const 
 /* Replaces rights, with a line in the audit log. */
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
 
-/* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. It also warns
- * if old_address is in another domain; NULL: the user has come with all others of that domain. */
-MUST_CHECK enum err verb_share_announce(struct verb *v, const struct account_ref *owner, const char *old_address);
-/* The same after the rename of a user, or of "@domain". */
-MUST_CHECK enum err verb_share_follow(struct verb *v, const char *from, const char *to);
+/* --- owners who change their domain --- */
+
+/* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. */
+MUST_CHECK enum err verb_share_announce(struct verb *v, const struct account_ref *owner);
+/* The same for the owners who have come with the rename of their domain. */
+MUST_CHECK enum err verb_share_follow(struct verb *v, const char *old_domain, const char *new_domain);
+
+/* The rights of anyone that storage removes when an account gets an address in another domain. */
+struct verb_unshared {
+    size_t n;     /* folders */
+    size_t named; /* those of them that fit into the text */
+    char text[400];
+};
+/* To be called right before the write that gives the account, which may be a removed one, the name in `owner`. That
+ * write gets a line in the audit log if it removes rights. */
+MUST_CHECK enum err verb_unshared_find(struct verb *v, const struct account_ref *owner, const char *old_address,
+                                       struct verb_unshared *out);
+/* After that write. It says nothing if there were none. */
+void verb_unshared_warn(struct verb *v, const char *address, const struct verb_unshared *u);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_SHARE_H */
