@@ -146,7 +146,8 @@ class Sessions(Compressing):
         self.assertNotIn(b"Seen", c.must("FETCH 4 FLAGS")[0])
         c.must("NOTIFY SET (selected (MessageNew (uid PREVIEW (LAZY) BINARY.SIZE[1]) MessageExpunge))")
         owner.append("INBOX", message)
-        self.assertEqual([c.response(), c.response()], [b"* 5 EXISTS", b'* 5 FETCH (UID 5 PREVIEW "hi" BINARY.SIZE[1] 2)'])
+        self.assertEqual(c.response(), b"* 5 EXISTS")
+        self.assertRegex(c.response(), rb'^\* 5 FETCH \(UID 5 PREVIEW "hi" BINARY.SIZE\[1\] 2 MODSEQ \(\d+\)\)$')
 
     def test_commands_renew_the_limit(self):
         c = self.compressed()
