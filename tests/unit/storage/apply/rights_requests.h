@@ -109,7 +109,7 @@ inline std::string pointer_request(uint64_t guest, uint64_t owner, uint64_t gene
 
 /* --- for failure_cases.hh --- */
 
-/* The owner shares all with account 12; in the directory anyone has a pointer to it. */
+/* The owner shares all with account 12, and INBOX with anyone; in the directory anyone has a pointer to it. */
 inline void set_up_shares(Shard &s, uint64_t owner)
 {
     const uint64_t guest = s.shard.v == 0 ? 0 : 12;
@@ -117,6 +117,7 @@ inline void set_up_shares(Shard &s, uint64_t owner)
     ASSERT_EQ(OK, apply_packed(s, METHOD_SHARE_POINTER_SET, guest, pointer_request(guest, owner)).status);
     if (guest != 0) {
         ASSERT_EQ(OK, share(s, owner, "", guest, RIGHTS_ALL));
+        ASSERT_EQ(OK, share(s, owner, "INBOX", GRANTEE_ANYONE, RIGHT_READ));
     }
 }
 
@@ -134,7 +135,9 @@ inline std::vector<ShareCase> share_cases(uint64_t owner)
     Pb__OpMailboxDelete remove = PB__OP_MAILBOX_DELETE__INIT;
     Pb__OpMailboxRename rename = PB__OP_MAILBOX_RENAME__INIT;
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
-    create.account = remove.account = rename.account = begin.account = owner;
+    Pb__OpAccountRename leave = PB__OP_ACCOUNT_RENAME__INIT;
+    create.account = remove.account = rename.account = begin.account = leave.account = owner;
+    leave.name = const_cast<char *>("alice@other.test");
     create.name = rename.to = const_cast<char *>("Work/b/c");
     remove.name = begin.mailbox = const_cast<char *>("Work");
     rename.from = const_cast<char *>("INBOX");
@@ -145,6 +148,7 @@ inline std::vector<ShareCase> share_cases(uint64_t owner)
     all.push_back({METHOD_MAILBOX_DELETE, acting(12) + packed(&remove.base), owner});
     all.push_back({METHOD_MAILBOX_RENAME, acting(12) + packed(&rename.base), owner});
     all.push_back({METHOD_STAGE_BEGIN, acting(12) + packed(&begin.base), owner});
+    all.push_back({METHOD_ACCOUNT_RENAME, packed(&leave.base), owner});
     for (uint64_t guest : {uint64_t{0}, uint64_t{12}}) {
         all.push_back({METHOD_SHARE_POINTER_SET, pointer_request(guest, 13), guest});
         all.push_back({METHOD_SHARE_POINTER_SET, pointer_request(guest, owner, 1, true), guest});
