@@ -33,9 +33,8 @@ MUST_CHECK enum err shares_anyone_limit(struct backend *b, const char *domain, s
 MUST_CHECK enum err shares_anyone_owners(struct backend *b, const char *domain, struct arena *arena,
                                          struct account_ref **out, size_t *out_n);
 /* For an owner who has come into a domain: if it shares with anyone, the domain gets the pointer. ERR_LIMIT and
- * ERR_LOCKED as below; *out_shares is set then too. */
-MUST_CHECK enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena,
-                                    bool *out_shares);
+ * ERR_LOCKED as below. */
+MUST_CHECK enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena);
 
 /* --- rights (shares.c). `owner` may have an actor, who then needs RIGHT_ADMIN on the folder. --- */
 

@@ -138,13 +138,12 @@ enum err shares_pointer_put(struct backend *b, const struct share_grantee *g, co
     return pointer_call(b, g, owner, generation, &op);
 }
 
-enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena, bool *out_shares)
+enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena)
 {
     const struct share_grantee anyone = {.domain = mail_address_domain(owner->name)};
     const Pb__ReadRightsResult *rights;
     TRY(shares_grantees_read(b, owner, GRANTEE_ANYONE, arena, &rights));
-    *out_shares = rights->n_grantees > 0;
-    if (!*out_shares) {
+    if (rights->n_grantees == 0) {
         return OK;
     }
     return shares_pointer_put(b, &anyone, owner, rights->generation);

@@ -164,8 +164,7 @@ enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct 
 enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
 {
     const char *domain = mail_address_domain(owner->name);
-    bool shares = false;
-    enum err e = shares_announce(v->backend, owner, &v->arena, &shares);
+    enum err e = shares_announce(v->backend, owner, &v->arena);
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
         verb_warn_on(v, owner->name, "what it shares with anyone is not listed (see `pillarbox ctl share anyone %s`)",
                      domain);
