@@ -27,11 +27,15 @@ void check_row(enum method m, const char *name, unsigned number, int write, cons
     }
 }
 
-/* The replies of writes are named after the requests, but MOVE answers with COPY's. */
+/* The replies of writes are named after the requests, but MOVE answers with COPY's, and the steps of a cross copy
+ * with its end's. */
 std::string reply_name(const std::string &request, const std::string &column)
 {
     if (column == "NONE") {
         return column;
+    }
+    if (request.rfind("OpCrossCopy", 0) == 0) {
+        return "OpCrossCopyEndResult";
     }
     return request == "OpMove" ? "OpCopyResult" : request + "Result";
 }

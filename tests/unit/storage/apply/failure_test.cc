@@ -146,6 +146,19 @@ void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::f
     EXPECT_EQ("", hurt.check());
 }
 
+/* The release of a cross copy's receipt leaves no record, and each one answers with its own entry. */
+bool is_answered_alike(const Case &entry, const Result &first, const Result &again)
+{
+    if (entry.method == METHOD_CROSS_COPY_END && first.status == OK && again.status == OK) {
+        auto a = UNPACK(Pb__OpCrossCopyEndResult, pb__op_cross_copy_end_result, first);
+        auto b = UNPACK(Pb__OpCrossCopyEndResult, pb__op_cross_copy_end_result, again);
+        if (a->at != nullptr && a->copied == nullptr) {
+            return b->at != nullptr && b->copied == nullptr && b->at->index >= a->at->index;
+        }
+    }
+    return first.status == again.status && first.bytes == again.bytes;
+}
+
 /* The same entry again, as a frontend that got no reply sends it: its first answer or the failure, and no change. */
 void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const std::function<bool()> &fired,
                      enum err expected)
@@ -164,7 +177,7 @@ void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const 
         arm(s, 0);
         ASSERT_EQ(done ? OK : expected, got.error) << n << " of a repeated method " << entry.method;
         ASSERT_EQ(before, s.state()) << "done twice: method " << entry.method;
-        EXPECT_TRUE(!done || (want.status == got.status && want.bytes == got.bytes)) << entry.method;
+        EXPECT_TRUE(!done || is_answered_alike(entry, want, got)) << entry.method;
     }
     EXPECT_TRUE(done);
     EXPECT_EQ("", s.check());
@@ -357,8 +370,7 @@ TEST(Failure, a_crash_in_the_commit_leaves_nothing_or_all)
             }
             hurt.index += durable ? 1 : 0; /* the log holds the entry */
             Result got = attempt(hurt);
-            EXPECT_EQ(want.status, got.status) << "method " << e.method;
-            EXPECT_EQ(want.bytes, got.bytes) << "method " << e.method;
+            EXPECT_TRUE(is_answered_alike(e, want, got)) << "method " << e.method;
             EXPECT_EQ(clean.state(), hurt.state()) << "method " << e.method;
             EXPECT_EQ("", hurt.check());
         }
