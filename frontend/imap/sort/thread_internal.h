@@ -54,7 +54,7 @@ MUST_CHECK static inline enum err thread_node_add(struct thread_tree *t, uint64_
     if (t->n_nodes > t->nodes_max) {
         return ERR_FULL;
     }
-    t->nodes[t->n_nodes] = (struct thread_node){.id = id};
+    t->nodes[t->n_nodes] = (struct thread_node){.id = id, .rank = 0, .parent = 0, .child = 0, .next = 0};
     *out = t->n_nodes++;
     return OK;
 }
