@@ -10,10 +10,12 @@ import subprocess
 import threading
 import time
 import zlib
+from unittest import mock
 
 import case
 import hostile
 import mail
+import pillarbox
 from queue_case import eventually
 
 KIB = 1024
@@ -210,6 +212,11 @@ class Sessions(Compressing):
 class Cost(Compressing):
     SESSIONS = int(os.environ.get("PB_SESSIONS", "1000"))
     settings = {"frontend.threads": "1", "frontend.connections_per_ip_max": "100000", "imap.idle_timeout": "1 min"}
+
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch.dict(os.environ, PB_BIN=hostile.program() or pillarbox.binary()):
+            super().setUpClass()
 
     def idle(self, history):
         c = self.wire_imap("alice", "INBOX")
