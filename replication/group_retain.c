@@ -1,5 +1,5 @@
 /* How much of the log is kept: by entries, bytes, age and the free space in the store, and longer for followers that
- * can still catch up with it. */
+ * can still catch up with it. While a backup holds the logs, only the free space counts. */
 #include "proto/base/minmax.h"
 #include "replication/group_run.h"
 #include "replication/log/rows.h"
@@ -56,6 +56,9 @@ static uint64_t wanted_from(struct group *g, uint64_t now_ms)
 /* The last entry that goes if the log may have `times` its limits; 0: none. */
 static uint64_t too_much(const struct group *g, uint64_t times)
 {
+    if (g->limits.held) {
+        return 0;
+    }
     if (entries_of(g) / times > entries_max(g)) {
         return g->next.log_last - times * entries_max(g);
     }
@@ -148,7 +151,7 @@ enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 static uint64_t trim_target(const struct group *g, uint64_t wanted)
 {
     uint64_t applied = g->change_index != 0 ? g->meta.applied : g->next.applied;
-    uint64_t target = u64_max(u64_max(too_much(g, 1), g->aged), in_the_way(g));
+    uint64_t target = u64_max(u64_max(too_much(g, 1), g->limits.held ? 0 : g->aged), in_the_way(g));
     if (target >= wanted) {
         target = u64_max(too_much(g, RETAIN_FACTOR), wanted - 1);
     }

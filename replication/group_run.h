@@ -89,6 +89,7 @@ struct group_limits {
     uint64_t sole_bytes_max;
     bool sole_until_backup;
     bool restoring; /* volume_restoring */
+    bool held;      /* volume_logs_hold */
     unsigned election_ms;
     unsigned heartbeat_ms;
     unsigned lease_drift_percent;

@@ -99,6 +99,24 @@ static uint64_t space_of_each(const struct volume *v, const struct space *r, uin
     return low;
 }
 
+void volume_logs_hold(struct volume *v, uint64_t until_ms)
+{
+    __atomic_store_n(&v->held_until_ms, until_ms, __ATOMIC_RELAXED);
+}
+
+static void check_hold(struct volume *v, uint64_t now_ms)
+{
+    const bool held = now_ms < __atomic_load_n(&v->held_until_ms, __ATOMIC_RELAXED);
+    if (held == v->limits.held) {
+        return;
+    }
+    v->limits.held = held;
+    for (size_t i = 0; i < v->n_groups; i++) {
+        v->groups[i]->limits.held = held;
+    }
+    v->space_at_ms = now_ms;
+}
+
 /* The log may also have been kept for a follower that has caught up since, or that does not answer any more. */
 static void check_log(struct volume *v, struct group *g, const struct turn *turn)
 {
@@ -152,6 +170,7 @@ static void check_space(struct volume *v, const struct turn *turn)
 void volume_space_check(struct volume *v, const struct turn *turn)
 {
     uint64_t check_bytes = v->cfg.reserve_bytes == 0 ? CHECK_BYTES : u64_min(CHECK_BYTES, v->cfg.reserve_bytes / 4);
+    check_hold(v, turn->now_ms);
     if (!list_empty(&v->counting) && turn->now_ms >= v->count_at_ms) {
         v->count_at_ms = turn->now_ms + (count_rows(v) == OK ? COUNT_MS : VOLUME_RETRY_MS);
     }

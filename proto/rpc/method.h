@@ -136,6 +136,7 @@
     X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult)                                                           \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
+    X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \
     X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
     X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \

@@ -22,7 +22,8 @@ enum err backup_set_print(const struct backup_set *s, struct buf *out)
     char hex[33];
     u128_hex(&s->cluster, hex);
     buf_reset(out);
-    TRY(buf_printf(out, "%s %d\ncluster %s\nshards %u\n", VERSION_LINE, BACKUP_MANIFEST_VERSION, hex, s->shards));
+    TRY(buf_printf(out, "%s %d\ncluster %s\nshards %u\n", VERSION_LINE,
+                   s->unsure ? BACKUP_MANIFEST_VERSION_UNSURE : BACKUP_MANIFEST_VERSION, hex, s->shards));
     for (size_t i = 0; i < s->n; i++) {
         TRY(print_file(&s->files[i], out));
     }
@@ -139,7 +140,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     if (!next_line(p, &line) || !slice_eq_str(word(&line), VERSION_LINE) || !number(&line, UINT32_MAX, &version)) {
         return damaged(p, "this is no backup's manifest");
     }
-    if (version != BACKUP_MANIFEST_VERSION) {
+    if (version != BACKUP_MANIFEST_VERSION && version != BACKUP_MANIFEST_VERSION_UNSURE) {
         (void)damaged(p, "written by another version of Pillarbox");
         return ERR_UNSUPPORTED;
     }
@@ -151,6 +152,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
         return damaged(p, "the number of shards is expected");
     }
     s->shards = (uint32_t)shards;
+    s->unsure = version == BACKUP_MANIFEST_VERSION_UNSURE;
     return OK;
 }
 

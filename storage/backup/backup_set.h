@@ -14,6 +14,9 @@
  * order in which they were taken: each log continues the shard's line before it. A shard that was added later begins
  * with an empty base and an empty log, which reach from time 0 to when the cluster was last seen without it.
  *
+ * If the last run may lack or double a handoff, the version is 2, and nothing else differs. So a program that could
+ * not warn of that refuses the backup.
+ *
  * Only one process may use a directory at a time (backup_dir_lock). */
 #ifndef STORAGE_BACKUP_BACKUP_SET_H
 #define STORAGE_BACKUP_BACKUP_SET_H
@@ -25,6 +28,7 @@ extern "C" {
 #endif
 
 #define BACKUP_MANIFEST_VERSION 1
+#define BACKUP_MANIFEST_VERSION_UNSURE 2
 #define BACKUP_MANIFEST_BYTES_MAX ((size_t)256 << 20)
 #define BACKUP_FILES_MAX 2000000 /* that a run adds to; their lines fit into a manifest */
 #define BACKUP_NAME_BYTES_MAX 47
@@ -47,6 +51,7 @@ struct backup_entry {
 struct backup_set {
     struct u128 cluster;
     uint32_t shards; /* account shards at the last run; 0 is the directory */
+    bool unsure;     /* a restore to BACKUP_NOW may lack or double mail that was on its way between shards */
     struct backup_entry *files;
     size_t n;
     size_t capacity;

@@ -290,17 +290,37 @@ static bool any_is_due(struct taking *t)
     return false;
 }
 
-static void doubts_tell(struct taking *t)
+/* Whether the run saves every shard of the backup up to the present. */
+static bool is_whole(const struct taking *t)
+{
+    for (struct shard_id shard = {1}; shard.v <= t->run.cfg->set->shards; shard.v++) {
+        if (!is_asked_for(t, shard) && backup_set_tip(t->run.cfg->set, shard) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A whole run has all that an earlier one may lack. So where the logs are held, a second one follows instead of the
+ * warnings. */
+static void doubts_tell(struct taking *t, bool *out_again)
 {
     const struct backup_take_config *cfg = t->run.cfg;
+    const bool whole = is_whole(t);
     uint64_t latest_ms = 0;
     for (struct shard_id shard = {1}; shard.v <= cfg->set->shards; shard.v++) {
         const struct backup_entry *tip = backup_set_tip(cfg->set, shard);
         latest_ms = u64_max(latest_ms, tip == NULL ? 0 : tip->wall_ms);
     }
-    for (struct shard_id shard = {1}; cfg->unsure != NULL && shard.v <= cfg->set->shards; shard.v++) {
+    cfg->set->unsure = cfg->set->unsure && !whole;
+    for (struct shard_id shard = {1}; shard.v <= cfg->set->shards; shard.v++) {
         const char *reason = backup_handoffs_doubt(t->run.unlogged, shard, latest_ms);
-        if (reason != NULL) {
+        if (reason == NULL) {
+            continue;
+        }
+        cfg->set->unsure = true;
+        *out_again = whole && cfg->logs_held;
+        if (!*out_again && cfg->unsure != NULL) {
             cfg->unsure(cfg->ctx, shard, reason);
         }
     }
@@ -314,7 +334,6 @@ static enum err shards_catch_up(struct taking *t)
         TRY(shards_step(t, 1, step_base));
         TRY(rounds_close(t));
     }
-    doubts_tell(t);
     return OK;
 }
 
@@ -335,10 +354,10 @@ static void times_find(struct taking *t)
 }
 
 /* The logs behind the bases let all shards end at nearly the same time. */
-enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
-                     struct buf *why)
+static enum err run_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *io,
+                         bool *out_again, struct buf *why)
 {
-    SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg}, .link = l, .why = why};
+    SCOPED(taking_fini) struct taking t = {.run = {.cfg = cfg, .taken = *io}, .link = l, .why = why};
     pthread_mutex_init(&t.run.lock, NULL);
     if (cfg->set->n + cfg->set->shards >= BACKUP_FILES_MAX) {
         return EXPLAIN(why, ERR_LIMIT, "%s: a backup has at most %d files: begin a new one", cfg->dir,
@@ -352,13 +371,30 @@ enum err backup_take(const struct backup_link *l, const struct backup_take_confi
     }
     times_find(&t);
     TRY(shards_take(&t, cfg->incremental ? 1 : 0));
-    if (!cfg->incremental || t.run.taken.bases > 0) {
+    if (!cfg->incremental || t.run.taken.bases > io->bases) {
         TRY(shards_step(&t, 1, step_behind_base));
     }
     TRY(rounds_close(&t));
     if (has_directory(&t)) {
         TRY(shards_catch_up(&t));
+        doubts_tell(&t, out_again);
     }
-    *out = t.run.taken;
+    *io = t.run.taken;
+    return OK;
+}
+
+enum err backup_take(const struct backup_link *l, const struct backup_take_config *cfg, struct backup_taken *out,
+                     struct buf *why)
+{
+    struct backup_take_config second = *cfg;
+    struct backup_taken taken = {.bases = 0};
+    bool again = false;
+    TRY(run_take(l, cfg, &taken, &again, why));
+    if (again) {
+        second.incremental = true;
+        second.logs_held = false;
+        TRY(run_take(l, &second, &taken, &again, why));
+    }
+    *out = taken;
     return OK;
 }

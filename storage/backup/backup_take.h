@@ -15,13 +15,15 @@ struct backup_take_config {
     const char *dir;        /* NULL: the files go to stream_fd, one after the other */
     int stream_fd;
     bool incremental;
+    bool logs_held;   /* the nodes keep their logs meanwhile, so a gap is unlikely to come twice */
     uint64_t wall_ms; /* now */
     void *ctx;
     /* NULL: all shards are. Others are added to where the backup would not be whole without that. Any thread. */
     bool (*wanted)(void *ctx, struct shard_id shard);
     /* Tells why a shard's log is not enough. May be NULL. Any thread. */
     void (*new_base)(void *ctx, struct shard_id shard, const char *reason);
-    /* The shard's log was too short to make sure that a restore of this run has each handoff once. May be NULL. */
+    /* The shard's log was too short to make sure that a restore of this run has each handoff once. The set is
+     * then unsure, until a run of all its shards is not. May be NULL. */
     void (*unsure)(void *ctx, struct shard_id shard, const char *reason);
 };
 

@@ -1,5 +1,5 @@
-/* What the methods STATUS, MAP, SHARD and INDEX_* ask their node. storage/node provides the functions in every read
- * context. Called from reader threads. */
+/* What the methods STATUS, MAP, SHARD, INDEX_* and BACKUP_HOLD ask their node. storage/node provides the functions in
+ * every read context. Called from reader threads. */
 #ifndef STORAGE_METHOD_NODE_INFO_H
 #define STORAGE_METHOD_NODE_INFO_H
 
@@ -46,6 +46,7 @@ struct node_facts {
     uint64_t reserve_bytes;
     uint64_t copy_bytes; /* sent of copies */
     bool read_only;      /* above the watermark */
+    bool logs_cut;       /* they are trimmed for lack of space */
     uint32_t shards;     /* account shards; numbers 0..shards exist */
     uint8_t level;       /* that its program may be asked to understand (proto/rpc/level.h) */
     bool self_started;   /* storage/node/node_config.h */
@@ -75,6 +76,8 @@ struct node_info {
     /* The node's full-text index; both may be NULL. Account 0: all accounts. */
     void (*index)(void *ctx, struct node_index_info *out);
     enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);
+    /* As log_holds_set (storage/node/requests/log_holds.h). May be NULL. */
+    enum err (*logs_hold)(void *ctx, uint64_t run, uint32_t hold_ms);
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };

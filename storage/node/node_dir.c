@@ -16,6 +16,7 @@
 #define FILE_BYTES_MAX 4096
 #define PATH_BYTES_MAX 4096
 #define TABLES "node.tables"
+#define HOLD "node.hold"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
 static enum err explain(struct buf *why, enum err e, const char *path, const char *what)
@@ -386,6 +387,24 @@ enum err node_dir_tables_put(const char *path, struct slice bytes)
     return dir_sync(path);
 }
 
+bool node_dir_hold_get(const char *path)
+{
+    return dir_has(path, HOLD);
+}
+
+void node_dir_hold_put(const char *path, bool held)
+{
+    char file[PATH_BYTES_MAX];
+    if (path_join(file, path, HOLD) != OK || held == dir_has(path, HOLD)) {
+        return;
+    }
+    if (held) {
+        (void)!synced_write(file, "", 0);
+    } else {
+        (void)unlink(file);
+    }
+}
+
 bool node_dir_is_leaving(const char *path)
 {
     return dir_has(path, "node.leaving");
@@ -397,7 +416,7 @@ static bool is_of_node(const char *name)
     const struct slice s = slice_str(name);
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
-           slice_eq_str(s, "node.returned") || slice_istarts_with(s, TABLES);
+           slice_eq_str(s, "node.returned") || slice_eq_str(s, HOLD) || slice_istarts_with(s, TABLES);
 }
 
 static enum err files_move(DIR *d, const char *to)

@@ -63,6 +63,10 @@ MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_
 /* The bytes of `node.tables` (gossip/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
+/* The empty file `node.hold` says that a backup held the logs when the node last ran. A failure to change it is
+ * ignored. */
+bool node_dir_hold_get(const char *path);
+void node_dir_hold_put(const char *path, bool held);
 /* Whether it has a store, or a restore has begun to make one. */
 bool node_dir_is_filled(const char *path);
 /* Whether `pillarbox prestop` has begun to take the node out of its cluster. */

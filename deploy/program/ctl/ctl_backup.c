@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/config.h"
+#include "deploy/program/ctl/ctl_hold.h"
 #include "deploy/program/ctl/ctl_link.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -22,6 +23,7 @@ enum err ctl_backup_rate_check(struct verb *v, const struct verb_param *p, const
 struct choice {
     const struct ctl_backup *asked;
     const Pb__ReadMapResult *map;
+    const struct ctl_hold *hold;
 };
 
 static bool shard_is_wanted(void *ctx, struct shard_id shard)
@@ -40,11 +42,16 @@ static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
 static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
 {
     const struct choice *c = ctx;
-    verb_warn(c->asked->verb,
-              "shard %u: a log is too short to last for one run, and %s: a restore of this run may lack or double mail "
-              "that was on its way between shards. Raise storage.sole_log on a single node, else storage.log_size, "
-              "storage.log_entries or storage.log_retention, or free disk space",
-              shard.v, reason);
+    struct verb *v = c->asked->verb;
+    verb_warn(v, "shard %u: a log is too short to last for one run, and %s. %s", shard.v, reason,
+              ctl_hold_explain(c->hold, &v->arena));
+}
+
+enum err ctl_backup_fail_unsure(struct verb *v)
+{
+    return verb_fail(v, ERR_STALE, NULL,
+                     "the backup is kept, but " CTL_BACKUP_UNSURE
+                     ". Add an increment of all shards: one that succeeds repairs it");
 }
 
 void ctl_backup_report(const struct ctl_backup *b)
@@ -87,29 +94,41 @@ static enum err set_open(struct ctl_backup *b, const Pb__ReadMapResult *map, str
     return OK;
 }
 
-static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
 {
-    struct choice choice = {b, map};
+    SCOPED(ctl_link_close) struct ctl_link link = {.shared = NULL};
+    SCOPED(ctl_hold_close) struct ctl_hold *hold = NULL;
+    TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
+    TRY(ctl_hold_open(&link.verb, &hold));
+    struct choice choice = {b, map, hold};
     const struct backup_take_config cfg = {.set = b->set,
                                            .dir = b->stream ? NULL : b->dir,
                                            .stream_fd = STDOUT_FILENO,
                                            .incremental = b->incremental,
+                                           .logs_held = ctl_hold_is_known(hold),
                                            .wall_ms = clock_wall_ms(clock_system()),
                                            .ctx = &choice,
                                            .wanted = shard_is_wanted,
                                            .new_base = new_base_tell,
                                            .unsure = unsure_tell};
-    SCOPED(ctl_link_close) struct ctl_link link = {.shared = NULL};
-    TRY(set_open(b, map, why));
-    const size_t n_before = b->set->n;
-    TRY(backup_audit(b));
-    TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
     TRY(backup_take(&link.link, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
     }
     if (b->stream) {
         return backup_take_stream_end(&cfg);
+    }
+    return OK;
+}
+
+static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, struct buf *why)
+{
+    TRY(set_open(b, map, why));
+    const size_t n_before = b->set->n;
+    TRY(backup_audit(b));
+    TRY(files_take(b, map, why));
+    if (b->stream) {
+        return OK;
     }
     if (b->verify) {
         TRY(backup_verify_from(b->dir, b->set, n_before, why));

@@ -10,6 +10,7 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_dir.h"
+#include "storage/node/requests/log_holds.h"
 #include "storage/node/writer/store_metrics.h"
 
 static void facts_node(void *ctx, struct node_facts *out)
@@ -28,6 +29,7 @@ static void facts_node(void *ctx, struct node_facts *out)
         .level = f->node->level_known,
         .self_started = f->node->self_started,
         .read_only = stats.above_watermark,
+        .logs_cut = stats.logs_cut,
     };
 }
 
@@ -114,6 +116,12 @@ static enum err facts_index_build(void *ctx, struct shard_id shard, struct accou
     return indexer_build(f->indexer, shard, account);
 }
 
+static enum err facts_logs_hold(void *ctx, uint64_t run, uint32_t hold_ms)
+{
+    const struct facts *f = ctx;
+    return log_holds_set(f->holds, run, hold_ms);
+}
+
 struct node_info facts_info(struct facts *f)
 {
     return (struct node_info){.ctx = f,
@@ -126,5 +134,6 @@ struct node_info facts_info(struct facts *f)
                               .changes = facts_changes,
                               .tables = facts_tables,
                               .index = facts_index,
-                              .index_build = facts_index_build};
+                              .index_build = facts_index_build,
+                              .logs_hold = facts_logs_hold};
 }

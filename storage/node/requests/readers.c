@@ -16,7 +16,8 @@
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/requests/backup_pulls.h"
 #include "storage/node/requests/facts.h"
-#include "storage/node/requests/index_calls.h"
+#include "storage/node/requests/log_holds.h"
+#include "storage/node/requests/node_calls.h"
 #include "storage/node/requests/searches.h"
 
 #define QUEUE_MAX 8192
@@ -41,6 +42,7 @@ struct readers {
     struct writer *writer;
     struct indexer *indexer;
     struct proposer *proposer;
+    struct log_holds holds;
     struct facts facts;
     struct node_info info;
     struct pop3_locks *pop3;
@@ -188,7 +190,7 @@ static void reader_handle(struct reader_thread *rd, struct rpc_request *r)
         replica_answer(rd, r);
         return;
     }
-    if (index_calls_pass_on(rd->all->cluster, r)) {
+    if (node_calls_pass_on(rd->all->cluster, r)) {
         return;
     }
     const struct node_common *n = rd->all->node;
@@ -315,7 +317,8 @@ enum err readers_open(const struct cluster *c, struct writer *w, struct indexer 
     p->writer = w;
     p->indexer = indexer;
     p->proposer = proposer;
-    p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w, .indexer = indexer};
+    log_holds_init(&p->holds, c->node);
+    p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w, .indexer = indexer, .holds = &p->holds};
     p->info = facts_info(&p->facts);
     p->searching_max = u32_max(threads, 2) - 1;
     searches_init(&p->searches);
@@ -335,6 +338,7 @@ void readers_close(struct readers *p)
     }
     pool_close(p->threads);
     searches_fini(&p->searches);
+    log_holds_fini(&p->holds);
     verified_close(p->logins);
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);

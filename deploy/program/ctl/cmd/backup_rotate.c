@@ -42,6 +42,8 @@ struct rotation {
     uint64_t now_s;
     uint64_t next_s;     /* the name for a new chain: later than any in the folder */
     uint64_t verified_s; /* the newest chain that this run has verified whole; 0: none */
+    uint64_t good_s;     /* the newest of those that is not unsure; 0: none */
+    bool unsure;         /* this run is */
     uint64_t taken_ms;   /* up to when all shards are saved */
     struct buf why;
 };
@@ -110,22 +112,34 @@ static enum err successor_check(struct rotation *r)
     return OK;
 }
 
+static void verified_record(struct rotation *r, uint64_t began_s, bool unsure)
+{
+    r->verified_s = u64_max(r->verified_s, began_s);
+    r->good_s = unsure ? r->good_s : u64_max(r->good_s, began_s);
+}
+
 static bool chain_verifies(struct rotation *r, uint64_t began_s)
 {
-    if (began_s != r->verified_s && backup_chain_verify(r->folder, began_s, &r->why) != OK) {
+    char path[BACKUP_PATH_BYTES_MAX];
+    SCOPED(backup_set_fini) struct backup_set set = {0};
+    if (began_s == r->verified_s) {
+        return true;
+    }
+    if (backup_chain_verify(r->folder, began_s, &r->why) != OK ||
+        backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
         rotation_warn(r, "this chain is damaged");
         return false;
     }
-    r->verified_s = began_s;
+    verified_record(r, began_s, set.unsure);
     return true;
 }
 
 /* --- pruning --- */
 
-/* Whether there is a chain older than one that this run has verified. Only those may go. */
+/* Whether there is a chain older than one that this run has found good. Only those may go. */
 static bool oldest_may_go(const struct rotation *r)
 {
-    return r->own.n > 0 && r->own.began_s[r->own.n - 1] < r->verified_s;
+    return r->own.n > 0 && r->own.began_s[r->own.n - 1] < r->good_s;
 }
 
 static enum err oldest_remove(struct rotation *r, const char *reason)
@@ -141,7 +155,7 @@ static enum err oldest_remove(struct rotation *r, const char *reason)
 static enum err room_make(struct rotation *r)
 {
     rotation_warn(r, "older chains have to go");
-    for (size_t i = 0; i < r->own.n && r->verified_s == 0; i++) {
+    for (size_t i = 0; i < r->own.n && r->good_s == 0; i++) {
         (void)chain_verifies(r, r->own.began_s[i]);
     }
     if (!oldest_may_go(r)) {
@@ -163,6 +177,7 @@ static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
                              .verify = true};
     TRY(ctl_backup_take(&run, &r->why));
     ctl_backup_report(&run);
+    r->unsure = set.unsure;
     r->taken_ms = UINT64_MAX;
     for (uint32_t i = 0; i <= set.shards; i++) {
         r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&set, (struct shard_id){i})->wall_ms);
@@ -181,7 +196,8 @@ static enum err full_take(struct rotation *r)
     TRY(backup_chain_finish(r->folder, r->next_s, &r->why));
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
-    r->own.began_s[0] = r->verified_s = r->next_s;
+    r->own.began_s[0] = r->next_s;
+    verified_record(r, r->next_s, r->unsure);
     verb_say(r->verb, "%s: full backup, verified", backup_chain_path(r->folder, r->next_s, path));
     return OK;
 }
@@ -193,6 +209,9 @@ static enum err increment_take(struct rotation *r)
     if (e != OK) {
         TRY(backup_chain_clean(r->folder, r->own.began_s[0], &r->why));
         return e;
+    }
+    if (r->verified_s == r->own.began_s[0]) {
+        verified_record(r, r->verified_s, r->unsure);
     }
     verb_say(r->verb, "%s: increment, verified", path);
     return OK;
@@ -261,6 +280,9 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
     TRY(rotation_take(r));
+    if (r->unsure) {
+        return ctl_backup_fail_unsure(r->verb);
+    }
     while (r->own.n > r->keep && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }

@@ -1,4 +1,5 @@
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_backup.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
 
@@ -27,6 +28,9 @@ static enum err backup_verify_files(struct verb *v, const char *dir, const struc
     }
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
              (unsigned long long)records, bad);
+    if (set->unsure) {
+        verb_warn(v, "%s: " CTL_BACKUP_UNSURE, dir);
+    }
     if (bad > 0) {
         return verb_fail_quietly(v, ERR_CORRUPT);
     }

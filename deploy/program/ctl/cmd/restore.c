@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_backup.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/local_time.h"
 #include "proto/base/clock.h"
@@ -136,6 +137,9 @@ static enum err restore_run(struct verb *v)
     struct backup_set set;
     SCOPED_BUF(why, 8192);
     TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
+    if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
+        verb_warn(v, "%s: " CTL_BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
+    }
     enum err e = restore_from(v, &set, &a);
     backup_set_fini(&set);
     return e;

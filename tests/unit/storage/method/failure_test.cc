@@ -57,6 +57,7 @@ struct node_info facts_of(Shard *s)
         memcpy(i->prefix, static_cast<Shard *>(ctx)->prefix, 5);
     };
     info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
+    info.logs_hold = [](void *, uint64_t, uint32_t) { return OK; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {
         *g = {};
@@ -300,6 +301,7 @@ class MethodFailure : public ::testing::Test
         add(METHOD_STATUS, ask(&s, METHOD_STATUS, Pb__ReadStatus(PB__READ_STATUS__INIT)));
         add(METHOD_INDEX_STATUS, ask(&s, METHOD_INDEX_STATUS, Pb__ReadIndexStatus(PB__READ_INDEX_STATUS__INIT)));
         add(METHOD_INDEX_BUILD, ask(&s, METHOD_INDEX_BUILD, Pb__ReadIndexBuild(PB__READ_INDEX_BUILD__INIT)));
+        add(METHOD_BACKUP_HOLD, ask(&s, METHOD_BACKUP_HOLD, Pb__ReadBackupHold(PB__READ_BACKUP_HOLD__INIT)));
         Pb__ReadBackupLog log = PB__READ_BACKUP_LOG__INIT;
         log.index = kLogFirst;
         log.term_before = 3;
@@ -608,7 +610,8 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
-                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_GUARD_COUNT)
+                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD ||
+                        c.method == METHOD_GUARD_COUNT)
                 << "method " << c.method << " read nothing";
         }
     }

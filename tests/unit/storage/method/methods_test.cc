@@ -598,11 +598,12 @@ TEST(Map, names_who_answers_the_terms_and_the_nodes)
     EXPECT_EQ(0u, map->nodes[0]->claim.len);
 }
 
-TEST(Map, status_and_the_index_are_about_the_node_all_others_about_a_shard)
+TEST(Map, status_the_index_and_holds_are_about_the_node_all_others_about_a_shard)
 {
     for (unsigned n = 0; n <= METHOD_MAX + 1; n++) {
         bool of_index = n == METHOD_INDEX_STATUS || n == METHOD_INDEX_BUILD;
-        EXPECT_EQ(n == METHOD_MAP || n == METHOD_STATUS || n == METHOD_SESSION_CHANGES || of_index,
+        EXPECT_EQ(n == METHOD_MAP || n == METHOD_STATUS || n == METHOD_SESSION_CHANGES || n == METHOD_BACKUP_HOLD ||
+                      of_index,
                   storage_method_local(n))
             << n;
     }

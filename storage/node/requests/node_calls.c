@@ -1,4 +1,4 @@
-#include "storage/node/requests/index_calls.h"
+#include "storage/node/requests/node_calls.h"
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
@@ -19,12 +19,16 @@ static uint64_t node_named(const struct rpc_request *r)
     if (r->head.method == METHOD_INDEX_STATUS) {
         return ((const Pb__ReadIndexStatus *)(const void *)m)->node;
     }
+    if (r->head.method == METHOD_BACKUP_HOLD) {
+        return ((const Pb__ReadBackupHold *)(const void *)m)->node;
+    }
     return ((const Pb__ReadIndexBuild *)(const void *)m)->node;
 }
 
-bool index_calls_pass_on(const struct cluster *c, struct rpc_request *r)
+bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r)
 {
-    if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD) {
+    if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD &&
+        r->head.method != METHOD_BACKUP_HOLD) {
         return false;
     }
     struct node_id to = {node_named(r)};

@@ -1,0 +1,20 @@
+/* Some requests name the node that they are for, since ctl may reach only one node: those about a node's full-text
+ * index, and a backup's hold on its logs. */
+#ifndef STORAGE_NODE_REQUESTS_NODE_CALLS_H
+#define STORAGE_NODE_REQUESTS_NODE_CALLS_H
+
+#include "proto/rpc/server.h"
+#include "storage/node/cluster/cluster.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* True: it is such a request for another node, and has been passed on or answered with ERR_UNAVAILABLE. */
+bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_REQUESTS_NODE_CALLS_H */
