@@ -49,6 +49,7 @@ pb_e2e(restore restore ARGS Older.test_level_8 Room.test_an_account_needs_room_f
 pb_e2e(restore_all restore LONG)
 pb_e2e(rotate rotate ARGS Rotate)
 pb_e2e(rotate_remote rotate LONG ARGS FromAnotherMachine)
+pb_e2e(hold hold)
 pb_e2e(index index)
 pb_e2e(text text)
 pb_e2e(sieve_ctl sieve_ctl)

@@ -24,6 +24,7 @@ TWICE = "twice"            # it arrives twice
 LATE = "late"              # it arrives once more, after its reply
 FAULTS = (REFUSE, TEAR, LOSE_REPLY, CUT_BEHIND, TWICE, LATE)
 TOO_EARLY = "too early"    # it is done, but the reply is that of a next leader who has not heard of the cluster's level
+UNKNOWN = "unknown"        # the node does not know its method, as an older program
 
 
 class Link:
@@ -84,6 +85,8 @@ class Link:
         fault, octets = self.proxy.fault_for(message.frame), bytes(message)
         if fault == REFUSE:
             self.cut()
+        elif fault == UNKNOWN:
+            self.send(self.storage, bytes(message.with_method(0)))
         elif fault in (TEAR, CUT_BEHIND):
             self.out[self.storage] += octets[:len(octets) // 2] if fault == TEAR else octets
             self.push_out(self.storage)

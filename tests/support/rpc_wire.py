@@ -41,6 +41,9 @@ class Message(NamedTuple):
         length = struct.pack("<II", len(self.frame), 0) if self.wire == OLD else struct.pack(">Q", len(self.tag + self.frame))
         return length + self.tag + self.frame
 
+    def with_method(self, method: int) -> "Message":
+        return self._replace(frame=self.frame[:METHOD_AT] + struct.pack("<H", method) + self.frame[METHOD_AT + 2:])
+
     def with_status(self, status: int) -> "Message":
         return self._replace(frame=self.frame[:STATUS_AT] + struct.pack("<I", status) + self.frame[STATUS_AT + 4:])
 

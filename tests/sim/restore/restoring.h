@@ -2,6 +2,7 @@
  * full backup and increments are taken into real files, and restored to some time: offline, account by account, and
  * into a second cluster under faults, by processes of ctl that are killed and that overlap. What is checked:
  *
+ *     - no run ends unsure, although some seeds have very short logs
  *     - each account lives in one shard, which its name leads to, with all changes that it had by that time
  *     - mail that is moved between two accounts all the time is there once
  *     - the second cluster has the rows and bodies of the offline restore
@@ -56,6 +57,8 @@ class Source : public Linked
     void prepare() override;
     void clients() override;
     void calling() override;
+    void opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix) override;
+    void logs_hold(uint64_t ms);
     void move_somebody();
     void note_modseqs();
     void take(bool incremental);
@@ -66,6 +69,8 @@ class Source : public Linked
 
     Saved *saved_ = nullptr;
     uint64_t grows_at_ = UINT64_MAX;
+    uint64_t renews_at_ = UINT64_MAX;
+    std::set<uint64_t> holding_; /* the nodes that have the file node.hold */
     post::Account partners_[2];
     uint64_t inbox_ = 0; /* of both */
     bool partners_busy_ = false;

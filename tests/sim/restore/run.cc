@@ -323,8 +323,8 @@ void run(uint64_t seed, Happened *happened)
     {
         Source source(seed, o);
         source.save(&saved);
-        for (const char *what :
-             {"moves begun", "cross MOVE OK", "bases in increments", "backups with an added shard"}) {
+        for (const char *what : {"moves begun", "cross MOVE OK", "bases in increments",
+                                 "bases taken again in full backups", "backups with an added shard"}) {
             (*happened)[what] += source.happened[what];
         }
     }

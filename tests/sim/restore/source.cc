@@ -11,6 +11,7 @@ namespace restoring
 
 constexpr int MOVES_PER_MIN = 300;
 constexpr uint64_t NOTE_MS = 100;
+constexpr uint64_t HOLD_MS = 60000, RENEW_MS = 5000; /* as in ctl_hold.c */
 
 Saved::Saved() : dir(testing::TempDir() + "pb-sim-backup-XXXXXX")
 {
@@ -85,11 +86,38 @@ void Source::note_modseqs()
     }
 }
 
+/* As ctl's round of ReadBackupHold. */
+void Source::logs_hold(uint64_t ms)
+{
+    for (const auto &n : nodes) {
+        if (!n->alive()) {
+            continue;
+        }
+        volume_logs_hold(n->volume, n->clock.mono_ms + ms);
+        holding_.erase(n->id);
+        if (ms > 0) {
+            holding_.insert(n->id);
+        }
+    }
+    renews_at_ = ms > 0 ? now() + RENEW_MS : UINT64_MAX;
+}
+
+void Source::opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix)
+{
+    Post::opened(n, shard, prefix);
+    if (holding_.count(n->id) != 0) {
+        volume_logs_hold(n->volume, n->clock.mono_ms + HOLD_MS);
+    }
+}
+
 void Source::clients()
 {
     Post::clients();
     if (saved_ == nullptr) {
         return;
+    }
+    if (now() >= renews_at_) {
+        logs_hold(HOLD_MS);
     }
     if (now() >= grows_at_) {
         shards_told_ = options.shards - 1;
@@ -123,7 +151,14 @@ void Source::take(bool incremental)
     cfg.dir = saved_->dir.c_str();
     cfg.incremental = incremental;
     cfg.wall_ms = wall_ms(false);
+    cfg.logs_held = true;
+    cfg.unsure = [](void *, struct shard_id shard, const char *reason) {
+        ADD_FAILURE() << "the run is unsure of shard " << shard.v << ": " << reason;
+    };
+    logs_hold(HOLD_MS);
     ASSERT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
+    logs_hold(0);
+    happened["bases taken again in full backups"] += incremental ? 0 : taken.bases - (saved_->set.shards + 1);
     happened["bases in increments"] += incremental ? taken.bases : 0;
 }
 

@@ -142,6 +142,35 @@ TEST_F(Left, IsEmptyAfterARestartToo)
     come_back();
 }
 
+/* Only a leader hears that a copy has arrived. */
+TEST_F(Left, IsThrownAwayThoughItStoppedLeadingJustAfterSendingACopy)
+{
+    struct volume_stats stats = {};
+    log_entries_max = 8;
+    start();
+    stop(3);
+    for (int i = 0; i < 40; i++) {
+        ASSERT_EQ(one(1, "mail"), OK);
+    }
+    run(11000);
+    open(3);
+    for (int i = 0; i < 1000 && stats.copy_bytes == 0; i++, clock.ms += 10) {
+        deliver();
+        for (uint64_t id : {1, 2, 3}) {
+            turn(id);
+        }
+        volume_stats(nodes[1]->volume, &stats);
+    }
+    ASSERT_GT(stats.copy_bytes, 0u);
+    cut.insert({3, 1});
+    ASSERT_EQ(volume_transfer(nodes[1]->volume, SHARD, {2}), OK);
+    run(1000);
+    ASSERT_EQ(one(2, "mail"), OK);
+    change({{{2}, VOTER}, {{3}, VOTER}});
+    run(3000);
+    EXPECT_EQ(empty(1, status(2).term), OK);
+}
+
 TEST_F(Left, IsNotThrownAwayWhileItIsAMember)
 {
     start();

@@ -482,6 +482,42 @@ TEST_F(Handoffs, ARunWarnsIfAShardThatPassesMailOnHasAGap)
     EXPECT_EQ("2: it passes mail on to accounts that have moved\n", warnings);
 }
 
+TEST_F(Handoffs, ABackupIsUnsureUntilARunOfAllShardsIsNot)
+{
+    move_until(2, 3, MOVE_OVER);
+    before = [this](uint32_t) {
+        append(4);
+        log_drop(2);
+    };
+    take(false);
+    EXPECT_TRUE(dir.set.unsure);
+    before = [](uint32_t) {};
+    left_out = 3;
+    take(true);
+    EXPECT_TRUE(dir.set.unsure);
+    left_out = UINT32_MAX;
+    take(true);
+    EXPECT_FALSE(dir.set.unsure);
+}
+
+TEST_F(Handoffs, OneGapInHeldLogsIsRepairedWithinTheRun)
+{
+    move_until(2, 3, MOVE_OVER);
+    uint32_t mail = 0;
+    before = [&](uint32_t) {
+        if (bases(2) == 1 && mail == 0) {
+            mail = accept(2, 1);
+            handoff(2);
+            log_drop(2);
+        }
+    };
+    logs_held = true;
+    take(false);
+    EXPECT_EQ("", warnings);
+    EXPECT_FALSE(dir.set.unsure);
+    EXPECT_EQ(Owners({{mail, 1}}), restored());
+}
+
 TEST_F(Handoffs, ARunWarnsIfARecordMayHaveExpiredBehindAShortLog)
 {
     accept(1, 2);

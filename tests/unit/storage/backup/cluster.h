@@ -311,7 +311,11 @@ class SavedCluster : public Cluster
         cfg.dir = dir.path.c_str();
         cfg.incremental = incremental;
         cfg.wall_ms = at(0).now_ms;
+        cfg.logs_held = logs_held;
         cfg.ctx = this;
+        cfg.wanted = [](void *ctx, struct shard_id shard) {
+            return shard.v != static_cast<SavedCluster *>(ctx)->left_out;
+        };
         cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
             static_cast<SavedCluster *>(ctx)->warnings += std::to_string(shard.v) + ": " + reason + "\n";
         };
@@ -342,6 +346,8 @@ class SavedCluster : public Cluster
     std::string warnings;
     std::function<void(uint32_t)> before = [](uint32_t) {}; /* a backup asks this shard */
     bool short_logs = false;                                /* they keep no entry */
+    bool logs_held = false;
+    uint32_t left_out = UINT32_MAX; /* a shard that a run is not asked for */
 
   private:
     static std::string name_of(uint64_t account)

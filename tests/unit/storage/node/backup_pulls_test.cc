@@ -4,6 +4,7 @@
 #include "node_fixture.hh"
 #include "replication/log/saved.h"
 #include "replication/offline/restore.h"
+#include "storage/node/requests/log_holds.h"
 
 namespace
 {
@@ -131,6 +132,38 @@ TEST_F(Copies, ANodeThatIsAloneKeepsAsMuchLogAsItIsTold)
         down();
         std::filesystem::remove_all(dir);
     }
+}
+
+TEST_F(Copies, TheLogsAreHeldUntilTheLastBackupsHoldHasEnded)
+{
+    const auto hold = [this](uint64_t run, uint32_t ms) {
+        Pb__ReadBackupHold q = PB__READ_BACKUP_HOLD__INIT;
+        q.run = run;
+        q.hold_ms = ms;
+        return call(0, 0, METHOD_BACKUP_HOLD, &q.base).e();
+    };
+    sole_log_bytes = 1 << 20;
+    up();
+    EXPECT_EQ(ERR_INVAL, hold(1, LOG_HOLD_MS_MAX + 1));
+    for (uint64_t run = 1; run <= LOG_HOLDS_MAX; run++) {
+        ASSERT_EQ(OK, hold(run, LOG_HOLD_MS_MAX));
+    }
+    EXPECT_EQ(ERR_LIMIT, hold(0, 1));
+    for (uint64_t run = 2; run <= LOG_HOLDS_MAX; run++) {
+        ASSERT_EQ(OK, hold(run, 0));
+    }
+    Batch b;
+    while (!b.last) {
+        b = pull(1, 5, b.sequence);
+        ASSERT_EQ(OK, b.status);
+    }
+    fill(80); /* 4 MB */
+    Pb__ReadBackupLog q = PB__READ_BACKUP_LOG__INIT;
+    q.index = b.index + 1;
+    q.term_before = b.term;
+    EXPECT_EQ(OK, call(1, 0, METHOD_BACKUP_LOG, &q.base).e());
+    ASSERT_EQ(OK, hold(1, 50)); /* and is not renewed */
+    EXPECT_TRUE(eventually([&] { return call(1, 0, METHOD_BACKUP_LOG, &q.base).e() == ERR_NOTFOUND; }));
 }
 
 /* Whoever waits for a batch while the node stops is answered: it would not stop otherwise. */
