@@ -262,7 +262,7 @@ post::PostOptions source_options(uint64_t seed)
     o.accounts = 1;
     o.devices = 2;
     o.pause_ms = 200;
-    o.log_entries_max = seed % 4 == 0 ? 150 : 100000;
+    o.log_entries_max = seed % 4 == 0 ? (seed % 8 == 0 ? 150 : 30) : 100000;
     o.skew_ms = seed % 3 == 0 ? 0 : 700;
     o.dead_ms = 1000;
     o.election_ms = 600;

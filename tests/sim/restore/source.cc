@@ -133,10 +133,10 @@ void Source::clients()
     }
 }
 
-/* A large shard takes long enough for whole moves. */
+/* A large shard takes long enough for whole moves, and for a short log to be trimmed. */
 void Source::calling()
 {
-    if (chance(10)) {
+    if (chance(options.log_entries_max < 100 ? 30 : 10)) {
         step_ms(below(1500));
     }
 }
