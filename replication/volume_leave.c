@@ -20,13 +20,24 @@ static void leave_floor(const struct repl_meta *old, struct repl_meta *meta)
     meta->floor_term = before ? old->floor_term : old->last_term;
 }
 
+/* A copy that has sent its last batch is remembered until its receiver has caught up, which only a leader hears. */
+static bool sends_copy(const struct group *g)
+{
+    LIST_FOREACH (it, &g->copies) {
+        if (LIST_ENTRY(it, const struct group_copy, list)->index == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether nothing needs the replica. A leader of a later term that has taken this server in again gives it an entry
  * before it counts on its vote, so the term of the log's last entry decides. The server's own term does not: it may
  * have raised that itself, by standing for election. */
 static bool is_idle(const struct volume *v, const struct group *g, uint64_t term)
 {
     bool silent = raft_driver_silent_ms(g->raft, clock_mono_ms(v->cfg.clock)) >= v->limits.election_ms;
-    return silent && group_is_durable(g) && g->copy_in == NULL && list_empty(&g->copies) && g->waiting.first == NULL &&
+    return silent && group_is_durable(g) && g->copy_in == NULL && !sends_copy(g) && g->waiting.first == NULL &&
            g->n_flights == 0 && g->meta.last_term <= term;
 }
 
