@@ -5,7 +5,7 @@ One node gets mail that cannot be compressed. It is saved, gets more shards, to 
 nodes with fewer shards, each with a store of STORE_MIB, get that backup, while ctl and a node are killed. Until the end they serve nobody;
 then they show what the one node shows, message by message. With arguments, no node may have room for all the mail.
 
-restore_running.py full: the restore fills three nodes and fails. It ends when three more are added."""
+restore_running.py full: the restore fills three nodes and fails. It ends when three more are added, although their copies are slow."""
 
 import base64
 import concurrent.futures
@@ -210,7 +210,7 @@ class Test:
 class Full(Test):
     def __init__(self):
         super().__init__(nodes=3, mail_mib=66, store_mib=64)
-        self.cluster.first += ["--set", "storage.reserve=8 MiB"]
+        self.cluster.first += ["--set", "storage.reserve=8 MiB", "--set", "storage.copy_rate=768 KiB"]
 
     def the_nodes_get_full(self):
         self.restore("--force")

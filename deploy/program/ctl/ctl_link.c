@@ -12,9 +12,12 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/schema/placement.pb-c.h"
 
 #define TIMEOUT_MS 300000      /* for a node, and for the turn of a copy */
 #define SHORT_TIMEOUT_MS 20000 /* for a full node to trim its logs */
+#define MOVES_POLL_MS 5000
+#define MOVES_MS (24 * 3600 * 1000) /* for replicas to leave a full node */
 #define RETRY_MS 200
 #define PAUSE_MS 250
 #define THREADS_A_LEADER 3
@@ -60,6 +63,34 @@ static bool asks_again(const struct ctl_link *l, enum method method, enum err e,
     return true;
 }
 
+/* A restore that finds a node full waits while replicas move, since they may be leaving that node. */
+struct space_wait {
+    uint64_t began_ms;
+    uint64_t asked_ms; /* the planner */
+    bool told;
+};
+
+static bool moves_go_on(struct ctl_link *l, struct shard_id shard, struct space_wait *w)
+{
+    const uint64_t now_ms = clock_mono_ms(clock_system());
+    const Pb__ReadBalance req = PB__READ_BALANCE__INIT;
+    ProtobufCMessage *reply = NULL;
+    const struct verb_exchange x = {.method = METHOD_BALANCE, .message = &req.base, .out_reply = &reply, .once = true};
+    if (now_ms < w->asked_ms + MOVES_POLL_MS || now_ms > w->began_ms + MOVES_MS) {
+        return false;
+    }
+    w->asked_ms = now_ms;
+    if (verb_exchange(&l->verb, &x) != OK || !((const Pb__ReadBalanceResult *)(const void *)reply)->busy) {
+        return false;
+    }
+    if (!w->told && now_ms >= w->began_ms + SHORT_TIMEOUT_MS) {
+        w->told = true;
+        verb_warn(&l->verb, "shard %u waits for space while replicas move (see `pillarbox ctl balance status`)",
+                  shard.v);
+    }
+    return true;
+}
+
 static void rate_keep(struct ctl_link_shared *s, size_t bytes)
 {
     uint64_t all = __atomic_add_fetch(&s->bytes, bytes, __ATOMIC_RELAXED);
@@ -73,7 +104,8 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
                           const ProtobufCMessage *request, ProtobufCMessage **out_reply, struct buf *attach)
 {
     struct ctl_link *l = link->ctx;
-    const uint64_t began_ms = clock_mono_ms(clock_system());
+    uint64_t began_ms = clock_mono_ms(clock_system());
+    struct space_wait space = {.began_ms = began_ms, .asked_ms = began_ms};
     const struct verb_exchange x = {.shard = shard,
                                     .method = method,
                                     .message = request,
@@ -90,6 +122,9 @@ static enum err link_call(const struct backup_link *link, struct shard_id shard,
             buf_reset(attach);
         }
         e = verb_exchange(&l->verb, &x);
+        if (method == METHOD_RESTORE && e == ERR_FULL && moves_go_on(l, shard, &space)) {
+            began_ms = space.asked_ms;
+        }
     } while (asks_again(l, method, e, began_ms));
     if (attach != NULL) {
         rate_keep(l->shared, attach->len);
