@@ -140,6 +140,7 @@ class World
     }
 
     Options options;
+    bool (*is_loading)(struct kv_txn *t, const uint8_t prefix[5]) = nullptr; /* as repl_check's */
     const uint32_t first_shards;
     Counts counts = {};
     std::vector<std::map<uint64_t, Applied>> seen; /* by shard */

@@ -369,7 +369,7 @@ void Node::check_rows(bool at_end)
 {
     struct kv_txn *t;
     struct repl_check_totals totals;
-    const struct repl_check rows = {this, on_problem, on_replica, on_body, nullptr};
+    const struct repl_check rows = {this, on_problem, on_replica, on_body, world_->is_loading};
     ASSERT_EQ(kv_begin(kv, false, &t), OK);
     EXPECT_EQ(repl_check_run(t, &rows, &totals), OK);
     world_->check_rows(this, t, at_end);

@@ -294,6 +294,7 @@ void running_check(uint64_t seed, const Saved &saved, uint64_t until_ms, uint64_
     SCOPED_TRACE("into a running cluster, until " + std::to_string(until_ms));
     const Offline offline(saved, until_ms, true);
     Target target(seed, target_options(seed, saved.set.shards + 1 + (seed % 3 == 0)));
+    target.is_loading = storage_check_is_loading;
     target.restore(saved, until_ms, other_ms);
     ASSERT_FALSE(testing::Test::HasFailure());
     target.each_shard([&](uint32_t shard, const struct store *s) {
