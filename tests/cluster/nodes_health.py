@@ -113,9 +113,9 @@ class Health:
         with open(room, "wb") as f:
             st = os.statvfs(os.path.dirname(room))
             os.posix_fallocate(f.fileno(), 0, st.f_bavail * st.f_frsize - 4096 * 64)
+        wait_for("the disk is told of", lambda: "disk=full" in self.state("node", "list")[1], TOLD_S, lambda: self.state("node", "list"))
         wait_for("the others lead", lambda: self.leads(2) == 0, TOLD_S, self.c.logs)
-        assert "disk=full" in self.state("node", "list")[1]
-        assert "disk is full" in self.ready_text(2)
+        assert "disk is full" in self.ready_text(2), self.ready_text(2)
         self.deliver()
         os.unlink(room)
         wait_for("node 2 leads again", lambda: self.leads(2) > 0, BACK_S, self.c.logs)
