@@ -741,7 +741,7 @@ TEST(LinksPlain, APeerThatTakesNothingForSilenceMsIsGivenUp)
     auto took = std::chrono::steady_clock::now() - start;
     EXPECT_GT(took, 1s);
     EXPECT_LT(took, 20s);
-    EXPECT_EQ(2u, a.heard().size());
+    EXPECT_TRUE(eventually([&] { return a.heard().size() == 2; })); /* a sender may learn of the end first */
 }
 
 TEST(LinksPlain, FiveSecondsOfSilenceAreTheDefaultOnBothSides)
