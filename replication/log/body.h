@@ -64,6 +64,10 @@ MUST_CHECK enum err repl_body_kill(struct kv_txn *t, const uint8_t prefix[5], ui
 MUST_CHECK enum err repl_body_bytes(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
                                     uint64_t *out_bytes);
 
+/* The state names this body, and it cannot be read or lacks bytes: the volume is to repair it. A chunk whose checksum
+ * is wrong is reported by its read. Any thread. */
+void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal);
+
 /* --- for replication --- */
 
 /* Ordinal of the bodies that are pieces of staged ones. */
