@@ -6,6 +6,7 @@
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_store.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
@@ -14,7 +15,6 @@
 #include "replication/volume_owner.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
-#include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
 #include "deploy/program/ctl/ctl.h"
 
@@ -67,7 +67,7 @@ static enum err restore_cluster_store(struct verb *v, const struct backup_set *s
     struct kv *kv;
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
-    TRY(kv_lmdb_open(&kc, &kv, why));
+    TRY(ctl_store_open(&kc, &kv, why));
     enum err e = restore_cluster_fill(v, kv, id, set, a, totals, why);
     kv_close(kv);
     id->level = totals->level;

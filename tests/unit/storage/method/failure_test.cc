@@ -308,6 +308,17 @@ class MethodFailure : public ::testing::Test
         add(METHOD_BACKUP_LOG, ask(&s, METHOD_BACKUP_LOG, log));
     }
 
+    uint64_t first_body()
+    {
+        uint64_t index = 0;
+        for (const auto &row : s.rows()) {
+            if (index == 0 && row.first[4] == 'B') {
+                index = get_be64(reinterpret_cast<const uint8_t *>(row.first.data()) + 5);
+            }
+        }
+        return index;
+    }
+
     void add_account(Add add)
     {
         Pb__ReadAccount account = PB__READ_ACCOUNT__INIT;
@@ -373,6 +384,15 @@ class MethodFailure : public ::testing::Test
         size.n_parts = 2;
         size.split = &split;
         add(METHOD_SHARD_SIZE, ask(&s, METHOD_SHARD_SIZE, size));
+        static Pb__Damage body = PB__DAMAGE__INIT, *damage = &body;
+        static const std::string walk = "w";
+        Pb__ReadDamageNames names = PB__READ_DAMAGE_NAMES__INIT;
+        body.is_body = true;
+        body.index = first_body();
+        names.damage = &damage;
+        names.n_damage = 1;
+        names.position = bin(walk);
+        add(METHOD_DAMAGE_NAMES, ask(&s, METHOD_DAMAGE_NAMES, names));
         add(METHOD_GROWTH, ask(&directory, METHOD_GROWTH, Pb__ReadGrowth(PB__READ_GROWTH__INIT)));
         Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
         removed.name = const_cast<char *>("user77@example.test");
