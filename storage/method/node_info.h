@@ -13,6 +13,8 @@
 extern "C" {
 #endif
 
+struct volume_damage;
+
 struct node_shard_info {
     bool leads;
     uint64_t term; /* the latest that this node has seen, of any leader; 0: no replica is here */
@@ -81,6 +83,9 @@ struct node_info {
     enum err (*logs_hold)(void *ctx, uint64_t run, uint32_t hold_ms);
     /* Carries out the request's action, and fills `out` from the arena. May be NULL. */
     enum err (*scrub)(void *ctx, const Pb__ReadScrub *req, struct arena *arena, Pb__ReadScrubResult *out);
+    /* As volume_is_repairing and volume_damage_get (replication/volume_health.h). Both may be NULL. */
+    bool (*is_repairing)(void *ctx, struct shard_id shard);
+    bool (*damage)(void *ctx, size_t nth, struct volume_damage *out);
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };

@@ -58,6 +58,7 @@ struct node_info facts_of(Shard *s)
     };
     info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
     info.logs_hold = [](void *, uint64_t, uint32_t) { return OK; };
+    info.scrub = [](void *, const Pb__ReadScrub *, struct arena *, Pb__ReadScrubResult *) { return OK; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {
         *g = {};
@@ -302,6 +303,7 @@ class MethodFailure : public ::testing::Test
         add(METHOD_INDEX_STATUS, ask(&s, METHOD_INDEX_STATUS, Pb__ReadIndexStatus(PB__READ_INDEX_STATUS__INIT)));
         add(METHOD_INDEX_BUILD, ask(&s, METHOD_INDEX_BUILD, Pb__ReadIndexBuild(PB__READ_INDEX_BUILD__INIT)));
         add(METHOD_BACKUP_HOLD, ask(&s, METHOD_BACKUP_HOLD, Pb__ReadBackupHold(PB__READ_BACKUP_HOLD__INIT)));
+        add(METHOD_SCRUB, ask(&s, METHOD_SCRUB, Pb__ReadScrub(PB__READ_SCRUB__INIT)));
         Pb__ReadBackupLog log = PB__READ_BACKUP_LOG__INIT;
         log.index = kLogFirst;
         log.term_before = 3;
@@ -630,7 +632,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
-                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD ||
+                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD || c.method == METHOD_SCRUB ||
                         c.method == METHOD_GUARD_COUNT)
                 << "method " << c.method << " read nothing";
         }
