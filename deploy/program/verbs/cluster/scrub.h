@@ -6,7 +6,7 @@
 
 #define VERB_SCRUB_NODE_PARAM                                                                                          \
     {                                                                                                                  \
-        "node", PARAM_NUMBER, PARAM_OPTION, "only this node", .check = verb_node_check                                 \
+        "node", PARAM_NUMBER, PARAM_POSITION, "only this node", .check = verb_node_check                               \
     }
 
 /* All members, or the one that the parameter "node" names. Reports its failure. */
