@@ -3,7 +3,7 @@
  * Every row that is read is checked, key and value. So is the answer that a row does not exist: the rows on both sides
  * of its place must have sound keys. The chunks of a body have a checksum of their own, which their readers check.
  * Damage gives ERR_CORRUPT and is noted for the volume, which repairs it (replication/volume_health.h). A write
- * transaction that has met damage cannot be committed.
+ * transaction that has met damage cannot be committed. A cursor that has met a damaged row goes on behind it.
  *
  * A store begins without checksums, as older programs leave and read it. The volume adds them in key order
  * (volume_checksums_enable). Threads are as for the wrapped store. */

@@ -3,6 +3,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
+#include "replication/log/row_checksum.h"
 #include "replication/log/rows.h"
 
 /* Log row: term(8) type(1) zero(3) body bytes(4) data bytes(4) crc32c(4), then data. crc32c: over index(8, big-endian
@@ -10,6 +11,7 @@
 #define ROW_HEAD_BYTES 24
 #define ROW_CRC_AT 20
 #define ROW_DATA_MAX (KV_CHUNK_BYTES - ROW_HEAD_BYTES)
+#define PART_BYTES (KV_CHUNK_BYTES - ROW_TRAILER_BYTES) /* of the rest, which is read in parts of any size */
 
 #define META_VERSION 1
 #define META_VERSION_FLOOR 2 /* with the two fields of the floor */
@@ -120,9 +122,9 @@ enum err log_entry_put(struct kv_txn *t, uint32_t replica, const struct log_entr
         memcpy(row + ROW_HEAD_BYTES, e->data.p, first);
     }
     uint16_t chunk = 1;
-    for (size_t at = first; at < e->data.n; at += KV_CHUNK_BYTES) {
+    for (size_t at = first; at < e->data.n; at += PART_BYTES) {
         k = key_log_chunk(replica, e->index, chunk++);
-        TRY(kv_put(t, key_slice(&k), slice_sub(e->data, at, at + KV_CHUNK_BYTES)));
+        TRY(kv_put(t, key_slice(&k), slice_sub(e->data, at, at + PART_BYTES)));
     }
     return OK;
 }
