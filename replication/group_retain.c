@@ -151,6 +151,9 @@ enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 static uint64_t trim_target(const struct group *g, uint64_t wanted)
 {
     uint64_t applied = g->change_index != 0 ? g->meta.applied : g->next.applied;
+    if (g->health.told_commit != 0) {
+        applied = u64_min(applied, raft_driver_commit_index(g->raft)); /* raft may not know of the rest yet */
+    }
     uint64_t target = u64_max(u64_max(too_much(g, 1), g->limits.held ? 0 : g->aged), in_the_way(g));
     if (target >= wanted) {
         target = u64_max(too_much(g, RETAIN_FACTOR), wanted - 1);

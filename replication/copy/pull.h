@@ -28,8 +28,7 @@ struct volume_pull {
     uint64_t arrived; /* batches; 0: the copy begins */
     /* Once, from volume_pull or a later turn; a batch comes with OK only. ERR_NOT_LEADER: no such replica runs here.
      * ERR_STALE: the copy is not known or has ended, another one may begin; or a later pull took this one's place.
-     * ERR_LOCKED: another backup copies the shard. ERR_UNAVAILABLE: a row is being repaired; pull again.
-     * ERR_NOMEM. ERR_SHUTDOWN. */
+     * ERR_LOCKED: another backup copies the shard. ERR_NOMEM. ERR_SHUTDOWN. */
     void (*done)(struct volume_pull *p, enum err status, const struct volume_batch *batch);
 };
 
