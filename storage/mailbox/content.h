@@ -4,7 +4,8 @@
  * Reading octets calls a codec, so apply must not do it. Any thread may: each gets a decoder of its own, some 400 KiB,
  * with its first blob, and keeps it until it ends. After an error `out` is as it was.
  *
- * Callers pass only bodies that the state names. So bytes that are missing are reported for repair (repl_body_report). */
+ * Callers pass only bodies that the state names. So bytes that are missing are reported for repair (repl_body_report).
+ */
 #ifndef STORAGE_MAILBOX_CONTENT_H
 #define STORAGE_MAILBOX_CONTENT_H
 

@@ -314,8 +314,8 @@ class MethodFailure : public ::testing::Test
     {
         uint64_t index = 0;
         for (const auto &row : s.rows()) {
-            if (index == 0 && row.first[4] == 'B') {
-                index = get_be64(reinterpret_cast<const uint8_t *>(row.first.data()) + 5);
+            if (index == 0 && row.first[0] == 'B') {
+                index = get_be64(reinterpret_cast<const uint8_t *>(row.first.data()) + 1);
             }
         }
         return index;
