@@ -23,11 +23,13 @@ struct restore_asked {
 
 /* Deletes the store in the directory, which no process has open, and leaves the directory. */
 void ctl_restore_remove(const char *dir);
-/* These three report their failures. */
+/* These four report their failures. */
 /* Makes ctl's data directory; leaves it empty when that fails. */
 MUST_CHECK enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 MUST_CHECK enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 MUST_CHECK enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
+/* Offers the nodes good copies of what is damaged, from a backup or from all chains in a folder. */
+MUST_CHECK enum err ctl_restore_damaged(struct verb *v, const char *from);
 
 /* Says what was restored, its figures, and what the operator has to see to. */
 void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us);

@@ -179,6 +179,12 @@ void ctl_restore_say(struct verb *v, const char *what, const struct backup_resto
     verb_say(v, "%s: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)", what,
              (unsigned long long)totals->rows, (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
     ctl_restore_say_queue(v, totals);
+    if (totals->broken > 0) {
+        verb_warn(v,
+                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. "
+                  "`pillarbox ctl scrub start` finds the messages, and `scrub status` names them",
+                  (unsigned long long)totals->broken);
+    }
     if (totals->lost > 0) {
         verb_warn(v,
                   "accounts that were moving, and that no shard has at this time: %llu, such as %s. Make them anew, "
