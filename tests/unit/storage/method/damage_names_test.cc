@@ -46,7 +46,7 @@ class Damage : public ::testing::Test
         inbox = s.mailbox_id(kAlice, "INBOX");
     }
 
-    /* Returns the index of its first piece. */
+    /* Returns the index of its body. */
     uint64_t append_staged()
     {
         const Mail mail = simple_mail(1, std::string(300000, 'x') + "\r\n");
@@ -64,7 +64,7 @@ class Damage : public ::testing::Test
         op.body = &body;
         op.record = bin(mail.record);
         EXPECT_EQ(OK, s.apply(METHOD_APPEND, &op.base, kAlice).status);
-        return body.staged_index + 1;
+        return body.staged_index;
     }
 
     /* Behind the checksums' back. An empty value deletes the row. */
@@ -163,10 +163,11 @@ TEST_F(Damage, ABodyHasTheNamesOfAllItsMessages)
 TEST_F(Damage, APieceHasTheNameOfItsMessage)
 {
     append_staged();
-    const uint64_t piece = append_staged();
+    const uint64_t staged = append_staged();
+    const uint64_t piece = staged << 32 | STAGE_CHUNK_BYTES; /* as put_staged numbers them */
     append_staged();
-    EXPECT_EQ(Names({"user5@example.test INBOX 2"}), names_of_body(piece + 1, REPL_ORDINAL_PIECE));
-    EXPECT_EQ(Names({"user5@example.test INBOX 2"}), names_of_row("P" + be(piece - 1, 8) + be(0, 8)));
+    EXPECT_EQ(Names({"user5@example.test INBOX 2"}), names_of_body(piece, REPL_ORDINAL_PIECE));
+    EXPECT_EQ(Names({"user5@example.test INBOX 2"}), names_of_row("P" + be(staged, 8) + be(0, 8)));
 }
 
 TEST_F(Damage, DamagedRowsAreNamedAndSteppedOver)
