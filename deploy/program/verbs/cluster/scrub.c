@@ -145,16 +145,24 @@ static enum err damage_rows(struct verb *v, uint64_t node)
     return OK;
 }
 
+static enum err status_read(struct verb *v, const struct verb_node *node, Pb__ReadScrubResult **out)
+{
+    const Pb__ReadScrub req = PB__READ_SCRUB__INIT;
+    if (node->down) {
+        return ERR_UNAVAILABLE;
+    }
+    return verb_scrub(v, node->id, &req, out);
+}
+
 /* Keeps the replies that tell of damage. Returns the last failure. */
 static enum err nodes_list(struct verb *v, const struct verb_node_list *nodes, struct verb_unsound *out)
 {
-    const Pb__ReadScrub req = PB__READ_SCRUB__INIT;
     enum err failed = OK;
     verb_list(v, "nodes");
     for (size_t i = 0; i < nodes->n; i++) {
         const struct verb_node *node = &nodes->at[i];
         Pb__ReadScrubResult *r = NULL;
-        const enum err e = node->down ? ERR_UNAVAILABLE : verb_scrub(v, node->id, &req, &r);
+        const enum err e = status_read(v, node, &r);
         node_row(v, node->id, r);
         if (e != OK) {
             failed = verb_scrub_report(v, node->id, e);

@@ -83,7 +83,10 @@ static enum err passes_await(struct verb *v, const struct verb_node_list *nodes,
     enum err failed = OK;
     bool found = false;
     for (size_t i = 0; i < nodes->n; i++) {
-        const enum err e = io_started_ms[i] == 0 ? OK : pass_await(v, nodes->at[i].id, io_started_ms[i], &found);
+        if (io_started_ms[i] == 0) {
+            continue;
+        }
+        const enum err e = pass_await(v, nodes->at[i].id, io_started_ms[i], &found);
         if (e != OK) {
             io_started_ms[i] = 0;
             failed = e;

@@ -5,16 +5,24 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
+static enum err pass_stop(struct verb *v, const struct verb_node *node)
+{
+    Pb__ReadScrub req = PB__READ_SCRUB__INIT;
+    req.action = PB__READ_SCRUB__ACTION__STOP;
+    if (node->down) {
+        return ERR_UNAVAILABLE;
+    }
+    return verb_scrub_order(v, node->id, &req, "scrub=stopped", NULL);
+}
+
 static enum err scrub_stop_run(struct verb *v)
 {
     struct verb_node_list nodes;
-    Pb__ReadScrub req = PB__READ_SCRUB__INIT;
     enum err failed = OK;
-    req.action = PB__READ_SCRUB__ACTION__STOP;
     TRY(verb_scrub_nodes(v, &nodes));
     for (size_t i = 0; i < nodes.n; i++) {
         const struct verb_node *node = &nodes.at[i];
-        const enum err e = node->down ? ERR_UNAVAILABLE : verb_scrub_order(v, node->id, &req, "scrub=stopped", NULL);
+        const enum err e = pass_stop(v, node);
         if (e != OK) {
             failed = verb_scrub_report(v, node->id, e);
         }

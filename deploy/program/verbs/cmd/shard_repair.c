@@ -15,8 +15,8 @@ static enum err source_check(struct verb *v, const struct verb_node_list *nodes,
 {
     enum err e = ERR_NOTFOUND;
     for (size_t i = 0; i < nodes->n; i++) {
-        if (nodes->at[i].id == req->from) {
-            e = nodes->at[i].down ? ERR_UNAVAILABLE : verb_scrub(v, req->from, req, NULL);
+        if (nodes->at[i].id == req->from && !nodes->at[i].down) {
+            e = verb_scrub(v, req->from, req, NULL);
         }
     }
     if (e == ERR_NOTFOUND || e == ERR_STALE) {
@@ -25,9 +25,12 @@ static enum err source_check(struct verb *v, const struct verb_node_list *nodes,
     return verb_scrub_report(v, req->from, e);
 }
 
-/* ERR_NOTFOUND: the node has no replica of the shard. */
+/* ERR_NOTFOUND: the node has no replica to replace. */
 static enum err replica_replace(struct verb *v, const struct verb_node *node, const Pb__ReadScrub *req)
 {
+    if (node->id == req->from) {
+        return ERR_NOTFOUND;
+    }
     if (node->down) {
         verb_warn(v, "node %" PRIu64 " is down; a replica that it has is compared when it is back", node->id);
         return ERR_NOTFOUND;
@@ -52,7 +55,7 @@ static enum err shard_repair_run(struct verb *v)
     TRY(verb_node_list(v, &nodes));
     TRY(source_check(v, &nodes, &req));
     for (size_t i = 0; i < nodes.n; i++) {
-        const enum err e = nodes.at[i].id == req.from ? ERR_NOTFOUND : replica_replace(v, &nodes.at[i], &req);
+        const enum err e = replica_replace(v, &nodes.at[i], &req);
         others += e != ERR_NOTFOUND;
         if (e != OK && e != ERR_NOTFOUND) {
             failed = verb_scrub_report(v, nodes.at[i].id, e);
