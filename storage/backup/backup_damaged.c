@@ -2,11 +2,13 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/scope.h"
+#include "replication/copy/copy_row.h"
 #include "replication/log/body.h"
 #include "replication/offline/load.h"
 #include "replication/volume_health.h"
 #include "storage/apply/fsm.h"
 #include "storage/backup/backup_numbers.h"
+#include "storage/backup/backup_shard.h"
 #include "storage/kv/kv_mem.h"
 #include "storage/mailbox/pb.h"
 
@@ -122,4 +124,53 @@ enum err backup_damaged_find(const struct backup_input *in, const struct backup_
     TRY(storage_fsm_new(&cfg, &f.machine));
     TRY(backup_input_read_file(in, file, &visitor, why));
     return rows_flush(&f);
+}
+
+/* --- rows that have changed since the base --- */
+
+static bool is_of_state(const Pb__Damage *d, struct shard_id shard)
+{
+    return d->has_shard && d->shard == shard.v && !d->is_body && d->key.len > 0 && d->key.data[0] == 'S' &&
+           d->key.len - 1 <= KV_KEY_BYTES_MAX - STORE_PREFIX_BYTES;
+}
+
+bool backup_damaged_has_state(Pb__Damage *const *damage, size_t n, struct shard_id shard)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (is_of_state(damage[i], shard)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err state_row_offer(const struct store *s, const Pb__Damage *d, const struct backup_damaged *wanted)
+{
+    struct key k = {.n = 0};
+    struct slice value;
+    SCOPED_BUF(row, VOLUME_OFFER_BYTES_MAX);
+    key_bytes(&k, s->prefix, STORE_PREFIX_BYTES);
+    key_bytes(&k, d->key.data + 1, d->key.len - 1);
+    const enum err e = kv_get(s->t, key_slice(&k), &value);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    TRY(copy_row_put(&row, pb_slice(d->key), value, 0));
+    return wanted->found(wanted->ctx, buf_slice(&row));
+}
+
+enum err backup_damaged_replay(const struct backup_restore_config *cfg, struct shard_id shard,
+                               const struct backup_damaged *wanted, struct buf *why)
+{
+    struct backup_restored restored;
+    struct store s;
+    SCOPED(backup_shard_fini) struct backup_shard x = {.cfg = cfg, .shard = shard, .out = &restored, .why = why};
+    TRY(backup_shard_fill(&x));
+    TRY(backup_shard_store(&x, &s));
+    for (size_t i = 0; i < wanted->n; i++) {
+        if (is_of_state(wanted->damage[i], shard)) {
+            TRY(state_row_offer(&s, wanted->damage[i], wanted));
+        }
+    }
+    return OK;
 }

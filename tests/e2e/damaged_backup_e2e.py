@@ -8,6 +8,7 @@ import re
 import subprocess
 
 import case
+import lmdb_pages
 import pillarbox
 from queue_case import eventually
 
@@ -25,7 +26,7 @@ def named(text, word):
     return sorted(int(uid) for uid in re.findall(rf"{word}: alice@example.test, folder INBOX, UID (\d+)$", text, re.M))
 
 
-class Alone(case.ServerCase):
+class Case(case.ServerCase):
     users = ("alice",)
     settings = {"storage.sole_log": "64 MiB", "storage.shards": "1"}
 
@@ -48,6 +49,36 @@ class Alone(case.ServerCase):
             for uid in uids:
                 self.ok(c.append("INBOX", r"(\Flagged)", None, message(uid)))
 
+
+class Rows(Case):
+    users = ("alice", "bob")
+
+    def test_rows_that_have_changed_since_the_base_come_back_and_others_are_served_meanwhile(self):
+        self.append(IN_BASE)
+        self.ctl("backup", self.path("monday"))
+        self.append(IN_LOG)
+        eventually(lambda: "checksums=yes" in self.ctl("scrub", "status"), "checksums")
+        for p in reversed(self.server.processes):
+            self.assertEqual(p.terminate(), 0)
+        path = os.path.join(self.server.data, "volume.mdb")
+        inbox = b"Sa" + (1).to_bytes(8, "big") + b"M" + (1).to_bytes(4, "big")
+        places = [at for key, at in lmdb_pages.Pages(path).values().items() if key[4:] == inbox or key.endswith(b"test\0alice")]
+        self.assertEqual(len(places), 2)
+        with open(path, "r+b") as f:
+            for at in places:
+                os.pwrite(f.fileno(), b"\xa5" * 3, at + 1)
+        self.server.restart()
+        self.ctl("scrub", "start", "--wait", status=1)
+        self.imap("bob", "INBOX").logout()
+
+        self.assertIn("add an increment", self.ctl("restore", "--damaged", "--from", self.path("monday"), status=1))
+        self.server.ctl("backup", self.path("monday"), "--incremental", check=False)
+        self.ctl("restore", "--damaged", "--from", self.path("monday"), "--tmp", self.path())
+        with self.imap("alice", "INBOX") as c:
+            self.assertEqual(self.body_of(c, 2), message(IN_LOG))
+
+
+class Alone(Case):
     def damage(self):
         for p in reversed(self.server.processes):
             self.assertEqual(p.terminate(), 0)
@@ -74,7 +105,7 @@ class Alone(case.ServerCase):
         with self.imap("alice", "INBOX") as c:
             status, why = c.uid("FETCH", "1:*", "(BODY.PEEK[])")
             self.assertEqual((status, why[0].split()[0]), ("NO", b"[CORRUPTION]"))
-            self.assertEqual([part[1] for part in c.response("FETCH")[1] if isinstance(part, tuple)], [message(SOUND), message(LAST)])
+            self.assertEqual([part[1] for part in c.response("FETCH")[1] if part != b")"], [message(SOUND), message(LAST)])
             self.assertEqual(self.uids(c, "NOT BODY elsewhere"), [SOUND, LAST])
         pop = self.pop3("alice")
         for number in range(1, LAST + 1):

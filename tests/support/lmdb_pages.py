@@ -46,6 +46,13 @@ class Pages:
                 for i in range((HEAD + size + PAGE - 1) // PAGE):
                     self.kinds[first + i] = "structure" if kind == "structure" else "more" if i else "first"
 
+    def values(self):
+        """{key: where its value lies in the file}, of the small ones."""
+        with open(self.path, "rb") as self.file:
+            leaves = {number: self.read(number) for number, kind in self.kinds.items() if kind == "leaf"}
+        return {page[at + NODE_HEAD:at + NODE_HEAD + key]: number * PAGE + at + NODE_HEAD + key
+                for number, page in leaves.items() for at, _, flags, key in self.nodes(page) if flags != BIG}
+
     def part(self, number, offset):
         """What a byte is: "structure", "key", "value", or "unused"."""
         kind = self.kinds[number]

@@ -14,6 +14,7 @@
 
 struct repair_run {
     struct verb *verb;
+    const char *tmp;
     struct u128 cluster;
     struct ctl_damage damage; /* as the nodes said last; in the verb's arena */
     bool has_own;             /* a backup of this cluster was found */
@@ -85,6 +86,37 @@ static enum err file_search(struct repair_run *m, const struct backup_input *in,
     return repairs_await(m);
 }
 
+static enum err shard_replay(struct repair_run *m, const struct backup_set *set, struct buf *why)
+{
+    const struct backup_damaged wanted = {.damage = m->damage.list, .n = m->damage.n, .ctx = m, .found = rows_offer};
+    SCOPED(ctl_tmp_store_remove) struct ctl_tmp_store store = {.kv = NULL};
+    TRY(ctl_tmp_store_open(m->verb, m->tmp, &store, why));
+    const struct backup_restore_config cfg = {.set = set,
+                                              .dir = m->dir,
+                                              .kv = store.kv,
+                                              .node = {1},
+                                              .until_ms = BACKUP_NOW,
+                                              .dedupe_ms = ctl_of(m->verb)->dedupe_ms};
+    return backup_damaged_replay(&cfg, m->shard, &wanted, why);
+}
+
+/* A row that has changed since the base is in no file. */
+static enum err shard_search(struct repair_run *m, const struct backup_set *set, struct shard_id shard)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (!backup_damaged_has_state(m->damage.list, m->damage.n, shard)) {
+        return OK;
+    }
+    m->shard = shard;
+    m->offered = false;
+    const enum err e = shard_replay(m, set, &why);
+    if (e != OK) {
+        verb_warn(m->verb, "%s: shard %u: %s. %.*s", m->dir, shard.v, err_text(e), (int)why.len,
+                  (const char *)buf_slice(&why).p);
+    }
+    return repairs_await(m);
+}
+
 static enum err set_search(struct repair_run *m, const char *dir, const struct backup_set *set)
 {
     const struct backup_input in = {.set = set, .dir = dir, .until_ms = BACKUP_NOW};
@@ -94,6 +126,9 @@ static enum err set_search(struct repair_run *m, const char *dir, const struct b
     m->has_own = true;
     for (size_t i = set->n; i > 0 && m->damage.n > 0; i--) {
         TRY(file_search(m, &in, &set->files[i - 1]));
+    }
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        TRY(shard_search(m, set, shard));
     }
     return OK;
 }
@@ -160,7 +195,8 @@ static enum err outcome_say(struct repair_run *m, const struct ctl_damage_lines 
         verb_say(m->verb, "still damaged: %s", after.at[i]);
     }
     if (after.n > 0) {
-        return EXPLAIN(why, ERR_CORRUPT, "some damage is left: try an older backup");
+        return EXPLAIN(why, ERR_CORRUPT,
+                       "some damage is left: add an increment to the newest backup, or try an older one");
     }
     if (before->n == 0) {
         verb_say(m->verb, "No node knows of damage. `pillarbox ctl scrub start` looks for it.");
@@ -188,11 +224,11 @@ static enum err damage_restore(struct repair_run *m, const char *from, struct bu
     return outcome_say(m, &before, why);
 }
 
-enum err ctl_restore_damaged(struct verb *v, const char *from)
+enum err ctl_restore_damaged(struct verb *v, const struct restore_asked *a)
 {
-    struct repair_run m = {.verb = v};
+    struct repair_run m = {.verb = v, .tmp = a->tmp};
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    const enum err e = damage_restore(&m, from, &why);
+    const enum err e = damage_restore(&m, a->from, &why);
     if (why.len == 0) {
         return e;
     }

@@ -41,7 +41,8 @@ static const struct verb_param params[] = {
     {"to", PARAM_USER, PARAM_OPTION, "the user who gets the mail", .label = "NAME", .needs = "account"},
     {"prefix", PARAM_TEXT, PARAM_OPTION, "the folder below which it is put", .label = "FOLDER", .otherwise = "Restored",
      .needs = "account"},
-    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account is put together", .label = "DIR", .needs = "account"},
+    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account, or a shard with damaged rows, is put together",
+     .label = "DIR", .needs = "account|damaged"},
     {NULL},
 };
 
@@ -141,7 +142,7 @@ static enum err restore_run(struct verb *v)
     struct backup_set set;
     SCOPED_BUF(why, 8192);
     if (verb_given(v, "damaged")) {
-        return ctl_restore_damaged(v, a.from);
+        return ctl_restore_damaged(v, &a);
     }
     TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
@@ -161,7 +162,7 @@ CTL_CMD(restore) = {
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
             "Restored, or what is damaged there",
     .params = params,
-    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--damaged] "
+    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--damaged [--tmp DIR]] "
              "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
     .run = restore_run,
 };
