@@ -65,6 +65,7 @@ struct group_health {
     unsigned published;       /* atomic: enum volume_replica_health, but for what the damage list says */
     bool is_stopped;          /* atomic */
     bool cleanup_stopped;     /* it meets damage that stays */
+    uint64_t trim_upto;       /* a damaged entry, which is to leave the log */
 
     /* Where the last write's change of the digest belongs. */
     bool write_is_counted;

@@ -251,12 +251,22 @@ static size_t voters_answered(const struct group_round *r, const struct servers 
     return n;
 }
 
+/* One of the majority, by chance: a copy of one that has lost a write unseen differs again. */
+static struct node_id source_of(struct volume *v, const struct group_round *r, const struct group_answer *majority)
+{
+    size_t i = has_difference(r) ? (size_t)rng_below(v->cfg.rng, r->n) : 0;
+    while (r->answers[i].digest != majority->digest) {
+        i = (i + 1) % r->n;
+    }
+    return r->answers[i].node;
+}
+
 /* The leader hears last, since it may stop. */
 static void tell_majority(struct volume *v, struct group *g, const struct group_answer *majority, uint64_t now_ms)
 {
     struct group_round *r = &g->health.round;
     const struct health_message m = {
-        .kind = HEALTH_MAJORITY, .index = r->index, .digest = majority->digest, .node = majority->node};
+        .kind = HEALTH_MAJORITY, .index = r->index, .digest = majority->digest, .node = source_of(v, r, majority)};
     for (size_t i = r->n; i > 0; i--) {
         struct group_answer *a = &r->answers[i - 1];
         if (a->node.v == g->node.v) {

@@ -23,6 +23,31 @@ static void take_order(struct volume *v, struct group *g, const struct health_me
     }
 }
 
+/* A disk may have lost whole commits, or a node may run on an older copy of its directory. Raft never sends a follower
+ * what it has acknowledged before. */
+static void remind_follower(struct volume *v, struct group *g, const struct repl_message *rejection)
+{
+    if (g->state != GROUP_RUNNING || !volume_health_is_enabled(&v->health) || group_leads_term(g) != rejection->term) {
+        return;
+    }
+    const uint64_t match = raft_driver_match(g->raft, rejection->from);
+    if (rejection->rejected <= match) {
+        volume_health_send(v, g, rejection->from, (struct health_message){.kind = HEALTH_ACKNOWLEDGED, .index = match});
+    }
+}
+
+static void take_reminder(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms)
+{
+    if (g->state != GROUP_RUNNING || g->copy_in != NULL || m->term != raft_driver_term(g->raft) ||
+        m->index <= raft_driver_last_index(g->raft)) {
+        return;
+    }
+    log_error("replica.lost_write", "this replica lacks entries that it has acknowledged", LOG_U64("shard", g->shard.v),
+              LOG_U64("index", m->index));
+    volume_count(&v->health.found, 1);
+    volume_rebuild_from(v, g, m->from, now_ms);
+}
+
 static void take_health(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms)
 {
     switch (m->kind) {
@@ -43,6 +68,9 @@ static void take_health(struct volume *v, struct group *g, const struct health_m
             volume_repair_received(v, g, m, now_ms);
         }
         break;
+    case HEALTH_ACKNOWLEDGED:
+        take_reminder(v, g, m, now_ms);
+        break;
     case HEALTH_OFFER:
     case HEALTH_REBUILD:
         break; /* only the node itself gives orders */
@@ -59,6 +87,9 @@ bool volume_health_received(struct volume *v, struct group *g, const struct repl
     }
     if (g->state == GROUP_FAILED && !is_own) {
         volume_rebuild_received(v, g, outer, received, now_ms);
+    }
+    if (outer->type == REPL_MESSAGE_APPEND_RESULT && outer->rejected != 0) {
+        remind_follower(v, g, outer);
     }
     if (outer->type != REPL_MESSAGE_HEALTH) {
         return g->state == GROUP_FAILED;

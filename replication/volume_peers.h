@@ -16,6 +16,7 @@ enum health_kind {
     HEALTH_MAJORITY,       /* index, digest: a majority has this one, `node` among them */
     HEALTH_ROWS_ASK,       /* id; rows: one key. With id 0 only the flags are wanted, and `first` comes back */
     HEALTH_ROWS,           /* id; the sender's applied index, its digest and last index; rows as in a copy */
+    HEALTH_ACKNOWLEDGED,   /* index: the receiver has acknowledged it in this term, and now says that it lacks it */
     HEALTH_OFFER,          /* rows */
     HEALTH_REBUILD,        /* node */
 };

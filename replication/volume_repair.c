@@ -334,6 +334,38 @@ static bool is_known_meta(const struct repair *r, const struct checked_finding *
            row_key_is_sound(&row);
 }
 
+/* An entry that a sole server has applied. Only a backup could want it, which then saves the shard anew. */
+static bool is_applied_entry(const struct repair *r, const struct checked_finding *f)
+{
+    const struct stored_row row = checked_finding_row(f);
+    return r->g != NULL && r->g->state == GROUP_RUNNING && group_is_alone(r->g) && row_key_is_sound(&row) &&
+           row.key.n >= KEY_INDEX_BYTES && key_under(row.key, f->replica, 'L') &&
+           get_be64(row.key.p + KEY_HEAD_BYTES) <= r->g->meta.applied;
+}
+
+static enum err trim_entry(struct repair *r, const struct checked_finding *f)
+{
+    const uint64_t index = get_be64(f->key.b + KEY_HEAD_BYTES);
+    const struct slice value = slice_sub(buf_slice(&f->bytes), 0, f->bytes.len - ROW_TRAILER_BYTES);
+    uint8_t row[KV_CHUNK_BYTES];
+    struct kv_txn *t;
+    if (value.n > sizeof(row)) {
+        return ERR_NOTFOUND;
+    }
+    memcpy(row, value.p, value.n);
+    TRY(volume_reader(r->v, &t));
+    const bool is_trimmable =
+        f->key.n > KEY_INDEX_BYTES || log_row_make_trimmable(t, f->replica, index, row, value.n) == OK;
+    volume_end_reader(r->v);
+    if (!is_trimmable) {
+        return ERR_NOTFOUND;
+    }
+    TRY(kv_checked_replace(r->v->health.store, f, slice_make(row, value.n)));
+    r->g->health.trim_upto = u64_max(r->g->health.trim_upto, index);
+    group_check_trim(r->g, r->now_ms);
+    return repaired(r, "removal");
+}
+
 /* What needs no peer. ERR_NOTFOUND: none of it helps. */
 static enum err repair_here(struct repair *r, const struct checked_finding *f)
 {
@@ -357,6 +389,9 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
     if (is_known_meta(r, f)) {
         TRY(write_meta(r));
         return repaired(r, "memory");
+    }
+    if (is_applied_entry(r, f)) {
+        return trim_entry(r, f);
     }
     return ERR_NOTFOUND;
 }

@@ -220,16 +220,21 @@ static enum err sum_begin(struct volume *v, struct group *g, uint64_t id)
     return OK;
 }
 
-/* The digest becomes that of the rows that are there, so the next round of the group finds the difference. */
+/* The replica takes a digest that no other one has, so the next round of the group finds the difference. With that of
+ * its rows, it and a copy of it could be a majority. */
 static bool sum_differs(struct volume *v, struct group *g)
 {
     if (v->health.scrub.has_gaps || g->stats.scrub_sum == g->stats.usage.digest || planted(PLANT_SCRUB_UNSUMMED)) {
         return false;
     }
+    const uint32_t own = g->stats.scrub_sum + (group_is_alone(g) ? 0 : row_digest_of((uint32_t)g->node.v));
+    if (g->stats.usage.digest == own) {
+        return true; /* an earlier scrub has found it */
+    }
     log_error("replica.lost_write", "the scrub has found that rows are not those that were written",
               LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
     volume_count(&v->health.found, 1);
-    g->stats.usage.digest = g->next_stats.usage.digest = g->stats.scrub_sum;
+    g->stats.usage.digest = g->next_stats.usage.digest = own;
     g->stats.due = g->next_stats.due = true;
     g->health.compared = false;
     g->health.round.began_ms = 0;

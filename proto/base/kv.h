@@ -96,6 +96,9 @@ struct kv_ops {
     /* The values of this many pairs, from the current one on, are about to be read: a store on a disk fetches them
      * together. The cursor stays where it is. May be NULL. */
     void (*cursor_prefetch)(struct kv_cursor *c, size_t pairs);
+    /* Of a row whose key does not begin so, the caller uses only the key. The prefix outlives the cursor. May be NULL.
+     */
+    void (*cursor_within)(struct kv_cursor *c, struct slice prefix);
     void (*stat)(struct kv *kv, struct kv_stat *out);
     void (*close)(struct kv *kv);
 };
@@ -206,6 +209,12 @@ static inline void kv_cursor_prefetch(struct kv_cursor *c, size_t pairs)
 {
     if (c->ops->cursor_prefetch != NULL) {
         c->ops->cursor_prefetch(c, pairs);
+    }
+}
+static inline void kv_cursor_within(struct kv_cursor *c, struct slice prefix)
+{
+    if (c->ops->cursor_within != NULL) {
+        c->ops->cursor_within(c, prefix);
     }
 }
 static inline void kv_stat(struct kv *kv, struct kv_stat *out)

@@ -199,6 +199,7 @@ static const struct kv_ops checked_ops = {
     .cursor_prev = checked_prev,
     .cursor_del = checked_cursor_del,
     .cursor_prefetch = checked_prefetch,
+    .cursor_within = checked_within,
     .stat = checked_stat,
     .close = checked_close,
 };
@@ -358,7 +359,7 @@ static enum err has_rows(struct kv *kv, bool *out)
 
 enum err kv_checked_start(struct kv *kv)
 {
-    bool any;
+    bool any = true;
     TRY(has_rows(store_of(kv)->inner, &any));
     return any ? OK : kv_checked_convert(store_of(kv), 0, NULL, NULL);
 }

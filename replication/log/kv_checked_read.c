@@ -266,6 +266,17 @@ void checked_prefetch(struct kv_cursor *base, size_t pairs)
     kv_cursor_prefetch(cursor_of(base)->inner, pairs);
 }
 
+void checked_within(struct kv_cursor *base, struct slice prefix)
+{
+    cursor_of(base)->within = prefix;
+}
+
+/* A damaged row that only ends a walk must not make it fail: it may be another account's. */
+static bool is_outside(const struct checked_cursor *c, const struct stored_row *r)
+{
+    return c->within.n > 0 && !slice_eq(slice_sub(r->key, 0, c->within.n), c->within) && row_key_is_sound(r);
+}
+
 /* Sound rows of one page are in order. Those of two may not be, if a page is an older one or another place's. A walk
  * ends at a chunk of another replica, so that has to be in its place. */
 static enum err check_step(struct checked_txn *t, struct checked_cursor *c, const struct stored_row *r,
@@ -291,6 +302,10 @@ static enum err arrive(struct checked_cursor *c, enum err e, struct stored_row r
     struct checked_txn *t = checked_txn_of(c->base.txn);
     struct slice value;
     while (e == OK && !value_of(t, &r, &value)) {
+        if (is_outside(c, &r)) {
+            value = slice_sub(r.bytes, 0, 0);
+            break;
+        }
         if (!may_skip(t, r.key)) {
             c->at.key.n = 0;
             return checked_fail_at(t, c->inner, &r);

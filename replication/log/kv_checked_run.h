@@ -71,6 +71,7 @@ struct checked_cursor {
     struct kv_cursor *inner;
     struct stored_row at; /* the row that it gave last; empty: none */
     uint64_t writes;      /* of the transaction, then */
+    struct slice within;  /* kv_cursor_within */
     uint8_t head[KEY_HEAD_BYTES];
 };
 
@@ -92,6 +93,7 @@ enum err checked_seek(struct kv_cursor *base, struct slice key, struct slice *ou
 enum err checked_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value);
 enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value);
 void checked_prefetch(struct kv_cursor *base, size_t pairs);
+void checked_within(struct kv_cursor *base, struct slice prefix);
 
 /* The store, if it is a checked one; else NULL. */
 struct kv_checked *kv_checked_of(struct kv *kv);

@@ -223,6 +223,28 @@ static enum err trim_older(struct kv_txn *t, struct kv_cursor *c, uint32_t repli
     return OK;
 }
 
+enum err log_row_make_trimmable(struct kv_txn *t, uint32_t replica, uint64_t index, uint8_t *row, size_t n)
+{
+    const struct repl_key past = key_index(replica, 'T', index + 1);
+    struct log_range range;
+    struct row_head head;
+    struct slice key;
+    struct slice value;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    TRY(row_required(row_before(c, &past, &key, &value)));
+    if (n < ROW_HEAD_BYTES || n > KV_CHUNK_BYTES || !key_under(key, replica, 'T')) {
+        return ERR_CORRUPT;
+    }
+    TRY(log_range_decode(key, value, &range));
+    put_le64(row, range.term);
+    if (row_head_decode(slice_make(row, n), index, &head) != OK) {
+        row[8] = REPL_ENTRY_COMMAND;
+        put_le32(row + 16, (uint32_t)(n - ROW_HEAD_BYTES));
+    }
+    return OK;
+}
+
 /* The log's head is the entry after this one, whose first row is given. */
 static enum err trim_head(struct repl_meta *m, uint64_t index, struct slice row)
 {

@@ -65,15 +65,16 @@ bool row_trailer_matches(const struct stored_row *r, uint32_t *out_crc)
     return get_le32(r->bytes.p + value_n) == (*out_crc ^ get_be32(r->key.p) * GOLDEN);
 }
 
+static bool has_key_check(const struct stored_row *r)
+{
+    return get_le16(r->bytes.p + r->bytes.n - 2) ==
+           key_check(get_be32(r->key.p), row_key_crc(key_without_replica(r->key)));
+}
+
 bool row_key_is_sound(const struct stored_row *r)
 {
     uint32_t crc;
-    if (!has_trailer(r)) {
-        return false;
-    }
-    return get_le16(r->bytes.p + r->bytes.n - 2) ==
-               key_check(get_be32(r->key.p), row_key_crc(key_without_replica(r->key))) ||
-           row_trailer_matches(r, &crc);
+    return has_trailer(r) && (has_key_check(r) || row_trailer_matches(r, &crc));
 }
 
 bool row_was(const struct stored_row *damaged, struct slice value)
@@ -102,11 +103,17 @@ bool row_is_sound(const struct stored_row *r)
            get_le32(r->bytes.p) == row_chunk_crc(r->key.p, slice_sub(r->bytes, CRC_BYTES, r->bytes.n));
 }
 
+/* A high bit of the replica's number changes the crc by one bit, so the key's own check has to decide. */
+static bool is_whole(const struct stored_row *r)
+{
+    return row_is_sound(r) && (row_is_chunk(r->key) || has_key_check(r));
+}
+
 static bool correct_within(const struct stored_row *r, uint8_t *p, size_t n)
 {
     for (size_t bit = 0; bit < 8 * n; bit++) {
         p[bit / 8] ^= (uint8_t)(1u << bit % 8);
-        if (row_is_sound(r)) {
+        if (is_whole(r)) {
             return true;
         }
         p[bit / 8] ^= (uint8_t)(1u << bit % 8);

@@ -228,8 +228,9 @@ void Disks::scrub(Node *n)
     enum err e = volume_scrub_step(n->volume, &d.scrub, n->damaged ? SCRUB_BYTES_AT_END : SCRUB_BYTES);
     ASSERT_TRUE(e == OK || e == ERR_LOCKED || e == ERR_NOTFOUND) << "the scrub of node " << n->id << ": " << e;
     const bool clean = d.scrub.damaged == 0 && !d.scrub.differs;
-    EXPECT_TRUE(clean || n->damaged || (d.scrub.damaged > 0 && (world_->options.damage & LOST_BODY) != 0 &&
-                                        world_->options.damage_per_min > 0))
+    EXPECT_TRUE(
+        clean || n->damaged ||
+        (d.scrub.damaged > 0 && (world_->options.damage & LOST_BODY) != 0 && world_->options.damage_per_min > 0))
         << "the scrub of node " << n->id << " has found damage in shard " << d.scrub.shard.v << ", and there is none";
     d.scrubbing = e != ERR_NOTFOUND && !d.scrub.done;
     world_->counts.scrubs += d.scrub.done;

@@ -56,8 +56,8 @@ class Disks
         std::set<uint32_t> unscrubbed; /* shards without a clean scrub since the last damage */
         int hits_left = 0;
         std::vector<std::pair<Damage, std::string>> when_down; /* how, and the prefix of the rows */
-        std::set<std::string> hit; /* keys */
-        uint64_t lose_at = 0;      /* != 0: one write since `earlier` is lost then */
+        std::set<std::string> hit;                             /* keys */
+        uint64_t lose_at = 0;                                  /* != 0: one write since `earlier` is lost then */
         std::string earlier_prefix;
         Rows earlier;
     };

@@ -72,6 +72,19 @@ enum err kill_body(struct kv_txn *t, const uint8_t prefix[5], char kind, uint64_
     return e == OK && there ? repl_body_kill(t, prefix, index, 0, 0) : e;
 }
 
+/* Of a staged body, the piece that lacks bytes. */
+void report_missing(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint64_t bytes)
+{
+    struct repl_piece p;
+    SCOPED_BUF(data, 16 << 20);
+    for (uint64_t at = 0; at < bytes && repl_body_piece(t, prefix, index, at, &p) == OK; at = p.offset + p.bytes) {
+        if (repl_body_read(t, prefix, p.index, REPL_ORDINAL_PIECE, 0, p.bytes, &data) == ERR_NOTFOUND) {
+            return repl_body_report(t, prefix, p.index, REPL_ORDINAL_PIECE);
+        }
+    }
+    repl_body_report(t, prefix, index, 0);
+}
+
 /* On every replica the bytes counted chunk by chunk are the bytes that are there. */
 enum err use_staged(struct kv_txn *t, const uint8_t prefix[5], uint64_t staged, bool damaged)
 {
@@ -221,7 +234,7 @@ void Machine::read_body(struct kv_txn *t, uint64_t index)
         EXPECT_TRUE(slice_eq(buf_slice(&body), slice_make(expected.data(), expected.size())))
             << "node " << node->id << " reads wrong bytes of body " << index << " of shard " << shard;
     } else if (e == ERR_NOTFOUND) {
-        repl_body_report(t, prefix, index, 0);
+        report_missing(t, prefix, index, bytes);
     }
     auto seen = world->seen[shard].find(index);
     if (kv_get(t, row_key(prefix, 'e', index).s(), &v) == OK && seen != world->seen[shard].end()) {
@@ -239,7 +252,7 @@ enum err scrub_body(struct kv_txn *t, const uint8_t prefix[5], struct slice key,
     const uint64_t index = get_be64(key.p + 6);
     const uint64_t bytes = get_be64(row.p + 8);
     if (bytes > 0 && repl_body_read(t, prefix, index, 0, 0, bytes, &body) == ERR_NOTFOUND) {
-        repl_body_report(t, prefix, index, 0);
+        report_missing(t, prefix, index, bytes);
         return ERR_CORRUPT;
     }
     return OK;

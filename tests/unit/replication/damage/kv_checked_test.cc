@@ -207,6 +207,28 @@ TEST_P(KvDamaged, ATransactionThatHasMetDamageCannotBeCommitted)
     EXPECT_EQ(found, std::vector<std::string>{key});
 }
 
+TEST_P(KvDamaged, ADamagedRowBehindAPrefixOnlyEndsItsWalk)
+{
+    const std::string prefix = under(1, 'S') + "a";
+    const std::string behind = under(1, 'S') + "b";
+    put(prefix + "1", "value");
+    put(behind, "value");
+    struct kv *checked = std::exchange(kv, disk);
+    put(behind, "XYZ" + rows(behind).at(0).value.substr(3));
+    kv = checked;
+    struct slice pair[2];
+    SCOPED_TXN(t);
+    SCOPED_CURSOR(c);
+    ASSERT_EQ(kv_begin(kv, false, &t), OK);
+    ASSERT_EQ(kv_cursor_open(t, &c), OK);
+    ASSERT_EQ(kv_cursor_seek(c, slice_of(prefix), &pair[0], &pair[1]), OK);
+    EXPECT_EQ(kv_cursor_next(c, &pair[0], &pair[1]), ERR_CORRUPT);
+    kv_cursor_within(c, slice_of(prefix));
+    ASSERT_EQ(kv_cursor_seek(c, slice_of(prefix), &pair[0], &pair[1]), OK);
+    ASSERT_EQ(kv_cursor_next(c, &pair[0], &pair[1]), OK);
+    EXPECT_EQ(string_of(pair[0]) + string_of(pair[1]), behind);
+}
+
 INSTANTIATE_TEST_SUITE_P(WithChecksums, KvDamaged, testing::Values(true));
 
 } // namespace
