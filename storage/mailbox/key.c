@@ -32,9 +32,7 @@ enum err scan_open(struct scan *sc, const struct store *s, const struct key *pre
 {
     sc->prefix = *prefix;
     sc->positioned = false;
-    TRY(kv_cursor_open(s->t, &sc->c));
-    kv_cursor_within(sc->c, key_slice(&sc->prefix));
-    return OK;
+    return kv_cursor_open(s->t, &sc->c);
 }
 
 void scan_close(struct scan *sc)

@@ -3,15 +3,10 @@
 #include <stdio.h>
 
 #include "proto/base/kv_scope.h"
-#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "proto/rpc/level.h"
-#include "replication/log/kv_checked.h"
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"
-#include "storage/node/cluster/cluster.h"
-#include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"
 #include "storage/node/node_dir.h"
@@ -30,17 +25,6 @@ static uint64_t disk_free(void *ctx)
 {
     const char *data_dir = ctx;
     return node_dir_free_bytes(data_dir);
-}
-
-/* Other nodes have the data and go on without this one. A node that is alone serves what it still can. */
-static void store_broken(void *ctx)
-{
-    const struct cluster *c = ctx;
-    if (!node_table_is_alone(c->table)) {
-        kv_lmdb_stop_damaged();
-    }
-    log_error("store.broken", "the structure of volume.mdb is damaged, and some data cannot be reached: stop the "
-                              "server, and restore a backup into an empty data directory");
 }
 
 static enum err owner_put(struct kv *kv, const struct volume_owner *o)
@@ -85,41 +69,14 @@ static enum err owner_check(const struct node_common *n, struct kv *kv, struct b
     return ERR_CORRUPT;
 }
 
-static enum err checked_open(const struct node_common *n, const struct node_config *cfg, struct kv **out,
-                             struct buf *why)
+enum err node_store_open(const struct node_common *n, const struct node_config *cfg, struct kv **out, struct buf *why)
 {
     char path[1100];
-    struct kv *inner;
+    struct kv *kv;
     snprintf(path, sizeof(path), "%s/volume.mdb", n->data_dir);
     struct kv_lmdb_config kc = {.path = path, .map_bytes = cfg->map_bytes, .flush_delay_ms = cfg->flush_delay_ms};
-    TRY(kv_lmdb_open(&kc, &inner, why));
-    enum err e = kv_checked_open(inner, out);
-    if (e != OK) {
-        kv_close(inner);
-    }
-    if (e == ERR_CORRUPT) {
-        (void)!buf_printf(why,
-                          "%s is damaged beyond repair: empty the directory and let the node join anew (`pillarbox ctl "
-                          "node add --replace`), or restore a backup",
-                          path);
-    }
-    return e;
-}
-
-static enum err store_prepare(const struct node_common *n, uint8_t level, struct kv *kv, struct buf *why)
-{
-    if (level >= LEVEL_CHECKSUMS) {
-        TRY(kv_checked_start(kv));
-    }
-    return owner_check(n, kv, why);
-}
-
-enum err node_store_open(const struct node_common *n, const struct node_config *cfg, uint8_t level, struct kv **out,
-                         struct buf *why)
-{
-    struct kv *kv;
-    TRY(checked_open(n, cfg, &kv, why));
-    enum err e = store_prepare(n, level, kv, why);
+    TRY(kv_lmdb_open(&kc, &kv, why));
+    enum err e = owner_check(n, kv, why);
     if (e != OK) {
         kv_close(kv);
         return e;
@@ -128,7 +85,7 @@ enum err node_store_open(const struct node_common *n, const struct node_config *
     return OK;
 }
 
-enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct cluster *c,
+enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct peers *peers,
                            struct volume **out)
 {
     uint64_t sole = cfg->sole_log_bytes == 0 ? SOLE_LOG_BYTES : u64_max(cfg->sole_log_bytes, SOLE_LOG_BYTES_MIN);
@@ -147,11 +104,9 @@ enum err node_store_volume(const struct node_common *n, const struct node_config
                                .lease_drift_percent = cfg->lease_drift_percent,
                                .send = peers_send,
                                .flush = peers_flush,
-                               .send_ctx = c->peers,
+                               .send_ctx = peers,
                                .disk_free = disk_free,
-                               .disk_ctx = n->data_dir,
-                               .broken = store_broken,
-                               .broken_ctx = c};
+                               .disk_ctx = n->data_dir};
     metric_set(&metric_reserve, (int64_t)cfg->reserve_bytes);
     return volume_open(&vc, out);
 }

@@ -70,9 +70,7 @@ static enum err search_walk(struct search *s, struct message_walk *w, struct ema
             r->next_uid = uid;
             return OK;
         }
-        if (e != ERR_CORRUPT || s->skips_damaged == NULL || !s->skips_damaged(s->ctx)) {
-            TRY(e);
-        }
+        TRY(e);
         if (yes) {
             TRY(result_add(r, uid, &row));
         }

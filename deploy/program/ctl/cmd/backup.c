@@ -40,7 +40,10 @@ static enum err backup_run(struct verb *v)
     if (!b.stream) {
         ctl_backup_warn_ephemeral(v, b.dir);
     }
-    return ctl_backup_verdict(v, &set);
+    if (set.unsure) {
+        return ctl_backup_fail_unsure(v);
+    }
+    return OK;
 }
 
 CTL_CMD(backup) = {

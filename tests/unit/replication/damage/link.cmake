@@ -1,1 +1,0 @@
-set(LINK pb_replication pb_kv)
