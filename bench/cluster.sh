@@ -18,6 +18,7 @@
 #   copy      a node that lost its disk is copied to while 16 LMTP connections write and 4 read: no election, no node sends faster
 #             than storage.copy_rate (--copy-rate, 64)
 #   move      a shard moves between nodes while 16 LMTP connections write and 4 read: time, bandwidth, p99 less than twice what it is without
+#   scrub     16 LMTP connections write while all nodes scrub: p99 at most 1.2 times what it is without; medians of --rounds (5)
 #   logins    1,000 new users log in at once: all are in within 60 s. 10,000 known ones (--logins) come back after both frontends were
 #             restarted: within 10 s
 #   idle      256 shards without work: each storage node less than 3 % of a core
@@ -65,7 +66,7 @@ while [ $# -gt 0 ]; do
     --net) net=${2:?--net needs three numbers}; shift 2 ;;
     --set) settings+=(--set "${2:?--set needs key=value}"); shift 2 ;;
     --port-base) port_base=${2:?--port-base needs a number}; shift 2 ;;
-    writes | rpc | relay | disk | delay | reads | failover | catchup | copy | move | logins | idle) parts+=("$1"); shift ;;
+    writes | rpc | relay | disk | delay | reads | failover | catchup | copy | move | scrub | logins | idle) parts+=("$1"); shift ;;
     -h | --help) usage 0 ;;
     *) echo "cluster: unknown argument '$1'" >&2; usage 2 >&2 ;;
   esac
@@ -73,7 +74,7 @@ done
 case "$seconds$rounds$away$copy_rate$logins$port_base" in *[!0-9]*) fail "numbers are expected" ;; esac
 [ "$seconds" -gt 0 ] && [ "${rounds:-1}" -gt 0 ] && [ "$away" -gt 0 ] || fail "numbers above 0 are expected"
 [ $((logins % 1000)) = 0 ] && [ "$logins" -gt 0 ] || fail "--logins takes thousands"
-[ ${#parts[@]} -gt 0 ] || parts=(writes rpc reads failover catchup copy move logins relay disk delay idle)
+[ ${#parts[@]} -gt 0 ] || parts=(writes rpc reads failover catchup copy move scrub logins relay disk delay idle)
 [ -x "$load" ] && [ -x "$bin" ] || fail "build first: cmake --preset release && ninja -C build/release"
 [ -z "$before_bin" ] || [ -x "$before_bin" ] || fail "$before_bin is no program"
 

@@ -108,6 +108,10 @@ static enum err load_or_make(struct group *g, const struct group_config *cfg, st
     case GROUP_JOIN:
         make_joiner(g);
         return OK;
+    case GROUP_DAMAGED: {
+        enum err e = log_meta_get(t, g->replica, &g->meta);
+        return e == ERR_CORRUPT || e == ERR_NOTFOUND ? OK : e;
+    }
     case GROUP_FROM_DISK:
         break;
     }
@@ -137,7 +141,11 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
     g->purge = purge;
     g->purge_at_ms = UINT64_MAX;
     g->log_space = UINT64_MAX;
-    g->counted = origin != GROUP_FROM_DISK;
+    g->counted = origin == GROUP_FOUND || origin == GROUP_JOIN;
+    g->health.store = cfg->store;
+    g->stats.usage.has_digest = g->next_stats.usage.has_digest = cfg->store != NULL;
+    list_init(&g->health.held);
+    list_init(&g->health.rebuild.list);
     list_init(&g->active);
     list_init(&g->batch);
     list_init(&g->cleanup);
@@ -153,8 +161,9 @@ enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group
         group_free(g);
         return e;
     }
-    g->state = first_state(g);
+    g->state = origin == GROUP_DAMAGED ? GROUP_FAILED : first_state(g);
     g->next = g->meta;
+    group_digest_reset(g);
     g->applied = g->meta.applied; /* the rows can be read before the replica runs */
     *out = g;
     return OK;
@@ -171,6 +180,7 @@ static void group_forget(struct group *g)
     g->change_index = 0;
     g->written = 0;
     g->wrote_state = false;
+    g->health.told_commit = 0;
     buf_reset(&g->late);
 }
 
@@ -179,6 +189,11 @@ void group_free(struct group *g)
     group_forget(g);
     mem_free(g->pending);
     mem_free(g->count_at);
+    mem_free(g->health.changes);
+    mem_free(g->health.scrub_at);
+    LIST_FOREACH_SAFE (it, &g->health.held) {
+        mem_free(LIST_ENTRY(it, struct group_held, list));
+    }
     buf_fini(&g->late);
     buf_fini(&g->change);
     mem_free(g);
@@ -199,6 +214,7 @@ enum err group_reload(struct group *g, struct kv_txn *t)
     SCOPED_BUF(why, 512);
     TRY(load_rows(g, &cfg, t, &why));
     g->next = g->meta;
+    group_digest_reset(g);
     g->state = first_state(g);
     __atomic_store_n(&g->applied, g->meta.applied, __ATOMIC_RELEASE);
     return OK;

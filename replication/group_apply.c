@@ -95,6 +95,7 @@ enum err group_apply(struct group *g, struct kv_txn *t, const struct log_entry *
     TRY(fault_hit(FAULT_APPLY_AFTER));
     g->kills = g->kills || body_kills() != kills_before;
     g->next.applied++;
+    group_digest_applied(g);
     return OK;
 }
 

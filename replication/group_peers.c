@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "replication/group_run.h"
+#include "replication/log/replicas.h"
 #include "replication/log/rows.h"
 
 /* --- entries that wait for the disk --- */
@@ -117,7 +118,7 @@ static uint64_t group_target(const struct group *g)
     if (g->copy_in != NULL) {
         return g->meta.applied; /* what raft takes for committed is the copy's; the log here may be another one */
     }
-    return u64_min(raft_driver_commit_index(g->raft), last_index(g));
+    return u64_min(u64_max(raft_driver_commit_index(g->raft), g->health.told_commit), last_index(g));
 }
 
 bool group_has_work(const struct group *g)
@@ -165,6 +166,9 @@ static enum err write_state(struct group *g, struct kv_txn *t)
     if (g->hard_state) {
         m->term = raft_driver_term(g->raft);
         m->vote = raft_driver_vote(g->raft);
+    }
+    if (g->hard_state && g->health.store != NULL && g->health.store->begun) {
+        TRY(replicas_vote_put(t, g->shard, m->term, m->vote));
     }
     if (g->cut_from != 0) {
         TRY(log_truncate(t, g->replica, m, g->cut_from));

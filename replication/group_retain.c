@@ -151,6 +151,9 @@ enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms)
 static uint64_t trim_target(const struct group *g, uint64_t wanted)
 {
     uint64_t applied = g->change_index != 0 ? g->meta.applied : g->next.applied;
+    if (g->health.told_commit != 0) {
+        applied = u64_min(applied, raft_driver_commit_index(g->raft)); /* raft may not know of the rest yet */
+    }
     uint64_t target = u64_max(u64_max(too_much(g, 1), g->limits.held ? 0 : g->aged), in_the_way(g));
     if (target >= wanted) {
         target = u64_max(too_much(g, RETAIN_FACTOR), wanted - 1);
@@ -158,6 +161,7 @@ static uint64_t trim_target(const struct group *g, uint64_t wanted)
     if (wanted == g->meta.log_first && g->meta.log_bytes > RETAIN_BYTES) {
         target = u64_max(target, in_the_way(g));
     }
+    target = u64_max(target, g->health.trim_upto);
     return u64_min(target, u64_min(applied, u64_minus(g->next.log_last, 1)));
 }
 
@@ -167,7 +171,8 @@ void group_check_trim(struct group *g, uint64_t now_ms)
     uint64_t max = entries_max(g);
     bool idle = g->meta.applied <= g->meta.log_first; /* nothing that could go */
     bool due = !idle && (entries > max + max / 4 || (g->meta.log_bytes > bytes_max(g) && entries > 1) ||
-                         (g->trim_due && entries > max) || g->aged >= g->meta.log_first || in_the_way(g) != 0);
+                         (g->trim_due && entries > max) || g->aged >= g->meta.log_first || in_the_way(g) != 0 ||
+                         g->health.trim_upto >= g->meta.log_first);
     g->trim_due = due && trim_target(g, wanted_from(g, now_ms)) >= g->meta.log_first;
 }
 

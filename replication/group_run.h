@@ -14,6 +14,7 @@
 
 #include "proto/base/list.h"
 #include "replication/group.h"
+#include "replication/group_health.h"
 #include "replication/log/body.h"
 #include "replication/log/log.h"
 #include "replication/log/usage.h"
@@ -44,7 +45,7 @@ enum group_state {
     GROUP_LOADED,  /* rows are in memory; its term is not raised yet */
     GROUP_DURABLE, /* the start's transaction is committed, raft is to be started */
     GROUP_RUNNING,
-    GROUP_FAILED, /* a row is corrupt: answers ERR_UNAVAILABLE until the node is repaired */
+    GROUP_FAILED, /* it is damaged: answers ERR_UNAVAILABLE until it is repaired or rebuilt */
 };
 
 /* A queue, linked by proposal.node. */
@@ -71,6 +72,8 @@ struct group_slot {
 struct group_stats {
     struct usage usage;
     uint64_t stamped_ms; /* wall clock of the newest timestamp since the start (log/time_index.h) */
+    uint32_t changes;    /* the sum of what entries have changed of the digest, since the start */
+    uint32_t scrub_sum;  /* the digest of the rows before group_health.scrub_at */
     bool due;            /* they have to be written, though nothing else is */
 };
 
@@ -115,6 +118,8 @@ struct group {
     bool counted;              /* the usage has all rows */
     struct key_rest *count_at; /* else the rows before this key; NULL = none */
     bool backed_up;            /* a backup has copied the replica */
+
+    struct group_health health;
 
     struct proposals waiting;
 
@@ -196,10 +201,16 @@ struct group_config {
     struct repl_fsm fsm;
     const uint64_t *voters; /* of GROUP_FOUND */
     size_t n_voters;
+    struct kv_checked *store; /* NULL: it is another kind */
 };
 
 /* How a replica comes to be. */
-enum group_origin { GROUP_FROM_DISK, GROUP_FOUND /* a first voter of a new group */, GROUP_JOIN /* empty */ };
+enum group_origin {
+    GROUP_FROM_DISK,
+    GROUP_FOUND,   /* a first voter of a new group */
+    GROUP_JOIN,    /* empty */
+    GROUP_DAMAGED, /* its rows cannot be loaded: it is GROUP_FAILED. meta.node is 0 if the meta row is lost */
+};
 /* ERR_CORRUPT, ERR_INVAL (the rows belong to another node), ERR_NOMEM: `why` says what and where. */
 MUST_CHECK enum err group_load(const struct group_config *cfg, struct kv_txn *t, enum group_origin origin,
                                struct group **out, struct buf *why);
@@ -313,8 +324,25 @@ MUST_CHECK enum err group_stats_write(struct group *g, struct kv_txn *t);
 void group_stats_committed(struct group *g);
 /* Between transactions: counts rows of a group that is not g->counted, within *rows_left. */
 MUST_CHECK enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left);
+/* Between transactions: its rows have to be counted again. */
+void group_stats_recount(struct group *g);
 /* Between transactions. */
 void group_stats_backed_up(struct group *g);
+
+/* --- group_digest.c: the digest of the state (group_health.h) --- */
+
+/* The group's part of a transaction begins. */
+void group_digest_begin(struct group *g);
+/* Before a write of the group, and with an empty key after its last one. */
+void group_digest_wrote(struct group *g, struct slice key);
+/* The entry g->next.applied was applied. */
+void group_digest_applied(struct group *g);
+/* Between transactions. What the entries behind `first`, up to `last`, have changed. False: that is not known. */
+bool group_digest_change(const struct group *g, uint64_t first, uint64_t last, uint32_t *out);
+/* The digest of the state as it was at an index. False: that is not known. */
+bool group_digest_at(const struct group *g, uint64_t index, uint32_t *out);
+/* The replica's rows were loaded. */
+void group_digest_reset(struct group *g);
 
 /* --- group_retain.c: the log's head --- */
 
@@ -344,7 +372,8 @@ static inline bool group_may_purge(const struct group *g)
 }
 static inline bool group_wants_cleanup(const struct group *g)
 {
-    return g->state == GROUP_RUNNING && (group_may_trim(g) || group_may_purge(g) || g->stats.due);
+    return g->state == GROUP_RUNNING && !g->health.cleanup_stopped &&
+           (group_may_trim(g) || group_may_purge(g) || g->stats.due);
 }
 /* One step in the transaction, within *rows_left. Followed by group_committed or group_aborted. */
 MUST_CHECK enum err group_cleanup(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64_t wall_ms,

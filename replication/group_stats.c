@@ -16,6 +16,12 @@ static void end_count(struct group *g)
     g->count_at = NULL;
 }
 
+void group_stats_recount(struct group *g)
+{
+    end_count(g);
+    g->counted = false;
+}
+
 enum err group_stats_load(struct group *g, struct kv_txn *t)
 {
     struct repl_key backed_up = key_beside_meta(g->replica, 'k');
@@ -23,6 +29,8 @@ enum err group_stats_load(struct group *g, struct kv_txn *t)
     end_count(g);
     g->next_stats = (struct group_stats){.due = false};
     TRY(row_optional(usage_get(t, g->replica, &g->meta, &g->next_stats.usage), &g->counted));
+    g->counted = g->counted && (g->next_stats.usage.has_digest || g->health.store == NULL);
+    g->next_stats.usage.has_digest = g->health.store != NULL;
     group_stats_committed(g);
     return row_optional(kv_get(t, key_slice(&backed_up), &row), &g->backed_up);
 }
@@ -30,9 +38,9 @@ enum err group_stats_load(struct group *g, struct kv_txn *t)
 enum err group_stats_wrote(struct group *g, const struct kv_write *w)
 {
     if (usage_is_dropped_by(w)) {
-        end_count(g);
-        g->counted = false;
+        group_stats_recount(g);
     }
+    group_digest_wrote(g, w->key);
     if (g->counted ||
         (g->count_at != NULL && slice_cmp(key_without_replica(w->key), key_rest_slice(g->count_at)) < 0)) {
         return usage_wrote(&g->next_stats.usage, w, g->next.applied);
@@ -60,7 +68,7 @@ enum err group_stats_count(struct group *g, struct kv_txn *t, size_t *rows_left)
         return ERR_NOMEM;
     }
     if (!begun) {
-        g->stats.usage = g->next_stats.usage = (struct usage){.state = 0};
+        g->stats.usage = g->next_stats.usage = (struct usage){.has_digest = g->health.store != NULL};
     }
     TRY(usage_count(&g->next_stats.usage, t, g->replica, g->count_at, rows_left, &g->counted));
     if (g->counted) {

@@ -152,7 +152,35 @@ static enum err group_wrote(void *ctx, const struct kv_write *w)
 
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t)
 {
+    group_digest_begin(g);
     return kv_tracker_init(tracker, t, group_wrote, g);
+}
+
+void volume_publish_health(struct group *g)
+{
+    enum volume_replica_health health = VOLUME_REPLICA_SOUND;
+    if (g->state == GROUP_FAILED) {
+        health = g->copy_in != NULL ? VOLUME_REPLICA_REBUILDING : VOLUME_REPLICA_DAMAGED;
+    } else if (g->health.disputed) {
+        health = VOLUME_REPLICA_DISPUTED;
+    } else if (!list_empty(&g->health.rebuild.list)) {
+        health = VOLUME_REPLICA_DAMAGED;
+    }
+    __atomic_store_n(&g->health.published, (unsigned)health, __ATOMIC_RELEASE);
+    __atomic_store_n(&g->health.is_stopped, g->state == GROUP_FAILED, __ATOMIC_RELEASE);
+}
+
+void volume_want_rebuild(struct volume *v, struct group *g, uint64_t now_ms)
+{
+    struct group_rebuild *r = &g->health.rebuild;
+    if (v->health.store == NULL || !list_empty(&r->list)) {
+        return;
+    }
+    r->source.v = 0;
+    r->differs = false;
+    r->since_ms = r->due_ms = now_ms;
+    list_push_back(&v->health.rebuilding, &r->list);
+    volume_publish_health(g);
 }
 
 static enum err send_for_copy(void *ctx, const struct repl_message *m)
@@ -179,6 +207,9 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
         .ctx = v, .send = send_for_copy, .reader = reader_for_copy, .clock = cfg->clock, .rng = cfg->rng};
     v->cfg = *cfg;
     v->limits = limits_of(cfg);
+    v->health.store = kv_checked_of(cfg->kv);
+    list_init(&v->health.rebuilding);
+    pthread_mutex_init(&v->health.scrub.lock, NULL);
     copy_scheduler_init(&v->copies, &copies, cfg->copy_bytes_per_s);
     v->entries_max = VOLUME_TURN_ENTRIES_MAX;
     v->purge_at_ms = UINT64_MAX;
@@ -218,6 +249,7 @@ void volume_close(struct volume *v)
     for (size_t i = 0; i < v->n_slots; i++) {
         buf_fini(&v->slots[i].result);
     }
+    pthread_mutex_destroy(&v->health.scrub.lock);
     mem_free(v->slots);
     mem_free(v->groups);
     mem_free(v->found);
@@ -272,7 +304,12 @@ static void publish_group(struct volume *v, struct group *g)
 {
     struct group **page = v->table[g->shard.v / VOLUME_TABLE_PAGE_GROUPS];
     v->groups[v->n_groups++] = g;
-    list_push_back(&v->starting, &g->start);
+    if (g->state == GROUP_FAILED) {
+        volume_count(&v->health.found, 1);
+        volume_want_rebuild(v, g, clock_mono_ms(v->cfg.clock));
+    } else {
+        list_push_back(&v->starting, &g->start);
+    }
     __atomic_store_n(&page[g->shard.v % VOLUME_TABLE_PAGE_GROUPS], g, __ATOMIC_RELEASE);
 }
 
@@ -307,6 +344,9 @@ static enum err load_group(struct volume *v, const struct group_config *cfg, enu
         log_error("replica.refused", "a replica cannot be opened", LOG_U64("shard", cfg->shard.v),
                   LOG_U64("replica", cfg->replica), LOG_SLICE("reason", buf_slice(&why)), LOG_ERR(e));
     }
+    if (e == ERR_CORRUPT && cfg->store != NULL) {
+        return read_group(v, cfg, GROUP_DAMAGED, out, &why);
+    }
     return e;
 }
 
@@ -326,6 +366,7 @@ static enum err open_replica(struct volume *v, struct shard_id shard, struct nod
     struct group_config cfg = {
         .replica = fresh ? v->next_replica : replica, .shard = shard, .node = node, .limits = v->limits, .fsm = *fsm};
     const enum group_origin when_new = n_voters > 0 ? GROUP_FOUND : GROUP_JOIN;
+    cfg.store = v->health.store;
     cfg.voters = voters;
     cfg.n_voters = n_voters;
     struct group *g;

@@ -41,7 +41,7 @@ extern "C" {
 struct volume;
 
 struct volume_config {
-    struct kv *kv; /* owned by the caller, outlives the volume */
+    struct kv *kv; /* owned by the caller, outlives the volume. Damage is healed if it is a kv_checked */
     struct clock *clock;
     struct rng *rng;
     uint64_t log_entries_max;   /* retention a replica, default 1,000 with one voter: nobody needs more */
@@ -68,6 +68,10 @@ struct volume_config {
     /* Free bytes of the file system under the store, NULL for memory. */
     uint64_t (*disk_free)(void *ctx);
     void *disk_ctx;
+    /* The store's own structure is damaged, which no repair of rows can mend. On the volume's thread, at most once a
+     * minute; the volume goes on if it returns. May be NULL. */
+    void (*broken)(void *ctx);
+    void *broken_ctx;
 };
 
 /* ERR_CORRUPT, ERR_UNSUPPORTED (another format version), both with a log line. */

@@ -10,8 +10,9 @@
 #define CLEANUP_BYTES_PER_ROW 2048 /* and with its bytes, twice over */
 #define CLEANUP_ROWS_HURRIED 4096  /* more when room is short, and of old replicas when nobody waits */
 #define PEERS_RETRY_MS 100         /* after a failed transaction of a group of several servers */
-#define LARGE_BYTES 4096           /* a group with more for the disk waits twice as long */
-#define SLOT_KEEP_BYTES 4096       /* result buffers larger than this are given back */
+#define REPAIR_RETRY_MS 20
+#define LARGE_BYTES 4096     /* a group with more for the disk waits twice as long */
+#define SLOT_KEEP_BYTES 4096 /* result buffers larger than this are given back */
 
 static enum err grow_slots(struct volume *v, size_t n)
 {
@@ -144,6 +145,7 @@ static enum err write_all(struct volume *v, struct kv_txn *t, struct turn *turn)
 {
     TRY(write_batch(v, t, turn));
     if (turn->cleanup) {
+        turn->in_cleanup = true;
         TRY(write_cleanup(v, t, turn));
     }
     if (!turn->changed) {
@@ -192,7 +194,7 @@ static enum err write_turn(struct volume *v, struct turn *turn)
     return OK;
 }
 
-static void answer_group(struct volume *v, struct group *g, size_t n, bool alone)
+static void answer_group(struct volume *v, struct group *g, size_t n, bool alone, uint64_t now_ms)
 {
     for (size_t i = 0; i < n; i++) {
         struct group_slot *slot = &v->slots[g->slot + i];
@@ -200,7 +202,9 @@ static void answer_group(struct volume *v, struct group *g, size_t n, bool alone
         volume_count(&v->stats.entries, p->staged_index == 0);
         volume_count(&v->stats.body_bytes, slot->status == OK ? p->body.n : 0);
         fault_pass(FAULT_REPLY_BEFORE);
-        p->done(p, slot->status, buf_slice(&slot->result));
+        if (alone || !volume_digest_hold(v, g, p, slot, now_ms)) {
+            p->done(p, slot->status, buf_slice(&slot->result));
+        }
         fault_pass(FAULT_REPLY_AFTER);
         if (slot->result.cap > SLOT_KEEP_BYTES) {
             buf_reset(&slot->result);
@@ -232,9 +236,11 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         struct group *g = LIST_ENTRY(it, struct group, batch);
         size_t answers = g->answers;
         g->answers = 0;
-        answer_group(v, g, answers, g->was_alone);
+        const size_t n_held = g->health.n_held;
+        answer_group(v, g, answers, g->was_alone, turn->now_ms);
         list_remove(&g->active);
         if (!g->was_alone) {
+            volume_digest_committed(v, g, g->health.n_held > n_held);
             volume_step_committed(v, g, turn->now_ms);
         }
         if (g->state == GROUP_RUNNING && !group_is_alone(g) && g->waiting.first != NULL) {
@@ -267,7 +273,7 @@ static void refuse_first(struct volume *v, enum err e)
     list_remove(&g->active);
     volume_activate(v, g);
     volume_count(&v->stats.full_refusals, e == ERR_FULL);
-    volume_answer(p, e == ERR_FULL ? ERR_FULL : ERR_OVERLOAD);
+    volume_answer(p, e == ERR_FULL || e == ERR_CORRUPT ? e : ERR_OVERLOAD);
 }
 
 /* Raft has these entries already: they cannot be refused, only tried again. Groups with little to write come first,
@@ -294,6 +300,26 @@ static bool peers_wait(const struct volume *v, const struct turn *turn)
     return false;
 }
 
+/* The group's transaction has met damage that is noted. True: it is tried again later. False: the damage stays, and the
+ * proposal that meets it is to be found and refused. */
+static bool wait_for_repair(struct volume *v, const struct turn *turn, struct group *g)
+{
+    const bool repairs = damage_any_repairing(volume_damage(v));
+    if (turn->in_cleanup) {
+        v->pause_until_ms = turn->now_ms + VOLUME_RETRY_MS;
+        if (!repairs) {
+            g->health.cleanup_stopped = true;
+            list_remove(&g->cleanup);
+        }
+        return true;
+    }
+    if (repairs || !group_is_alone(g)) {
+        g->retry_at_ms = turn->now_ms + (repairs ? REPAIR_RETRY_MS : PEERS_RETRY_MS);
+        return true;
+    }
+    return false;
+}
+
 /* Nothing changed on disk. Cleanup is put off first; then the batch is halved until the proposal that does not fit
  * stands alone. */
 static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
@@ -304,8 +330,13 @@ static void turn_aborted(struct volume *v, const struct turn *turn, enum err e)
         return;
     }
     if (e == ERR_CORRUPT && turn->bad != NULL) {
-        volume_quarantine(turn->bad);
-        return;
+        if (v->health.store == NULL || v->health.store->refused == turn->refused) {
+            volume_quarantine(v, turn->bad);
+            return;
+        }
+        if (wait_for_repair(v, turn, turn->bad)) {
+            return;
+        }
     }
     if (turn->cleanup) {
         v->pause_until_ms = turn->now_ms + VOLUME_RETRY_MS;
@@ -333,6 +364,7 @@ void volume_turn_commit(struct volume *v, struct turn *turn)
     if (list_empty(&v->batch) && !turn->cleanup) {
         return;
     }
+    turn->refused = v->health.store != NULL ? v->health.store->refused : 0;
     enum err e = turn_write(v, turn);
     if (e != OK) {
         turn_aborted(v, turn, e);

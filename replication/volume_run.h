@@ -7,6 +7,13 @@
  *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
  *   volume_step.c     raft goes on, for groups of several servers
+ *   volume_peers.c    messages about damage, as bytes
+ *   volume_rebuild.c  a damaged replica is copied anew
+ *   volume_digest.c   replicas compare their states; answers wait for that
+ *   volume_supply.c   rows for a peer that repairs its own
+ *   volume_repair.c   damaged rows and bodies are repaired by themselves
+ *   volume_scrub.c    the scrub
+ *   volume_health.c   their part of a turn; checksums for an older store; what others may ask
  *   volume_start.c    from loaded to running
  *   volume_commit.c   the turn's transaction, and what follows it
  *   volume_leave.c    a replica is thrown away
@@ -20,6 +27,7 @@
 #include "replication/group_run.h"
 #include "replication/raft/message.h"
 #include "replication/volume.h"
+#include "replication/volume_health_run.h"
 
 #define VOLUME_TURN_BYTES_MAX ((size_t)8 << 20) /* larger dirty lists spill in LMDB */
 #define VOLUME_TURN_ENTRIES_MAX 4096
@@ -37,6 +45,7 @@ struct volume {
     bool garbage;   /* there may be replicas to delete */
     bool dead;      /* the store is gone (a simulated crash): nothing is answered any more */
     struct copy_scheduler copies;
+    struct volume_health_state health;
 
     struct group **groups; /* all, owned */
     size_t n_groups;
@@ -89,6 +98,15 @@ void volume_cleanup(struct volume *v, struct group *g);
 void volume_drop_partial(struct volume *v, struct group *g);
 /* t as the group's part of a transaction has to use it: its writes are counted, and tracked for its copies. */
 struct kv_txn *volume_watch(struct group *g, struct kv_tracker *tracker, struct kv_txn *t);
+/* Of a volume on a checked store. */
+static inline struct damage_list *volume_damage(struct volume *v)
+{
+    return &v->health.store->damage;
+}
+/* The group's replica is to be copied anew as soon as a peer has a sound one. Nothing on another kind of store. */
+void volume_want_rebuild(struct volume *v, struct group *g, uint64_t now_ms);
+/* Tells other threads what has become of group.state and group.health. */
+void volume_publish_health(struct group *g);
 static inline void volume_answer(struct proposal *p, enum err status)
 {
     const struct slice nothing = {NULL, 0};
@@ -151,8 +169,12 @@ void volume_reload(struct volume *v, struct group *g);
 void volume_switched(struct volume *v, struct group *g);
 /* Answers everything that waits for the group: what raft has not seen with `status`, the rest with ERR_UNAVAILABLE. */
 void volume_fail_waiting(struct group *g, enum err status);
+/* The group forgets its raft, and is GROUP_FAILED. */
+void volume_stop(struct volume *v, struct group *g);
 /* A corrupt row stops its shard, not its neighbours. */
-void volume_quarantine(struct group *g);
+void volume_quarantine(struct volume *v, struct group *g);
+/* Answers a proposal whose answer has waited for a majority: with its result for OK. */
+void volume_answer_held(struct group *g, struct group_held *h, enum err status);
 /* The transaction is thrown away: every group of the batch is as before. */
 void volume_abort_batch(struct volume *v);
 
@@ -188,7 +210,9 @@ struct turn {
     bool cleanup;      /* wanted */
     bool changed;      /* there is something to commit */
     bool cleaned;      /* no replica to delete is left */
-    struct group *bad; /* the group whose rows failed */
+    struct group *bad; /* the group whose rows failed, */
+    bool in_cleanup;   /* and where */
+    uint64_t refused;  /* kv_checked.refused before the transaction */
 };
 /* The turn's transaction, if there is something for one, and what follows. */
 void volume_turn_commit(struct volume *v, struct turn *turn);

@@ -77,6 +77,18 @@ static void send_or_keep(const struct volume_step *s, const struct repl_message 
     }
 }
 
+/* An entry that the log has lost, or whose checksum is wrong though its rows' are right, needs a new replica. */
+static enum err entry_head(const struct volume_step *s, struct kv_txn *t, uint64_t index, struct log_entry *out)
+{
+    struct group *g = s->g;
+    enum err e = log_entry_get(t, g->replica, index, out, &s->v->scratch);
+    const bool is_lost = e == ERR_NOTFOUND && index >= g->meta.log_first && index <= g->meta.log_last;
+    if (s->v->health.store != NULL && (is_lost || (e == ERR_CORRUPT && !damage_any_repairing(volume_damage(s->v))))) {
+        volume_want_rebuild(s->v, g, s->now_ms);
+    }
+    return e;
+}
+
 /* Reads an entry from the disk into the volume's buffers. */
 static enum err stored_entry(const struct volume_step *s, uint64_t index, struct repl_entry *out)
 {
@@ -84,10 +96,15 @@ static enum err stored_entry(const struct volume_step *s, uint64_t index, struct
     uint8_t prefix[5];
     buf_reset(&s->v->body);
     TRY(volume_reader(s->v, &t));
-    TRY(log_entry_get(t, s->g->replica, index, &out->head, &s->v->scratch));
+    TRY(entry_head(s, t, index, &out->head));
     if (out->head.body_bytes > 0) {
         key_state_prefix(s->g->replica, prefix);
-        TRY(repl_body_read(t, prefix, index, repl_entry_ordinal(out->head.type), 0, out->head.body_bytes, &s->v->body));
+        const uint16_t ordinal = repl_entry_ordinal(out->head.type);
+        enum err e = repl_body_read(t, prefix, index, ordinal, 0, out->head.body_bytes, &s->v->body);
+        if (e == ERR_NOTFOUND) {
+            repl_body_report(t, prefix, index, ordinal);
+        }
+        TRY(e);
     }
     out->body = buf_slice(&s->v->body);
     return OK;
@@ -155,7 +172,7 @@ static enum err add_entries(const struct volume_step *s, struct appends *a, size
 
 static void log_if_corrupt(const struct volume_step *s, enum err e)
 {
-    if (e == ERR_CORRUPT) {
+    if (e == ERR_CORRUPT && s->v->health.store == NULL) { /* else the repair says so, once */
         log_error("replica.log", "an entry to be sent is corrupt", LOG_U64("shard", s->g->shard.v));
     }
 }
@@ -210,6 +227,7 @@ static enum err send_by_type(const struct volume_step *s, struct repl_message *m
         return send_snapshot(s, m);
     case REPL_MESSAGE_COPY_PULL:
     case REPL_MESSAGE_COPY_ROWS:
+    case REPL_MESSAGE_HEALTH:
         return OK; /* not raft's */
     case REPL_MESSAGE_APPEND_RESULT:
         m->full = volume_floor_is_near(s->v);

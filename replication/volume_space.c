@@ -29,9 +29,13 @@ static enum err count_rows(struct volume *v)
     TRY(volume_reader(v, &t));
     for (size_t rows_left = COUNT_ROWS; rows_left > 0 && !list_empty(&v->counting);) {
         struct group *g = LIST_ENTRY(list_pop_front(&v->counting), struct group, count);
+        (void)kv_checked_skip(t, DAMAGE_WAITING);
         enum err e = group_stats_count(g, t, &rows_left);
-        if (e == ERR_CORRUPT) {
-            volume_quarantine(g);
+        (void)kv_checked_skip(t, DAMAGE_REPAIRING);
+        if (e == ERR_CORRUPT && v->health.store != NULL && damage_nth(volume_damage(v), 0) != NULL) {
+            list_push_back(&v->counting, &g->count);
+        } else if (e == ERR_CORRUPT) {
+            volume_quarantine(v, g);
         } else if (!g->counted) {
             list_push_front(&v->counting, &g->count);
         }

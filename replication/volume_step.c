@@ -303,7 +303,7 @@ void volume_step_timeout(struct volume *v, struct group *g, uint64_t now_ms)
 /* How many of the waiting proposals raft may get now. */
 static size_t submittable(const struct group *g)
 {
-    uint64_t uncommitted = raft_driver_last_index(g->raft) - raft_driver_commit_index(g->raft);
+    uint64_t uncommitted = raft_driver_last_index(g->raft) - raft_driver_commit_index(g->raft) + g->health.n_held;
     size_t bytes = g->flight_bytes;
     size_t n = 0;
     const struct proposal *p = g->waiting.first;

@@ -16,7 +16,7 @@ static enum err admit_proposal(const struct volume *v, const struct proposal *p,
         return ERR_NOT_LEADER;
     }
     if (g->state == GROUP_FAILED) {
-        return ERR_UNAVAILABLE;
+        return g->health.rebuild.n_peers > 0 ? ERR_NOT_LEADER : ERR_UNAVAILABLE;
     }
     if (p->data.n > REPL_ENTRY_BYTES_MAX || p->body.n > REPL_ENTRY_BYTES_MAX - p->data.n) {
         return ERR_LIMIT;
@@ -74,6 +74,9 @@ static void take_message(struct volume *v, struct repl_received *r, struct slice
             v->missing[v->n_missing++] = m.shard;
         }
     }
+    if (g != NULL && m.to.v == g->node.v && volume_health_received(v, g, &m, r, now_ms)) {
+        return;
+    }
     if (g == NULL || g->state != GROUP_RUNNING || m.to.v != g->node.v || m.from.v == g->node.v ||
         !volume_floor_admits(v, g, &m, now_ms)) {
         volume_count(&v->stats.messages_dropped, 1);
@@ -117,9 +120,12 @@ static void check_timers(struct volume *v, uint64_t now_ms)
     v->grid_ms = UINT64_MAX;
     for (size_t i = 0; i < v->n_groups; i++) {
         struct group *g = v->groups[i];
+        if (g->state == GROUP_RUNNING && (!group_is_alone(g) || g->health.n_held > 0)) {
+            volume_digest_tick(v, g, now_ms);
+            v->grid_ms = now_ms - now_ms % VOLUME_GRID_MS + VOLUME_GRID_MS;
+        }
         if (g->state == GROUP_RUNNING && !group_is_alone(g)) {
             volume_step_timeout(v, g, now_ms);
-            v->grid_ms = now_ms - now_ms % VOLUME_GRID_MS + VOLUME_GRID_MS;
         }
     }
 }
@@ -163,6 +169,7 @@ static uint64_t wait_ms(const struct volume *v, const struct turn *turn)
     }
     wait = u64_min(wait, volume_catch_up_wait_ms(v, turn->now_ms));
     wait = u64_min(wait, volume_space_wait_ms(v, turn));
+    wait = u64_min(wait, volume_health_wait_ms(v, turn->now_ms));
     wait = u64_min(wait, copy_out_wait_ms(&v->copies, turn->now_ms));
     if (v->grid_ms != UINT64_MAX) {
         wait = u64_min(wait, u64_minus(v->grid_ms, turn->now_ms));
@@ -198,6 +205,7 @@ uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_receiv
     volume_count(&v->stats.turns, 1);
     take_received(v, received, turn.now_ms); /* before timeouts: a heartbeat may wait there */
     volume_space_check(v, &turn);
+    volume_health_turn(v, turn.now_ms);
     if (v->dead) {
         return WAIT_MS_MAX;
     }

@@ -393,6 +393,27 @@ part_move() {
   bar "p99 of lists of 50, times what it is without" "$(calc "$p99_lists / $alone_l")" '<' 2 ''
 }
 
+# The store is large enough for a pass to outlast a round.
+part_scrub() {
+  part=scrub
+  local round
+  normal
+  rm -f "$data"/*.rounds
+  deliver --connections 16 --size 65536 --ops $((seconds * 400)) --seed 50 >/dev/null || fail "a delivery to the cluster failed"
+  for round in $(seq "${rounds:-5}"); do
+    deliver --connections 16 --seconds "$seconds" --seed "5$round" >>"$data/rest.rounds" || fail "a delivery to the cluster failed"
+    cluster_index_build
+    dev ctl -- scrub start >/dev/null
+    deliver --connections 16 --seconds "$seconds" --seed "6$round" >>"$data/scrub.rounds" || fail "a delivery beside the scrub failed"
+    [ "$(dev ctl -- scrub status --json | grep -o '"state":"running"' | wc -l)" = 3 ] || fail "a scrub has ended before its round"
+    dev ctl -- scrub stop >/dev/null
+    cluster_index_build
+  done
+  writes_line "no scrub" rest
+  writes_line "all nodes scrub" scrub
+  bar "p99 of deliveries, times what it is without" "$(calc "$(median scrub p99_ms) / $(median rest p99_ms)")" '<=' 1.2 ''
+}
+
 # come_back FIRST N: N users at once, half of them at each frontend, and all stay. `took` is how long until the last one was in.
 come_back() {
   local half=$(($2 / 2)) began

@@ -36,6 +36,8 @@ struct config {
     uint64_t storage_dedupe_ms;
     uint64_t storage_flush_delay_ms;
     uint64_t storage_copy_bytes_per_s;
+    uint64_t storage_scrub_bytes_per_s;
+    uint64_t storage_scrub_interval_ms;
     uint64_t storage_log_ms;
     uint64_t storage_log_bytes;
     uint64_t storage_log_entries;

@@ -57,6 +57,11 @@ const struct config_key config_keys[] = {
     BYTES("storage.copy_rate", storage_copy_bytes_per_s, "64 MiB", 256 * KIB, 64 * GIB,
           "Most bytes a second that this node sends of copies of its replicas: to new nodes, to nodes that were away "
           "for too long, and to backups, all together."),
+    MS("storage.scrub_interval", storage_scrub_interval_ms, "7 d", 0, 365 * DAY,
+       "How often this node reads and checks all that it stores, to find damage before the data is needed. 0: only "
+       "after `pillarbox ctl scrub start`."),
+    BYTES("storage.scrub_rate", storage_scrub_bytes_per_s, "8 MiB", 64 * KIB, 64 * GIB,
+          "Most bytes a second that the scrub reads. 8 MiB are 4.6 TiB a week."),
     MS("storage.log_retention", storage_log_ms, "24 h", SECOND, 365 * DAY,
        "How long each shard's log is kept while the disk has room. A node that was away for less catches up without a "
        "copy, and an incremental backup needs the log since the last backup. Deleted mail stays on the disk until its "

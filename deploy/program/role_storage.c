@@ -126,6 +126,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .history_ms = c->relay_history_ms,
         .history_bytes = c->relay_history_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,
+        .scrub_bytes_per_s = c->storage_scrub_bytes_per_s,
+        .scrub_interval_ms = c->storage_scrub_interval_ms,
         .log_ms = c->storage_log_ms,
         .log_bytes = c->storage_log_bytes,
         .log_entries = c->storage_log_entries,

@@ -108,6 +108,7 @@ void imap_body_failed(struct imap_fetch_run *run, const struct imap_fetch_arg *a
 {
     out_label(run, arg);
     imap_out_str(run->out, value);
+    run->damaged = run->damaged || e == ERR_CORRUPT;
     if (e == ERR_EXPUNGED || e == ERR_NOTFOUND) {
         run->expunged = true;
     } else if (!run->expunged) {

@@ -66,9 +66,10 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
         return (struct imap_error){"PRIVACYREQUIRED", "TLS is required"};
     case ERR_CHARSET:
         return (struct imap_error){"BADCHARSET (US-ASCII UTF-8)", "Unknown character set"};
+    case ERR_CORRUPT:
+        return (struct imap_error){"CORRUPTION", "Stored data is damaged"};
     case OK:
     case ERR_NOMEM:
-    case ERR_CORRUPT:
     case ERR_IO:
     case ERR_PROTOCOL:
         return (struct imap_error){"SERVERBUG", "Internal error"};

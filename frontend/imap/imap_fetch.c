@@ -10,6 +10,7 @@
 #define PAGE_BYTES ((uint32_t)240 * 1024)
 /* Runs of a request's UID set: with at most 10 bytes each it stays well below the frame limit of RPC (256 KiB). */
 #define RUNS_PER_REQUEST 16384
+#define RESPONSE_HEAD_BYTES 256 /* usually before a body */
 
 extern const struct imap_fetch_item imap_fetch_flags;
 extern const struct imap_fetch_item imap_fetch_modseq;
@@ -131,6 +132,20 @@ static bool is_whole(struct imap_fetch_run *run, const struct imap_row *row, uin
     return false;
 }
 
+/* A damaged message gets no response, unless a part of it has been sent: at NIL for a body, mbsync and fetchmail give
+ * up the messages behind it too. */
+static void format_unless_damaged(struct imap_fetch_run *run, const struct imap_fetch *f, const struct imap_row *row)
+{
+    struct imap_out *o = run->out;
+    (void)imap_out_room(o, RESPONSE_HEAD_BYTES);
+    const uint64_t begin = o->total + o->used;
+    run->damaged = false;
+    imap_fetch_format(run, f, row);
+    if (run->damaged && o->err == OK && begin >= o->total) {
+        o->used = (size_t)(begin - o->total);
+    }
+}
+
 static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch *f, struct imap_page *page,
                             struct page_state *st, const struct imap_stored *stored)
 {
@@ -148,7 +163,7 @@ static enum err format_page(struct imap_fetch_run *run, const struct imap_fetch 
         }
         bool whole = (page->columns & FETCH_COL_WHOLE) == 0 || is_whole(run, &row, page->columns);
         if (whole && items_answer(run, f, &row)) {
-            imap_fetch_format(run, f, &row);
+            format_unless_damaged(run, f, &row);
         }
         if (f->condstore || row.seen_now) {
             imap_view_tell_modseq(run->s->view, row.modseq);

@@ -56,6 +56,7 @@ struct imap_fetch_run {
     const struct imap_view *view;
     bool expunged;    /* content of a message was gone */
     bool unknown_cte; /* BINARY met a transfer encoding that it cannot undo */
+    bool damaged;     /* content of the message in hand cannot be read */
     enum err failed;  /* the first other reason why something is NIL */
 };
 

@@ -61,6 +61,10 @@ struct kv_ops {
     /* As commit_durable, but without a flush: the change is durable with the next commit of another kind, or when the
      * store is closed. A crash before that may take it back, together with the deferred commits that followed it. */
     enum err (*commit_deferred)(struct kv_txn *t);
+    /* As commit, for a transaction that deletes a row whose key is damaged. A search may not find that key, so the
+     * change could not be made again after a crash: it is durable when the store's pages are, which this waits for.
+     * May be NULL. */
+    enum err (*commit_checkpoint)(struct kv_txn *t);
     void (*publish)(struct kv *kv);
     /* For the committing thread. Neither blocks. The numbers of commits ascend from 1 while the store is open. */
     enum kv_hidden (*hidden)(struct kv *kv);
@@ -86,9 +90,15 @@ struct kv_ops {
     enum err (*cursor_prev)(struct kv_cursor *c, struct slice *out_key, struct slice *out_value);
     /* Deletes the current pair; cursor_next then gives the one after it. */
     enum err (*cursor_del)(struct kv_cursor *c);
+    /* As reserve, but cheaper when the cursor stands at the key or beside its place. The cursor has to be sought again.
+     * May be NULL. */
+    enum err (*cursor_reserve)(struct kv_cursor *c, struct slice key, size_t value_n, uint8_t **out_p);
     /* The values of this many pairs, from the current one on, are about to be read: a store on a disk fetches them
      * together. The cursor stays where it is. May be NULL. */
     void (*cursor_prefetch)(struct kv_cursor *c, size_t pairs);
+    /* Of a row whose key does not begin so, the caller uses only the key. The prefix outlives the cursor. May be NULL.
+     */
+    void (*cursor_within)(struct kv_cursor *c, struct slice prefix);
     void (*stat)(struct kv *kv, struct kv_stat *out);
     void (*close)(struct kv *kv);
 };
@@ -125,6 +135,10 @@ static inline MUST_CHECK enum err kv_commit_durable(struct kv_txn *t)
 static inline MUST_CHECK enum err kv_commit_deferred(struct kv_txn *t)
 {
     return t->ops->commit_deferred(t);
+}
+static inline MUST_CHECK enum err kv_commit_checkpoint(struct kv_txn *t)
+{
+    return t->ops->commit_checkpoint != NULL ? t->ops->commit_checkpoint(t) : kv_commit(t);
 }
 static inline void kv_publish(struct kv *kv)
 {
@@ -187,10 +201,20 @@ static inline MUST_CHECK enum err kv_cursor_del(struct kv_cursor *c)
 {
     return c->ops->cursor_del(c);
 }
+static inline MUST_CHECK enum err kv_cursor_reserve(struct kv_cursor *c, struct slice k, size_t n, uint8_t **p)
+{
+    return c->ops->cursor_reserve != NULL ? c->ops->cursor_reserve(c, k, n, p) : kv_reserve(c->txn, k, n, p);
+}
 static inline void kv_cursor_prefetch(struct kv_cursor *c, size_t pairs)
 {
     if (c->ops->cursor_prefetch != NULL) {
         c->ops->cursor_prefetch(c, pairs);
+    }
+}
+static inline void kv_cursor_within(struct kv_cursor *c, struct slice prefix)
+{
+    if (c->ops->cursor_within != NULL) {
+        c->ops->cursor_within(c, prefix);
     }
 }
 static inline void kv_stat(struct kv *kv, struct kv_stat *out)

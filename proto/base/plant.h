@@ -53,6 +53,13 @@ enum plant {
     PLANT_JOIN_SCALED_AWAY,   /* a pod that is scaled away joins anew */
     PLANT_TABLES_UNCHECKED,   /* changes of the tables are taken without a look at the digest */
     PLANT_HEALTH_OF_DEAD,     /* the last health record of a node that is not reached still counts */
+    PLANT_ROWS_UNCHECKED,     /* a row is read without a look at its checksum */
+    PLANT_ANSWER_UNCONFIRMED, /* a leader acknowledges mail before a majority has applied it alike */
+    PLANT_LEADER_IS_RIGHT,    /* where states differ, the leader's counts */
+    PLANT_COPY_UNCHECKED,     /* a copy carries a body's chunks without a look at their checksums */
+    PLANT_REPAIR_ANY_VERSION, /* a damaged row is replaced by a peer's, of whatever index */
+    PLANT_REBUILD_FORGETS,    /* a rebuilt replica drops the entries that its copy lacks */
+    PLANT_SCRUB_UNSUMMED,     /* a scrub does not compare the state's rows with their digest */
 };
 
 #ifdef PB_PLANT

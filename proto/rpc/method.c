@@ -4,6 +4,7 @@
 
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
+#include "proto/schema/damage.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"

@@ -134,6 +134,8 @@
     X(STATUS, status, 192, ReadStatus, ReadStatusResult)                                                               \
     X(LOAD_REPORT, load_report, 194, ReadLoadReport, ReadLoadReportResult)                                             \
     X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult)                                                           \
+    X(SCRUB, scrub, 196, ReadScrub, ReadScrubResult)                                                                   \
+    X(DAMAGE_NAMES, damage_names, 197, ReadDamageNames, ReadDamageNamesResult)                                         \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \

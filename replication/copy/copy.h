@@ -59,6 +59,8 @@ MUST_CHECK enum copy_in_outcome copy_in_received(struct group *g, const struct r
 MUST_CHECK enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, uint64_t now_ms);
 /* The leader, or this copy's source if none is known. */
 struct node_id copy_in_source(const struct group *g);
+/* Whether the last batch is among those that wait. */
+bool copy_in_has_last(const struct group *g);
 /* Bytes that this copy has brought. */
 uint64_t copy_in_bytes(const struct group *g);
 /* Writes the batches that wait (group.copied). The first time it takes the number *next_replica for the new replica. */
@@ -78,6 +80,7 @@ struct copy_scheduler {
     struct copy_rate rate;
     struct list ready;   /* begun, and the receiver has pulled; the first is served next */
     struct list waiting; /* not begun: enough others are sending */
+    struct list stalled; /* have met damage, and try again a moment later */
     struct list backups; /* the copies for backups, in whatever state */
     unsigned sending;
     uint64_t sent_bytes; /* atomic */

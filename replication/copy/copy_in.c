@@ -38,6 +38,12 @@ struct copy_in {
     uint64_t pulled_ms;
 };
 
+/* The copy replaces a damaged replica, whose raft does not run (volume_rebuild.c). */
+static bool is_rebuild(const struct group *g)
+{
+    return g->state == GROUP_FAILED;
+}
+
 /* The first pull has no ranges, as an older source would drop it. */
 static enum err send_pull(const struct copy_host *h, const struct copy_in *c, struct repl_message *m)
 {
@@ -128,6 +134,11 @@ uint32_t copy_in_replica(const struct group *g)
     return g->copy_in == NULL ? 0 : g->copy_in->replica;
 }
 
+bool copy_in_has_last(const struct group *g)
+{
+    return g->copy_in->last;
+}
+
 uint64_t copy_in_bytes(const struct group *g)
 {
     return g->copy_in->bytes;
@@ -135,6 +146,9 @@ uint64_t copy_in_bytes(const struct group *g)
 
 struct node_id copy_in_source(const struct group *g)
 {
+    if (is_rebuild(g)) {
+        return g->copy_in->from;
+    }
     struct node_id leader = raft_driver_leader(g->raft);
     return leader.v != 0 ? leader : g->copy_in->from;
 }
@@ -144,7 +158,7 @@ struct node_id copy_in_source(const struct group *g)
 /* Takes what belongs to the last batch. False: the state is not ahead of this replica's, or not complete. */
 static bool take_last(struct group *g, struct copy_in *c, const struct repl_message *m)
 {
-    if (m->index <= g->meta.applied || m->index_term == 0 || m->configuration_index == 0 ||
+    if ((m->index <= g->meta.applied && !is_rebuild(g)) || m->index_term == 0 || m->configuration_index == 0 ||
         m->configuration_index > m->index) {
         return false;
     }
@@ -219,7 +233,7 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
     }
     bool stands_still = now_ms > c->progress_ms + MOVE_ON_MS;
     /* While the library waits for a snapshot it votes for nobody, and the others may need that vote. */
-    bool no_leader = raft_driver_silent_ms(g->raft, now_ms) > MOVE_ON_MS;
+    bool no_leader = is_rebuild(g) || raft_driver_silent_ms(g->raft, now_ms) > MOVE_ON_MS;
     if (now_ms > c->progress_ms + GIVE_UP_MS || (stands_still && no_leader)) {
         log_warn("replica.copy", "the copy does not go on: giving up", LOG_U64("shard", g->shard.v),
                  LOG_U64("from", c->from.v));
@@ -249,6 +263,9 @@ static enum err write_switch(struct group *g, struct kv_txn *t)
                               slice_make(c->configuration, c->configuration_n)));
     TRY(log_meta_put(t, c->replica, &c->meta));
     TRY(replicas_shard_put(t, g->shard, c->replica));
+    if (g->health.store != NULL && g->health.store->begun) {
+        TRY(replicas_vote_put(t, g->shard, c->meta.term, c->meta.vote));
+    }
     TRY(replicas_garbage_del(t, c->replica));
     return replicas_garbage_put(t, g->replica);
 }

@@ -8,6 +8,7 @@
 #define SILENCE_MS 30000
 #define BACKUP_SILENCE_MS 10000 /* its receiver asks again at once, or is gone */
 #define BACKUP_TICK_MS 1000
+#define STALL_MS 100
 
 /* --- life --- */
 
@@ -100,6 +101,7 @@ void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, ui
     copy_rate_init(&t->rate, bytes_per_s);
     list_init(&t->ready);
     list_init(&t->waiting);
+    list_init(&t->stalled);
     list_init(&t->backups);
     t->sending = 0;
     t->sent_bytes = 0;
@@ -114,7 +116,8 @@ static void hand_rows(struct copy_out *c, const struct repl_message *m)
                                        .last = m->last,
                                        .index = m->index,
                                        .term = m->index_term,
-                                       .wall_ms = clock_wall_ms(c->scheduler->host.clock)};
+                                       .wall_ms = clock_wall_ms(c->scheduler->host.clock),
+                                       .left_out = c->left_out};
     answer_pull(c, OK, &batch);
 }
 
@@ -137,7 +140,11 @@ static enum err send_rows(struct copy_out *c, struct repl_message *m)
 
 static enum err build_and_send(struct copy_out *c, struct kv_txn *t, struct repl_message *m)
 {
-    TRY(copy_rows_build(c->group, c, t, m));
+    /* A backup saves what it can. A replica does without a body only if no server has it, and without no other row. */
+    (void)kv_checked_skip(t, is_backup(c) ? DAMAGE_WAITING : DAMAGE_REPAIRING);
+    enum err e = copy_rows_build(c->group, c, t, m);
+    c->left_out += kv_checked_skip(t, DAMAGE_REPAIRING);
+    TRY(e);
     return send_rows(c, m);
 }
 
@@ -177,11 +184,37 @@ static void begin_copies(struct copy_scheduler *t)
     }
 }
 
+/* Whether the copy has met damage that the volume repairs. It goes on from the same place afterwards. */
+static bool stall(struct copy_out *c, enum err e, uint64_t now_ms)
+{
+    struct kv_checked *store = c->group->health.store;
+    if (e != ERR_CORRUPT || store == NULL || c->overflow || !damage_any_repairing(&store->damage)) {
+        return false;
+    }
+    c->retry_ms = now_ms + STALL_MS;
+    list_push_back(&c->scheduler->stalled, &c->in_scheduler);
+    return true;
+}
+
+static void resume_stalled(struct copy_scheduler *t, uint64_t now_ms)
+{
+    LIST_FOREACH_SAFE (it, &t->stalled) {
+        if (now_ms >= LIST_ENTRY(it, struct copy_out, in_scheduler)->retry_ms) {
+            list_remove(it);
+            list_push_back(&t->ready, it);
+        }
+    }
+}
+
 void copy_out_serve(struct copy_scheduler *t, uint64_t now_ms)
 {
+    resume_stalled(t, now_ms);
     for (begin_copies(t); !list_empty(&t->ready) && copy_rate_open(&t->rate, now_ms); begin_copies(t)) {
         struct copy_out *c = LIST_ENTRY(list_pop_front(&t->ready), struct copy_out, in_scheduler);
         enum err e = send_next(c);
+        if (stall(c, e, now_ms)) {
+            continue;
+        }
         if (e != OK) {
             answer_pull(c, e, NULL);
         }
@@ -196,6 +229,9 @@ uint64_t copy_out_wait_ms(const struct copy_scheduler *t, uint64_t now_ms)
     uint64_t wait = UINT64_MAX;
     if (!list_empty(&t->backups)) {
         wait = BACKUP_TICK_MS;
+    }
+    if (!list_empty(&t->stalled)) {
+        wait = STALL_MS;
     }
     if (!list_empty(&t->ready)) {
         wait = u64_min(wait, copy_rate_wait_ms(&t->rate, now_ms));

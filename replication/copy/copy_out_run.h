@@ -57,8 +57,10 @@ struct copy_out {
     size_t n_dirty;
     bool overflow;
     uint64_t heard_ms;
-    struct buf rows; /* being built, */
-    size_t n_rows;   /* and the rows that were looked at for it */
+    struct buf rows;   /* being built, */
+    size_t n_rows;     /* and the rows that were looked at for it */
+    uint32_t left_out; /* of them, because they are damaged */
+    uint64_t retry_ms; /* it has met damage, which is being repaired; 0: it has not */
 };
 
 /* Whether there is no batch c->next: the last one is sent, or it needs ranges that the receiver has not listed yet. */

@@ -17,11 +17,6 @@ enum err copy_row_put(struct buf *out, struct slice key, struct slice value, uin
     return OK;
 }
 
-static bool is_row(struct slice rest)
-{
-    return rest.n > 0 && rest.n <= KV_KEY_BYTES_MAX - 4 && copy_has_letter(rest.p[0]);
-}
-
 static enum err write_row(struct kv_txn *t, uint32_t replica, struct slice rest, struct slice value, bool gone)
 {
     uint8_t key[KV_KEY_BYTES_MAX];
@@ -34,7 +29,7 @@ static enum err write_row(struct kv_txn *t, uint32_t replica, struct slice rest,
     return e == ERR_NOTFOUND ? OK : e;
 }
 
-enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
+enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
 {
     uint16_t key_n = reader_le16(r);
     uint8_t flags = reader_u8(r);
@@ -42,7 +37,13 @@ enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out
     *out_key = reader_bytes(r, key_n);
     *out_value = reader_bytes(r, value_n);
     *out_gone = (flags & COPY_ROW_GONE) != 0;
-    return r->failed || !is_row(*out_key) ? ERR_CORRUPT : OK;
+    return r->failed || out_key->n == 0 || out_key->n > KEY_REST_BYTES_MAX ? ERR_CORRUPT : OK;
+}
+
+enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
+{
+    TRY(copy_row_get_any(r, out_key, out_value, out_gone));
+    return copy_has_letter(out_key->p[0]) ? OK : ERR_CORRUPT;
 }
 
 enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n)

@@ -24,6 +24,8 @@ static inline bool copy_has_letter(uint8_t letter)
 MUST_CHECK enum err copy_row_put(struct buf *out, struct slice key, struct slice value, uint8_t flags);
 /* The next row. ERR_CORRUPT: it is cut short, or no row of a copy. */
 MUST_CHECK enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
+/* The same for a row of any letter. */
+MUST_CHECK enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone);
 /* Writes rows under a replica's number. ERR_CORRUPT: they are cut short, or no rows of a copy. *out_n: how many. t
  * NULL: only looks. */
 MUST_CHECK enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n);

@@ -92,6 +92,36 @@ static bool is_forgotten(struct slice rest)
     return planted(PLANT_DEDUPE_LOST) && rest.n > 10 && rest.p[0] == 'S' && rest.p[1] == 'a' && rest.p[10] == 'D';
 }
 
+/* The store has checked every row but a chunk. */
+static enum err add_row(struct copy_out *c, struct kv_txn *t, struct slice rest, struct slice row)
+{
+    uint8_t scratch[KV_KEY_BYTES_MAX];
+    struct kv_checked *store = c->group->health.store;
+    struct slice data;
+    if (rest.p[0] != 'B' || planted(PLANT_COPY_UNCHECKED)) {
+        return copy_row_put(&c->rows, rest, row, 0);
+    }
+    const struct slice key = key_with_replica(c->group->replica, rest, scratch);
+    if (body_chunk_read(t, key, row, &data) == OK) {
+        return copy_row_put(&c->rows, rest, row, 0);
+    }
+    if (kv_checked_skips(t, key) || (store != NULL && damage_is_at(&store->damage, key, DAMAGE_LOST))) {
+        return OK;
+    }
+    return ERR_CORRUPT;
+}
+
+/* Bodies that are known to lack chunks: no walk meets those. */
+static uint32_t bodies_missing(const struct group *g)
+{
+    uint32_t n = 0;
+    const struct damage *d;
+    for (size_t i = 0; g->health.store != NULL && (d = damage_nth(&g->health.store->damage, i)) != NULL; i++) {
+        n += d->kind == DAMAGE_MISSING && d->replica == g->replica && d->state != DAMAGE_REPAIRING;
+    }
+    return n;
+}
+
 /* Adds the walk's rows before `end` (empty: all), and moves *io_cursor behind them. *out_done: the batch took all. */
 static enum err add_rows(struct copy_out *c, struct copy_walk *w, struct slice end, struct key_rest *io_cursor,
                          bool *out_done)
@@ -104,7 +134,7 @@ static enum err add_rows(struct copy_out *c, struct copy_walk *w, struct slice e
             return OK;
         }
         if (!w->dead && !is_forgotten(w->at.rest)) {
-            TRY(copy_row_put(&c->rows, w->at.rest, w->at.row, 0));
+            TRY(add_row(c, w->t, w->at.rest, w->at.row));
         }
         c->n_rows++;
         TRY(copy_walk_next(w));
@@ -147,7 +177,7 @@ static enum err add_current(const struct group *g, struct copy_out *c, struct kv
     struct slice row = {NULL, 0};
     bool found;
     TRY(row_optional(kv_get(t, key_with_replica(g->replica, rest, scratch), &row), &found));
-    return copy_row_put(&c->rows, rest, row, found ? 0 : COPY_ROW_GONE);
+    return found ? add_row(c, t, rest, row) : copy_row_put(&c->rows, rest, row, COPY_ROW_GONE);
 }
 
 /* Adds what was written behind the cursor. The keys move to the batch. */
@@ -228,6 +258,7 @@ enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_tx
     struct batch *b = &c->batches[c->next % COPY_BATCHES_OPEN];
     buf_reset(&c->rows);
     c->n_rows = 0;
+    c->left_out = 0;
     if (c->next == 1) {
         c->bodies_upto = g->meta.applied;
         copy_walk_bodies_from(c->bodies_upto + 1, &c->at.later);
@@ -243,6 +274,7 @@ enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_tx
     if (c->at.ended) {
         TRY(last_fields(g, t, m));
         c->copy.index = m->index;
+        c->left_out += bodies_missing(g);
     }
     m->rows = buf_slice(&c->rows);
     return OK;

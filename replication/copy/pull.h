@@ -19,6 +19,7 @@ struct volume_batch {
     bool last;            /* all batches together are the state at */
     uint64_t index, term; /* this entry, */
     uint64_t wall_ms;     /* now */
+    uint32_t left_out;    /* damaged rows, of which no good copy is at hand (replication/volume_health.h) */
 };
 struct volume_pull {
     struct queue_node node; /* the caller's */

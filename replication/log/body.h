@@ -64,6 +64,10 @@ MUST_CHECK enum err repl_body_kill(struct kv_txn *t, const uint8_t prefix[5], ui
 MUST_CHECK enum err repl_body_bytes(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal,
                                     uint64_t *out_bytes);
 
+/* The state names this body, and it cannot be read or lacks bytes: the volume is to repair it. A chunk whose checksum
+ * is wrong is reported by its read. Any thread. */
+void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal);
+
 /* --- for replication --- */
 
 /* Ordinal of the bodies that are pieces of staged ones. */
@@ -85,6 +89,19 @@ MUST_CHECK enum err body_is_dead(struct kv_txn *t, uint32_t replica, uint64_t in
 
 /* The data of a chunk row. ERR_CORRUPT: checksum, place or size. */
 MUST_CHECK enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out_data);
+
+/* The same for a row that was read in t. Damage is noted for the volume. */
+MUST_CHECK enum err body_chunk_read(struct kv_txn *t, struct slice key, struct slice row, struct slice *out_data);
+
+/* What a body's own chunks are like. */
+enum body_condition {
+    BODY_ABSENT,
+    BODY_DAMAGED,   /* one is, or one is missing before another */
+    BODY_ENDS_FULL, /* all are sound, but the last one is full: more may be missing */
+    BODY_WHOLE,
+};
+MUST_CHECK enum err body_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal,
+                                 enum body_condition *out);
 
 /* The data of a CHUNK entry: whose bytes these are. 16 bytes, or 20 for a packed piece. */
 struct body_piece {

@@ -1,17 +1,11 @@
 /* The chunk rows of a body, and the tombstone of a dead one. */
 #include "proto/base/assert.h"
-#include "proto/base/hash.h"
 #include "proto/base/minmax.h"
 #include "replication/log/body_run.h"
+#include "replication/log/kv_checked_run.h"
 #include "replication/log/rows.h"
 
 #define CRC_BYTES 4
-#define PLACE_BYTES 14 /* index, ordinal, chunk: what the checksum covers besides the data */
-
-static uint32_t chunk_crc(const uint8_t *key, const uint8_t *p, size_t n)
-{
-    return crc32c(crc32c(0, key + KEY_HEAD_BYTES, PLACE_BYTES), p, n);
-}
 
 static uint32_t chunk_of(struct slice key)
 {
@@ -38,7 +32,7 @@ static enum err chunks_write(struct kv_txn *t, uint32_t replica, uint64_t index,
         struct repl_key k = key_chunk(replica, index, ordinal, chunk++);
         uint8_t *row;
         TRY(kv_reserve(t, key_slice(&k), CRC_BYTES + part.n, &row));
-        put_le32(row, chunk_crc(k.b, part.p, part.n));
+        put_le32(row, row_chunk_crc(k.b, part));
         memcpy(row + CRC_BYTES, part.p, part.n);
     }
     return OK;
@@ -66,11 +60,26 @@ enum err body_chunk_decode(struct slice key, struct slice row, struct slice *out
         return ERR_CORRUPT;
     }
     struct slice data = slice_sub(row, CRC_BYTES, row.n);
-    if (get_le32(row.p) != chunk_crc(key.p, data.p, data.n)) {
+    if (get_le32(row.p) != row_chunk_crc(key.p, data)) {
         return ERR_CORRUPT;
     }
     *out_data = data;
     return OK;
+}
+
+enum err body_chunk_read(struct kv_txn *t, struct slice key, struct slice row, struct slice *out_data)
+{
+    enum err e = body_chunk_decode(key, row, out_data);
+    if (e != OK) {
+        kv_checked_report(t, DAMAGE_ROW, key);
+    }
+    return e;
+}
+
+void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal)
+{
+    const struct repl_key k = key_chunk(get_be32(prefix), index, ordinal, 0);
+    kv_checked_report(t, DAMAGE_MISSING, key_slice(&k));
 }
 
 /* The cursor stands at the first of them. */
@@ -82,7 +91,7 @@ static enum err gather_short(struct kv_cursor *c, struct slice key, struct slice
     memcpy(next.b, key.p, key.n);
     for (bool more = true; more && slice_eq(key, key_slice(&next));) {
         struct slice data;
-        TRY(body_chunk_decode(key, row, &data));
+        TRY(body_chunk_read(c->txn, key, row, &data));
         memcpy(scratch + n, data.p, data.n);
         n += data.n;
         if (data.n < BODY_SHORT_DATA || n == BODY_SHORT_BYTES_MAX) {
@@ -111,14 +120,15 @@ enum err repl_body_start(struct kv_txn *t, const uint8_t prefix[5], uint64_t ind
     if (!slice_eq(key, key_slice(&first))) {
         return ERR_NOTFOUND;
     }
-    return body_chunk_decode(key, row, out);
+    return body_chunk_read(t, key, row, out);
 }
 
 /* Appends the part of one chunk that lies in [from, to) of the body. */
-static enum err read_chunk(struct slice key, struct slice row, uint64_t from, uint64_t to, struct buf *out)
+static enum err read_chunk(struct kv_txn *t, struct slice key, struct slice row, uint64_t from, uint64_t to,
+                           struct buf *out)
 {
     struct slice data;
-    TRY(body_chunk_decode(key, row, &data));
+    TRY(body_chunk_read(t, key, row, &data));
     uint64_t chunk_off = chunk_offset(chunk_of(key));
     uint64_t end = chunk_off + data.n;
     if (end < to && data.n < body_chunk_full(chunk_of(key))) {
@@ -141,7 +151,7 @@ enum err body_range_read(struct kv_cursor *c, uint32_t replica, uint64_t index, 
         kv_cursor_prefetch(c, (to - 1) / REPL_BODY_CHUNK_DATA - chunk + 1);
     }
     for (; is_chunk(key, replica, index, ordinal, chunk); chunk++) {
-        TRY(read_chunk(key, row, from, to, out));
+        TRY(read_chunk(c->txn, key, row, from, to, out));
         if (chunk_offset(chunk) + body_chunk_full(chunk) >= to) {
             return OK;
         }
@@ -168,9 +178,31 @@ enum err body_chunk_bytes(struct kv_cursor *c, uint32_t replica, uint64_t index,
         return OK;
     }
     if (row.n <= CRC_BYTES || row.n > KV_CHUNK_BYTES) {
+        kv_checked_report(c->txn, DAMAGE_ROW, key);
         return ERR_CORRUPT;
     }
     *out_bytes = chunk_offset(chunk_of(key)) + row.n - CRC_BYTES;
+    return OK;
+}
+
+enum err body_examine(struct kv_txn *t, uint32_t replica, uint64_t index, uint16_t ordinal, enum body_condition *out)
+{
+    const struct repl_key from = key_chunk(replica, index, ordinal, 0);
+    uint32_t n = 0;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    struct row_walk w = {.c = c, .replica = replica, .letter = 'B'};
+    *out = BODY_ABSENT;
+    TRY(row_walk_seek(&w, &from));
+    for (; w.more && is_chunk_of(w.key, replica, index, ordinal) && *out != BODY_DAMAGED; n++) {
+        struct slice data;
+        if (chunk_of(w.key) % BODY_SHORT_FIRST != n || body_chunk_decode(w.key, w.row, &data) != OK) {
+            *out = BODY_DAMAGED;
+        } else {
+            *out = data.n < body_chunk_full(chunk_of(w.key)) ? BODY_WHOLE : BODY_ENDS_FULL;
+        }
+        TRY(row_walk_next(&w));
+    }
     return OK;
 }
 

@@ -119,6 +119,11 @@ static enum err tracker_cursor_del(struct kv_cursor *cursor)
     return kv_cursor_del(c->inner);
 }
 
+static void tracker_within(struct kv_cursor *cursor, struct slice prefix)
+{
+    kv_cursor_within(cursor_of(cursor)->inner, prefix);
+}
+
 static const struct kv_ops tracker_ops = {
     .get = tracker_get,
     .put = tracker_put,
@@ -130,6 +135,7 @@ static const struct kv_ops tracker_ops = {
     .cursor_next = tracker_next,
     .cursor_prev = tracker_prev,
     .cursor_del = tracker_cursor_del,
+    .cursor_within = tracker_within,
 };
 
 struct kv_txn *kv_tracker_init(struct kv_tracker *s, struct kv_txn *inner, kv_tracker_wrote *wrote, void *ctx)

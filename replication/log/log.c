@@ -3,6 +3,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
+#include "replication/log/row_checksum.h"
 #include "replication/log/rows.h"
 
 /* Log row: term(8) type(1) zero(3) body bytes(4) data bytes(4) crc32c(4), then data. crc32c: over index(8, big-endian
@@ -10,6 +11,7 @@
 #define ROW_HEAD_BYTES 24
 #define ROW_CRC_AT 20
 #define ROW_DATA_MAX (KV_CHUNK_BYTES - ROW_HEAD_BYTES)
+#define PART_BYTES (KV_CHUNK_BYTES - ROW_TRAILER_BYTES) /* of the rest, which is read in parts of any size */
 
 #define META_VERSION 1
 #define META_VERSION_FLOOR 2 /* with the two fields of the floor */
@@ -120,9 +122,9 @@ enum err log_entry_put(struct kv_txn *t, uint32_t replica, const struct log_entr
         memcpy(row + ROW_HEAD_BYTES, e->data.p, first);
     }
     uint16_t chunk = 1;
-    for (size_t at = first; at < e->data.n; at += KV_CHUNK_BYTES) {
+    for (size_t at = first; at < e->data.n; at += PART_BYTES) {
         k = key_log_chunk(replica, e->index, chunk++);
-        TRY(kv_put(t, key_slice(&k), slice_sub(e->data, at, at + KV_CHUNK_BYTES)));
+        TRY(kv_put(t, key_slice(&k), slice_sub(e->data, at, at + PART_BYTES)));
     }
     return OK;
 }
@@ -218,6 +220,28 @@ static enum err trim_older(struct kv_txn *t, struct kv_cursor *c, uint32_t repli
         TRY(row_walk_seek(&w, &from));
     }
     *out_kept = kept;
+    return OK;
+}
+
+enum err log_row_make_trimmable(struct kv_txn *t, uint32_t replica, uint64_t index, uint8_t *row, size_t n)
+{
+    const struct repl_key past = key_index(replica, 'T', index + 1);
+    struct log_range range;
+    struct row_head head;
+    struct slice key;
+    struct slice value;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    TRY(row_required(row_before(c, &past, &key, &value)));
+    if (n < ROW_HEAD_BYTES || n > KV_CHUNK_BYTES || !key_under(key, replica, 'T')) {
+        return ERR_CORRUPT;
+    }
+    TRY(log_range_decode(key, value, &range));
+    put_le64(row, range.term);
+    if (row_head_decode(slice_make(row, n), index, &head) != OK) {
+        row[8] = REPL_ENTRY_COMMAND;
+        put_le32(row + 16, (uint32_t)(n - ROW_HEAD_BYTES));
+    }
     return OK;
 }
 

@@ -66,6 +66,10 @@ void log_index_fini(struct log_index *x);
 MUST_CHECK enum err log_term_of(struct kv_txn *t, uint32_t replica, const struct repl_meta *m, uint64_t index,
                                 uint64_t *out_term);
 
+/* Changes the damaged first row of an entry so that log_trim can delete it. The entry's own checksum stays, so nobody
+ * reads it as sound. ERR_CORRUPT. */
+MUST_CHECK enum err log_row_make_trimmable(struct kv_txn *t, uint32_t replica, uint64_t index, uint8_t *row, size_t n);
+
 /* Cuts entries from index `from` (> applied) on off the log's end, with their bodies, term ranges and configurations;
  * updates log_last, last_term and log_bytes of *m (the caller writes the meta row). */
 MUST_CHECK enum err log_truncate(struct kv_txn *t, uint32_t replica, struct repl_meta *m, uint64_t from);

@@ -5,6 +5,7 @@
 
 #define FORMAT_VERSION 1
 #define VOLUME_ROW_BYTES 12
+#define VOTE_ROW_BYTES 16
 #define COPY_ROW_BYTES 5 /* shard(4) resumable(1) */
 
 enum err replicas_next_put(struct kv_txn *t, uint32_t next)
@@ -46,6 +47,37 @@ enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *o
         return ERR_CORRUPT;
     }
     *out_replica = get_be32(row.p);
+    return OK;
+}
+
+static struct repl_key vote_key(struct shard_id shard)
+{
+    struct repl_key k = key_shard(shard.v);
+    k.b[4] = 'H';
+    return k;
+}
+
+enum err replicas_vote_put(struct kv_txn *t, struct shard_id shard, uint64_t term, uint64_t vote)
+{
+    const struct repl_key k = vote_key(shard);
+    uint8_t row[VOTE_ROW_BYTES];
+    put_le64(row, term);
+    put_le64(row + 8, vote);
+    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+}
+
+enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *out_term, uint64_t *out_vote)
+{
+    static const uint8_t none[VOTE_ROW_BYTES];
+    const struct repl_key k = vote_key(shard);
+    struct slice row = slice_make(none, sizeof(none));
+    bool found;
+    TRY(row_optional(kv_get(t, key_slice(&k), &row), &found));
+    if (row.n != VOTE_ROW_BYTES) {
+        return ERR_CORRUPT;
+    }
+    *out_term = get_le64(row.p);
+    *out_vote = get_le64(row.p + 8);
     return OK;
 }
 

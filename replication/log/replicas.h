@@ -19,6 +19,11 @@ MUST_CHECK enum err replicas_shard_put(struct kv_txn *t, struct shard_id shard, 
 /* ERR_NOTFOUND: the shard has none here. ERR_CORRUPT. */
 MUST_CHECK enum err replicas_shard_get(struct kv_txn *t, struct shard_id shard, uint32_t *out_replica);
 
+/* Term and vote of the shard's replica, far from its meta row: a replica that has lost that row must not vote twice. */
+MUST_CHECK enum err replicas_vote_put(struct kv_txn *t, struct shard_id shard, uint64_t term, uint64_t vote);
+/* Both 0: there is none. ERR_CORRUPT. */
+MUST_CHECK enum err replicas_vote_get(struct kv_txn *t, struct shard_id shard, uint64_t *out_term, uint64_t *out_vote);
+
 MUST_CHECK enum err replicas_garbage_put(struct kv_txn *t, uint32_t replica);
 /* The same for one that a copy of the shard is written to. resumable: another copy may go on from its rows. */
 MUST_CHECK enum err replicas_copy_put(struct kv_txn *t, uint32_t replica, struct shard_id shard, bool resumable);

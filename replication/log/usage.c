@@ -2,6 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "replication/log/body_run.h"
+#include "replication/log/row_checksum.h"
 #include "replication/log/rows.h"
 
 /* A write of the state has to look its row's old size up. So only one key in so many is counted, that many times. */
@@ -12,7 +13,7 @@
 #define CHUNK_KEY_BYTES (KEY_BODY_BYTES + 4 - KEY_REPLICA_BYTES)
 #define CHUNK_CRC_BYTES 4
 #define ROW_FIELDS 6
-#define ROW_BYTES (8 * ROW_FIELDS + 4)
+#define FIELDS_BYTES ((size_t)8 * ROW_FIELDS)
 
 static uint64_t not_negative(int64_t n)
 {
@@ -157,6 +158,9 @@ static enum err count_row(struct usage *u, struct kv_txn *t, const struct replic
     if (w->rest.p[0] == 'Q') {
         return add_dead(t, w->replica, w->rest, u);
     }
+    if (w->rest.p[0] == 'S' && u->has_digest) {
+        u->digest += row_digest(w->rest, w->row);
+    }
     if (w->rest.p[0] == 'B') {
         u->bodies += bytes;
     } else if (w->rest.p[0] == 'L') {
@@ -189,7 +193,7 @@ enum err usage_count(struct usage *u, struct kv_txn *t, uint32_t replica, struct
     return OK;
 }
 
-/* --- its row: applied, the log's last index, the four numbers, crc --- */
+/* --- its row: applied, the log's last index, the four numbers, the digest if there is one, crc --- */
 
 static struct repl_key usage_key(uint32_t replica)
 {
@@ -201,12 +205,14 @@ enum err usage_put(struct kv_txn *t, uint32_t replica, const struct repl_meta *m
     const uint64_t fields[ROW_FIELDS] = {m->applied,          m->log_last,       (uint64_t)u->state,
                                          (uint64_t)u->bodies, (uint64_t)u->dead, (uint64_t)u->log};
     struct repl_key k = usage_key(replica);
-    uint8_t row[ROW_BYTES];
+    uint8_t row[FIELDS_BYTES + 8];
+    const size_t n = FIELDS_BYTES + (u->has_digest ? 4 : 0);
     for (size_t i = 0; i < ROW_FIELDS; i++) {
         put_le64(row + 8 * i, fields[i]);
     }
-    put_le32(row + ROW_BYTES - 4, crc32c(0, row, ROW_BYTES - 4));
-    return kv_put(t, key_slice(&k), slice_make(row, sizeof(row)));
+    put_le32(row + FIELDS_BYTES, u->digest);
+    put_le32(row + n, crc32c(0, row, n));
+    return kv_put(t, key_slice(&k), slice_make(row, n + 4));
 }
 
 enum err usage_drop(struct kv_txn *t, uint32_t replica)
@@ -230,13 +236,16 @@ enum err usage_get(struct kv_txn *t, uint32_t replica, const struct repl_meta *m
     struct repl_key k = usage_key(replica);
     struct slice row;
     TRY(kv_get(t, key_slice(&k), &row));
-    if (row.n != ROW_BYTES || get_le32(row.p + ROW_BYTES - 4) != crc32c(0, row.p, ROW_BYTES - 4) ||
+    const bool has_digest = row.n == FIELDS_BYTES + 8;
+    if ((row.n != FIELDS_BYTES + 4 && !has_digest) || get_le32(row.p + row.n - 4) != crc32c(0, row.p, row.n - 4) ||
         get_le64(row.p) != m->applied || get_le64(row.p + 8) != m->log_last) {
         return ERR_NOTFOUND;
     }
     *out = (struct usage){.state = (int64_t)get_le64(row.p + 16),
                           .bodies = (int64_t)get_le64(row.p + 24),
                           .dead = (int64_t)get_le64(row.p + 32),
-                          .log = (int64_t)get_le64(row.p + 40)};
+                          .log = (int64_t)get_le64(row.p + 40),
+                          .digest = has_digest ? get_le32(row.p + FIELDS_BYTES) : 0,
+                          .has_digest = has_digest};
     return OK;
 }

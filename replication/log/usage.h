@@ -18,6 +18,9 @@ struct usage {
     int64_t bodies;
     int64_t dead; /* of the bodies */
     int64_t log;  /* without bodies */
+    /* The sum of row_digest over the state's rows. usage_wrote does not keep it up. */
+    uint32_t digest;
+    bool has_digest;
 };
 
 /* What stays when the log goes, and what goes with it. */

@@ -241,8 +241,8 @@ static enum err check_volume_row(struct walk *w, struct slice key, struct slice 
         }
         return OK;
     }
-    if (key.p[4] == 'V' || key.p[4] == 'G') {
-        return OK; /* volume_open verifies it; a replica to be deleted needs no rows */
+    if (key.p[4] == 'V' || key.p[4] == 'K' || key.p[4] == 'H' || key.p[4] == 'G') {
+        return OK; /* the first three are verified by their readers; a replica to be deleted needs no rows */
     }
     if (key.p[4] != 'R' || key.n != KEY_HEAD_BYTES + 4 || row.n != 4 || get_be32(row.p) == 0) {
         problem(w, "volume row: unknown or of a wrong length", key);

@@ -30,6 +30,22 @@ enum err load_row_take(struct slice *io_rows, struct load_row *out)
     return OK;
 }
 
+bool load_row_is_sound(const struct load_row *row)
+{
+    uint8_t room[KV_KEY_BYTES_MAX];
+    struct repl_piece piece;
+    struct slice data;
+    if (row->gone || (row->letter != 'B' && row->letter != 'P')) {
+        return true;
+    }
+    const struct slice rest = slice_sub(row->bytes, COPY_ROW_HEAD_BYTES, COPY_ROW_HEAD_BYTES + 1 + row->key.n);
+    const struct slice key = key_with_replica(0, rest, room);
+    if (row->letter == 'B') {
+        return body_chunk_decode(key, row->value, &data) == OK;
+    }
+    return body_piece_row_decode(key, row->value, &piece) == OK;
+}
+
 enum err load_row_write(struct kv_txn *t, const uint8_t prefix[5], const struct load_row *row)
 {
     uint64_t n;
@@ -49,6 +65,23 @@ enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const struct repl
     buf_init(&answer.result, REPL_RESULT_BYTES_MAX);
     TRY(group_body_write(&saved, t, entry));
     return group_apply(&saved, t, &entry->head, &answer);
+}
+
+enum err load_entry_chunks(struct kv_txn *scratch, const struct repl_fsm *fsm, const struct repl_entry *entry,
+                           struct buf *out)
+{
+    const struct group saved = {.replica = 1, .fsm = *fsm};
+    const struct repl_key from = key_head(saved.replica, 'B');
+    TRY(group_body_write(&saved, scratch, entry));
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(scratch, &c));
+    struct row_walk w = {.c = c, .replica = saved.replica, .letter = 'B'};
+    TRY(row_walk_seek(&w, &from));
+    while (w.more) {
+        TRY(copy_row_put(out, key_without_replica(w.key), w.row, 0));
+        TRY(row_walk_next(&w));
+    }
+    return OK;
 }
 
 static enum err drop_letter(struct row_walk *w, uint64_t first, uint64_t last)

@@ -28,12 +28,19 @@ void load_prefix(uint32_t number, uint8_t out[5]);
 
 /* Takes the first row off *io_rows. ERR_CORRUPT: it is cut short, or no replica has such a row. */
 MUST_CHECK enum err load_row_take(struct slice *io_rows, struct load_row *out);
+/* False: it is a chunk or a piece, and its own checksum is wrong. */
+bool load_row_is_sound(const struct load_row *row);
 MUST_CHECK enum err load_row_write(struct kv_txn *t, const uint8_t prefix[5], const struct load_row *row);
 
 /* Applies a saved entry. Its body is stored unless `entry->body` is empty; the state machine hears of body_bytes either
  * way. Errors of apply, ERR_CORRUPT. */
 MUST_CHECK enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const struct repl_fsm *fsm,
                                const struct repl_entry *entry);
+
+/* Appends the chunks of a saved entry's body as rows of a copy, cut as a replica cuts them. It writes to `scratch`, a
+ * transaction on an empty store. */
+MUST_CHECK enum err load_entry_chunks(struct kv_txn *scratch, const struct repl_fsm *fsm,
+                                      const struct repl_entry *entry, struct buf *out);
 
 /* Deletes the bodies, pieces and tombstones of the indexes from `first` to `last`. */
 MUST_CHECK enum err load_drop_bodies(struct kv_txn *t, const uint8_t prefix[5], uint64_t first, uint64_t last);

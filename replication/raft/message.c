@@ -53,6 +53,7 @@ static size_t put_fields(const struct repl_message *m, uint8_t *p)
         put_le32(p + 24, (uint32_t)m->configuration.n);
         return 28;
     case REPL_MESSAGE_VOTE_RESULT:
+    case REPL_MESSAGE_HEALTH:
         return 0;
     case REPL_MESSAGE_COPY_PULL:
         put_le64(p, m->copy);
@@ -239,6 +240,9 @@ static enum err get_fields(struct reader *r, struct repl_message *m, bool sent)
         m->configuration = reader_bytes(r, reader_le32(r));
         m->rows = reader_bytes(r, reader_left(r));
         return m->last ? raft_configuration_decodes(m->configuration) : OK;
+    case REPL_MESSAGE_HEALTH:
+        m->rows = reader_bytes(r, reader_left(r));
+        return OK;
     }
     return ERR_CORRUPT;
 }
@@ -255,7 +259,7 @@ enum err repl_message_get(struct slice bytes, struct repl_message *out)
     m.from.v = reader_le64(&r);
     m.to.v = reader_le64(&r);
     m.term = reader_le64(&r);
-    if (r.failed || type < REPL_MESSAGE_APPEND || type > REPL_MESSAGE_COPY_ROWS || m.from.v == 0 || m.to.v == 0 ||
+    if (r.failed || type < REPL_MESSAGE_APPEND || type > REPL_MESSAGE_HEALTH || m.from.v == 0 || m.to.v == 0 ||
         m.term > REPL_NUMBER_MAX || (m.term == 0 && type < REPL_MESSAGE_COPY_PULL)) {
         return ERR_CORRUPT;
     }

@@ -13,8 +13,9 @@
  *   COPY_PULL      copy(8) done(8) upto(8) [ranges]           flags: 8 again, 64 resumes
  *   COPY_ROWS      copy(8) sequence(8) index(8) index term(8) configuration index(8) configuration bytes(4)
  *                  configuration rows                         flags: 8 again, 16 last, 64 resumes
+ *   HEALTH         the rest (replication/volume_peers.h)
  *
- * Older programs ignore the flags 64 and 128, and are sent no ranges. */
+ * Older programs drop HEALTH. They ignore the flags 64 and 128, and are sent no ranges. */
 #ifndef REPLICATION_RAFT_MESSAGE_H
 #define REPLICATION_RAFT_MESSAGE_H
 
@@ -40,6 +41,7 @@ enum repl_message_type {
     REPL_MESSAGE_TIMEOUT_NOW,
     REPL_MESSAGE_COPY_PULL, /* replication/copy/copy.h */
     REPL_MESSAGE_COPY_ROWS,
+    REPL_MESSAGE_HEALTH, /* about damage */
 };
 
 /* One struct for all types: fields that a type does not have are 0. */
@@ -67,7 +69,7 @@ struct repl_message {
     bool again;        /* COPY_PULL; COPY_ROWS: the source does not know the copy */
     bool resumes;      /* COPY_PULL: the receiver has rows; COPY_ROWS: another copy may go on from these */
     bool last;         /* COPY_ROWS: index and configuration are set */
-    struct slice rows; /* COPY_ROWS; COPY_PULL: the ranges that the receiver has (copy/copy_ranges.h) */
+    struct slice rows; /* COPY_ROWS, HEALTH; COPY_PULL: the ranges that the receiver has (copy/copy_ranges.h) */
     size_t n_entries;  /* APPEND: how many follow, read with repl_message_entry */
     struct slice entries;
 };

@@ -69,6 +69,7 @@ static enum err fill_message(const struct repl_message *m, struct raft_message *
         return OK;
     case REPL_MESSAGE_COPY_PULL:
     case REPL_MESSAGE_COPY_ROWS:
+    case REPL_MESSAGE_HEALTH:
         break; /* not raft's */
     }
     return ERR_CORRUPT;

@@ -38,6 +38,19 @@ struct body_ref handoff_body(const struct handoff_head *head)
                              .bytes = head->body_bytes};
 }
 
+bool handoff_row_body(struct slice key, struct slice value, struct body_ref *out)
+{
+    const size_t bytes = 15; /* table, index, slot, piece */
+    struct handoff_head head;
+    struct slice op;
+    if (key.n != bytes || (key.p[0] != SHARD_HANDOFFS && key.p[0] != SHARD_PENDING) ||
+        get_be16(key.p + bytes - 2) != 0 || handoff_decode(value, &head, &op) != OK) {
+        return false;
+    }
+    *out = handoff_body(&head);
+    return true;
+}
+
 /* Adds the body to the head. */
 static enum err handoff_store(struct op_context *ox, const struct key *k, struct handoff_head head,
                               const ProtobufCMessage *op, struct op_body *body)

@@ -48,6 +48,8 @@ MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struc
                                      struct op_mail *mail);
 MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op);
 struct body_ref handoff_body(const struct handoff_head *head);
+/* The body that a row names, if it is the first of a handoff or a pending delivery. key: behind the state's prefix. */
+bool handoff_row_body(struct slice key, struct slice value, struct body_ref *out);
 
 #ifdef __cplusplus
 }

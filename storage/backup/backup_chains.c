@@ -171,10 +171,13 @@ enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *wh
     return files_delete(path, &set, why);
 }
 
-enum err backup_chain_verify(const char *folder, uint64_t began_s, struct buf *why)
+enum err backup_chain_verify(const char *folder, uint64_t began_s, uint64_t *out_broken, struct buf *why)
 {
+    struct backup_verified verified = {0};
     char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
     TRY(backup_dir_load(backup_chain_path(folder, began_s, path), &set, why));
-    return backup_verify_from(path, &set, 0, why);
+    TRY(backup_verify_from(path, &set, 0, &verified, why));
+    *out_broken = verified.broken;
+    return OK;
 }

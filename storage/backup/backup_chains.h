@@ -38,8 +38,8 @@ MUST_CHECK enum err backup_chain_finish(const char *folder, uint64_t began_s, st
 MUST_CHECK enum err backup_chain_remove(const char *folder, uint64_t began_s, struct buf *why);
 /* Deletes the files of an increment that never got into the manifest. */
 MUST_CHECK enum err backup_chain_clean(const char *folder, uint64_t began_s, struct buf *why);
-/* Reads the manifest and all files. */
-MUST_CHECK enum err backup_chain_verify(const char *folder, uint64_t began_s, struct buf *why);
+/* Reads the manifest and all files. *out_broken: as in struct backup_verified. */
+MUST_CHECK enum err backup_chain_verify(const char *folder, uint64_t began_s, uint64_t *out_broken, struct buf *why);
 
 #ifdef __cplusplus
 }

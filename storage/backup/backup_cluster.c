@@ -78,6 +78,7 @@ static enum err fill_shard(struct cluster *c, uint32_t shard)
     c->totals->rows += done->rows;
     c->totals->entries += done->entries;
     c->totals->bytes += done->bytes;
+    c->totals->broken += done->broken;
     if (shard == 0) {
         c->totals->level = done->level;
     }

@@ -5,6 +5,7 @@
 #include "proto/rpc/level.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_io.h"
+#include "storage/backup/backup_rows.h"
 
 struct reading {
     const struct backup_input *in;
@@ -53,7 +54,9 @@ static enum err entry_visit(struct reading *x, const struct repl_entry *entry)
 static enum err block_visit(struct reading *x, struct slice block)
 {
     if (x->source.entry->kind == BACKUP_BASE) {
-        return damaged(x, x->v->rows(x->v->ctx, block), "rows that cannot be restored");
+        uint64_t uncounted = 0;
+        uint64_t *broken = x->v->broken != NULL ? x->v->broken : &uncounted;
+        return damaged(x, backup_rows_sound(block, x->v->rows, x->v->ctx, broken), "rows that cannot be restored");
     }
     while (block.n > 0 && !x->over) {
         struct repl_entry entry;

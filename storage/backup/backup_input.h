@@ -21,12 +21,13 @@ struct backup_input {
 /* An error of these ends the reading. If they have not said why, their place in the file is named. */
 struct backup_visitor {
     void *ctx;
-    /* Whole rows of a copy. NULL: the base is not read. */
+    /* Whole rows of a copy, without those that are broken (backup_rows.h). NULL: the base is not read. */
     enum err (*rows)(void *ctx, struct slice rows);
     /* They are the state at this entry. May be NULL. */
     enum err (*base_end)(void *ctx, uint64_t index, uint64_t term);
     /* Each has the index after the one before. */
     enum err (*entry)(void *ctx, const struct repl_entry *entry);
+    uint64_t *broken; /* counts these rows; may be NULL */
 };
 
 /* ERR_INVAL, ERR_NOTFOUND (as backup_set_plan), ERR_CORRUPT, ERR_UNSUPPORTED, ERR_IO, ERR_NOMEM. */

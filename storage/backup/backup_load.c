@@ -223,6 +223,7 @@ static enum err shard_fill(const struct backup_link *l, struct shard_id shard, v
     (void)__atomic_add_fetch(&totals->rows, u.rows, __ATOMIC_RELAXED);
     (void)__atomic_add_fetch(&totals->entries, u.entries, __ATOMIC_RELAXED);
     (void)__atomic_add_fetch(&totals->bytes, u.bytes, __ATOMIC_RELAXED);
+    (void)__atomic_add_fetch(&totals->broken, u.broken, __ATOMIC_RELAXED);
     return OK;
 }
 

@@ -1,6 +1,7 @@
 /* The manifest as text. */
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
+#include "proto/base/piece.h"
 #include "storage/backup/backup_set.h"
 
 #define VERSION_LINE "pillarbox-backup"
@@ -12,9 +13,22 @@ static const char *kind_name(enum backup_kind kind)
 
 static enum err print_file(const struct backup_entry *f, struct buf *out)
 {
-    return buf_printf(out, "file %s %s %u %llu %llu %llu %llu %llu %u\n", f->name, kind_name(f->kind), f->shard.v,
-                      (unsigned long long)f->first, (unsigned long long)f->index, (unsigned long long)f->term,
-                      (unsigned long long)f->wall_ms, (unsigned long long)f->bytes, f->crc);
+    TRY(buf_printf(out, "file %s %s %u %llu %llu %llu %llu %llu %u", f->name, kind_name(f->kind), f->shard.v,
+                   (unsigned long long)f->first, (unsigned long long)f->index, (unsigned long long)f->term,
+                   (unsigned long long)f->wall_ms, (unsigned long long)f->bytes, f->crc));
+    if (f->left_out > 0) {
+        TRY(buf_printf(out, " %llu", (unsigned long long)f->left_out));
+    }
+    return buf_append(out, "\n", 1);
+}
+
+static int version_of(const struct backup_set *s)
+{
+    bool lacks = false;
+    for (size_t i = 0; i < s->n; i++) {
+        lacks = lacks || s->files[i].left_out > 0;
+    }
+    return BACKUP_MANIFEST_VERSION + s->unsure * BACKUP_MANIFEST_PLUS_UNSURE + lacks * BACKUP_MANIFEST_PLUS_LACKS;
 }
 
 enum err backup_set_print(const struct backup_set *s, struct buf *out)
@@ -22,10 +36,13 @@ enum err backup_set_print(const struct backup_set *s, struct buf *out)
     char hex[33];
     u128_hex(&s->cluster, hex);
     buf_reset(out);
-    TRY(buf_printf(out, "%s %d\ncluster %s\nshards %u\n", VERSION_LINE,
-                   s->unsure ? BACKUP_MANIFEST_VERSION_UNSURE : BACKUP_MANIFEST_VERSION, hex, s->shards));
+    TRY(buf_printf(out, "%s %d\ncluster %s\nshards %u\n", VERSION_LINE, version_of(s), hex, s->shards));
     for (size_t i = 0; i < s->n; i++) {
         TRY(print_file(&s->files[i], out));
+    }
+    for (struct slice rest = buf_slice(&s->lacks); rest.n > 0;) {
+        const struct slice line = piece_cut(&rest, '\n');
+        TRY(buf_printf(out, "lacks %.*s\n", (int)line.n, (const char *)line.p));
     }
     struct slice text = buf_slice(out);
     return buf_printf(out, "end %zu %u\n", s->n, crc32c(0, text.p, text.n));
@@ -107,7 +124,8 @@ static bool parse_fields(struct slice line, uint32_t shards, struct backup_entry
     if (!parse_name(word(&line), f->name) || !parse_kind(word(&line), &f->kind) || !number(&line, shards, &shard) ||
         !number(&line, UINT64_MAX, &f->first) || !number(&line, UINT64_MAX, &f->index) ||
         !number(&line, UINT64_MAX, &f->term) || !number(&line, UINT64_MAX, &f->wall_ms) ||
-        !number(&line, UINT64_MAX, &f->bytes) || !number(&line, UINT32_MAX, &crc) || line.n != 0) {
+        !number(&line, UINT64_MAX, &f->bytes) || !number(&line, UINT32_MAX, &crc) ||
+        (line.n > 0 && !number(&line, UINT64_MAX, &f->left_out)) || line.n != 0) {
         return false;
     }
     f->shard.v = (uint32_t)shard;
@@ -115,7 +133,7 @@ static bool parse_fields(struct slice line, uint32_t shards, struct backup_entry
     if (f->kind == BACKUP_BASE) {
         return f->first == 0;
     }
-    return f->first >= 2 && f->index + 1 >= f->first;
+    return f->left_out == 0 && f->first >= 2 && f->index + 1 >= f->first;
 }
 
 static enum err parse_file(struct parsing *p, struct slice line, struct backup_set *s)
@@ -140,7 +158,8 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
     if (!next_line(p, &line) || !slice_eq_str(word(&line), VERSION_LINE) || !number(&line, UINT32_MAX, &version)) {
         return damaged(p, "this is no backup's manifest");
     }
-    if (version != BACKUP_MANIFEST_VERSION && version != BACKUP_MANIFEST_VERSION_UNSURE) {
+    if (version < BACKUP_MANIFEST_VERSION ||
+        version > BACKUP_MANIFEST_VERSION + BACKUP_MANIFEST_PLUS_UNSURE + BACKUP_MANIFEST_PLUS_LACKS) {
         (void)damaged(p, "written by another version of Pillarbox");
         return ERR_UNSUPPORTED;
     }
@@ -152,7 +171,7 @@ static enum err parse_head(struct parsing *p, struct backup_set *s)
         return damaged(p, "the number of shards is expected");
     }
     s->shards = (uint32_t)shards;
-    s->unsure = version == BACKUP_MANIFEST_VERSION_UNSURE;
+    s->unsure = ((version - BACKUP_MANIFEST_VERSION) & BACKUP_MANIFEST_PLUS_UNSURE) != 0;
     return OK;
 }
 
@@ -182,6 +201,11 @@ static enum err parse_lines(struct parsing *p, struct backup_set *s)
         struct slice kind = word(&line);
         if (slice_eq_str(kind, "end")) {
             return parse_end(p, line, crc32c(0, p->text.p, at), s);
+        }
+        if (slice_eq_str(kind, "lacks")) {
+            const struct slice file = word(&line);
+            TRY(backup_set_lack_add(s, file, line));
+            continue;
         }
         if (!slice_eq_str(kind, "file")) {
             return damaged(p, "not a file's line");

@@ -10,9 +10,11 @@
 #include "storage/apply/dedupe.h"
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_output.h"
+#include "storage/backup/backup_rows.h"
 #include "storage/mailbox/row.h"
 
 #define ATTEMPTS 5
+#define REPAIR_PAUSES 12 /* that a damaged entry of a log is waited for */
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
 #define ACCOUNT_KEY_BYTES 10 /* table, account, table */
 #define PURGE_KEY_BYTES 13   /* table, account, mailbox */
@@ -119,15 +121,27 @@ static enum err purges_check(struct base_pull *b)
     return OK;
 }
 
-static enum err batch_take(struct base_pull *b, struct slice rows)
+static enum err rows_take(void *ctx, struct slice rows)
 {
+    struct base_pull *b = ctx;
     uint64_t n = 0;
     for (struct slice rest = rows; rest.n > 0; n++) {
         struct load_row row;
-        TRY(backup_pull_explain(b->out.pull, "the node sent no rows of a copy", load_row_take(&rest, &row)));
+        TRY(load_row_take(&rest, &row));
         TRY(row_check(b, &row));
     }
     return backup_output_add(&b->out, rows, n);
+}
+
+/* A node with an older program sends broken rows instead of leaving them out. */
+static enum err batch_take(struct base_pull *b, const Pb__ReadBackupRowsResult *batch, struct slice rows)
+{
+    b->out.entry.left_out += batch->left_out;
+    enum err e = backup_rows_sound(rows, rows_take, b, &b->out.entry.left_out);
+    if (e == ERR_CORRUPT) {
+        return backup_pull_explain(b->out.pull, "the node sent no rows of a copy", e);
+    }
+    return e;
 }
 
 static enum err base_once(const struct backup_pull *p)
@@ -149,7 +163,7 @@ static enum err base_once(const struct backup_pull *p)
         if (batch->sequence != ++pull.arrived) {
             return backup_pull_explain(p, "the node sent another batch", ERR_PROTOCOL);
         }
-        TRY(batch_take(&b, buf_slice(&rows)));
+        TRY(batch_take(&b, batch, buf_slice(&rows)));
         if (batch->last) {
             TRY(purges_check(&b));
             TRY(backup_output_end(&b.out, batch->index, batch->term, batch->wall_ms));
@@ -259,6 +273,17 @@ static enum err entries_take(struct log_pull *l, struct buf *carry)
     return OK;
 }
 
+static enum err log_call(const struct backup_pull *p, const Pb__ReadBackupLog *pull, ProtobufCMessage **out_reply,
+                         struct buf *attach)
+{
+    enum err e = p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+    for (int i = 0; e == ERR_CORRUPT && i < REPAIR_PAUSES; i++) {
+        p->link->pause(p->link);
+        e = p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull->base, out_reply, attach);
+    }
+    return e;
+}
+
 static enum err log_read(struct log_pull *l)
 {
     const struct backup_pull *p = l->pull;
@@ -271,7 +296,7 @@ static enum err log_read(struct log_pull *l)
     while (l->index < l->upto) {
         ProtobufCMessage *reply = NULL;
         pull.term_before = l->term;
-        TRY(p->link->call(p->link, p->shard, METHOD_BACKUP_LOG, &pull.base, &reply, &attach));
+        TRY(log_call(p, &pull, &reply, &attach));
         const Pb__ReadBackupLogResult *got = (const Pb__ReadBackupLogResult *)(const void *)reply;
         if (l->upto == UINT64_MAX) { /* a busy shard always has more */
             l->upto = got->last;
@@ -296,7 +321,7 @@ static enum err log_read(struct log_pull *l)
 static enum err log_explain(const struct log_pull *l, enum err e)
 {
     bool in_stream = l->pull->run->cfg->dir == NULL && l->out.writer != NULL;
-    if (e != ERR_NOTFOUND && e != ERR_STALE) {
+    if (!backup_pull_is_gap(e)) {
         return backup_pull_explain(l->pull, "its log", e);
     }
     if (in_stream) {

@@ -36,9 +36,14 @@ bool backup_pull_tip(const struct backup_pull *p, struct backup_entry *out);
  * times. */
 MUST_CHECK enum err backup_pull_base(const struct backup_pull *p);
 /* Saves what the shard's log has after its last file. With an error nothing is added. ERR_NOTFOUND: there is no file,
- * or the log does not reach back to it. ERR_STALE: the log is of another history. Both leave `why` alone. */
+ * or the log does not reach back to it. ERR_STALE: the log is of another history. ERR_CORRUPT: an entry is damaged, and
+ * was not repaired within seconds. These three leave `why` alone. */
 MUST_CHECK enum err backup_pull_log(const struct backup_pull *p);
-/* The same, but only up to the last arrival of one of these accounts. Without one no file is added. */
+static inline bool backup_pull_is_gap(enum err e)
+{
+    return e == ERR_NOTFOUND || e == ERR_STALE || e == ERR_CORRUPT;
+}
+/* As backup_pull_log, but only up to the last arrival of one of these accounts. Without one no file is added. */
 MUST_CHECK enum err backup_pull_arrivals(const struct backup_pull *p, const struct backup_numbers *accounts);
 /* The same for these steps, from backup_run.handoffs. */
 MUST_CHECK enum err backup_pull_handoffs(const struct backup_pull *p, const struct backup_numbers *handoffs);

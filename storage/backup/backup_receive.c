@@ -96,20 +96,28 @@ static enum err read_manifest(struct receiving *x, struct backup_reader *r, stru
     }
 }
 
-/* The stream's manifest must name the files that were received. Only it says whether the run was unsure. */
+/* The stream's manifest must name the files that were received. Only it says whether the run was unsure, and what a
+ * base lacks. */
 static enum err take_manifest(struct receiving *x, struct backup_reader *r)
 {
     SCOPED_BUF(said, BACKUP_MANIFEST_BYTES_MAX);
     SCOPED_BUF(received, BACKUP_MANIFEST_BYTES_MAX);
+    SCOPED_BUF(quiet, 8192);
+    SCOPED(backup_set_fini) struct backup_set sent = {0};
     TRY(read_manifest(x, r, &said));
-    for (int unsure = 0; unsure <= 1; unsure++) {
-        x->set->unsure = unsure;
-        TRY(backup_set_print(x->set, &received));
-        if (slice_eq(buf_slice(&said), buf_slice(&received))) {
-            return OK;
+    if (backup_set_parse(STREAM, buf_slice(&said), &sent, &quiet) == OK && sent.n == x->set->n) {
+        x->set->unsure = sent.unsure;
+        x->set->lacks = sent.lacks;
+        sent.lacks = (struct buf){.base = NULL};
+        for (size_t i = 0; i < sent.n; i++) {
+            x->set->files[i].left_out = sent.files[i].left_out;
         }
     }
-    return explain(x, ERR_CORRUPT, "the manifest at its end is not that of the files before it");
+    TRY(backup_set_print(x->set, &received));
+    if (!slice_eq(buf_slice(&said), buf_slice(&received))) {
+        return explain(x, ERR_CORRUPT, "the manifest at its end is not that of the files before it");
+    }
+    return OK;
 }
 
 /* Receives a file, or the manifest: then *out_last is true. */

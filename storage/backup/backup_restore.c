@@ -199,7 +199,8 @@ static enum err fill_from_backup(struct backup_shard *x)
 {
     const struct restore_config cfg = {.kv = x->cfg->kv, .shard = x->shard, .node = x->cfg->node};
     const struct backup_input in = {x->cfg->set, x->cfg->dir, x->cfg->until_ms, x->cfg->cuts};
-    const struct backup_visitor v = {.ctx = x, .rows = take_rows, .base_end = take_base_end, .entry = take_entry};
+    const struct backup_visitor v = {
+        .ctx = x, .rows = take_rows, .base_end = take_base_end, .entry = take_entry, .broken = &x->out->broken};
     struct repl_fsm fsm = {.ctx = NULL};
     TRY(machine_new(x, &fsm));
     TRY(restore_begin(&cfg, &fsm, &x->r));

@@ -31,6 +31,7 @@ struct backup_restored {
     uint8_t prefix[5]; /* of the shard's state */
     uint64_t index;    /* the last entry in the state */
     uint64_t rows, entries, bytes;
+    uint64_t broken;       /* rows of bodies that were left out for their wrong checksums */
     uint8_t level;         /* of the cluster (proto/rpc/level.h); of shard 0 */
     uint32_t first_shards; /* that the cluster began with; of shard 0 */
     uint64_t settled;      /* of a cluster: handoffs that were delivered before the other shard was saved */
@@ -58,11 +59,16 @@ MUST_CHECK enum err backup_restore_cluster(const struct backup_restore_config *c
 MUST_CHECK enum err backup_receive(const char *dir, backup_read_fn read, void *ctx, struct backup_set *out,
                                    struct buf *why);
 
-/* Reads a file of the backup, and checks whatever does not need a restore. *out_records: rows or entries. */
+struct backup_verified {
+    uint64_t records; /* rows or entries */
+    uint64_t broken;  /* rows of bodies with wrong checksums. A restore leaves them out, so they are no error */
+};
+/* Reads a file of the backup, and checks whatever does not need a restore. It adds to *io. */
 MUST_CHECK enum err backup_verify_file(const char *dir, const struct backup_set *set, const struct backup_entry *file,
-                                       uint64_t *out_records, struct buf *why);
+                                       struct backup_verified *io, struct buf *why);
 /* The same for set->files[first] and all later ones, up to the first that is damaged. */
-MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first, struct buf *why);
+MUST_CHECK enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first,
+                                       struct backup_verified *io, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -15,6 +15,7 @@ void backup_set_init(struct backup_set *s)
 
 void backup_set_fini(struct backup_set *s)
 {
+    buf_fini(&s->lacks);
     mem_free(s->files);
     mem_free(s->tips);
     mem_free(s->before);
@@ -178,4 +179,49 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     }
     *out = p;
     return OK;
+}
+
+/* --- what bases lack --- */
+
+const struct backup_entry *backup_set_lacking(const struct backup_set *s, struct shard_id shard, uint64_t until_ms)
+{
+    struct backup_plan p = {.base = NULL};
+    const struct backup_entry *last;
+    find_base(s, backup_set_tip(s, shard), until_ms, &p, &last);
+    if (p.base == NULL || p.base->left_out == 0) {
+        return NULL;
+    }
+    return p.base;
+}
+
+bool backup_set_lacks(const struct backup_set *s)
+{
+    for (struct shard_id shard = {0}; shard.v <= s->shards; shard.v++) {
+        if (backup_set_lacking(s, shard, BACKUP_NOW) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum err backup_set_lack_add(struct backup_set *s, struct slice file, struct slice text)
+{
+    if (s->lacks.base == NULL) {
+        buf_init(&s->lacks, BACKUP_MANIFEST_BYTES_MAX);
+    }
+    TRY(buf_append_slice(&s->lacks, file));
+    TRY(buf_append(&s->lacks, " ", 1));
+    TRY(buf_append_slice(&s->lacks, text));
+    return buf_append(&s->lacks, "\n", 1);
+}
+
+bool backup_set_lack_next(struct slice *io_lacks, const struct backup_entry *file, struct slice *out_text)
+{
+    while (io_lacks->n > 0) {
+        *out_text = piece_cut(io_lacks, '\n');
+        if (slice_eq_str(piece_cut(out_text, ' '), file->name)) {
+            return true;
+        }
+    }
+    return false;
 }

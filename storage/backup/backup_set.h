@@ -14,8 +14,11 @@
  * order in which they were taken: each log continues the shard's line before it. A shard that was added later begins
  * with an empty base and an empty log, which reach from time 0 to when the cluster was last seen without it.
  *
- * If the last run may lack or double a handoff, the version is 2, and nothing else differs. So a program that could
- * not warn of that refuses the backup.
+ * The line of a base that lacks damaged rows ends with their number. Behind the file lines, lines of the form
+ * "lacks FILE TEXT" then say what these rows belong to.
+ *
+ * The version is 1 higher if the last run may lack or double a handoff, and 2 higher if a base lacks rows. So a
+ * program that could not warn of that refuses the backup.
  *
  * Only one process may use a directory at a time (backup_dir_lock). */
 #ifndef STORAGE_BACKUP_BACKUP_SET_H
@@ -28,7 +31,8 @@ extern "C" {
 #endif
 
 #define BACKUP_MANIFEST_VERSION 1
-#define BACKUP_MANIFEST_VERSION_UNSURE 2
+#define BACKUP_MANIFEST_PLUS_UNSURE 1
+#define BACKUP_MANIFEST_PLUS_LACKS 2
 #define BACKUP_MANIFEST_BYTES_MAX ((size_t)256 << 20)
 #define BACKUP_FILES_MAX 2000000 /* that a run adds to; their lines fit into a manifest */
 #define BACKUP_NAME_BYTES_MAX 47
@@ -46,12 +50,14 @@ struct backup_entry {
     uint64_t wall_ms;
     uint64_t bytes;
     uint32_t crc;
+    uint64_t left_out; /* damaged rows that a base lacks */
 };
 
 struct backup_set {
     struct u128 cluster;
-    uint32_t shards; /* account shards at the last run; 0 is the directory */
-    bool unsure;     /* a restore to BACKUP_NOW may lack or double mail that was on its way between shards */
+    uint32_t shards;  /* account shards at the last run; 0 is the directory */
+    bool unsure;      /* a restore to BACKUP_NOW may lack or double mail that was on its way between shards */
+    struct buf lacks; /* the lines that begin with that word, without it */
     struct backup_entry *files;
     size_t n;
     size_t capacity;
@@ -80,6 +86,15 @@ bool backup_set_name_is_later(const struct backup_set *s, const char *name);
 uint32_t backup_set_first_shards(const struct backup_set *s);
 /* Above every index of the shard that the backup knows of. */
 uint64_t backup_set_index_max(const struct backup_set *s, struct shard_id shard);
+
+/* The base from which a shard is restored to that time, if it lacks rows. Else NULL. */
+const struct backup_entry *backup_set_lacking(const struct backup_set *s, struct shard_id shard, uint64_t until_ms);
+/* Whether a restore to BACKUP_NOW lacks rows. */
+bool backup_set_lacks(const struct backup_set *s);
+/* Records something that a base lacks. The text has no line end. ERR_NOMEM, ERR_LIMIT. */
+MUST_CHECK enum err backup_set_lack_add(struct backup_set *s, struct slice file, struct slice text);
+/* Takes a file's next text off *io_lacks, which is all of `lacks` at first. False: there is no more. */
+bool backup_set_lack_next(struct slice *io_lacks, const struct backup_entry *file, struct slice *out_text);
 
 /* The files that restore a shard: the latest base that is not after until_ms, and the logs that continue it. */
 struct backup_plan {

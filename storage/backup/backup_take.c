@@ -42,9 +42,35 @@ static bool is_asked_for(const struct taking *t, struct shard_id shard)
     return t->run.cfg->wanted == NULL || t->run.cfg->wanted(t->run.cfg->ctx, shard);
 }
 
+/* What became of a log that is saved, but whose base is to be renewed. */
+#define GAP_RENEWED ERR_EXISTS
+
 static bool is_gap(enum err e)
 {
-    return e == ERR_NOTFOUND || e == ERR_STALE;
+    return backup_pull_is_gap(e) || e == GAP_RENEWED;
+}
+
+static const char *gap_text(enum err e)
+{
+    if (e == GAP_RENEWED) {
+        return "its last base lacks rows, and no damage is known now";
+    }
+    if (e == ERR_CORRUPT) {
+        return "an entry of its log is damaged";
+    }
+    return e == ERR_STALE ? "its history is another one than the backup's"
+                          : "its log does not reach back to the last backup";
+}
+
+static enum err log_before_renewal(const struct backup_pull *p)
+{
+    const struct backup_take_config *cfg = p->run->cfg;
+    const bool renews = cfg->renews != NULL && cfg->renews(cfg->ctx, p->shard);
+    TRY(backup_pull_log(p));
+    if (renews) {
+        return GAP_RENEWED;
+    }
+    return OK;
 }
 
 /* e: what became of the log. */
@@ -56,9 +82,7 @@ static enum err base_after_gap(const struct backup_pull *p, enum err e)
         return e;
     }
     if (cfg->new_base != NULL && backup_pull_tip(p, &tip)) {
-        cfg->new_base(cfg->ctx, p->shard,
-                      e == ERR_STALE ? "its history is another one than the backup's"
-                                     : "its log does not reach back to the last backup");
+        cfg->new_base(cfg->ctx, p->shard, gap_text(e));
     }
     return backup_pull_base(p);
 }
@@ -70,7 +94,7 @@ static enum err step_first(const struct backup_link *l, struct shard_id shard, v
     if (!is_asked_for(t, shard)) {
         return OK;
     }
-    t->gaps[shard.v] = backup_pull_log(&p);
+    t->gaps[shard.v] = log_before_renewal(&p);
     if (is_gap(t->gaps[shard.v])) {
         return OK;
     }
@@ -269,7 +293,7 @@ static enum err rounds_close(struct taking *t)
             TRY(shards_step(t, 1, step_causes));
         } else if (directory_due) {
             directory_due = false;
-            TRY(base_after_gap(&p, backup_pull_log(&p)));
+            TRY(base_after_gap(&p, log_before_renewal(&p)));
         } else {
             return OK;
         }

@@ -20,6 +20,9 @@ struct backup_take_config {
     void *ctx;
     /* NULL: all shards are. Others are added to where the backup would not be whole without that. Any thread. */
     bool (*wanted)(void *ctx, struct shard_id shard);
+    /* Whether the shard gets a new base behind its log, since the last one lacks rows that may be there again. It must
+     * be true only once for a shard. May be NULL. Any thread. */
+    bool (*renews)(void *ctx, struct shard_id shard);
     /* Tells why a shard's log is not enough. May be NULL. Any thread. */
     void (*new_base)(void *ctx, struct shard_id shard, const char *reason);
     /* The shard's log was too short to make sure that a restore of this run has each handoff once. The set is

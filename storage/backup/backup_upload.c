@@ -145,7 +145,8 @@ enum err backup_upload_files(struct backup_upload *u, const struct backup_input 
 {
     SCOPED(backup_plan_fini) struct backup_plan plan = {.logs = NULL};
     SCOPED(paging_fini) struct paging p = {.u = NULL};
-    const struct backup_visitor v = {.ctx = &p, .rows = rows_upload, .base_end = base_end, .entry = entry_upload};
+    const struct backup_visitor v = {
+        .ctx = &p, .rows = rows_upload, .base_end = base_end, .entry = entry_upload, .broken = &u->broken};
     paging_init(&p, u, 0);
     if (u->shard.v <= in->set->shards) {
         TRY(backup_set_plan(in->set, u->shard, in->until_ms, &plan, u->why));

@@ -17,7 +17,7 @@ struct backup_upload {
     uint64_t taken; /* bytes that the shard has */
     struct buf *why;
     /* What was read, whether it had to be sent or not. */
-    uint64_t rows, entries, bytes;
+    uint64_t rows, entries, bytes, broken;
 };
 
 /* From the backup's files. A shard that the backup's cluster did not have stays empty. */

@@ -4,11 +4,13 @@
 #include "storage/backup/backup_entries.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
+#include "storage/backup/backup_rows.h"
 
 /* A file, as far as it has been read. */
 struct verified {
     const struct backup_entry *file;
     uint64_t records;
+    uint64_t broken;
     uint64_t index; /* of the last entry */
     uint64_t term;
 };
@@ -30,21 +32,27 @@ static enum err check_entry(void *ctx, const struct repl_entry *entry)
     return OK;
 }
 
+static enum err rows_count(void *ctx, struct slice rows)
+{
+    struct verified *v = ctx;
+    uint64_t n = 0;
+    TRY(restore_rows_check(rows, &n));
+    v->records += n;
+    return OK;
+}
+
 static enum err check_block(struct verified *v, struct slice block)
 {
-    uint64_t n = 0;
     if (v->file->kind == BACKUP_LOG) {
         return backup_entries_each(block, check_entry, v);
     }
-    enum err e = restore_rows_check(block, &n);
-    v->records += n;
-    return e;
+    return backup_rows_sound(block, rows_count, v, &v->broken);
 }
 
 static bool end_agrees(const struct verified *v, const struct backup_end *end)
 {
     bool log = v->file->kind == BACKUP_LOG;
-    return v->records == end->records && (!log || (v->index == end->index && v->term == end->term));
+    return v->records + v->broken == end->records && (!log || (v->index == end->index && v->term == end->term));
 }
 
 static enum err complain(const struct backup_source *s, struct buf *why, const char *what)
@@ -73,7 +81,7 @@ static enum err check_all(struct backup_source *s, struct verified *v, struct bu
 }
 
 enum err backup_verify_file(const char *dir, const struct backup_set *set, const struct backup_entry *file,
-                            uint64_t *out_records, struct buf *why)
+                            struct backup_verified *io, struct buf *why)
 {
     struct backup_source s;
     struct verified v = {.file = file};
@@ -84,15 +92,16 @@ enum err backup_verify_file(const char *dir, const struct backup_set *set, const
     }
     enum err e = check_all(&s, &v, why);
     backup_source_close(&s);
-    *out_records = v.records;
+    io->records += v.records + v.broken;
+    io->broken += v.broken;
     return e;
 }
 
-enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first, struct buf *why)
+enum err backup_verify_from(const char *dir, const struct backup_set *set, size_t first, struct backup_verified *io,
+                            struct buf *why)
 {
     for (size_t i = first; i < set->n; i++) {
-        uint64_t records;
-        TRY(backup_verify_file(dir, set, &set->files[i], &records, why));
+        TRY(backup_verify_file(dir, set, &set->files[i], io, why));
     }
     return OK;
 }

@@ -8,8 +8,10 @@
 #include <unistd.h>
 
 #include "proto/base/arena.h"
+#include "proto/base/assert.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "storage/kv/cache_verify.h"
 #include "storage/kv/kv_pages.h"
 #include "storage/kv/map_guard.h"
 #include "storage/kv/readahead.h"
@@ -17,15 +19,16 @@
 #define FETCH_BYTES_MIN ((size_t)4 * KV_CHUNK_BYTES) /* the pages of such a value are read together */
 #define READERS_MAX 512
 #define COPIES_BYTES_MAX ((size_t)256 << 20)
+#define DAMAGED "a page is damaged or cannot be read"
 
 struct cache {
     struct kv base;
     MDB_env *env;
     MDB_dbi dbi;
-    int fd; /* LMDB's */
-    uint64_t map_bytes;
-    struct stat written; /* the file after this store's last write */
-    const char *broken;  /* atomic */
+    struct lmdb_map map;
+    uint8_t metas[META_PAGES][META_BYTES]; /* as the last commit left them */
+    struct stat written;                   /* the file after this store's last write */
+    const char *broken;                    /* atomic */
     /* A fault has left LMDB in the middle of a write transaction, which cannot be ended: its list of cursors points
      * into the lost stack, and ending frees them. It holds the writer's lock, which has to stay mapped. */
     bool stuck;
@@ -36,15 +39,18 @@ struct cache_txn {
     struct kv_txn base;
     MDB_txn *txn;
     bool write;
-    enum err failed;     /* LMDB refuses everything after a failure */
-    struct arena copies; /* of the keys and values that cursors gave out */
-    struct arena got;    /* of the value that the last get gave out */
+    enum err failed;             /* LMDB refuses everything after a failure */
+    struct cache_verify *verify; /* of a write transaction */
+    struct arena copies;         /* of the keys and values that cursors gave out */
+    struct arena got;            /* of the value that the last get gave out */
 };
 
 struct cache_cursor {
     struct kv_cursor base;
     MDB_cursor *cursor;
     bool past_end;
+    size_t key_n; /* 0: there is no current row */
+    uint8_t key[KV_KEY_BYTES_MAX];
 };
 
 static struct cache *cache_of(struct kv *kv)
@@ -69,7 +75,23 @@ static MDB_val val_of(struct slice s)
 
 /* --- calls of LMDB, under the guard --- */
 
-enum verb { OPEN, BEGIN, COMMIT, ABORT, GET, PUT, DEL, CURSOR_OPEN, CURSOR_GET, CURSOR_DEL, COPY };
+enum verb {
+    OPEN,
+    BEGIN,
+    COMMIT,
+    ABORT,
+    GET,
+    PUT,
+    DEL,
+    CURSOR_OPEN,
+    CURSOR_GET,
+    COPY,
+    METAS_KEEP,
+    METAS_VERIFY,
+    PUT_VERIFY,
+    DEL_VERIFY,
+    COMMIT_VERIFY
+};
 
 struct call {
     enum verb verb;
@@ -78,6 +100,7 @@ struct call {
     bool write; /* of the transaction */
     MDB_txn *txn;
     MDB_cursor *cursor;
+    struct cache_verify *verify;
     unsigned flags; /* or the MDB_cursor_op */
     MDB_val key;
     MDB_val value;
@@ -85,9 +108,28 @@ struct call {
     int rc;
 };
 
+static int del_make(struct call *x)
+{
+    MDB_stat before = {0};
+    MDB_stat after = {0};
+    (void)mdb_stat(x->txn, x->cache->dbi, &before); /* they fail only when the delete does */
+    int rc = mdb_del(x->txn, x->cache->dbi, &x->key, NULL);
+    (void)mdb_stat(x->txn, x->cache->dbi, &after);
+    if (after.ms_leaf_pages < before.ms_leaf_pages) {
+        cache_verify_merged(x->verify, after.ms_branch_pages != before.ms_branch_pages);
+    }
+    return rc;
+}
+
+static int code_of(bool sound)
+{
+    return sound ? MDB_SUCCESS : MDB_CORRUPTED;
+}
+
 static int call_make(struct call *x)
 {
-    const struct cache *c = x->cache;
+    struct cache *c = x->cache;
+    const struct slice key = slice_make(x->key.mv_data, x->key.mv_size);
     switch (x->verb) {
     case OPEN:
         return mdb_env_open(c->env, x->path, x->flags, 0600);
@@ -103,17 +145,28 @@ static int call_make(struct call *x)
     case PUT:
         return mdb_put(x->txn, c->dbi, &x->key, &x->value, x->flags);
     case DEL:
-        return mdb_del(x->txn, c->dbi, &x->key, NULL);
+        return del_make(x);
     case CURSOR_OPEN:
         return mdb_cursor_open(x->txn, c->dbi, &x->cursor);
     case CURSOR_GET:
         return mdb_cursor_get(x->cursor, &x->key, &x->value, (MDB_cursor_op)x->flags);
-    case CURSOR_DEL:
-        return mdb_cursor_del(x->cursor, 0);
     case COPY:
         memcpy(x->copy, x->key.mv_data, x->key.mv_size);
         memcpy((uint8_t *)x->copy + x->key.mv_size, x->value.mv_data, x->value.mv_size);
         break;
+    case METAS_KEEP:
+        memcpy(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES);
+        memcpy(c->metas[1], lmdb_map_page(&c->map, 1), META_BYTES);
+        break;
+    case METAS_VERIFY:
+        return code_of(memcmp(c->metas[0], lmdb_map_page(&c->map, 0), META_BYTES) == 0 &&
+                       memcmp(c->metas[1], lmdb_map_page(&c->map, 1), META_BYTES) == 0);
+    case PUT_VERIFY:
+        return code_of(cache_verify_put(x->verify, key, x->value.mv_size) == OK);
+    case DEL_VERIFY:
+        return code_of(cache_verify_del(x->verify, key) == OK);
+    case COMMIT_VERIFY:
+        return code_of(cache_verify_commit(x->verify) == OK);
     }
     return MDB_SUCCESS;
 }
@@ -149,7 +202,7 @@ static enum err call_run(struct cache *c, struct call *x)
             c->stuck = true;
         }
         x->rc = MDB_PANIC;
-        return cache_break(c, "a page is damaged or cannot be read");
+        return cache_break(c, DAMAGED);
     }
     switch (x->rc) {
     case MDB_SUCCESS:
@@ -167,6 +220,8 @@ static enum err call_run(struct cache *c, struct call *x)
         return ERR_NOMEM;
     case MDB_READERS_FULL:
         return ERR_OVERLOAD;
+    case MDB_CORRUPTED:
+        return cache_break(c, DAMAGED);
     default:
         return cache_break(c, x->rc < 0 ? mdb_strerror(x->rc) : "it cannot be written");
     }
@@ -185,6 +240,7 @@ static enum err txn_run(struct cache_txn *t, struct call *x)
     TRY(txn_usable(t));
     x->write = t->write;
     x->txn = t->txn;
+    x->verify = t->verify;
     enum err e = call_run(cache_of(t->base.kv), x);
     if (e != ERR_NOTFOUND) {
         t->failed = e;
@@ -214,8 +270,18 @@ static enum err txn_read(struct cache_txn *t, struct call *x, struct arena *to, 
     return OK;
 }
 
+/* A fault in here leaves LMDB's transaction as it was, so the call does not count as a write. */
+static enum err txn_verify(struct cache_txn *t, enum verb verb, MDB_val key, MDB_val value)
+{
+    TRY(txn_usable(t));
+    return call_run(cache_of(t->base.kv),
+                    &(struct call){.verb = verb, .verify = t->verify, .key = key, .value = value});
+}
+
 static enum err txn_write(struct cache_txn *t, struct call *x)
 {
+    ASSERT(t->write);
+    TRY(txn_verify(t, x->verb == PUT ? PUT_VERIFY : DEL_VERIFY, x->key, x->value));
     enum err e = txn_run(t, x);
     arena_reset(&t->copies);
     return e;
@@ -227,7 +293,7 @@ const char *kv_cache_broken(struct kv *kv)
 {
     struct cache *c = cache_of(kv);
     struct stat now;
-    if (fstat(c->fd, &now) != 0 || now.st_nlink == 0) {
+    if (fstat(c->map.fd, &now) != 0 || now.st_nlink == 0) {
         (void)cache_break(c, "it was deleted");
     } else if (now.st_size != c->written.st_size || now.st_mtim.tv_sec != c->written.st_mtim.tv_sec ||
                now.st_mtim.tv_nsec != c->written.st_mtim.tv_nsec) {
@@ -240,10 +306,25 @@ const char *kv_cache_broken(struct kv *kv)
 static bool may_read(struct cache *c)
 {
     struct stat now;
-    if (fstat(c->fd, &now) == 0 && now.st_size < 2 * sysconf(_SC_PAGESIZE)) {
+    if (fstat(c->map.fd, &now) == 0 && now.st_size < 2 * sysconf(_SC_PAGESIZE)) {
         (void)cache_break(c, "it was cut short");
     }
     return __atomic_load_n(&c->broken, __ATOMIC_RELAXED) == NULL;
+}
+
+static enum err verify_begin(struct cache_txn *t)
+{
+    struct cache *c = cache_of(t->base.kv);
+    struct lmdb_meta meta;
+    TRY(call_run(c, &(struct call){.verb = METAS_VERIFY}));
+    if (!lmdb_meta_decode(c->metas[(mdb_txn_id(t->txn) - 1) % META_PAGES], &meta)) {
+        return cache_break(c, DAMAGED);
+    }
+    t->verify = cache_verify_new(&c->map, &meta);
+    if (t->verify == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
@@ -268,6 +349,13 @@ static enum err cache_begin(struct kv *kv, bool write, struct kv_txn **out)
     readahead_begin();
     arena_init(&t->copies, COPIES_BYTES_MAX);
     arena_init(&t->got, COPIES_BYTES_MAX);
+    if (write) {
+        e = verify_begin(t);
+    }
+    if (e != OK) {
+        kv_abort(&t->base);
+        return e;
+    }
     *out = &t->base;
     return OK;
 }
@@ -278,11 +366,15 @@ static enum err txn_end(struct cache_txn *t, enum verb how)
     struct cache *c = cache_of(t->base.kv);
     struct call x = {.verb = how, .write = t->write, .txn = t->txn};
     enum err e = call_run(c, &x);
-    if (t->write && fstat(c->fd, &c->written) != 0) {
+    if (e == OK && t->write && how == COMMIT) {
+        e = call_run(c, &(struct call){.verb = METAS_KEEP});
+    }
+    if (t->write && fstat(c->map.fd, &c->written) != 0) {
         e = cache_break(c, "it cannot be read");
     }
     arena_fini(&t->copies);
     arena_fini(&t->got);
+    cache_verify_free(t->verify);
     mem_free(t);
     return e;
 }
@@ -295,6 +387,9 @@ static void cache_abort(struct kv_txn *t)
 static enum err cache_commit(struct kv_txn *t)
 {
     enum err e = txn_usable(txn_of(t));
+    if (e == OK && txn_of(t)->write) {
+        e = txn_verify(txn_of(t), COMMIT_VERIFY, (MDB_val){0}, (MDB_val){0});
+    }
     if (e != OK) {
         cache_abort(t);
         return e;
@@ -367,7 +462,15 @@ static enum err cursor_move(struct kv_cursor *base, MDB_cursor_op op, struct sli
     struct call x = {.verb = CURSOR_GET, .cursor = c->cursor, .flags = op, .key = val_of(key)};
     enum err e = txn_read(txn_of(base->txn), &x, &txn_of(base->txn)->copies, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND && op != MDB_PREV;
-    return e;
+    TRY(e);
+    /* Keys out of order could keep a caller's scan from ending. */
+    if (out_key->n == 0 || slice_cmp(*out_key, key) < 0 ||
+        (op == MDB_NEXT && slice_cmp(*out_key, slice_make(c->key, c->key_n)) <= 0)) {
+        return cache_break(cache_of(base->txn->kv), "a row is damaged");
+    }
+    memcpy(c->key, out_key->p, out_key->n);
+    c->key_n = out_key->n;
+    return OK;
 }
 
 static enum err cache_cursor_seek(struct kv_cursor *c, struct slice key, struct slice *out_key, struct slice *out_value)
@@ -388,9 +491,16 @@ static enum err cache_cursor_prev(struct kv_cursor *c, struct slice *out_key, st
     return cursor_move(c, cursor_of(c)->past_end ? MDB_LAST : MDB_PREV, slice_str(""), out_key, out_value);
 }
 
-static enum err cache_cursor_del(struct kv_cursor *c)
+/* It deletes by key, on the path that is verified: the cursor may have come another way through damaged pages. */
+static enum err cache_cursor_del(struct kv_cursor *base)
 {
-    return txn_write(txn_of(c->txn), &(struct call){.verb = CURSOR_DEL, .cursor = cursor_of(c)->cursor});
+    struct cache_cursor *c = cursor_of(base);
+    enum err e = cache_del(base->txn, slice_make(c->key, c->key_n));
+    c->key_n = 0;
+    if (e == ERR_NOTFOUND) {
+        return cache_break(cache_of(base->txn->kv), DAMAGED);
+    }
+    return e;
 }
 
 /* --- the file --- */
@@ -400,8 +510,8 @@ static void cache_stat(struct kv *kv, struct kv_stat *out)
 {
     const struct cache *c = cache_of(kv);
     struct stat st;
-    uint64_t bytes = fstat(c->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
-    *out = (struct kv_stat){.map_bytes = c->map_bytes, .used_bytes = bytes, .file_bytes = bytes};
+    uint64_t bytes = fstat(c->map.fd, &st) == 0 ? (uint64_t)st.st_size : 0;
+    *out = (struct kv_stat){.map_bytes = c->map.bytes, .used_bytes = bytes, .file_bytes = bytes};
 }
 
 /* A stuck store stays until the process ends, and gives back only its room on the disk. */
@@ -410,7 +520,7 @@ static void cache_close(struct kv *kv)
     static struct cache *all_stuck;
     struct cache *c = cache_of(kv);
     if (c->stuck) {
-        (void)!ftruncate(c->fd, 0);
+        (void)!ftruncate(c->map.fd, 0);
         c->next_stuck = __atomic_exchange_n(&all_stuck, c, __ATOMIC_RELAXED);
         return;
     }
@@ -462,7 +572,7 @@ static int env_open(struct cache *c, const char *path)
     char lock[PATH_MAX];
     struct call x = {.verb = OPEN, .path = path, .flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NOMETASYNC | MDB_NORDAHEAD};
     snprintf(lock, sizeof(lock), "%s-lock", path);
-    (void)mdb_env_set_mapsize(c->env, c->map_bytes); /* these three cannot fail before the file is open */
+    (void)mdb_env_set_mapsize(c->env, c->map.bytes); /* these three cannot fail before the file is open */
     (void)mdb_env_set_maxreaders(c->env, READERS_MAX);
     (void)mdb_env_set_assert(c->env, on_assertion);
     (void)unlink(lock);
@@ -478,7 +588,11 @@ static enum err env_start(struct cache *c, const char *path, struct buf *why)
     if (rc != MDB_SUCCESS) {
         return EXPLAIN(why, rc < 0 ? ERR_CORRUPT : ERR_IO, "%s: %s", path, mdb_strerror(rc));
     }
-    if (mdb_env_get_fd(c->env, &c->fd) != MDB_SUCCESS || fstat(c->fd, &c->written) != 0) {
+    if (!lmdb_map_find(c->env, &c->map)) {
+        return EXPLAIN(why, ERR_IO, "%s: %s", path, mdb_strerror(MDB_VERSION_MISMATCH));
+    }
+    TRY(call_run(c, &(struct call){.verb = METAS_KEEP}));
+    if (fstat(c->map.fd, &c->written) != 0) {
         return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
     }
     TRY(cache_begin(&c->base, false, &t));
@@ -499,7 +613,7 @@ enum err kv_cache_open(const struct kv_cache_config *cfg, struct kv **out, struc
         return ERR_NOMEM;
     }
     c->base.ops = &cache_ops;
-    c->map_bytes = cfg->map_bytes;
+    c->map.bytes = cfg->map_bytes;
     enum err e = env_start(c, cfg->path, why);
     if (e != OK) {
         cache_close(&c->base);

@@ -2,12 +2,11 @@
  * never aborts the process. When anything is wrong with the file the store is *broken*: it answers ERR_CORRUPT from
  * then on, and its owner closes it and deletes the file.
  *
- * LMDB trusts its pages. So they are verified when the file is opened, nothing is written to a file that somebody else
- * has changed since, LMDB runs under a guard against faults (map_guard.h), and callers get copies instead of slices
- * of the map. Values are not verified: whoever writes rows keeps checksums.
- *
- * This does not cover a page that the disk silently damages while the file is open. A write makes LMDB copy the page to
- * the heap and follow its offsets there, so it can overwrite other memory or loop without a fault.
+ * LMDB trusts its pages. So they are verified when the file is opened and again before a write uses them
+ * (cache_verify.h), nothing is written to a file that somebody else has changed, LMDB runs under a guard against faults
+ * (map_guard.h), and callers get copies instead of slices of the map. Values are not verified: whoever writes rows
+ * keeps checksums. A page that is damaged during a write transaction, after that has verified it, is not noticed in
+ * time.
  *
  * A commit is one flush. A power cut may undo the last commit, and leaves the file whole. Threads as in kv_lmdb.h. The
  * caller sees to it that one process has the file.

@@ -9,7 +9,6 @@
 
 #define PREFETCH_BYTES 4096
 #define CACHE_LINE_BYTES 64
-#define META_PAGES 2
 #define FETCH_PAIRS_MIN 3
 
 struct lmdb_cursor {
@@ -63,15 +62,22 @@ static void check_key(struct slice key)
 static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *out_value)
 {
     struct lmdb_txn *t = lmdb_txn_of(base);
+    const struct lmdb_kv *kv = lmdb_kv_of(base->kv);
     MDB_val k = val_of(key);
     MDB_val v;
     check_key(key);
-    int rc = mdb_get(t->txn, lmdb_kv_of(base->kv)->dbi, &k, &v);
-    if (rc != MDB_SUCCESS) {
-        return txn_error(t, "mdb_get", rc);
-    }
+    TRY(txn_error(t, "mdb_get", LMDB_CALL(mdb_get(t->txn, kv->dbi, &k, &v))));
+    TRY(txn_error(t, "mdb_get", lmdb_value_verify(&kv->map, &v)));
     readahead_record(v.mv_data);
     *out_value = slice_of(&v);
+    return OK;
+}
+
+static enum err change_begin(struct lmdb_txn *t)
+{
+    ASSERT(t->write);
+    TRY(t->failed);
+    wal_fetch(lmdb_kv_of(t->base.kv)->wal);
     return OK;
 }
 
@@ -92,10 +98,9 @@ static enum err lmdb_put(struct kv_txn *base, struct slice key, struct slice val
     MDB_val k = val_of(key);
     MDB_val v = val_of(value);
     check_key(key);
-    ASSERT(t->write);
-    wal_fetch(kv->wal);
+    TRY(change_begin(t));
     TRY(logged(t, wal_put(kv->wal, key, value)));
-    return txn_error(t, "mdb_put", mdb_put(t->txn, kv->dbi, &k, &v, 0));
+    return txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, 0)));
 }
 
 static enum err lmdb_reserve(struct kv_txn *base, struct slice key, size_t value_n, uint8_t **out_p)
@@ -105,10 +110,9 @@ static enum err lmdb_reserve(struct kv_txn *base, struct slice key, size_t value
     MDB_val k = val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
-    ASSERT(t->write);
-    wal_fetch(kv->wal);
+    TRY(change_begin(t));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
-    TRY(txn_error(t, "mdb_put", mdb_put(t->txn, kv->dbi, &k, &v, MDB_RESERVE)));
+    TRY(txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, MDB_RESERVE))));
     wal_later_at(kv->wal, v.mv_data);
     *out_p = v.mv_data;
     return OK;
@@ -120,10 +124,9 @@ static enum err lmdb_del(struct kv_txn *base, struct slice key)
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
     MDB_val k = val_of(key);
     check_key(key);
-    ASSERT(t->write);
-    wal_fetch(kv->wal);
+    TRY(change_begin(t));
     TRY(logged(t, wal_del(kv->wal, key)));
-    return txn_error(t, "mdb_del", mdb_del(t->txn, kv->dbi, &k, NULL));
+    return txn_error(t, "mdb_del", LMDB_CALL(mdb_del(t->txn, kv->dbi, &k, NULL)));
 }
 
 /* --- cursors --- */
@@ -159,7 +162,7 @@ static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op,
                             struct slice *out_value)
 {
     MDB_val v;
-    int rc = mdb_cursor_get(c->cursor, k, &v, op);
+    int rc = lmdb_cursor_get(&lmdb_kv_of(c->base.txn->kv)->map, c->cursor, k, &v, op);
     if (rc != MDB_SUCCESS) {
         return txn_error(lmdb_txn_of(c->base.txn), "mdb_cursor_get", rc);
     }
@@ -228,11 +231,30 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
     struct lmdb_kv *kv = lmdb_kv_of(base->txn->kv);
     MDB_val k;
     MDB_val v;
-    ASSERT(t->write && !c->past_end);
-    wal_fetch(kv->wal);
-    TRY(txn_error(t, "mdb_cursor_get", mdb_cursor_get(c->cursor, &k, &v, MDB_GET_CURRENT)));
+    ASSERT(!c->past_end);
+    TRY(change_begin(t));
+    TRY(txn_error(t, "mdb_cursor_get", lmdb_cursor_get(&kv->map, c->cursor, &k, &v, MDB_GET_CURRENT)));
+    TRY(txn_error(t, "mdb_cursor_del", lmdb_row_verify(&kv->map, &k, &v)));
     TRY(logged(t, wal_del(kv->wal, slice_of(&k))));
-    return txn_error(t, "mdb_cursor_del", mdb_cursor_del(c->cursor, 0));
+    return txn_error(t, "mdb_cursor_del", LMDB_CALL(mdb_cursor_del(c->cursor, 0)));
+}
+
+static enum err lmdb_cursor_reserve(struct kv_cursor *base, struct slice key, size_t value_n, uint8_t **out_p)
+{
+    struct lmdb_cursor *c = cursor_of(base);
+    struct lmdb_txn *t = lmdb_txn_of(base->txn);
+    struct lmdb_kv *kv = lmdb_kv_of(base->txn->kv);
+    MDB_val k = val_of(key);
+    MDB_val v = {.mv_size = value_n, .mv_data = NULL};
+    check_key(key);
+    TRY(change_begin(t));
+    TRY(txn_error(t, "mdb_cursor_get", lmdb_place_verify(&kv->map, c->cursor, key)));
+    TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
+    TRY(txn_error(t, "mdb_cursor_put", LMDB_CALL(mdb_cursor_put(c->cursor, &k, &v, MDB_RESERVE))));
+    wal_later_at(kv->wal, v.mv_data);
+    c->past_end = false;
+    *out_p = v.mv_data;
+    return OK;
 }
 
 /* Asks for the values' pages, neighbours in one call. LMDB finds a value on a page of its own without reading that. If
@@ -243,7 +265,7 @@ static void values_fetch(MDB_cursor *cursor, MDB_val run, size_t pairs)
     MDB_val v;
     size_t runs = 0;
     uint64_t read_bytes = 0;
-    for (size_t i = 1; i < pairs && mdb_cursor_get(cursor, &k, &v, MDB_NEXT) == MDB_SUCCESS; i++) {
+    for (size_t i = 1; i < pairs && LMDB_CALL(mdb_cursor_get(cursor, &k, &v, MDB_NEXT)) == MDB_SUCCESS; i++) {
         const uintptr_t gap = (uintptr_t)v.mv_data - ((uintptr_t)run.mv_data + run.mv_size);
         if (gap < PREFETCH_BYTES) {
             run.mv_size += gap + v.mv_size;
@@ -271,7 +293,7 @@ static void lmdb_cursor_prefetch(struct kv_cursor *base, size_t pairs)
         mdb_cursor_open(mdb_cursor_txn(c->cursor), mdb_cursor_dbi(c->cursor), &second) != MDB_SUCCESS) {
         return;
     }
-    if (mdb_cursor_get(second, &k, &v, MDB_SET_KEY) == MDB_SUCCESS) {
+    if (LMDB_CALL(mdb_cursor_get(second, &k, &v, MDB_SET_KEY)) == MDB_SUCCESS) {
         values_fetch(second, v, pairs);
         c->fetched = pairs - 1;
     }
@@ -314,6 +336,7 @@ const struct kv_ops lmdb_ops = {
     .commit = lmdb_commit,
     .commit_durable = lmdb_commit_durable,
     .commit_deferred = lmdb_commit_deferred,
+    .commit_checkpoint = lmdb_commit_checkpoint,
     .publish = lmdb_publish,
     .hidden = lmdb_hidden_state,
     .last_commit = lmdb_last_commit,
@@ -329,6 +352,7 @@ const struct kv_ops lmdb_ops = {
     .cursor_next = lmdb_cursor_next,
     .cursor_prev = lmdb_cursor_prev,
     .cursor_del = lmdb_cursor_del,
+    .cursor_reserve = lmdb_cursor_reserve,
     .cursor_prefetch = lmdb_cursor_prefetch,
     .stat = lmdb_stat,
     .close = lmdb_close,

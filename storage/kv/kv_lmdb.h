@@ -33,6 +33,9 @@ MUST_CHECK enum err kv_lmdb_open(const struct kv_lmdb_config *cfg, struct kv **o
 /* Puts a volume that was not closed back to its last checkpoint, so that kv_pages_verify finds a whole tree. Opening
  * the volume later carries out its log. Files that do not belong together are left alone. ERR_IO, ERR_LOCKED. */
 MUST_CHECK enum err kv_lmdb_settle(const char *path, struct buf *why);
+/* Ends the process with the log line kv.damaged, which names the remedy. For damage that the volume cannot go on with.
+ * The store does the same by itself when LMDB fails an assertion or faults, and when a read of its map faults. */
+__attribute__((noreturn, cold)) void kv_lmdb_stop_damaged(void);
 
 #ifdef __cplusplus
 }

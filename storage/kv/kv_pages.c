@@ -12,51 +12,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/kv.h"
 #include "proto/base/mem.h"
-
-/* The layout of LMDB 0.9 on 64 bits (struct MDB_page, MDB_node, MDB_meta and MDB_db in mdb.c):
- *
- *   page      number(8) pad(2) flags(2) lower(2) upper(2), node offsets (2 each) up to lower, nodes from upper on
- *   overflow  number(8) pad(2) flags(2) pages(4), a large value
- *   branch    node: number of the child(6) key size(2) key
- *   leaf      node: value size(4) flags(2) key size(2) key, then the value or the number of its overflow page(8)
- *   meta      magic(4) version(4) address(8) map size(8), dbs of free list and rows, last page(8) transaction(8)
- *   db        pad(4) flags(2) depth(2) branches(8) leaves(8) overflow pages(8) rows(8) root(8)
- *
- * The pad of the first db is the size of a page. */
-#define PAGE_HEAD 16
-#define NODE_HEAD 8
-#define META_BYTES 136
-#define META_DBS 24
-#define DB_BYTES 48
-#define MAGIC 0xBEEFC0DEU
-#define VERSION 1
-#define P_BRANCH 0x01
-#define P_LEAF 0x02
-#define P_OVERFLOW 0x04
-#define P_META 0x08
-#define F_BIGDATA 0x01
-#define INTEGER_KEYS 0x08
-#define NO_PAGE UINT64_MAX
-#define DEPTH_MAX 32
-#define PAGE_BYTES_MIN 512
-#define PAGE_BYTES_MAX 65536
-
-struct tree {
-    bool free_list;
-    uint16_t depth;
-    uint64_t branches;
-    uint64_t leaves;
-    uint64_t overflow;
-    uint64_t rows;
-    uint64_t root;
-};
-
-struct meta {
-    uint32_t page_bytes;
-    uint64_t last_page;
-    uint64_t txn;
-    struct tree trees[2]; /* free list, main */
-};
+#include "storage/kv/lmdb_page.h"
 
 struct walk {
     const struct kv_pages_config *cfg;
@@ -65,9 +21,9 @@ struct walk {
     uint32_t page_bytes;
     uint64_t file_pages;
     uint64_t last_page;
-    uint8_t *seen;    /* one bit for each page of the file */
-    uint8_t *levels;  /* room for a page of each level of a tree, and for one of a value */
-    struct tree *now; /* counts of the tree that is being walked */
+    uint8_t *seen;         /* one bit for each page of the file */
+    uint8_t *levels;       /* room for a page of each level of a tree, and for one of a value */
+    struct lmdb_tree *now; /* counts of the tree that is being walked */
     /* The walk goes in the order of the keys, so each key is greater than the last one. Only after a branch's key the
      * same one may follow. */
     uint8_t last_key[KV_KEY_BYTES_MAX];
@@ -128,14 +84,11 @@ static bool page_load(struct walk *w, uint64_t page, uint16_t kind, uint64_t ref
     if (!pages_take(w, page, 1, referrer) || !page_read(w, page, out)) {
         return false;
     }
-    if (get_le64(out) != page || get_le16(out + 10) != kind) {
+    if (!page_is(out, page, kind)) {
         finding(w, page, "is not the page that it should be");
         return false;
     }
-    uint16_t lower = get_le16(out + 12);
-    uint16_t upper = get_le16(out + 14);
-    if (lower < PAGE_HEAD || lower > upper || upper > w->page_bytes || (lower - PAGE_HEAD) % 2 != 0 ||
-        lower == PAGE_HEAD) {
+    if (!lmdb_page_has_bounds(out, w->page_bytes)) {
         finding(w, page, "has impossible bounds");
         return false;
     }
@@ -150,37 +103,22 @@ struct node {
     size_t room; /* bytes behind the key in its page */
 };
 
-static unsigned nodes_n(const uint8_t *page)
-{
-    return (get_le16(page + 12) - PAGE_HEAD) / 2U;
-}
-
 static bool node_at(struct walk *w, uint64_t number, const uint8_t *page, unsigned i, struct node *out)
 {
-    uint32_t at = get_le16(page + PAGE_HEAD + 2 * (size_t)i);
-    if (at < get_le16(page + 14) || at + NODE_HEAD > w->page_bytes) {
+    uint32_t at = page_node_offset(page, i);
+    if (at < page_upper(page) || at + NODE_HEAD > w->page_bytes) {
         finding(w, number, "has a node outside of it");
         return false;
     }
-    size_t key_n = get_le16(page + at + 6);
+    size_t key_n = node_key(page + at).n;
     if (key_n > KV_KEY_BYTES_MAX || key_n > w->page_bytes - at - NODE_HEAD) {
         finding(w, number, "has a key of an impossible size");
         return false;
     }
     out->p = page + at;
-    out->key = slice_make(page + at + NODE_HEAD, key_n);
+    out->key = node_key(out->p);
     out->room = w->page_bytes - at - NODE_HEAD - key_n;
     return true;
-}
-
-static int key_compare(const struct walk *w, struct slice a, struct slice b)
-{
-    if (w->now->free_list) {
-        uint64_t x = get_le64(a.p);
-        uint64_t y = get_le64(b.p);
-        return x < y ? -1 : x > y;
-    }
-    return slice_cmp(a, b);
 }
 
 static bool key_follows(struct walk *w, uint64_t number, struct slice key, bool of_branch)
@@ -190,7 +128,7 @@ static bool key_follows(struct walk *w, uint64_t number, struct slice key, bool 
         return false;
     }
     if (w->have_last) {
-        int order = key_compare(w, slice_make(w->last_key, w->last_key_n), key);
+        int order = lmdb_key_compare(w->now, slice_make(w->last_key, w->last_key_n), key);
         if (order > 0 || (order == 0 && !w->same_allowed)) {
             finding(w, number, "has keys out of order");
             return false;
@@ -205,11 +143,6 @@ static bool key_follows(struct walk *w, uint64_t number, struct slice key, bool 
 
 /* --- values --- */
 
-static uint64_t overflow_pages(const struct walk *w, uint32_t value_n)
-{
-    return ((uint64_t)PAGE_HEAD - 1 + value_n) / w->page_bytes + 1;
-}
-
 /* Leaves the value's first page in `scratch`. */
 static bool overflow_check(struct walk *w, uint64_t number, uint64_t first, uint32_t value_n, uint8_t *scratch)
 {
@@ -220,8 +153,8 @@ static bool overflow_check(struct walk *w, uint64_t number, uint64_t first, uint
     if (!page_read(w, first, scratch)) {
         return false;
     }
-    uint32_t n = get_le32(scratch + 12);
-    if (get_le64(scratch) != first || get_le16(scratch + 10) != P_OVERFLOW || n < overflow_pages(w, value_n)) {
+    uint32_t n = overflow_pages(scratch);
+    if (!page_is(scratch, first, P_OVERFLOW) || n < overflow_pages_needed(w->page_bytes, value_n)) {
         finding(w, first, "is not the page of a large value");
         return false;
     }
@@ -229,8 +162,7 @@ static bool overflow_check(struct walk *w, uint64_t number, uint64_t first, uint
     return pages_take(w, first, n, number);
 }
 
-/* The list of a transaction's free pages: its length, then their numbers, descending (mdb.c, mdb_midl). Free pages may
- * lie beyond the file: allocated and given back before they were written. */
+/* Free pages may lie beyond the file: allocated and given back before they were written. */
 static void free_list_check(struct walk *w, uint64_t number, const uint8_t *list, uint64_t n)
 {
     uint64_t before = NO_PAGE;
@@ -275,9 +207,9 @@ static void free_row_check(struct walk *w, uint64_t number, const uint8_t *value
 
 static void value_check(struct walk *w, uint64_t number, const struct node *n, uint8_t *scratch)
 {
-    uint32_t value_n = get_le32(n->p);
-    uint16_t flags = get_le16(n->p + 4);
-    const uint8_t *value = n->key.p + n->key.n;
+    uint32_t value_n = node_value_bytes(n->p);
+    uint16_t flags = node_flags(n->p);
+    const uint8_t *value = node_value(n->p);
     uint64_t overflow = 0;
     if ((flags & ~F_BIGDATA) != 0 || (flags == 0 && value_n > n->room) || (flags != 0 && n->room < sizeof(uint64_t))) {
         finding(w, number, "has a value of an impossible size");
@@ -298,8 +230,9 @@ static void value_check(struct walk *w, uint64_t number, const struct node *n, u
 
 static void leaf_check(struct walk *w, uint64_t number, const uint8_t *page, uint8_t *scratch)
 {
-    unsigned n = nodes_n(page);
+    unsigned n = page_nodes(page);
     struct node node;
+    uint64_t before = w->totals->findings;
     w->now->leaves++;
     for (unsigned i = 0; i < n && node_at(w, number, page, i, &node); i++) {
         if (!key_follows(w, number, node.key, false)) {
@@ -307,6 +240,9 @@ static void leaf_check(struct walk *w, uint64_t number, const uint8_t *page, uin
         }
         w->now->rows++;
         value_check(w, number, &node, scratch);
+    }
+    if (w->totals->findings == before && !lmdb_page_is_sound(page, w->page_bytes)) {
+        finding(w, number, "has nodes that overlap or leave a gap");
     }
 }
 
@@ -322,7 +258,7 @@ static void subtree_check(struct walk *w, uint64_t number, uint64_t referrer, un
         leaf_check(w, number, page, w->levels);
         return;
     }
-    unsigned n = nodes_n(page);
+    unsigned n = page_nodes(page);
     struct node node;
     w->now->branches++;
     for (unsigned i = 0; i < n && node_at(w, number, page, i, &node); i++) {
@@ -330,14 +266,13 @@ static void subtree_check(struct walk *w, uint64_t number, uint64_t referrer, un
         if (i > 0 && !key_follows(w, number, node.key, true)) {
             return;
         }
-        uint64_t child = get_le32(node.p) | (uint64_t)get_le16(node.p + 4) << 32;
-        subtree_check(w, child, number, levels_left - 1);
+        subtree_check(w, node_child(node.p), number, levels_left - 1);
     }
 }
 
-static void tree_check(struct walk *w, const struct tree *said, uint64_t meta_page)
+static void tree_check(struct walk *w, const struct lmdb_tree *said, uint64_t meta_page)
 {
-    struct tree counted = {.free_list = said->free_list};
+    struct lmdb_tree counted = {.free_list = said->free_list};
     if (said->depth > DEPTH_MAX || (said->root == NO_PAGE) != (said->depth == 0)) {
         finding(w, meta_page, "has a tree of an impossible depth");
         return;
@@ -364,49 +299,21 @@ static enum err refuse(struct buf *why, enum err e, const char *path, const char
     return EXPLAIN(why, e, "%s: %s", path, what);
 }
 
-static struct tree tree_decode(const uint8_t *db, bool free_list)
-{
-    return (struct tree){
-        .free_list = free_list,
-        .depth = get_le16(db + 6),
-        .branches = get_le64(db + 8),
-        .leaves = get_le64(db + 16),
-        .overflow = get_le64(db + 24),
-        .rows = get_le64(db + 32),
-        .root = get_le64(db + 40),
-    };
-}
-
-static bool meta_decode(const uint8_t *page, struct meta *out)
-{
-    const uint8_t *m = page + PAGE_HEAD;
-    const uint8_t *dbs = m + META_DBS;
-    out->page_bytes = get_le32(dbs);
-    out->trees[0] = tree_decode(dbs, true);
-    out->trees[1] = tree_decode(dbs + DB_BYTES, false);
-    out->last_page = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES);
-    out->txn = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES + 8);
-    return get_le16(page + 10) == P_META && get_le32(m) == MAGIC && get_le32(m + 4) == VERSION &&
-           (get_le16(dbs + 4) & INTEGER_KEYS) != 0 && get_le16(dbs + DB_BYTES + 4) == 0 &&
-           out->page_bytes >= PAGE_BYTES_MIN && out->page_bytes <= PAGE_BYTES_MAX &&
-           (out->page_bytes & (out->page_bytes - 1)) == 0;
-}
-
 /* Commits write the two meta pages in turn, so the transactions in them are one apart (both 0 in a new file). */
-static bool metas_agree(const struct meta m[2])
+static bool metas_agree(const struct lmdb_meta m[2])
 {
     return m[0].page_bytes == m[1].page_bytes && (m[0].txn & 1) == 0 &&
            (m[1].txn == m[0].txn + 1 || m[1].txn + 1 == m[0].txn || (m[0].txn == 0 && m[1].txn == 0));
 }
 
-static bool metas_read(struct walk *w, struct meta out[2])
+static bool metas_read(struct walk *w, struct lmdb_meta out[2])
 {
-    uint8_t page[PAGE_HEAD + META_BYTES];
+    uint8_t page[META_BYTES];
     /* The first meta page says how large pages are. Until it is read, the size is this machine's. */
     w->page_bytes = (uint32_t)sysconf(_SC_PAGESIZE);
     for (uint64_t i = 0; i < 2; i++) {
         bool good = pread(w->fd, page, sizeof(page), (off_t)(i * w->page_bytes)) == (ssize_t)sizeof(page) &&
-                    get_le64(page) == i && meta_decode(page, &out[i]);
+                    page_number(page) == i && lmdb_meta_decode(page, &out[i]);
         if (!good) {
             finding(w, i, "is not a meta page");
             return false;
@@ -422,7 +329,7 @@ static bool metas_read(struct walk *w, struct meta out[2])
 
 /* --- the file --- */
 
-static enum err walk_all(struct walk *w, const struct meta *newest, uint64_t meta_page)
+static enum err walk_all(struct walk *w, const struct lmdb_meta *newest, uint64_t meta_page)
 {
     w->last_page = newest->last_page;
     w->totals->pages = 2;
@@ -431,8 +338,8 @@ static enum err walk_all(struct walk *w, const struct meta *newest, uint64_t met
     if (w->seen == NULL || w->levels == NULL) {
         return ERR_NOMEM;
     }
-    tree_check(w, &newest->trees[1], meta_page);
-    tree_check(w, &newest->trees[0], meta_page);
+    tree_check(w, &newest->rows, meta_page);
+    tree_check(w, &newest->free_list, meta_page);
     if (walk_stopped(w)) {
         return ERR_SHUTDOWN;
     }
@@ -442,7 +349,7 @@ static enum err walk_all(struct walk *w, const struct meta *newest, uint64_t met
 static enum err file_verify(struct walk *w, const char *path, struct buf *why)
 {
     struct stat st;
-    struct meta metas[2];
+    struct lmdb_meta metas[2];
     if (flock(w->fd, LOCK_SH | LOCK_NB) != 0) {
         if (errno == EWOULDBLOCK) {
             return refuse(why, ERR_LOCKED, path, "another process uses it: stop the node first");

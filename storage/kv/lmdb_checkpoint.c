@@ -62,7 +62,7 @@ static bool checkpoint_capture(struct lmdb_kv *kv)
                                   .page_bytes = page_bytes(kv->env)};
     enum err e = checkpoint_meta_read(kv->lock_fd, c->next.txnid, c->next.page_bytes, c->next.meta);
     if (e != OK) {
-        lmdb_fatal("checkpoint", err_text(e), (int)e);
+        lmdb_stop("checkpoint", e);
     }
     return true;
 }
@@ -98,7 +98,7 @@ static void checkpoint_make(struct lmdb_kv *kv)
     }
     enum err e = checkpoint_write(&c->file, &c->next);
     if (e != OK) {
-        lmdb_fatal("checkpoint", err_text(e), (int)e);
+        lmdb_stop("checkpoint", e);
     }
     lmdb_delay(2 * kv->flush_delay_ms);
     fault_pass(FAULT_CHECKPOINT_AFTER);
@@ -190,6 +190,15 @@ void lmdb_checkpoint_soon(struct lmdb_kv *kv)
     if (wal_bytes(kv->wal) > 0 && is_free(&kv->checkpointer, false)) {
         checkpoint_begin(kv);
     }
+}
+
+/* The log stays in its file, which may be empty: a replay skips the records that the checkpoint has. */
+void lmdb_checkpoint_now(struct lmdb_kv *kv)
+{
+    if (!is_free(&kv->checkpointer, true) || !checkpoint_capture(kv)) {
+        lmdb_stop("checkpoint", ERR_NOMEM);
+    }
+    checkpoint_make(kv);
 }
 
 /* --- start --- */

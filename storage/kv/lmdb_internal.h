@@ -1,5 +1,6 @@
 /* Shared by the files of the store on LMDB: keys and cursors (kv_lmdb.c), transactions (lmdb_txn.c), opening and
- * closing (lmdb_open.c), free space (lmdb_space.c), durability (lmdb_checkpoint.c).
+ * closing (lmdb_open.c), free space (lmdb_space.c), durability (lmdb_checkpoint.c), damage (lmdb_verify.c,
+ * lmdb_error.c).
  *
  * A commit is durable when its record is in the write-ahead log (wal.h). For the readers LMDB commits the same
  * transaction without a flush, alone or together with later ones. From time to time the state after a commit becomes a
@@ -15,6 +16,7 @@
 #include "proto/base/kv.h"
 #include "storage/kv/checkpoint.h"
 #include "storage/kv/kv_lmdb.h"
+#include "storage/kv/lmdb_page.h"
 #include "storage/kv/wal.h"
 
 struct lmdb_txn {
@@ -68,6 +70,7 @@ struct lmdb_kv {
     struct kv base;
     MDB_env *env;
     MDB_dbi dbi;
+    struct lmdb_map map;
     int lock_fd;       /* of the volume's file */
     bool follows_disk; /* its bound is the size of the file system */
     uint32_t flush_delay_ms;
@@ -89,10 +92,43 @@ static inline struct lmdb_txn *lmdb_txn_of(struct kv_txn *t)
     return (struct lmdb_txn *)(void *)t;
 }
 
+/* --- lmdb_error.c --- */
+
+#define LMDB_REMEDY                                                                                                    \
+    "in a cluster, empty the data directory and let the node join anew with `pillarbox ctl node add --replace`; "      \
+    "restore a single server from a backup (docs/operating/damage.md)"
+
 /* Logs and aborts: a commit that cannot be made durable must not be answered. The restart recovers from the disk. */
 __attribute__((noreturn, cold)) void lmdb_fatal(const char *what, const char *reason, int code);
+/* As lmdb_fatal, or for ERR_CORRUPT as kv_lmdb_stop_damaged. */
+__attribute__((noreturn, cold)) void lmdb_stop(const char *what, enum err e);
 /* LMDB's code as an error. A code after which the store cannot go on is fatal. */
 MUST_CHECK enum err lmdb_error(const char *what, int rc);
+
+/* From watch to unwatch a fault in the map, or a failed assertion of the environment, counts as damage. */
+void lmdb_watch(struct lmdb_kv *kv);
+void lmdb_unwatch(const struct lmdb_kv *kv);
+
+/* So does any fault inside LMDB_CALL, which is for the calls that follow pages. */
+extern _Thread_local volatile bool lmdb_in_call;
+#define LMDB_CALL(call) (lmdb_in_call = true, lmdb_call_end(call))
+static inline int lmdb_call_end(int rc)
+{
+    lmdb_in_call = false;
+    return rc;
+}
+
+/* --- lmdb_verify.c: these return LMDB's codes, MDB_CORRUPTED for damage --- */
+
+/* That a value ends within its pages. */
+MUST_CHECK int lmdb_value_verify(const struct lmdb_map *map, const MDB_val *value);
+/* mdb_cursor_get, for rows of possible sizes. */
+MUST_CHECK int lmdb_cursor_get(const struct lmdb_map *map, MDB_cursor *cursor, MDB_val *key, MDB_val *value,
+                               MDB_cursor_op op);
+/* Before a row that a cursor gave is replaced or deleted: its leaf and the head of its overflow pages. */
+MUST_CHECK int lmdb_row_verify(const struct lmdb_map *map, const MDB_val *key, const MDB_val *value);
+/* The same before a key is written. The cursor stands at the key or beside its place, and may be moved by one row. */
+MUST_CHECK int lmdb_place_verify(const struct lmdb_map *map, MDB_cursor *cursor, struct slice key);
 
 /* --- lmdb_txn.c --- */
 
@@ -101,6 +137,7 @@ enum err lmdb_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
 enum err lmdb_commit(struct kv_txn *base);
 enum err lmdb_commit_durable(struct kv_txn *base);
 enum err lmdb_commit_deferred(struct kv_txn *base);
+enum err lmdb_commit_checkpoint(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
 enum kv_hidden lmdb_hidden_state(struct kv *base);
@@ -146,6 +183,8 @@ void lmdb_checkpoint_tick(struct lmdb_kv *kv);
 /* After a transaction that found no room, a checkpoint makes some: the log continues at the start of its other file,
  * which has blocks, and LMDB can reuse the pages that were freed since the last checkpoint. */
 void lmdb_checkpoint_soon(struct lmdb_kv *kv);
+/* Makes the published state a checkpoint, on this thread; blocks on the disk. */
+void lmdb_checkpoint_now(struct lmdb_kv *kv);
 /* Makes the last checkpoint, so that the next start has nothing to carry out, and ends the thread. */
 void lmdb_checkpoint_stop(struct lmdb_kv *kv);
 

@@ -51,6 +51,7 @@ static enum err open_error(int rc)
     case MDB_CORRUPTED:
     case MDB_PAGE_NOTFOUND:
     case MDB_INCOMPATIBLE:
+    case MDB_MAP_RESIZED:
         return ERR_CORRUPT;
     case ENOMEM:
         return ERR_NOMEM;
@@ -111,6 +112,9 @@ static int open_env(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
     if (rc != MDB_SUCCESS) {
         return rc;
     }
+    if (!lmdb_map_find(kv->env, &kv->map)) {
+        return MDB_VERSION_MISMATCH;
+    }
     return open_dbi(kv);
 }
 
@@ -167,8 +171,10 @@ static enum err volume_open_locked(struct lmdb_kv *kv, const struct kv_lmdb_conf
         checkpoint_close(&kv->checkpointer.file);
         return refuse(why, open_error(rc), cfg->path, "cannot open as a volume", mdb_strerror(rc));
     }
+    lmdb_watch(kv);
     enum err e = lmdb_checkpoint_start(kv, cfg, known, why);
     if (e != OK) {
+        lmdb_unwatch(kv);
         mdb_env_close(kv->env);
         checkpoint_close(&kv->checkpointer.file);
     }
@@ -203,6 +209,9 @@ enum err kv_lmdb_open(const struct kv_lmdb_config *cfg, struct kv **out, struct 
         return e;
     }
     e = volume_open_locked(kv, cfg, why);
+    if (e == ERR_CORRUPT) {
+        (void)!buf_printf(why, ". If it is damaged: %s", LMDB_REMEDY);
+    }
     if (e != OK) {
         close(kv->lock_fd);
         mem_free(kv);
@@ -263,6 +272,7 @@ void lmdb_close(struct kv *base)
         mem_free(t);
         t = next;
     }
+    lmdb_unwatch(kv);
     mdb_env_close(kv->env);
     ASSERT(pthread_mutex_destroy(&kv->pool_mutex) == 0);
     ASSERT(pthread_mutex_destroy(&kv->hidden.mutex) == 0);

@@ -162,7 +162,30 @@ enum err lmdb_begin(struct kv *base, bool write, struct kv_txn **out)
     return lmdb_begin_since(base, lmdb_last_commit(base), out);
 }
 
-enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload)
+static int change_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, const struct wal_change *change)
+{
+    MDB_val key = {.mv_size = change->key.n, .mv_data = (void *)(uintptr_t)change->key.p};
+    MDB_val value = {.mv_size = change->value.n, .mv_data = (void *)(uintptr_t)change->value.p};
+    MDB_val k = key;
+    MDB_val v;
+    int rc = lmdb_cursor_get(&kv->map, cursor, &k, &v, MDB_SET_RANGE);
+    if (rc != MDB_SUCCESS && rc != MDB_NOTFOUND) {
+        return rc;
+    }
+    if (change->del && (rc == MDB_NOTFOUND || !slice_eq(change->key, slice_make(k.mv_data, k.mv_size)))) {
+        return MDB_SUCCESS; /* a delete of a missing key is recorded, too */
+    }
+    rc = lmdb_place_verify(&kv->map, cursor, change->key);
+    if (rc != MDB_SUCCESS) {
+        return rc;
+    }
+    if (change->del) {
+        return LMDB_CALL(mdb_cursor_del(cursor, 0));
+    }
+    return LMDB_CALL(mdb_cursor_put(cursor, &key, &value, 0));
+}
+
+static enum err changes_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, struct slice payload)
 {
     for (;;) {
         struct wal_change change;
@@ -171,13 +194,17 @@ enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload)
             return OK;
         }
         TRY(e);
-        MDB_val k = {.mv_size = change.key.n, .mv_data = (void *)(uintptr_t)change.key.p};
-        MDB_val v = {.mv_size = change.value.n, .mv_data = (void *)(uintptr_t)change.value.p};
-        int rc = change.del ? mdb_del(txn, kv->dbi, &k, NULL) : mdb_put(txn, kv->dbi, &k, &v, 0);
-        if (rc != MDB_SUCCESS && !(change.del && rc == MDB_NOTFOUND)) { /* a delete of a missing key is recorded, too */
-            return lmdb_error("carry out", rc);
-        }
+        TRY(lmdb_error("carry out", change_carry_out(kv, cursor, &change)));
     }
+}
+
+enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload)
+{
+    MDB_cursor *cursor;
+    TRY(lmdb_error("mdb_cursor_open", mdb_cursor_open(txn, kv->dbi, &cursor)));
+    enum err e = changes_carry_out(kv, cursor, payload);
+    mdb_cursor_close(cursor);
+    return e;
 }
 
 static enum err hidden_carry_out(struct lmdb_kv *kv)
@@ -192,7 +219,7 @@ static void hidden_restore(struct lmdb_kv *kv)
 {
     enum err e = hidden_carry_out(kv);
     if (e != OK) {
-        lmdb_fatal("restore of what was committed", err_text(e), (int)e);
+        lmdb_stop("restore of what was committed", e);
     }
     lmdb_publish(&kv->base);
 }
@@ -291,7 +318,7 @@ static enum err commit_failed(struct lmdb_kv *kv, int rc, bool short_write)
     }
     enum err e = lmdb_error("mdb_txn_commit", rc);
     if (e == ERR_CORRUPT) {
-        lmdb_fatal("mdb_txn_commit", mdb_strerror(rc), rc); /* no single row to blame */
+        kv_lmdb_stop_damaged(); /* no single row to blame */
     }
     return e;
 }
@@ -299,7 +326,7 @@ static enum err commit_failed(struct lmdb_kv *kv, int rc, bool short_write)
 enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
 {
     errno = 0;
-    int rc = mdb_txn_commit(txn);
+    int rc = LMDB_CALL(mdb_txn_commit(txn));
     bool short_write = errno != EIO;
     if (rc != MDB_SUCCESS) {
         return commit_failed(kv, rc, short_write);
@@ -350,7 +377,7 @@ void lmdb_publish(struct kv *base)
     ASSERT(!kv->writer.busy && pthread_equal(kv->hidden.thread, pthread_self())); /* LMDB's writer is one thread's */
     enum err e = txn_publish(kv, kv->hidden.last);
     if (e != OK) {
-        lmdb_fatal("publish of what was committed", err_text(e), (int)e); /* the next start carries out the log */
+        lmdb_stop("publish of what was committed", e); /* the next start carries out the log */
     }
     lmdb_checkpoint_tick(kv);
 }
@@ -458,4 +485,26 @@ enum err lmdb_commit_durable(struct kv_txn *base)
     struct lmdb_txn *t = lmdb_txn_of(base);
     ASSERT(t->write && t->cursors_open == 0);
     return commit_write(lmdb_kv_of(base->kv), false);
+}
+
+/* The transaction's changes get no record: a replay might make only some of them. Deferred commits before it do, or
+ * they would lead the next record and be replayed over it. */
+enum err lmdb_commit_checkpoint(struct kv_txn *base)
+{
+    struct lmdb_txn *t = lmdb_txn_of(base);
+    struct lmdb_kv *kv = lmdb_kv_of(base->kv);
+    ASSERT(t->write && t->cursors_open == 0);
+    wal_begin(kv->wal);
+    if (t->failed == OK && wal_deferred_bytes(kv->wal) > 0) {
+        t->failed = record_commit(kv);
+    }
+    if (t->failed != OK) {
+        enum err e = t->failed;
+        lmdb_abort(base);
+        return e;
+    }
+    t->busy = false;
+    TRY(make_visible(kv, false, kv->hidden.changes.len));
+    lmdb_checkpoint_now(kv);
+    return OK;
 }

@@ -5,6 +5,8 @@
 #include <signal.h>
 
 static _Thread_local sigjmp_buf *volatile way_out;
+static void (*watcher)(const void *address); /* atomic */
+static pthread_once_t installed = PTHREAD_ONCE_INIT;
 static struct sigaction segv_before;
 static struct sigaction bus_before;
 
@@ -23,6 +25,10 @@ static void on_fault(int number, siginfo_t *info, void *context)
         /* The jump does not restore the signal mask, which would cost each guarded call a system call. */
         (void)pthread_sigmask(SIG_SETMASK, &((const ucontext_t *)context)->uc_sigmask, NULL);
         map_guard_give_up();
+        void (*watch)(const void *) = __atomic_load_n(&watcher, __ATOMIC_RELAXED);
+        if (watch != NULL) {
+            watch(info->si_addr);
+        }
     }
     (void)sigaction(number, number == SIGBUS ? &bus_before : &segv_before, NULL);
     if (sent) {
@@ -38,11 +44,16 @@ static void handlers_install(void)
     (void)sigaction(SIGBUS, &action, &bus_before);
 }
 
+void map_guard_watch(void (*function)(const void *address))
+{
+    __atomic_store_n(&watcher, function, __ATOMIC_RELAXED);
+    (void)pthread_once(&installed, handlers_install);
+}
+
 bool map_guard_run(void (*function)(void *arg), void *arg)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     sigjmp_buf here;
-    (void)pthread_once(&once, handlers_install);
+    (void)pthread_once(&installed, handlers_install);
     if (sigsetjmp(here, 0) != 0) {
         way_out = NULL;
         return false;

@@ -13,6 +13,9 @@ extern "C" {
 /* Runs the function. False: it faulted or gave up, and was left at that point. What it held then is lost, so it should
  * hold no lock that others need. Calls do not nest. */
 bool map_guard_run(void (*function)(void *arg), void *arg);
+/* From now on a fault outside of a guarded call goes to this function first, in the signal's handler. If it returns,
+ * the process's handler is next. There is one such function. */
+void map_guard_watch(void (*function)(const void *address));
 /* Leaves the guarded function as a fault would. It returns if none runs on this thread. */
 void map_guard_give_up(void);
 

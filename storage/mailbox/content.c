@@ -1,9 +1,12 @@
 #include "storage/mailbox/content.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 #include "replication/log/body.h"
 #include "storage/mailbox/content_frame.h"
+
+#define CHUNK_CRC_BYTES (KV_CHUNK_BYTES - REPL_BODY_CHUNK_DATA)
 
 /* Octets of a body that are stored in one form under one name: all of the body, or a piece of a staged one. */
 struct extent {
@@ -31,9 +34,25 @@ static enum err extent_at(const struct store *s, struct body_ref body, uint64_t 
     return OK;
 }
 
+/* Returns e. */
+static enum err report(const struct store *s, struct body_ref ref, enum err e)
+{
+    repl_body_report(s->t, s->prefix, ref.index, ref.ordinal);
+    return e;
+}
+
+static enum err report_if_missing(const struct store *s, struct body_ref ref, enum err e)
+{
+    if (e == ERR_NOTFOUND) {
+        return report(s, ref, e);
+    }
+    return e;
+}
+
+/* The bytes lie within the extent. */
 static enum err stored_read(const struct store *s, struct body_ref ref, uint64_t offset, size_t bytes, struct buf *out)
 {
-    return repl_body_read(s->t, s->prefix, ref.index, ref.ordinal, offset, bytes, out);
+    return report_if_missing(s, ref, repl_body_read(s->t, s->prefix, ref.index, ref.ordinal, offset, bytes, out));
 }
 
 /* --- octets --- */
@@ -48,12 +67,15 @@ struct blob {
 static enum err blob_open(const struct store *s, struct body_ref ref, struct blob *out)
 {
     out->ref = ref;
-    TRY(repl_body_start(s->t, s->prefix, ref.index, ref.ordinal, out->scratch, &out->first));
+    TRY(report_if_missing(s, ref, repl_body_start(s->t, s->prefix, ref.index, ref.ordinal, out->scratch, &out->first)));
     uint64_t stored_bytes = out->first.n;
     if (stored_bytes == REPL_BODY_CHUNK_DATA) {
         TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &stored_bytes));
     }
-    return pack_blob_parse(out->first, stored_bytes, &out->head);
+    if (pack_blob_parse(out->first, stored_bytes, &out->head) != OK) {
+        return report(s, ref, ERR_CORRUPT); /* its first row is sound, so another one is missing */
+    }
+    return OK;
 }
 
 /* The stored bytes of a frame: where they lie in the store, or gathered from several rows. */
@@ -117,8 +139,8 @@ enum err content_body_read(const struct store *s, struct body_ref body, uint64_t
 {
     size_t len = out->len;
     if (!body.blob && body.bytes <= BODY_INLINE_MAX) { /* such a body is rarely staged: do not look for pieces first */
-        enum err plain = stored_read(s, body, offset, bytes, out);
-        if (plain != ERR_UNSUPPORTED) {
+        enum err plain = repl_body_read(s->t, s->prefix, body.index, body.ordinal, offset, bytes, out);
+        if (plain != ERR_UNSUPPORTED && plain != ERR_NOTFOUND) {
             return plain;
         }
     }
@@ -146,6 +168,71 @@ enum err content_body_bytes(const struct store *s, struct body_ref body, uint64_
     return OK;
 }
 
+/* --- rows --- */
+
+/* The bytes in all chunks of an extent. */
+static enum err chunks_sum(const struct store *s, struct body_ref ref, uint64_t *out_bytes)
+{
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    struct key prefix = {.n = 0};
+    struct slice rest;
+    struct slice value;
+    key_bytes(&prefix, s->prefix, STORE_PREFIX_BYTES - 1);
+    key_u8(&prefix, 'B');
+    key_u64(&prefix, ref.index);
+    key_u16(&prefix, ref.ordinal);
+    TRY(scan_open(&sc, s, &prefix));
+    enum err e = scan_next(&sc, &rest, &value);
+    for (*out_bytes = 0; e == OK; e = scan_next(&sc, &rest, &value)) {
+        *out_bytes += u64_minus(value.n, CHUNK_CRC_BYTES);
+    }
+    return store_optional(e);
+}
+
+static enum err extent_check(const struct store *s, struct body_ref ref)
+{
+    uint64_t bytes = ref.bytes;
+    uint64_t sum;
+    struct blob b;
+    if (ref.blob) {
+        TRY(store_required(blob_open(s, ref, &b)));
+        const struct pack_frame *last = &b.head.frames[b.head.n_frames - 1];
+        bytes = (uint64_t)last->stored_off + last->stored_bytes;
+    }
+    TRY(chunks_sum(s, ref, &sum));
+    if (sum != bytes) {
+        return report(s, ref, ERR_CORRUPT);
+    }
+    return OK;
+}
+
+enum err content_body_check(const struct store *s, struct body_ref body)
+{
+    struct extent x;
+    enum err worst = OK;
+    for (uint64_t at = 0; at < body.bytes; at = x.offset + x.ref.bytes) {
+        TRY(extent_at(s, body, at, &x));
+        const enum err e = extent_check(s, x.ref);
+        if (e != OK) {
+            worst = e; /* further pieces may need a repair too */
+        }
+    }
+    return worst;
+}
+
+/* Pieces come in the order of their entries. */
+enum err content_body_has(const struct store *s, struct body_ref body, uint64_t index, uint16_t ordinal, bool *out)
+{
+    struct extent x = {.ref = body};
+    *out = body.index == index && body.ordinal == ordinal;
+    for (uint64_t at = 0; ordinal == REPL_ORDINAL_PIECE && at < body.bytes && x.ref.index < index;) {
+        TRY(extent_at(s, body, at, &x));
+        *out = x.ref.index == index;
+        at = x.offset + x.ref.bytes;
+    }
+    return OK;
+}
+
 /* --- stored bytes --- */
 
 static enum err blob_copy(const struct store *s, struct body_ref ref, struct buf *out)
@@ -153,7 +240,7 @@ static enum err blob_copy(const struct store *s, struct body_ref ref, struct buf
     uint64_t bytes;
     TRY(repl_body_bytes(s->t, s->prefix, ref.index, ref.ordinal, &bytes));
     if (bytes == 0 || bytes > PACK_BLOB_STORED_MAX) {
-        return ERR_CORRUPT;
+        return report(s, ref, ERR_CORRUPT);
     }
     return store_required(stored_read(s, ref, 0, bytes, out));
 }
@@ -164,7 +251,11 @@ enum err content_attachment(const struct store *s, struct body_ref body, struct 
         *out_attached = false;
         return OK;
     }
-    enum err e = body.blob ? blob_copy(s, body, out) : stored_read(s, body, 0, body.bytes, out);
+    enum err e = body.blob ? blob_copy(s, body, out)
+                           : repl_body_read(s->t, s->prefix, body.index, body.ordinal, 0, body.bytes, out);
+    if (e == ERR_NOTFOUND) {
+        TRY(content_body_check(s, body)); /* it reports the piece, if the body is staged */
+    }
     if (e != ERR_UNSUPPORTED) {
         TRY(store_required(e));
     }

@@ -2,7 +2,10 @@
  * are each plain or a blob.
  *
  * Reading octets calls a codec, so apply must not do it. Any thread may: each gets a decoder of its own, some 400 KiB,
- * with its first blob, and keeps it until it ends. After an error `out` is as it was. */
+ * with its first blob, and keeps it until it ends. After an error `out` is as it was.
+ *
+ * Callers pass only bodies that the state names. So bytes that are missing are reported for repair (repl_body_report).
+ */
 #ifndef STORAGE_MAILBOX_CONTENT_H
 #define STORAGE_MAILBOX_CONTENT_H
 
@@ -21,6 +24,12 @@ MUST_CHECK enum err content_body_read(const struct store *s, struct body_ref bod
                                       struct buf *out);
 /* How many octets the store has of a body, by its rows and its blob's head. ERR_CORRUPT. */
 MUST_CHECK enum err content_body_bytes(const struct store *s, struct body_ref body, uint64_t *out_bytes);
+
+/* Whether all rows of a body are there, by their keys and sizes. ERR_CORRUPT. */
+MUST_CHECK enum err content_body_check(const struct store *s, struct body_ref body);
+/* Whether (index, ordinal) is this body, or one of its pieces. ERR_CORRUPT. */
+MUST_CHECK enum err content_body_has(const struct store *s, struct body_ref body, uint64_t index, uint16_t ordinal,
+                                     bool *out);
 
 /* --- for passing a body on to another shard as it is stored; nothing is decoded --- */
 

@@ -32,7 +32,9 @@ enum err scan_open(struct scan *sc, const struct store *s, const struct key *pre
 {
     sc->prefix = *prefix;
     sc->positioned = false;
-    return kv_cursor_open(s->t, &sc->c);
+    TRY(kv_cursor_open(s->t, &sc->c));
+    kv_cursor_within(sc->c, key_slice(&sc->prefix));
+    return OK;
 }
 
 void scan_close(struct scan *sc)

@@ -1,16 +1,19 @@
-/* What the methods STATUS, MAP, SHARD, INDEX_* and BACKUP_HOLD ask their node. storage/node provides the functions in
- * every read context. Called from reader threads. */
+/* What the methods STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB ask their node. storage/node provides the
+ * functions in every read context. Called from reader threads. */
 #ifndef STORAGE_METHOD_NODE_INFO_H
 #define STORAGE_METHOD_NODE_INFO_H
 
 #include "proto/base/arena.h"
 #include "proto/base/id.h"
 #include "proto/base/kv.h"
+#include "proto/schema/damage.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+struct volume_damage;
 
 struct node_shard_info {
     bool leads;
@@ -78,6 +81,11 @@ struct node_info {
     enum err (*index_build)(void *ctx, struct shard_id shard, struct account_id account);
     /* As log_holds_set (storage/node/requests/log_holds.h). May be NULL. */
     enum err (*logs_hold)(void *ctx, uint64_t run, uint32_t hold_ms);
+    /* Carries out the request's action, and fills `out` from the arena. May be NULL. */
+    enum err (*scrub)(void *ctx, const Pb__ReadScrub *req, struct arena *arena, Pb__ReadScrubResult *out);
+    /* As volume_is_repairing and volume_damage_get (replication/volume_health.h). Both may be NULL. */
+    bool (*is_repairing)(void *ctx, struct shard_id shard);
+    bool (*damage)(void *ctx, size_t nth, struct volume_damage *out);
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };

@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/content.h"
+#include "storage/method/node_info.h"
 
 #define BODY_REPLY_MAX (192 * 1024)
 
@@ -22,6 +23,11 @@ enum err method_body_range(const struct store *s, const struct email_row *email,
     }
     uint32_t n = u32_min(u32_min(length, BODY_REPLY_MAX), email->body_bytes - offset);
     return content_read(s, email, offset, n, out);
+}
+
+bool method_damage_lasts(const struct read_context *rc)
+{
+    return rc->node != NULL && rc->node->is_repairing != NULL && !rc->node->is_repairing(rc->node->ctx, rc->shard);
 }
 
 enum err method_uids(ProtobufCBinaryData in, struct uidset *out)

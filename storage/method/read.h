@@ -53,6 +53,9 @@ MUST_CHECK enum err method_mailbox(const struct store *s, uint64_t account, uint
 /* Appends a range of an email's body, as far as the body and a reply reach. */
 MUST_CHECK enum err method_body_range(const struct store *s, const struct email_row *email, uint32_t offset,
                                       uint32_t length, struct buf *out);
+/* After ERR_CORRUPT: whether the node says that no repair is under way, so that an answer should do without what is
+ * damaged. */
+bool method_damage_lasts(const struct read_context *rc);
 /* Decodes a request's UIDs into a set that the caller initialises and frees. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err method_uids(ProtobufCBinaryData in, struct uidset *out);
 /* Packs a set as a reply's bytes (arena memory). */

@@ -13,15 +13,18 @@
 #include "storage/node/jobs/scheduler_thread.h"
 #include "storage/node/jobs/cross_copies.h"
 #include "storage/node/jobs/growth.h"
+#include "storage/node/jobs/identity.h"
 #include "storage/node/jobs/idn_duplicates.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/cluster/own_damage.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_store.h"
 #include "storage/node/readiness.h"
 #include "storage/node/requests/requests.h"
+#include "storage/node/scrub/scrub.h"
 #include "storage/node/writer/writer.h"
 
 #define URLS_MAX 16
@@ -35,6 +38,7 @@ struct node {
     struct node_identity identity; /* as it was at the start */
     struct cluster cluster;
     struct indexer *indexer;
+    struct scrub *scrub;
     struct writer *writer;
     struct requests requests;
     struct rpc_server *rpc;
@@ -73,7 +77,7 @@ static enum err store_open(struct node *n)
     n->common.self = n->identity.node;
     n->shard_count = n->identity.shards + 1;
     n->common.replicas_always = n->identity.level >= LEVEL_GROWTH ? 1 : n->shard_count;
-    return node_store_open(&n->common, n->cfg, &n->common.kv, n->why);
+    return node_store_open(&n->common, n->cfg, n->identity.level, &n->common.kv, n->why);
 }
 
 static void store_close(struct node *n)
@@ -85,7 +89,8 @@ static void store_close(struct node *n)
 
 static enum err replicas_open(struct node *n)
 {
-    TRY(node_store_volume(&n->common, n->cfg, n->cluster.peers, &n->common.volume));
+    TRY(node_store_volume(&n->common, n->cfg, &n->cluster, &n->common.volume));
+    identity_follow_level(&n->common, &n->identity);
     if (!n->identity.made) {
         return OK;
     }
@@ -120,6 +125,28 @@ static enum err indexer_begin(struct node *n)
 static void indexer_end(struct node *n)
 {
     indexer_stop(n->indexer);
+}
+
+/* --- the scrub --- */
+
+static enum err scrub_make(struct node *n)
+{
+    return scrub_new(&n->common, n->cfg, &n->scrub);
+}
+
+static void scrub_unmake(struct node *n)
+{
+    scrub_free(n->scrub);
+}
+
+static enum err scrub_begin(struct node *n)
+{
+    return scrub_start(n->scrub);
+}
+
+static void scrub_end(struct node *n)
+{
+    scrub_stop(n->scrub);
 }
 
 /* --- the volume's thread --- */
@@ -281,6 +308,7 @@ static enum err requests_make(struct node *n)
     const struct requests_config rc = {.cluster = &n->cluster,
                                        .writer = n->writer,
                                        .indexer = n->indexer,
+                                       .scrub = n->scrub,
                                        .on = {.ctx = n,
                                               .handoffs_made = find_handoffs,
                                               .reply_after_handoffs = reply_after_handoffs,
@@ -487,6 +515,7 @@ static const struct component {
     {store_open, store_close},
     {replicas_open, replicas_close},
     {indexer_make, indexer_unmake},
+    {scrub_make, scrub_unmake},
     {writer_make, writer_unmake},
     {table_make, table_unmake},
     {NULL, server_close}, /* requests that were passed on are answered when the calls to other nodes end */
@@ -508,6 +537,7 @@ static const struct component {
     {growth_begin, growth_end},
     {scheduler_thread_begin, scheduler_thread_end},
     {indexer_begin, indexer_end},
+    {scrub_begin, scrub_end},
     {readiness_begin, readiness_end},
     {NULL, requests_end},   /* early: what the readers propose is answered by the volume's thread */
     {NULL, leadership_end}, /* first: meanwhile callers are told who leads now */
@@ -626,6 +656,7 @@ void node_set_scaled_away(struct node *n, bool any)
 void node_notes(const struct node *n, struct buf *out)
 {
     conditions_notes(n->cluster.conditions, out);
+    (void)!own_damage_notes(&n->common, out); /* as much as fits */
 }
 
 struct node_table *node_members(struct node *n)

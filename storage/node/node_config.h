@@ -29,6 +29,8 @@ struct node_config {
     uint64_t history_ms;            /* how long traces of mail that leaves are kept, */
     uint64_t history_bytes;         /* and how much of them in each shard */
     uint64_t copy_bytes_per_s;      /* sent of copies of replicas, all together; 0 = no bound */
+    uint64_t scrub_bytes_per_s;     /* 0 = no bound */
+    uint64_t scrub_interval_ms;     /* 0 = passes are begun by hand */
     uint64_t log_ms;                /* how long a shard's log is kept, */
     uint64_t log_bytes;             /* how much of it, */
     uint64_t log_entries;           /* and how many entries; 0 = no bound */

@@ -16,6 +16,7 @@
 #define FILE_BYTES_MAX 4096
 #define PATH_BYTES_MAX 4096
 #define TABLES "node.tables"
+#define SCRUB "node.scrub"
 #define HOLD "node.hold"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
@@ -365,26 +366,46 @@ bool node_dir_is_filled(const char *path)
     return dir_has_store(path) || dir_has(path, "restore.unfinished");
 }
 
-enum err node_dir_tables_get(const char *path, struct buf *out)
+static enum err bytes_get(const char *path, const char *name, struct buf *out)
 {
     char file[PATH_BYTES_MAX];
-    TRY(path_join(file, path, TABLES));
-    if (!dir_has(path, TABLES)) {
+    TRY(path_join(file, path, name));
+    if (!dir_has(path, name)) {
         return ERR_NOTFOUND;
     }
     return file_read(file, out, NULL);
 }
 
-/* Only the running node writes it, and often, so a crash must leave no more than one unfinished file. */
-enum err node_dir_tables_put(const char *path, struct slice bytes)
+/* Only the running node writes these files, and often, so a crash must leave no more than one that is unfinished. */
+static enum err bytes_put(const char *path, const char *name, const char *fresh_name, struct slice bytes)
 {
     char file[PATH_BYTES_MAX];
     char fresh[PATH_BYTES_MAX];
-    TRY(path_join(file, path, TABLES));
-    TRY(path_join(fresh, path, TABLES ".new"));
+    TRY(path_join(file, path, name));
+    TRY(path_join(fresh, path, fresh_name));
     TRY(synced_write(fresh, (const char *)bytes.p, bytes.n));
     TRY(file_name(fresh, file, true));
     return dir_sync(path);
+}
+
+enum err node_dir_tables_get(const char *path, struct buf *out)
+{
+    return bytes_get(path, TABLES, out);
+}
+
+enum err node_dir_tables_put(const char *path, struct slice bytes)
+{
+    return bytes_put(path, TABLES, TABLES ".new", bytes);
+}
+
+enum err node_dir_scrub_get(const char *path, struct buf *out)
+{
+    return bytes_get(path, SCRUB, out);
+}
+
+enum err node_dir_scrub_put(const char *path, struct slice bytes)
+{
+    return bytes_put(path, SCRUB, SCRUB ".new", bytes);
 }
 
 bool node_dir_hold_get(const char *path)
@@ -416,7 +437,8 @@ static bool is_of_node(const char *name)
     const struct slice s = slice_str(name);
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
-           slice_eq_str(s, "node.returned") || slice_eq_str(s, HOLD) || slice_istarts_with(s, TABLES);
+           slice_eq_str(s, "node.returned") || slice_eq_str(s, HOLD) || slice_istarts_with(s, TABLES) ||
+           slice_istarts_with(s, SCRUB);
 }
 
 static enum err files_move(DIR *d, const char *to)

@@ -63,6 +63,9 @@ MUST_CHECK enum err node_dir_level(const char *path, uint8_t level, struct node_
 /* The bytes of `node.tables` (gossip/tables_file.h). ERR_NOTFOUND, ERR_IO, and the buffer's errors. */
 MUST_CHECK enum err node_dir_tables_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_tables_put(const char *path, struct slice bytes);
+/* The same for `node.scrub` (scrub/scrub_file.h). */
+MUST_CHECK enum err node_dir_scrub_get(const char *path, struct buf *out);
+MUST_CHECK enum err node_dir_scrub_put(const char *path, struct slice bytes);
 /* The empty file `node.hold` says that a backup held the logs when the node last ran. A failure to change it is
  * ignored. */
 bool node_dir_hold_get(const char *path);

@@ -3,10 +3,15 @@
 #include <stdio.h>
 
 #include "proto/base/kv_scope.h"
+#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/rpc/level.h"
+#include "replication/log/kv_checked.h"
 #include "replication/volume_owner.h"
 #include "storage/kv/kv_lmdb.h"
+#include "storage/node/cluster/cluster.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
 #include "storage/node/node_config.h"
 #include "storage/node/node_dir.h"
@@ -25,6 +30,17 @@ static uint64_t disk_free(void *ctx)
 {
     const char *data_dir = ctx;
     return node_dir_free_bytes(data_dir);
+}
+
+/* Other nodes have the data and go on without this one. A node that is alone serves what it still can. */
+static void store_broken(void *ctx)
+{
+    const struct cluster *c = ctx;
+    if (!node_table_is_alone(c->table)) {
+        kv_lmdb_stop_damaged();
+    }
+    log_error("store.broken", "the structure of volume.mdb is damaged, and some data cannot be reached: stop the "
+                              "server, and restore a backup into an empty data directory");
 }
 
 static enum err owner_put(struct kv *kv, const struct volume_owner *o)
@@ -69,14 +85,41 @@ static enum err owner_check(const struct node_common *n, struct kv *kv, struct b
     return ERR_CORRUPT;
 }
 
-enum err node_store_open(const struct node_common *n, const struct node_config *cfg, struct kv **out, struct buf *why)
+static enum err checked_open(const struct node_common *n, const struct node_config *cfg, struct kv **out,
+                             struct buf *why)
 {
     char path[1100];
-    struct kv *kv;
+    struct kv *inner;
     snprintf(path, sizeof(path), "%s/volume.mdb", n->data_dir);
     struct kv_lmdb_config kc = {.path = path, .map_bytes = cfg->map_bytes, .flush_delay_ms = cfg->flush_delay_ms};
-    TRY(kv_lmdb_open(&kc, &kv, why));
-    enum err e = owner_check(n, kv, why);
+    TRY(kv_lmdb_open(&kc, &inner, why));
+    enum err e = kv_checked_open(inner, out);
+    if (e != OK) {
+        kv_close(inner);
+    }
+    if (e == ERR_CORRUPT) {
+        (void)!buf_printf(why,
+                          "%s is damaged beyond repair: empty the directory and let the node join anew (`pillarbox ctl "
+                          "node add --replace`), or restore a backup",
+                          path);
+    }
+    return e;
+}
+
+static enum err store_prepare(const struct node_common *n, uint8_t level, struct kv *kv, struct buf *why)
+{
+    if (level >= LEVEL_CHECKSUMS) {
+        TRY(kv_checked_start(kv));
+    }
+    return owner_check(n, kv, why);
+}
+
+enum err node_store_open(const struct node_common *n, const struct node_config *cfg, uint8_t level, struct kv **out,
+                         struct buf *why)
+{
+    struct kv *kv;
+    TRY(checked_open(n, cfg, &kv, why));
+    enum err e = store_prepare(n, level, kv, why);
     if (e != OK) {
         kv_close(kv);
         return e;
@@ -85,7 +128,7 @@ enum err node_store_open(const struct node_common *n, const struct node_config *
     return OK;
 }
 
-enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct peers *peers,
+enum err node_store_volume(const struct node_common *n, const struct node_config *cfg, struct cluster *c,
                            struct volume **out)
 {
     uint64_t sole = cfg->sole_log_bytes == 0 ? SOLE_LOG_BYTES : u64_max(cfg->sole_log_bytes, SOLE_LOG_BYTES_MIN);
@@ -104,9 +147,11 @@ enum err node_store_volume(const struct node_common *n, const struct node_config
                                .lease_drift_percent = cfg->lease_drift_percent,
                                .send = peers_send,
                                .flush = peers_flush,
-                               .send_ctx = peers,
+                               .send_ctx = c->peers,
                                .disk_free = disk_free,
-                               .disk_ctx = n->data_dir};
+                               .disk_ctx = n->data_dir,
+                               .broken = store_broken,
+                               .broken_ctx = c};
     metric_set(&metric_reserve, (int64_t)cfg->reserve_bytes);
     return volume_open(&vc, out);
 }

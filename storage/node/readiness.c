@@ -9,6 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "replication/volume_health.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
@@ -262,6 +263,9 @@ static enum ready_fault shard_check(struct readiness *r, struct shard_id shard, 
     r->all_asked = r->all_asked && concerned;
     if (!has_leader(r->own.cluster, shard)) {
         return READY_NO_LEADER;
+    }
+    if (volume_replica_health(r->own.node->volume, shard) == VOLUME_REPLICA_REBUILDING) {
+        return READY_BEHIND; /* in an idle shard its leader sees no difference */
     }
     if (!concerned) {
         s->known = false;

@@ -61,6 +61,9 @@ struct search {
     struct arena *arena;
     struct text_use *text; /* may be NULL */
     uint32_t messages;     /* in the mailbox; only needed with `text` */
+    /* After ERR_CORRUPT: whether the search goes on, and that message does not match. NULL: it ends. */
+    bool (*skips_damaged)(const void *ctx);
+    const void *ctx;
     /* search_compile's */
     struct search_key *root;
     size_t n_keys;

@@ -70,7 +70,9 @@ static enum err search_walk(struct search *s, struct message_walk *w, struct ema
             r->next_uid = uid;
             return OK;
         }
-        TRY(e);
+        if (e != ERR_CORRUPT || s->skips_damaged == NULL || !s->skips_damaged(s->ctx)) {
+            TRY(e);
+        }
         if (yes) {
             TRY(result_add(r, uid, &row));
         }

@@ -134,6 +134,9 @@ STEPS = [
     Step("cluster directory 9", [("cluster", "directory=16", "directory=9")]),
     Step("balance stop", [("cluster", "balancing=on", "balancing=stopped")]),
     Step("balance start", [("cluster", "balancing=stopped", "balancing=on")]),
+    Step("scrub start 2", [("node 2", "", "scrub=started")]),
+    Step("scrub stop", [(f"node {n}", "", "scrub=stopped") for n in (1, 2)]),
+    Step("shard repair 0 --from {voter}", [("node {other}", "", "shard=0 rebuilt_from={voter}")]),
     Step("shard transfer 0 {voter} --no-wait", [("shard 0", "", "leader={voter}")]),
     Step("shard move 0 {voter} {other} --no-wait", [("shard 0", "leader={voter}", "nodes={other} leader={voter}")]),
     Step("shard unpin 0", [("shard 0", "nodes={other} leader={voter}", "")]),
@@ -146,7 +149,8 @@ STEPS = [
 CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
-                   "balance status", "shard list", "public show", "report list", "report print", "sieve get", "sieve list", "sieve test",
+                   "balance status", "shard list", "public show", "report list", "report print", "scrub status",
+                   "sieve get", "sieve list", "sieve test",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line

@@ -7,6 +7,7 @@ import random
 import re
 import shutil
 import stat
+import struct
 import subprocess
 import time
 
@@ -153,6 +154,30 @@ class Damage(Index):
                 client = self.wire_imap("alice", "INBOX")
                 harm()
                 verify(client, ENOUGH)
+                self.build()
+                self.assertEqual(self.metric("pillarbox_index_deletions_total"), before + 1)
+                self.assert_narrows()
+
+    def flip_in_leaves(self, at, bit):
+        """In the head of each leaf page. A failing disk leaves the file's time as it is."""
+        before = os.stat(self.file())
+        with open(self.file(), "r+b") as f:
+            data = f.read()
+            for start in range(8192, len(data), 4096):
+                if struct.unpack_from("<Q2xH", data, start) == (start // 4096, 2):
+                    f.seek(start + at)
+                    f.write(bytes([data[start + at] ^ bit]))
+        os.utime(self.file(), ns=(before.st_atime_ns, before.st_mtime_ns))
+
+    def test_wrong_bits_that_only_a_write_meets(self):
+        client = self.wire_imap("alice")
+        for at, bit in ((15, 0x40), (14, 0x02)):  # the start of the page's nodes
+            with self.subTest(at=at, bit=bit):
+                self.build()
+                before = self.metric("pillarbox_index_deletions_total")
+                self.flip_in_leaves(at, bit)
+                client.must(f"CREATE flipped{at}")
+                client.append(f"flipped{at}", make_message(1, "flipped"))
                 self.build()
                 self.assertEqual(self.metric("pillarbox_index_deletions_total"), before + 1)
                 self.assert_narrows()

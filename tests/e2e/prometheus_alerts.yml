@@ -178,6 +178,44 @@ tests:
       - {eval_time: 1m, exp_samples: [], expr: *firing}
       - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxDiskFull", instance="a"}', value: 1}], expr: *firing}
 
+  - name: damage is found, on one node before its first scrape, and is forgotten an hour later
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_damage_found{job="pillarbox", instance="a"}', values: 0x69 1x70}
+      - {series: 'pillarbox_damage_found{job="pillarbox", instance="b"}', values: 1x140}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [{labels: '{alertname="PillarboxDamageFound", instance="b"}', value: 1}], expr: *firing}
+      - {eval_time: 71m, exp_samples: [{labels: '{alertname="PillarboxDamageFound", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 135m, exp_samples: [], expr: *firing}
+
+  - name: a body is lost, a replica has stopped, replicas differ, and one is rebuilt
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_damage_unrepaired{job="pillarbox", instance="a"}', values: 0 1x9}
+      - {series: 'pillarbox_replicas_unsound{job="pillarbox", instance="a", health="damaged"}', values: 0 1x9}
+      - {series: 'pillarbox_replicas_unsound{job="pillarbox", instance="b", health="damaged"}', values: 0 1x9}
+      - {series: 'pillarbox_replicas_unsound{job="pillarbox", instance="c", health="disputed"}', values: 0 1 1 0x7}
+      - {series: 'pillarbox_replicas_unsound{job="pillarbox", instance="d", health="rebuilding"}', values: 1x10}
+    promql_expr_test:
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxReplicasDisputed", instance="c"}', value: 1}], expr: *firing}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PillarboxDamageUnrepaired", instance="a"}', value: 1}
+          - {labels: '{alertname="PillarboxDamageUnrepaired", instance="b"}', value: 1}
+
+  - name: the scrub is overdue, but not where it is late by days or run by hand
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_scrub_age_seconds{job="pillarbox", instance="a"}', values: 1300000x61}
+      - {series: 'pillarbox_scrub_age_seconds{job="pillarbox", instance="b"}', values: 900000x61}
+      - {series: 'pillarbox_scrub_age_seconds{job="pillarbox", instance="c"}', values: 1300000x61}
+      - {series: 'pillarbox_scrub_interval_seconds{job="pillarbox", instance="a"}', values: 604800x61}
+      - {series: 'pillarbox_scrub_interval_seconds{job="pillarbox", instance="b"}', values: 604800x61}
+      - {series: 'pillarbox_scrub_interval_seconds{job="pillarbox", instance="c"}', values: 0x61}
+    promql_expr_test:
+      - {eval_time: 61m, exp_samples: [{labels: '{alertname="PillarboxScrubOverdue", instance="a"}', value: 1}], expr: *firing}
+
   - name: a certificate has 15 days left, then 13, then one, and then it is renewed
     interval: 1m
     input_series:

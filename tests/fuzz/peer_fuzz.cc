@@ -10,12 +10,14 @@
 #include "proto/base/log.h"
 #include "replication/log/body.h"
 #include "replication/log/key.h"
+#include "replication/log/kv_checked.h"
 #include "replication/log/log.h"
 #include "replication/offline/check.h"
 #include "replication/raft/message.h"
 #include "replication/reads/reads.h"
 #include "replication/reads/reads_frame.h"
-#include "replication/volume.h"
+#include "replication/volume_health.h"
+#include "replication/volume_peers.h"
 #include "storage/kv/kv_mem.h"
 
 namespace
@@ -58,6 +60,7 @@ void message(slice bytes)
 /* --- a volume --- */
 
 constexpr uint64_t SELF = 1;
+constexpr uint8_t DAMAGE_MODE = 253;
 constexpr uint8_t FRAME_MODE = 254; /* the others by their remainder */
 constexpr shard_id SHARD = {0};
 
@@ -117,13 +120,15 @@ void write_done(proposal *p, enum err, slice)
 class Node
 {
   public:
-    explicit Node(Kind kind) : kind_(kind)
+    explicit Node(Kind kind, bool checked = false) : copied(checked), kind_(kind)
     {
         clock_.base.mono_ms = clock_ms;
         clock_.base.wall_ms = clock_ms;
         clock_.ms = 1000;
         rng_seeded_init(&rng_, 1);
-        must(kv_mem_new(&kv_) == OK);
+        must(kv_mem_new(&disk_) == OK);
+        kv_ = disk_;
+        must(!checked || (kv_checked_open(disk_, &kv_) == OK && kv_checked_start(kv_) == OK));
         open();
         if (kind != SOLE && kind != JOINER) {
             turn("");
@@ -200,7 +205,32 @@ class Node
     {
         return volume_;
     }
-    bool copied = false;    /* rows of a peer's choice */
+    /* Changes a byte of the nth row of the replicas on the disk, and has the replica read. */
+    void spoil(size_t nth, size_t at, uint8_t bits)
+    {
+        const uint8_t first[4] = {0, 0, 0, 1};
+        kv_txn *t;
+        kv_cursor *c;
+        slice key;
+        slice row;
+        must(kv_begin(disk_, true, &t) == OK && kv_cursor_open(t, &c) == OK);
+        enum err e = kv_cursor_seek(c, slice_make(first, sizeof(first)), &key, &row);
+        for (; e == OK && nth > 0; nth--) {
+            e = kv_cursor_next(c, &key, &row);
+        }
+        kv_cursor_close(c);
+        if (e == OK) {
+            const std::string k(reinterpret_cast<const char *>(key.p), key.n);
+            std::vector<uint8_t> value(row.p, row.p + row.n);
+            value[at % row.n] ^= bits;
+            must(kv_put(t, slice_make(k.data(), k.size()), slice_make(value.data(), value.size())) == OK);
+        }
+        must(kv_commit(t) == OK);
+        struct volume_scrub s = {};
+        volatile enum err ignored = volume_scrub_step(volume_, &s, 10000);
+        (void)ignored;
+    }
+    bool copied;            /* rows of a peer's choice */
     repl_message vote = {}; /* the last one of its type that was sent */
     repl_message append = {};
     repl_message pull = {};
@@ -248,6 +278,7 @@ class Node
         c.send_ctx = this;
         repl_fsm fsm = {this, apply, nullptr, nullptr, nullptr, moved, nullptr};
         must(volume_open(&c, &volume_) == OK);
+        volume_checksums_enable(volume_);
         enum err e = kind_ == JOINER ? volume_replica_join(volume_, SHARD, {SELF}, &fsm)
                                      : volume_replica_open(volume_, SHARD, {SELF}, &fsm);
         must(e == OK || copied);
@@ -324,13 +355,14 @@ class Node
         repl_check_totals totals;
         kv_txn *t;
         must(kv_begin(kv_, false, &t) == OK);
-        must(repl_check_run(t, &c, &totals) == OK);
+        must(repl_check_run(t, &c, &totals) == OK || kv_ != disk_);
         kv_abort(t);
     }
     Kind kind_;
     Clock clock_;
     rng rng_;
-    kv *kv_ = nullptr;
+    kv *disk_ = nullptr;
+    kv *kv_ = nullptr; /* the disk, or a kv_checked over it */
     volume *volume_ = nullptr;
     uint8_t prefix_[5] = {};
     std::vector<Write *> queued_;
@@ -540,6 +572,53 @@ void session(slice bytes)
     }
 }
 
+std::string health(Node *node, Bytes *in)
+{
+    struct volume_status st = {};
+    health_message m = {};
+    buf out;
+    node->status(&st);
+    buf_init(&out, size_t{1} << 20);
+    m.kind = static_cast<health_kind>(HEALTH_DIGEST_ASK + in->byte() % HEALTH_REBUILD);
+    m.flags = in->byte();
+    m.from.v = 1 + in->byte() % 3;
+    m.term = number(in, st.term);
+    m.id = in->byte() % 4;
+    m.first = number(in, st.applied);
+    m.index = number(in, st.applied);
+    m.last_index = number(in, st.log_last);
+    m.node.v = in->byte() % 4;
+    m.digest = in->byte();
+    m.rows = in->some(in->byte());
+    must(health_message_put(&m, SHARD, {SELF}, &out) == OK);
+    std::string s = framed(buf_slice(&out));
+    buf_fini(&out);
+    return s;
+}
+
+/* A session on checked rows, some of which are damaged, with messages about damage. */
+void damage(slice bytes)
+{
+    Bytes in = {bytes};
+    Node node(static_cast<Kind>(in.byte() % KINDS), true);
+    for (int turns = 0; turns < 64 && in.s.n > 0; turns++) {
+        const uint8_t what = in.byte();
+        if (what < 112) {
+            node.turn(health(&node, &in));
+        } else if (what < 160) {
+            node.turn(sound(&node, &in));
+        } else if (what < 192) {
+            node.turn(answer(&node, what));
+        } else if (what < 224) {
+            control(&node, &in, what);
+        } else {
+            const uint8_t at = in.byte();
+            node.spoil(what % 32, at, in.byte());
+        }
+        node.pass(uint64_t{20} * in.byte());
+    }
+}
+
 /* Rows of a copy under way, and the last batch. */
 void rows(slice bytes)
 {
@@ -618,6 +697,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)quiet;
     if (size > 0 && data[0] == FRAME_MODE) {
         frame(slice_make(data + 1, size - 1));
+    } else if (size > 0 && data[0] == DAMAGE_MODE) {
+        damage(slice_make(data + 1, size - 1));
     } else if (size > 0) {
         modes[data[0] % 4](slice_make(data + 1, size - 1));
     }

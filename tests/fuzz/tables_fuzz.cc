@@ -61,7 +61,8 @@ void answer_try(const Pb__ReadMapResult *map)
         .self = {1}, .run = 1, .sequence = 1, .level = 9, .shards_max = 8, .page_bytes = 0};
     const struct gossip_row rows[] = {{{1}, false, true, true}, {{2}, false, true, true}, {{3}, false, true, true}};
     const struct gossip_table table = {rows, 3, false, "tcp://a:1"};
-    const struct gossip_view sight = {false, [](void *, struct node_id, struct rpc_ip *) { return true; }, nullptr};
+    const struct gossip_view sight = {false, PB__REPLICA_HEALTH__REPLICA_SOUND,
+                                      [](void *, struct node_id, struct rpc_ip *) { return true; }, nullptr};
     SCOPED(tables_fini) struct tables have = {};
     struct gossip *x;
     ASSERT(gossip_new(&cfg, &x) == OK && gossip_set_table(x, &table, 1000) == OK);

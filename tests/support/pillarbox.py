@@ -76,6 +76,16 @@ def io_uring_refused():
     return None if error == 14 else os.strerror(error)
 
 
+def flip_bit(data: str, needle: bytes) -> None:
+    """Turns a bit of the needle's last byte wherever the store of a stopped node has it. Unused pages hold copies too."""
+    with open(os.path.join(data, "volume.mdb"), "r+b") as f:
+        ends = [m.end() for m in re.finditer(re.escape(needle), f.read())]
+        assert ends, f"the store has no {needle!r}"
+        for end in ends:
+            f.seek(end - 1)
+            f.write(bytes([needle[-1] ^ 1]))
+
+
 class Process:
     """One of our processes and its log file."""
 

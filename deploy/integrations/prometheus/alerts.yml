@@ -147,6 +147,37 @@ groups:
           summary: "{{ $labels.instance }} has less than storage.reserve left, and refuses mail"
           description: Enlarge the file system, or storage.map_size if that is the smaller one.
 
+      - alert: PillarboxDamageFound
+        expr: increase(pillarbox_damage_found[1h]) > 0 or (pillarbox_damage_found > 0 unless pillarbox_damage_found offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its store"
+          description: It is repaired from other replicas, if there are any. See `pillarbox ctl scrub status`, and check the disk.
+
+      - alert: PillarboxDamageUnrepaired
+        expr: pillarbox_damage_unrepaired > 0 or ignoring (health) pillarbox_replicas_unsound{health="damaged"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damage of which no good copy is at hand"
+          description: "`pillarbox ctl scrub status` names it. Start the nodes that are down, or bring it back from a backup."
+
+      - alert: PillarboxReplicasDisputed
+        expr: pillarbox_replicas_unsound{health="disputed"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of a shard that {{ $labels.instance }} leads differ, and no majority agrees"
+          description: Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair`.
+
+      - alert: PillarboxScrubOverdue
+        expr: pillarbox_scrub_age_seconds > 2 * (pillarbox_scrub_interval_seconds > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not checked its whole store for {{ $value | humanizeDuration }}"
+          description: Raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
+
   - name: pillarbox-certificates
     rules:
       - alert: PillarboxCertificateExpiresSoon

@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/config.h"
 #include "deploy/program/ctl/ctl_hold.h"
+#include "deploy/program/ctl/ctl_lacks.h"
 #include "deploy/program/ctl/ctl_link.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -24,6 +25,8 @@ struct choice {
     const struct ctl_backup *asked;
     const Pb__ReadMapResult *map;
     const struct ctl_hold *hold;
+    bool *renews; /* by shard, for those of the set at the start */
+    uint32_t shards;
 };
 
 static bool shard_is_wanted(void *ctx, struct shard_id shard)
@@ -31,6 +34,16 @@ static bool shard_is_wanted(void *ctx, struct shard_id shard)
     const struct choice *v = ctx;
     bool led = shard.v < v->map->n_leaders && v->map->leaders[shard.v] == v->asked->node;
     return (!v->asked->one_shard || v->asked->shard == shard.v) && (v->asked->node == 0 || led);
+}
+
+static bool shard_renews(void *ctx, struct shard_id shard)
+{
+    const struct choice *c = ctx;
+    if (shard.v > c->shards || !c->renews[shard.v]) {
+        return false;
+    }
+    c->renews[shard.v] = false;
+    return true;
 }
 
 static void new_base_tell(void *ctx, struct shard_id shard, const char *reason)
@@ -47,11 +60,20 @@ static void unsure_tell(void *ctx, struct shard_id shard, const char *reason)
               ctl_hold_explain(c->hold, &v->arena));
 }
 
-enum err ctl_backup_fail_unsure(struct verb *v)
+enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set)
 {
-    return verb_fail(v, ERR_STALE, NULL,
-                     "the backup is kept, but " CTL_BACKUP_UNSURE
-                     ". Add an increment of all shards: one that succeeds repairs it");
+    ctl_lacks_tell(v, set, BACKUP_NOW);
+    if (set->unsure) {
+        return verb_fail(v, ERR_STALE, NULL,
+                         "the backup is kept, but " CTL_BACKUP_UNSURE
+                         ". Add an increment of all shards: one that succeeds repairs it");
+    }
+    if (backup_set_lacks(set)) {
+        return verb_fail(v, ERR_CORRUPT, NULL,
+                         "the backup is kept, but it lacks what is damaged. Keep older backups, and see "
+                         "`pillarbox ctl restore --damaged`");
+    }
+    return OK;
 }
 
 void ctl_backup_report(const struct ctl_backup *b)
@@ -100,7 +122,9 @@ static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, s
     SCOPED(ctl_hold_close) struct ctl_hold *hold = NULL;
     TRY(ctl_link_open(&link, b->verb, b->bytes_per_s));
     TRY(ctl_hold_open(&link.verb, &hold));
-    struct choice choice = {b, map, hold};
+    const size_t n_before = b->set->n;
+    struct choice choice = {.asked = b, .map = map, .hold = hold, .shards = b->set->shards};
+    TRY(ctl_lacks_renewals(b->verb, b->set, &choice.renews));
     const struct backup_take_config cfg = {.set = b->set,
                                            .dir = b->stream ? NULL : b->dir,
                                            .stream_fd = STDOUT_FILENO,
@@ -109,12 +133,14 @@ static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, s
                                            .wall_ms = clock_wall_ms(clock_system()),
                                            .ctx = &choice,
                                            .wanted = shard_is_wanted,
+                                           .renews = shard_renews,
                                            .new_base = new_base_tell,
                                            .unsure = unsure_tell};
     TRY(backup_take(&link.link, &cfg, &b->taken, why));
     if (b->set->n == 0) {
         return EXPLAIN(why, ERR_NOTFOUND, "node %llu leads no shard", (unsigned long long)b->node);
     }
+    TRY(ctl_lacks_record(b->verb, b->set, n_before));
     if (b->stream) {
         return backup_take_stream_end(&cfg);
     }
@@ -131,7 +157,8 @@ static enum err files_write(struct ctl_backup *b, const Pb__ReadMapResult *map, 
         return OK;
     }
     if (b->verify) {
-        TRY(backup_verify_from(b->dir, b->set, n_before, why));
+        struct backup_verified verified = {0};
+        TRY(backup_verify_from(b->dir, b->set, n_before, &verified, why));
     }
     return backup_dir_save(b->dir, b->set, why);
 }

@@ -32,10 +32,10 @@ MUST_CHECK enum err ctl_backup_rate_check(struct verb *v, const struct verb_para
 
 /* What is said of a set that is unsure. */
 #define CTL_BACKUP_UNSURE "a restore of its last run may lack or double mail that was on its way between shards"
-/* The failure of a command that has saved such a set. */
-MUST_CHECK enum err ctl_backup_fail_unsure(struct verb *v);
+/* A command that has saved a set fails, and says why, if that is unsure or lacks something. */
+MUST_CHECK enum err ctl_backup_verdict(struct verb *v, const struct backup_set *set);
 
-/* The whole of a backup, up to its manifest. The set may then be unsure. */
+/* The whole of a backup, up to its manifest. The set may then be unsure, or lack something. */
 MUST_CHECK enum err ctl_backup_take(struct ctl_backup *b, struct buf *why);
 /* Says what was done. */
 void ctl_backup_report(const struct ctl_backup *b);

@@ -14,20 +14,28 @@ struct restore_asked {
     const char *mailbox; /* NULL: all of them */
     const char *to;      /* the account that gets it; NULL: the same name */
     const char *prefix;  /* the folder below which the mail is restored; empty: none */
-    const char *tmp;     /* where the account is put together */
+    const char *tmp;     /* where an account or a shard is put together */
     /* Into a running cluster: */
     bool afresh;    /* an unfinished restore of another backup or time is thrown away */
     bool force;     /* although the backup seems too large */
     uint32_t nodes; /* members to wait for */
 };
 
-/* Deletes the store in the directory, which no process has open, and leaves the directory. */
-void ctl_restore_remove(const char *dir);
-/* These three report their failures. */
+/* A store in a new directory below `parent`. Zero it first, and remove it also after an error. */
+struct ctl_tmp_store {
+    char dir[1024];
+    struct kv *kv;
+};
+MUST_CHECK enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_store *out, struct buf *why);
+void ctl_tmp_store_remove(struct ctl_tmp_store *s);
+
+/* These four report their failures. */
 /* Makes ctl's data directory; leaves it empty when that fails. */
 MUST_CHECK enum err ctl_restore_cluster(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 MUST_CHECK enum err ctl_restore_running(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
 MUST_CHECK enum err ctl_restore_account(struct verb *v, const struct backup_set *set, const struct restore_asked *a);
+/* Offers the nodes good copies of what is damaged, from a backup or from all chains in a folder. */
+MUST_CHECK enum err ctl_restore_damaged(struct verb *v, const struct restore_asked *a);
 
 /* Says what was restored, its figures, and what the operator has to see to. */
 void ctl_restore_say(struct verb *v, const char *what, const struct backup_restored *totals, uint64_t began_us);

@@ -1,16 +1,13 @@
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_account.h"
-#include "storage/kv/kv_lmdb.h"
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/verbs/users/account.h"
 
@@ -20,8 +17,7 @@ struct account_run {
     struct verb *verb;
     const struct backup_set *set;
     const struct restore_asked *asked;
-    char dir[1024]; /* of the temporary store */
-    struct kv *kv;
+    struct ctl_tmp_store store;
     struct arena arena; /* of replies from the backup */
     struct arena names;
     struct mail_side from;
@@ -41,31 +37,12 @@ static enum err restore_account_explain(struct account_run *r, enum err e, const
 
 /* --- the backup's side --- */
 
-static enum err store_open(struct account_run *r)
-{
-    char path[1100];
-    snprintf(r->dir, sizeof(r->dir), "%s/pillarbox-restore-XXXXXX", r->asked->tmp);
-    if (mkdtemp(r->dir) == NULL) {
-        r->dir[0] = '\0';
-        return restore_account_explain(r, ERR_IO, r->asked->tmp, strerror(errno));
-    }
-    snprintf(path, sizeof(path), "%s/volume.mdb", r->dir);
-    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(r->verb)->map_bytes};
-    return kv_lmdb_open(&kc, &r->kv, &r->why);
-}
-
 static void store_remove(struct account_run *r)
 {
     if (r->from.saved != NULL) {
         kv_abort(r->from.saved);
     }
-    if (r->kv != NULL) {
-        kv_close(r->kv);
-    }
-    if (r->dir[0] != '\0') {
-        ctl_restore_remove(r->dir);
-        (void)rmdir(r->dir);
-    }
+    ctl_tmp_store_remove(&r->store);
 }
 
 static enum err from_open(struct account_run *r)
@@ -78,8 +55,8 @@ static enum err from_open(struct account_run *r)
         return restore_account_explain(r, e, "no such account in the backup at that time:", r->asked->account);
     }
     TRY(e);
-    TRY(store_open(r));
-    cfg.kv = r->kv;
+    TRY(ctl_tmp_store_open(r->verb, r->asked->tmp, &r->store, &r->why));
+    cfg.kv = r->store.kv;
     e = backup_account_fill(&cfg, &found, &r->why);
     if (e == ERR_NOTFOUND) {
         return restore_account_explain(r, e, "the account was being made or removed then:", r->asked->account);
@@ -88,7 +65,7 @@ static enum err from_open(struct account_run *r)
     r->from.account = found.account;
     r->from.shard = found.shard;
     memcpy(r->from.prefix, found.prefix, sizeof(found.prefix));
-    return kv_begin(r->kv, false, &r->from.saved);
+    return kv_begin(r->store.kv, false, &r->from.saved);
 }
 
 /* --- folders --- */

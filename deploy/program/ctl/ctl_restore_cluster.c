@@ -1,13 +1,16 @@
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_store.h"
 #include "deploy/program/join/join.h"
 #include "proto/base/clock.h"
+#include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -49,7 +52,8 @@ static enum err restore_cluster_fill(struct verb *v, struct kv *kv, const struct
     return backup_restore_cluster(&cfg, totals, why);
 }
 
-void ctl_restore_remove(const char *dir)
+/* Deletes the store in the directory, which no process has open, and leaves the directory. */
+static void store_files_remove(const char *dir)
 {
     static const char *const files[] = {"volume.mdb", "volume.mdb-wal0", "volume.mdb-wal1", "volume.mdb-checkpoint",
                                         "volume.mdb-lock"};
@@ -60,6 +64,30 @@ void ctl_restore_remove(const char *dir)
     }
 }
 
+enum err ctl_tmp_store_open(struct verb *v, const char *parent, struct ctl_tmp_store *out, struct buf *why)
+{
+    char path[1100];
+    snprintf(out->dir, sizeof(out->dir), "%s/pillarbox-restore-XXXXXX", parent);
+    if (mkdtemp(out->dir) == NULL) {
+        out->dir[0] = '\0';
+        return EXPLAIN(why, ERR_IO, "%s %s", parent, strerror(errno));
+    }
+    snprintf(path, sizeof(path), "%s/volume.mdb", out->dir);
+    const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
+    return kv_lmdb_open(&kc, &out->kv, why);
+}
+
+void ctl_tmp_store_remove(struct ctl_tmp_store *s)
+{
+    if (s->kv != NULL) {
+        kv_close(s->kv);
+    }
+    if (s->dir[0] != '\0') {
+        store_files_remove(s->dir);
+        (void)rmdir(s->dir);
+    }
+}
+
 static enum err restore_cluster_store(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                       struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
@@ -67,7 +95,7 @@ static enum err restore_cluster_store(struct verb *v, const struct backup_set *s
     struct kv *kv;
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
-    TRY(kv_lmdb_open(&kc, &kv, why));
+    TRY(ctl_store_open(&kc, &kv, why));
     enum err e = restore_cluster_fill(v, kv, id, set, a, totals, why);
     kv_close(kv);
     id->level = totals->level;
@@ -113,7 +141,7 @@ static bool unfinished_settle(const char *dir)
     }
     enum err e = node_dir_read(dir, &id, &quiet);
     if (e == ERR_NOTFOUND) { /* the file stays, so that a node which waits here goes on waiting */
-        ctl_restore_remove(dir);
+        store_files_remove(dir);
         return false;
     }
     unfinished_remove(dir);
@@ -153,7 +181,7 @@ static enum err restore_cluster_make(struct verb *v, const struct backup_set *se
     if (e == OK) {
         TRY(node_dir_restored(ctl_of(v)->data_dir, id, why));
     } else if (e != ERR_LOCKED) { /* then the store is that of another process */
-        ctl_restore_remove(ctl_of(v)->data_dir);
+        store_files_remove(ctl_of(v)->data_dir);
     }
     unfinished_remove(ctl_of(v)->data_dir);
     return e;
@@ -179,6 +207,12 @@ void ctl_restore_say(struct verb *v, const char *what, const struct backup_resto
     verb_say(v, "%s: %llu rows, %llu log entries, %.1f MiB in %.1f s (%.1f MiB/s)", what,
              (unsigned long long)totals->rows, (unsigned long long)totals->entries, mib, s, s > 0 ? mib / s : 0);
     ctl_restore_say_queue(v, totals);
+    if (totals->broken > 0) {
+        verb_warn(v,
+                  "parts of messages that were damaged when the backup was taken, and are not restored: %llu. "
+                  "`pillarbox ctl scrub start` finds the messages, and `scrub status` names them",
+                  (unsigned long long)totals->broken);
+    }
     if (totals->lost > 0) {
         verb_warn(v,
                   "accounts that were moving, and that no shard has at this time: %llu, such as %s. Make them anew, "

@@ -38,6 +38,7 @@ struct mail_run {
     struct buf page; /* texts of a page of the backup */
     struct buf a;    /* pieces of bodies */
     struct buf b;
+    bool lacking; /* the backup does not have all octets of the message in hand */
     struct buf *why;
 };
 
@@ -158,13 +159,20 @@ static uint32_t piece(uint32_t size, uint32_t offset)
     return u32_min(size - offset, STAGE_CHUNK_BYTES);
 }
 
+/* Reads a piece of a message of the backup into r->a. */
+static enum err saved_read(struct mail_run *r, const struct message *m, uint32_t offset)
+{
+    enum err e = body_read(r->from, r->from_mailbox, m->uid, offset, piece(m->size, offset), &r->a);
+    r->lacking = e == ERR_CORRUPT;
+    return e;
+}
+
 static enum err same_bytes(struct mail_run *r, const struct message *m, uint32_t uid, bool *out)
 {
     bool same = true;
     for (uint32_t off = 0; same && off < m->size; off += STAGE_CHUNK_BYTES) {
-        uint32_t n = piece(m->size, off);
-        TRY(body_read(r->from, r->from_mailbox, m->uid, off, n, &r->a));
-        TRY(body_read(r->to, r->to_mailbox, uid, off, n, &r->b));
+        TRY(saved_read(r, m, off));
+        TRY(body_read(r->to, r->to_mailbox, uid, off, piece(m->size, off), &r->b));
         same = slice_eq(buf_slice(&r->a), buf_slice(&r->b));
     }
     *out = same;
@@ -175,7 +183,7 @@ static enum err same_body(struct mail_run *r, const struct message *m, uint32_t 
 {
     *out = false;
     enum err e = same_bytes(r, m, uid, out);
-    if (e == ERR_EXPUNGED) {
+    if (e == ERR_EXPUNGED || (e == ERR_CORRUPT && !r->lacking)) {
         return OK;
     }
     return e;
@@ -217,7 +225,7 @@ static enum err restore_mail_write(struct mail_run *r, const struct message *m, 
         return restore_upload_write(upload, m->content);
     }
     for (uint32_t off = 0; off < m->size; off += STAGE_CHUNK_BYTES) {
-        TRY(body_read(r->from, r->from_mailbox, m->uid, off, piece(m->size, off), &r->a));
+        TRY(saved_read(r, m, off));
         TRY(restore_upload_write(upload, buf_slice(&r->a)));
     }
     return OK;
@@ -280,7 +288,13 @@ static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page,
 
 static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
 {
+    r->lacking = false;
     enum err e = add_missing(r, page, m);
+    if (r->lacking) {
+        verb_warn(r->to->verb, "%s: the message with UID %u is damaged or missing in the backup, and is not restored",
+                  verb_safe(r->from->arena, r->to_name), m->uid);
+        return OK;
+    }
     if (e != OK) {
         return restore_mail_explain(r, e, m);
     }

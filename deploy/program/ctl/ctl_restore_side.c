@@ -3,13 +3,24 @@
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/method/method.h"
+#include "storage/method/node_info.h"
 
 #define REPLY_BYTES_MAX ((size_t)1 << 20)
+
+/* So a page of messages leaves out the content that the backup lacks. */
+static bool never_repairs(void *ctx, struct shard_id shard)
+{
+    (void)ctx;
+    (void)shard;
+    return false;
+}
 
 static enum err saved_call(const struct mail_side *s, enum method method, struct slice packed,
                            ProtobufCMessage **out_reply, struct buf *attach)
 {
-    struct read_context rc = {.txn = s->saved, .shard = s->shard, .deadline_ms = UINT64_MAX, .arena = s->arena};
+    static const struct node_info node = {.is_repairing = never_repairs};
+    struct read_context rc = {
+        .txn = s->saved, .node = &node, .shard = s->shard, .deadline_ms = UINT64_MAX, .arena = s->arena};
     memcpy(rc.prefix, s->prefix, sizeof(rc.prefix));
     SCOPED_BUF(meta, REPLY_BYTES_MAX);
     SCOPED_BUF(ignored, REPLY_BYTES_MAX);

@@ -25,12 +25,13 @@ void verb_audit(struct verb *v, const char *subject, const char *before, const c
  */
 void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct backend_request *req), void *user);
 
+/* The next call carries the words although it is a read. */
+void verb_audit_with_read(struct verb_audit *a);
+
 /* --- for verb.c and call.c --- */
 
 MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
-/* The next call carries the words although it is a read. */
-void verb_audit_with_read(struct verb_audit *a);
 /* Appends what stands in front of a request's message. */
 MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out);
 void verb_audit_answered(struct verb_audit *a, enum method method, enum err status);

@@ -1,6 +1,27 @@
-/* ReadBody: a range of a message's bytes. ERR_EXPUNGED when the message is gone, ERR_NOTFOUND when the mailbox is. */
+/* ReadBody: a range of a message's bytes. ERR_EXPUNGED when the message is gone, ERR_NOTFOUND when the mailbox is.
+ * ERR_CORRUPT. */
+#include "replication/volume_health.h"
+#include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
+#include "storage/method/node_info.h"
 #include "storage/method/read.h"
+
+/* A frontend that has begun to send a message can only cut the connection. So one that is known to be damaged further
+ * on fails from its first range. */
+static enum err known_damage_check(const struct read_context *rc, const struct store *s, struct body_ref body)
+{
+    struct volume_damage d;
+    for (size_t i = 0; rc->node != NULL && rc->node->damage != NULL && rc->node->damage(rc->node->ctx, i, &d); i++) {
+        bool has = false;
+        if (d.is_body && d.has_shard && d.shard.v == rc->shard.v && d.state != VOLUME_DAMAGE_REPAIRING) {
+            TRY(content_body_has(s, body, d.index, d.ordinal, &has));
+        }
+        if (has) {
+            return ERR_CORRUPT;
+        }
+    }
+    return OK;
+}
 
 static enum err body_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
 {
@@ -20,6 +41,9 @@ static enum err body_run(struct read_context *rc, const ProtobufCMessage *reques
     TRY(e);
     TRY(email_get(&s, a, row.email, &email));
     TRY(method_body_range(&s, &email, req->offset, req->length, attach));
+    if (req->offset + attach->len < email.body_bytes) {
+        TRY(known_damage_check(rc, &s, email_body(&email)));
+    }
     answer.size = email.body_bytes;
     return pb_pack(&answer.base, meta);
 }

@@ -14,6 +14,7 @@
 #define RECORD_TEXTS 5 /* FETCH_COL_TEXT_MASK without the content and the preview */
 
 struct fetch {
+    const struct read_context *rc;
     const struct store *store;
     struct account_id account;
     uint32_t mailbox;
@@ -147,7 +148,12 @@ static enum err texts_of(struct fetch *f, uint64_t email, struct email_row *out_
     }
     if ((columns & FETCH_COL_PREVIEW) != 0) {
         struct preview_source source = {.f = f, .email = out_row};
-        TRY(msg_preview_make(&m, preview_read, &source, &f->preview));
+        enum err e = msg_preview_make(&m, preview_read, &source, &f->preview);
+        if (e == ERR_CORRUPT && method_damage_lasts(f->rc)) {
+            f->preview.bytes = 0;
+        } else {
+            TRY(e);
+        }
     }
     *out_n = n;
     return OK;
@@ -172,13 +178,16 @@ static enum err add_texts(struct fetch *f, const struct slice *texts, size_t n)
     return OK;
 }
 
+/* A damaged message is left empty, like a large one. The caller hears of the damage when it asks for it alone. */
 static enum err add_content(struct fetch *f, const struct email_row *email, uint32_t n)
 {
-    column_le32(&f->columns[FETCH_LENS], n);
-    if (n == 0) {
-        return OK;
+    const size_t before = f->attach->len;
+    enum err e = content_read(f->store, email, 0, n, f->attach);
+    if (e != ERR_CORRUPT || !method_damage_lasts(f->rc)) {
+        TRY(e);
     }
-    return content_read(f->store, email, 0, n, f->attach);
+    column_le32(&f->columns[FETCH_LENS], (uint32_t)(f->attach->len - before));
+    return OK;
 }
 
 /* The columns that need the email's row or its record. */
@@ -351,7 +360,8 @@ static enum err fetch_run(struct read_context *rc, const ProtobufCMessage *reque
     struct mailbox_row row;
     struct keyword_table table = {.names = NULL, .n = 0};
     SCOPED(fetch_fini)
-    struct fetch f = {.store = &s, .account = {req->account}, .mailbox = (uint32_t)req->mailbox, .attach = attach};
+    struct fetch f = {
+        .rc = rc, .store = &s, .account = {req->account}, .mailbox = (uint32_t)req->mailbox, .attach = attach};
     buf_init(&f.envelope, SIZE_MAX / 4);
     TRY(method_mailbox(&s, req->account, req->mailbox, &acct, &row));
     if ((req->columns & FETCH_COL_FLAGS) != 0) {

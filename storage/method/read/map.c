@@ -41,7 +41,11 @@ static enum err fill_rows(struct read_context *rc, Pb__TableKind last, Pb__ReadM
         return OK;
     }
     memcpy(s.prefix, info.prefix, sizeof(s.prefix));
-    TRY(dir_tables_read(&s, last, &stored));
+    e = dir_tables_read(&s, last, &stored);
+    if (e == ERR_CORRUPT && node->tables != NULL && node->tables(node->ctx, 0, last, rc->arena, answer) == OK) {
+        return OK; /* older tables will do until the replica is repaired */
+    }
+    TRY(e);
     return dir_tables_map(&stored, last, rc->arena, answer);
 }
 

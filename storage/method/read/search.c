@@ -38,6 +38,11 @@ static enum err compile_request(struct read_context *rc, struct search *s, const
     return search_compile(s, req->key, &table);
 }
 
+static bool skips_damaged(const void *rc)
+{
+    return method_damage_lasts(rc);
+}
+
 static void found_fini(struct search_result *r)
 {
     uidset_fini(&r->uids);
@@ -60,6 +65,8 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     (void)attach;
     TRY(method_mailbox(&store, req->account, req->mailbox, &acct, &row));
     s.text = rc->text;
+    s.skips_damaged = skips_damaged;
+    s.ctx = rc;
     s.messages = row.messages;
     TRY(compile_request(rc, &s, req, &row));
     TRY(search_narrow_by_flags(&s, req->key, &row, req->from_uid, &rest_uid));

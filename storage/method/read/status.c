@@ -61,7 +61,11 @@ static enum err shard_status(struct read_context *rc, uint32_t shard, Pb__ShardS
         return OK;
     }
     memcpy(s.prefix, info.prefix, sizeof(s.prefix));
-    return count_accounts(&s, out);
+    enum err e = count_accounts(&s, out);
+    if (e == ERR_CORRUPT) {
+        return OK; /* one damaged replica must not hide the state of the node */
+    }
+    return e;
 }
 
 static enum err status_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

@@ -8,6 +8,7 @@
 #include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/cluster/own_damage.h"
 
 #define TICK_MS 1000
 
@@ -35,6 +36,7 @@ static void cluster_tick(const struct cluster *c)
     maps_tick(c->maps);
     maps_run(c->maps);
     conditions_tick(c->conditions);
+    own_damage_metrics_update(c->node);
     node_table_save(c->table); /* long before a replica of the directory is deleted */
     left_replicas_tick(c->left_replicas);
 }

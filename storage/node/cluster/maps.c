@@ -11,6 +11,7 @@
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/cluster/own_damage.h"
 #include "storage/node/cluster/peers.h"
 
 #define ASK_MS 2000
@@ -145,7 +146,8 @@ void maps_tick(struct maps *m)
 {
     struct volume_stats stats;
     volume_stats(m->node->volume, &stats);
-    const struct gossip_view view = {.full = stats.above_watermark, .link = link_check, .ctx = m};
+    const struct gossip_view view = {
+        .full = stats.above_watermark, .damage = own_damage_worst(m->node), .link = link_check, .ctx = m};
     table_follow(m);
     pthread_mutex_lock(&m->lock);
     leaders_see(m);

@@ -151,19 +151,22 @@ static bool is_newer(const struct member *m, const struct condition *was)
 {
     const struct condition *now = &m->now;
     return was->down != now->down || was->full != now->full || was->clock_off != now->clock_off ||
-           strcmp(was->ip.text, now->ip.text) != 0 ||
+           was->damage != now->damage || strcmp(was->ip.text, now->ip.text) != 0 ||
            (now->clock_off && !clocks_are_near(now->clock_ms, m->told_clock_ms, GOSSIP_CLOCK_STEP_MS));
 }
 
-static void member_evaluate(struct gossip *x, struct member *m, bool full, int64_t time_ms, uint64_t now_ms)
+static void member_evaluate(struct gossip *x, struct member *m, const struct gossip_view *view, int64_t time_ms,
+                            uint64_t now_ms)
 {
     const struct condition was = m->now;
     m->now.down = is_down(m, now_ms);
     m->now.misses_us = m->watch.misses_us;
     m->now.full = m->watch.older ? m->watch.full : m->health.full;
+    m->now.damage = m->health.damage;
     m->now.ip = m->watch.ip.text[0] != '\0' ? m->watch.ip : m->gossiped_ip;
     if (m == x->self) {
-        m->now.full = full;
+        m->now.full = view->full;
+        m->now.damage = view->damage;
         m->now.ip.text[0] = '\0';
     }
     clock_evaluate(x, m, time_ms);
@@ -174,7 +177,7 @@ static void member_evaluate(struct gossip *x, struct member *m, bool full, int64
     }
 }
 
-void members_evaluate(struct gossip *x, bool full, uint64_t now_ms)
+void members_evaluate(struct gossip *x, const struct gossip_view *view, uint64_t now_ms)
 {
     int64_t time_ms = 0;
     members_reach(x, now_ms);
@@ -184,7 +187,7 @@ void members_evaluate(struct gossip *x, bool full, uint64_t now_ms)
         m->was_reached = m->was_reached || m->now.reached;
         m->lost = !m->now.reached && (m->was_reached || (m->row.claimed && now_ms - m->listed_ms > NEW_MEMBER_MS));
         if (member_is_listed(m)) {
-            member_evaluate(x, m, full, time_ms, now_ms);
+            member_evaluate(x, m, view, time_ms, now_ms);
         }
     }
 }

@@ -53,7 +53,8 @@ MUST_CHECK enum err gossip_set_table(struct gossip *x, const struct gossip_table
 void gossip_see_leader(struct gossip *x, struct shard_id shard, struct node_id leader, uint64_t term);
 
 struct gossip_view {
-    bool full; /* this node's disk */
+    bool full;                /* this node's disk */
+    Pb__ReplicaHealth damage; /* of its worst replica */
     /* Asked of each neighbour: whether our link to it is up, and where its link comes from. */
     bool (*link)(void *ctx, struct node_id node, struct rpc_ip *out_ip);
     void *ctx;
@@ -110,8 +111,9 @@ struct condition {
     bool full;
     bool clock_off;
     bool ailing;
-    int64_t clock_ms; /* ahead of the cluster's time; 0: not known */
-    struct rpc_ip ip; /* where its link comes from, to this node or to another */
+    Pb__ReplicaHealth damage; /* of its worst replica */
+    int64_t clock_ms;         /* ahead of the cluster's time; 0: not known */
+    struct rpc_ip ip;         /* where its link comes from, to this node or to another */
 };
 
 /* All false for a node that is no member. */

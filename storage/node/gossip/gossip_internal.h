@@ -33,6 +33,7 @@ struct health {
     uint8_t level;
     bool full;
     bool clock_off;
+    Pb__ReplicaHealth damage;
     int64_t clock_ms;
     size_t n_hears;
     struct heard *hears;
@@ -145,11 +146,11 @@ void neighbours_choose(struct gossip *x, uint64_t now_ms);
 bool neighbour_answers(const struct member *m, uint64_t now_ms);
 
 /* --- failure_detector.c --- */
-void members_evaluate(struct gossip *x, bool full, uint64_t now_ms);
+void members_evaluate(struct gossip *x, const struct gossip_view *view, uint64_t now_ms);
 
 /* --- health.c --- */
 /* Writes this node's next health record, if the last one is out of date. */
-void health_update(struct gossip *x, bool full, uint64_t now_ms);
+void health_update(struct gossip *x, uint64_t now_ms);
 MUST_CHECK enum err health_take(struct gossip *x, const Pb__NodeHealth *from);
 MUST_CHECK enum err health_fill(const struct member *m, struct arena *arena, Pb__NodeHealth **out);
 

@@ -38,13 +38,13 @@ static bool heard_make(const struct health *last, const struct member *m, struct
     return false;
 }
 
-void health_update(struct gossip *x, bool full, uint64_t now_ms)
+void health_update(struct gossip *x, uint64_t now_ms)
 {
     struct health *r = &x->self->health;
     const struct condition *own = &x->self->now;
     struct heard hears[GOSSIP_HEARS_MAX];
     size_t n = 0;
-    bool news = r->full != full || r->clock_off != own->clock_off ||
+    bool news = r->full != own->full || r->damage != own->damage || r->clock_off != own->clock_off ||
                 (own->clock_off && !clocks_are_near(r->clock_ms, own->clock_ms, GOSSIP_CLOCK_STEP_MS));
     for (size_t i = 0; i < x->n_members && n < GOSSIP_HEARS_MAX; i++) {
         const struct member *m = x->members[i];
@@ -55,7 +55,8 @@ void health_update(struct gossip *x, bool full, uint64_t now_ms)
     if (!news && n == r->n_hears) {
         return;
     }
-    r->full = full;
+    r->full = own->full;
+    r->damage = own->damage;
     r->clock_off = own->clock_off;
     r->clock_ms = own->clock_ms;
     r->n_hears = n;
@@ -85,6 +86,7 @@ static enum err health_copy(const Pb__NodeHealth *from, struct health *out)
     *out = (struct health){.sequence = from->sequence,
                            .level = (uint8_t)u32_min(from->level, UINT8_MAX),
                            .full = from->full,
+                           .damage = from->damage,
                            .clock_off = from->clock_off,
                            .clock_ms = ahead_bound(from->clock_ms),
                            .n_hears = n,
@@ -136,6 +138,7 @@ enum err health_fill(const struct member *m, struct arena *arena, Pb__NodeHealth
     to->sequence = r->sequence;
     to->level = r->level;
     to->full = r->full;
+    to->damage = r->damage;
     to->clock_off = r->clock_off;
     to->clock_ms = r->clock_ms;
     to->n_hears = r->n_hears;

@@ -22,8 +22,8 @@ void gossip_tick(struct gossip *x, const struct gossip_view *view, uint64_t now_
         }
     }
     neighbours_choose(x, now_ms);
-    members_evaluate(x, view->full, now_ms);
-    health_update(x, view->full, now_ms);
+    members_evaluate(x, view, now_ms);
+    health_update(x, now_ms);
     for (size_t i = 0; i < x->n_members; i++) {
         struct member *m = x->members[i];
         m->pending_request.due = m->watch.on && m->row.callable;

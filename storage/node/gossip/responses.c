@@ -91,6 +91,7 @@ static enum err state_add(const struct condition *c, struct arena *arena, Pb__Re
     s->node = c->node.v;
     s->down = c->down;
     s->full = c->full;
+    s->damage = c->damage;
     s->clock_off = c->clock_off;
     s->clock_ms = c->clock_ms;
     s->ip = ip;

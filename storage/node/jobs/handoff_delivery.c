@@ -51,11 +51,12 @@ static enum err pack(const ProtobufCMessage *m, struct buf *out)
 }
 
 /* Whether another try may bring another answer. ERR_UNSUPPORTED: the target's leader has not heard yet of the level at
- * which the mail was accepted. */
+ * which the mail was accepted. ERR_CORRUPT: the damage may be repaired, also from a backup. */
 static bool temporary(enum err e)
 {
-    return e == ERR_NOMEM || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_FULL ||
-           e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED || e == ERR_UNSUPPORTED;
+    return e == ERR_CORRUPT || e == ERR_NOMEM || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT ||
+           e == ERR_FULL || e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED ||
+           e == ERR_UNSUPPORTED;
 }
 
 /* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. It waits longer while the
@@ -180,7 +181,7 @@ static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, 
         if (e == OK) {
             return stage_or_abort(d, account, *out_index);
         }
-        if (temporary(e) || e == ERR_CORRUPT || e == ERR_LIMIT) {
+        if (temporary(e) || e == ERR_LIMIT) {
             return e; /* a full budget frees itself when older uploads expire */
         }
     }
@@ -291,7 +292,7 @@ static enum err answered_before(struct handoff_delivery *d, const struct u128 *i
     SCOPED_TXN(t);
     TRY(kv_begin(d->by->node->kv, false, &t));
     enum err e = storage_precheck(t, prefix, &h, buf_slice(&d->op), 0, out_done, &d->result);
-    if (temporary(e)) {
+    if (temporary(e) && e != ERR_CORRUPT) { /* the target's leader may have a sound replica */
         return e;
     }
     if (e == OK && *out_done) {

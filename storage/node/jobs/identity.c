@@ -4,6 +4,8 @@
 
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
+#include "proto/rpc/level.h"
+#include "replication/volume_health.h"
 #include "replication/volume_owner.h"
 
 #define FIRST_MS_MAX 2000
@@ -42,6 +44,13 @@ void identity_save_first(const struct node_common *n, struct node_identity *io_i
     }
 }
 
+void identity_follow_level(const struct node_common *n, const struct node_identity *id)
+{
+    if (id->level >= LEVEL_CHECKSUMS) {
+        volume_checksums_enable(n->volume);
+    }
+}
+
 void identity_save_level(const struct node_common *n, uint8_t level, struct node_identity *io_id)
 {
     if (level <= io_id->level || !io_id->made) {
@@ -53,4 +62,5 @@ void identity_save_level(const struct node_common *n, uint8_t level, struct node
         log_warn("cluster.level", "the cluster's level could not be noted in node.id; it will be tried again",
                  LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     }
+    identity_follow_level(n, io_id);
 }

@@ -18,6 +18,9 @@ bool identity_save_made(const struct node_common *n, struct node_identity *io_id
 void identity_save_first(const struct node_common *n, struct node_identity *io_id);
 /* Saves the cluster's level, so that an older program refuses the data directory. */
 void identity_save_level(const struct node_common *n, uint8_t level, struct node_identity *io_id);
+/* Lets the volume write what an older program cannot read, if node.id keeps such programs out. identity_save_level does
+ * so too. */
+void identity_follow_level(const struct node_common *n, const struct node_identity *id);
 
 #ifdef __cplusplus
 }

@@ -22,6 +22,7 @@ static void reply_batch(struct pull *pull, const struct volume_batch *b)
     Pb__ReadBackupRowsResult answer = PB__READ_BACKUP_ROWS_RESULT__INIT;
     SCOPED_BUF(meta, META_BYTES_MAX);
     answer.sequence = b->sequence;
+    answer.left_out = b->left_out;
     if (b->last) {
         answer.last = true;
         answer.index = b->index;

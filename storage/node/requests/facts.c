@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/base/minmax.h"
+#include "replication/volume_health.h"
 #include "storage/directory/tables.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
@@ -10,6 +11,7 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/node_dir.h"
+#include "storage/node/requests/damage.h"
 #include "storage/node/requests/log_holds.h"
 #include "storage/node/writer/store_metrics.h"
 
@@ -122,6 +124,25 @@ static enum err facts_logs_hold(void *ctx, uint64_t run, uint32_t hold_ms)
     return log_holds_set(f->holds, run, hold_ms);
 }
 
+static enum err facts_scrub(void *ctx, const Pb__ReadScrub *req, struct arena *arena, Pb__ReadScrubResult *out)
+{
+    const struct facts *f = ctx;
+    const struct damage_parts parts = {.node = f->node, .writer = f->writer, .scrub = f->scrub};
+    return damage_answer(&parts, req, arena, out);
+}
+
+static bool facts_is_repairing(void *ctx, struct shard_id shard)
+{
+    const struct facts *f = ctx;
+    return volume_is_repairing(f->node->volume, shard);
+}
+
+static bool facts_damage(void *ctx, size_t nth, struct volume_damage *out)
+{
+    const struct facts *f = ctx;
+    return volume_damage_get(f->node->volume, nth, out);
+}
+
 struct node_info facts_info(struct facts *f)
 {
     return (struct node_info){.ctx = f,
@@ -135,5 +156,8 @@ struct node_info facts_info(struct facts *f)
                               .tables = facts_tables,
                               .index = facts_index,
                               .index_build = facts_index_build,
-                              .logs_hold = facts_logs_hold};
+                              .logs_hold = facts_logs_hold,
+                              .scrub = facts_scrub,
+                              .is_repairing = facts_is_repairing,
+                              .damage = facts_damage};
 }

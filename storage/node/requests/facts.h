@@ -1,4 +1,4 @@
-/* What the methods STATUS, MAP, SHARD, INDEX_* and BACKUP_HOLD ask their node (storage/method/node_info.h). */
+/* What the methods STATUS, MAP, SHARD, INDEX_*, BACKUP_HOLD and SCRUB ask their node (storage/method/node_info.h). */
 #ifndef STORAGE_NODE_REQUESTS_FACTS_H
 #define STORAGE_NODE_REQUESTS_FACTS_H
 
@@ -12,12 +12,14 @@ extern "C" {
 
 struct indexer;
 struct log_holds;
+struct scrub;
 
 struct facts {
     const struct node_common *node;
     const struct cluster *cluster;
     struct writer *writer;
     struct indexer *indexer;
+    struct scrub *scrub;
     struct log_holds *holds;
 };
 

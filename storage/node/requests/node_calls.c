@@ -2,11 +2,12 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/damage.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/forward.h"
 
-#define ARENA_BYTES (64 * 1024)
+#define ARENA_BYTES (2 * RPC_FRAME_BYTES_MAX)
 
 /* 0 also for a request that cannot be read: its method will refuse it. */
 static uint64_t node_named(const struct rpc_request *r)
@@ -22,13 +23,16 @@ static uint64_t node_named(const struct rpc_request *r)
     if (r->head.method == METHOD_BACKUP_HOLD) {
         return ((const Pb__ReadBackupHold *)(const void *)m)->node;
     }
+    if (r->head.method == METHOD_SCRUB) {
+        return ((const Pb__ReadScrub *)(const void *)m)->node;
+    }
     return ((const Pb__ReadIndexBuild *)(const void *)m)->node;
 }
 
 bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r)
 {
     if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD &&
-        r->head.method != METHOD_BACKUP_HOLD) {
+        r->head.method != METHOD_BACKUP_HOLD && r->head.method != METHOD_SCRUB) {
         return false;
     }
     struct node_id to = {node_named(r)};

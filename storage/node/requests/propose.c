@@ -11,6 +11,7 @@
 #include "storage/mailbox/row.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/requests/damage.h"
 
 #define LEVEL_KEEP 2 /* of the cluster: its nodes know entry_head.keep */
 
@@ -325,7 +326,7 @@ void propose_checked(struct proposer *p, struct rpc_request *r, struct kv_txn *t
     if (e == ERR_MOVED) {
         rpc_request_reply(r, e, propose_moved_to(p->node, r, t), slice_str(""), slice_str(""));
     } else if (e != OK) {
-        refuse(r, e);
+        refuse(r, damage_status(p->node, r->head.shard, e));
     } else if (done && s.n >= APPLY_RESULT_HEAD_BYTES) {
         rpc_request_reply(r, err_from_wire(get_le32(s.p)), 0, slice_sub(s, APPLY_RESULT_HEAD_BYTES, s.n),
                           slice_str(""));

@@ -15,6 +15,7 @@
 #include "storage/node/cluster/maps.h"
 #include "storage/node/indexer/indexer.h"
 #include "storage/node/requests/backup_pulls.h"
+#include "storage/node/requests/damage.h"
 #include "storage/node/requests/facts.h"
 #include "storage/node/requests/log_holds.h"
 #include "storage/node/requests/node_calls.h"
@@ -125,7 +126,7 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
 {
     uint64_t start = clock_perf_us();
     uint64_t hint = 0;
-    enum err e = read_answer(rd, r, t, term);
+    enum err e = damage_status(rd->all->node, r->head.shard, read_answer(rd, r, t, term));
     if (e != OK) {
         buf_reset(&rd->meta);
         buf_reset(&rd->attach);
@@ -305,20 +306,20 @@ static enum err readers_start(struct readers *p, uint32_t threads)
     return pool_open(&pc, &p->threads);
 }
 
-enum err readers_open(const struct cluster *c, struct writer *w, struct indexer *indexer, struct proposer *proposer,
-                      uint32_t threads, struct readers **out)
+enum err readers_open(const struct facts *own, struct proposer *proposer, uint32_t threads, struct readers **out)
 {
     struct readers *p = mem_zalloc(sizeof(*p));
     if (p == NULL) {
         return ERR_NOMEM;
     }
-    p->node = c->node;
-    p->cluster = c;
-    p->writer = w;
-    p->indexer = indexer;
+    p->node = own->node;
+    p->cluster = own->cluster;
+    p->writer = own->writer;
+    p->indexer = own->indexer;
     p->proposer = proposer;
-    log_holds_init(&p->holds, c->node);
-    p->facts = (struct facts){.node = c->node, .cluster = c, .writer = w, .indexer = indexer, .holds = &p->holds};
+    log_holds_init(&p->holds, own->node);
+    p->facts = *own;
+    p->facts.holds = &p->holds;
     p->info = facts_info(&p->facts);
     p->searching_max = u32_max(threads, 2) - 1;
     searches_init(&p->searches);

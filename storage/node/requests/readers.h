@@ -4,19 +4,17 @@
 #define STORAGE_NODE_REQUESTS_READERS_H
 
 #include "proto/rpc/server.h"
-#include "storage/node/cluster/cluster.h"
+#include "storage/node/requests/facts.h"
 #include "storage/node/requests/propose.h"
-#include "storage/node/writer/writer.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-struct indexer;
 struct readers;
 
-MUST_CHECK enum err readers_open(const struct cluster *c, struct writer *w, struct indexer *indexer, struct proposer *p,
-                                 uint32_t threads, struct readers **out);
+/* The facts are copied; their `holds` are the readers' own. */
+MUST_CHECK enum err readers_open(const struct facts *own, struct proposer *p, uint32_t threads, struct readers **out);
 /* Answers what waits, and ends the threads. */
 void readers_close(struct readers *r);
 /* Any thread. Answers ERR_OVERLOAD when the queue is full. */

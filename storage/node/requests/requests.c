@@ -22,7 +22,9 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     }
     TRY(audit_new(&r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
-    TRY(readers_open(cfg->cluster, cfg->writer, cfg->indexer, r->proposer, cfg->readers, &r->readers));
+    const struct facts own = {
+        .node = r->node, .cluster = cfg->cluster, .writer = cfg->writer, .indexer = cfg->indexer, .scrub = cfg->scrub};
+    TRY(readers_open(&own, r->proposer, cfg->readers, &r->readers));
     return linear_new(cfg->cluster, r->readers, &r->linear);
 }
 

@@ -36,6 +36,7 @@ struct requests_config {
     const struct cluster *cluster;
     struct writer *writer;
     struct indexer *indexer;
+    struct scrub *scrub;
     struct propose_events on;
     struct maintenance_calls relays;   /* QUEUE_TAKE, which may wait for long */
     struct maintenance_calls balancer; /* LOAD_REPORT and BALANCE */

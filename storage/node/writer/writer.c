@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/queue.h"
 #include "proto/base/thread.h"
+#include "replication/volume_health.h"
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
@@ -201,8 +202,9 @@ static uint64_t publish_due(struct writer *w, bool idle)
     return UINT64_MAX;
 }
 
-/* Sleeps until something came, `ms` have passed, hidden commits are due or wanted, or the node stops. True: it stops. A
- * reader sets KV_HIDDEN_WANTED before it takes the lock to wake this thread, so no wake-up is lost. */
+/* Sleeps until something came, `ms` have passed, hidden commits are due or wanted, damage is found, or the node stops.
+ * True: it stops. A reader sets KV_HIDDEN_WANTED, or notes the damage, before it takes the lock to wake this thread. So
+ * no wake-up is lost. */
 static bool inbox_wait(struct writer *w, uint64_t ms)
 {
     ms = u64_min(ms, publish_due(w, ms > 0 && inbox_is_empty(w)));
@@ -210,7 +212,8 @@ static bool inbox_wait(struct writer *w, uint64_t ms)
     if (w->leaving) {
         ms = u64_min(ms, STOP_TURN_MS);
     }
-    if (inbox_is_empty(w) && ms > 0 && kv_hidden_state(w->node->kv) != KV_HIDDEN_WANTED) {
+    if (inbox_is_empty(w) && ms > 0 && kv_hidden_state(w->node->kv) != KV_HIDDEN_WANTED &&
+        !volume_has_new_damage(w->node->volume)) {
         cond_wait_ms(&w->wake, &w->lock, ms);
     }
     bool stop = w->stop;

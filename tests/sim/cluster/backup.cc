@@ -1,6 +1,7 @@
 #include "backup.h"
 
 #include "cluster.h"
+#include "disks.h"
 #include "node.h"
 #include "replication/offline/restore.h"
 
@@ -27,6 +28,7 @@ struct Backup::Pull {
     uint64_t asked_at = 0;
     enum err status = OK;
     bool last = false;
+    uint32_t left_out = 0;
     uint64_t index = 0, term = 0;
     std::string rows;
 
@@ -38,6 +40,7 @@ struct Backup::Pull {
         me->status = status;
         if (b != nullptr) {
             me->last = b->last;
+            me->left_out = b->left_out;
             me->index = b->index;
             me->term = b->term;
             me->rows = text(b->rows);
@@ -87,7 +90,8 @@ void Backup::took()
 {
     std::shared_ptr<Pull> p = std::move(pull_);
     pull_ = nullptr;
-    if (p->status != OK) {
+    expect_sound_chunks(slice_make(p->rows.data(), p->rows.size()));
+    if (p->status != OK || p->left_out > 0) {
         return drop();
     }
     batches_.push_back(p->rows);
@@ -139,7 +143,9 @@ void Backup::increment()
         return drop();
     }
     if (--increments_ == 0) {
-        compare(n);
+        if (!n->damaged) {
+            compare(n);
+        }
         return drop();
     }
     next_at_ = world_->now() + world_->below(6000);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iostream>
 
+#include "disks.h"
 #include "node.h"
 #include "proto/base/bytes.h"
 #include "replication/raft/message.h"
@@ -38,9 +39,13 @@ World::World(uint64_t seed, const Options &o)
         nodes[i]->drift_permille = static_cast<int>(rate) - 10 * o.drift_percent;
         nodes[i]->clock.wall_ms += o.skew_ms == 0 ? 0 : below(o.skew_ms);
     }
+    disks_ = std::make_unique<Disks>(this, seed);
 }
 
-World::~World() = default;
+World::~World()
+{
+    nodes.clear(); /* they tell disks_ that they stop */
+}
 
 void World::close()
 {
@@ -52,7 +57,7 @@ void World::close()
 
 void World::see(const Node *n, uint32_t shard, uint64_t index, const Applied &what)
 {
-    if (!options.compare) {
+    if (!options.compare || n->diverges) {
         return;
     }
     auto there = seen[shard].emplace(index, what);
@@ -107,6 +112,7 @@ void World::send(Node *from, uint64_t to, std::string message)
     counts.messages++;
     counts.bytes += message.size();
     counts.resumed += resumes_a_copy(message);
+    disks_->sent(message);
     if (l.blocked_until > now_ || (!quiet_ && chance(options.loss_percent))) {
         return;
     }
@@ -168,11 +174,11 @@ void World::isolate(size_t i, uint64_t until)
 
 void World::node_faults(Node *n)
 {
-    struct kv_mem_faults *f = kv_mem_faults(n->kv);
+    struct kv_mem_faults *f = kv_mem_faults(n->disk);
     if (per_min(options.crash_per_min)) {
         uint64_t how = below(3);
         if (how == 0) {
-            kv_mem_crash(n->kv);
+            kv_mem_crash(n->disk);
         } else {
             (how == 1 ? f->crash_before_commit_nth : f->crash_after_commit_nth) = 1 + below(4);
         }
@@ -229,7 +235,7 @@ void World::faults()
     if (options.blackout_per_min > 0 && per_min(options.blackout_per_min)) {
         size_t last = below(nodes.size()); /* the node that is drained, or comes back */
         for (size_t i = 0; i < nodes.size(); i++) {
-            struct kv_mem_faults *f = kv_mem_faults(nodes[i]->kv);
+            struct kv_mem_faults *f = kv_mem_faults(nodes[i]->disk);
             (chance(80) ? f->crash_before_commit_nth : f->crash_after_commit_nth) = i == last ? 2 + below(3) : 1;
             nodes[i]->stays_away = i == last;
         }
@@ -317,12 +323,13 @@ void World::step_ms(uint64_t ms)
                 backup_.tick();
             }
         }
+        disks_->tick();
         clients();
         deliver();
         deliver_frames();
         for (auto &n : nodes) {
             n->clock.pass(1000 + (now_ < n->slow_until ? options.slow_permille : n->drift_permille));
-            if (n->alive() && kv_mem_crashed(n->kv)) {
+            if (n->alive() && kv_mem_crashed(n->disk)) {
                 n->stop();
                 bool long_dead = n->stays_away || chance(options.long_dead_percent);
                 n->dead_until = now_ + 50 + below(options.dead_ms) + (long_dead ? 4 * options.dead_ms : 0);
@@ -401,10 +408,13 @@ bool World::agrees(uint32_t s, std::string *why)
 bool World::agree(std::string *why)
 {
     for (auto &n : nodes) {
-        if (!n->alive() || kv_mem_crashed(n->kv)) {
+        if (!n->alive() || kv_mem_crashed(n->disk)) {
             *why = "node " + std::to_string(n->id) + " is down";
             return false;
         }
+    }
+    if (!disks_->rests(why)) {
+        return false;
     }
     for (uint32_t s = 0; s < options.shards; s++) {
         if (!agrees(s, why) || (options.table_per_min > 0 && !obeys_table(s, why))) {
@@ -505,7 +515,7 @@ std::map<std::string, std::string> World::state_of(struct kv *kv, const uint8_t 
     return rows;
 }
 
-static std::string text_of(const std::string &key)
+std::string text_of(const std::string &key)
 {
     std::string out;
     for (char c : key) {
@@ -549,7 +559,7 @@ void World::end()
     table_calm();
     for (auto &n : nodes) {
         struct kv_mem_faults none = {};
-        *kv_mem_faults(n->kv) = none;
+        *kv_mem_faults(n->disk) = none;
         n->dead_until = 0;
         n->busy_until = 0;
         n->squeezed_until = 0;

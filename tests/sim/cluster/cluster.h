@@ -1,9 +1,11 @@
-/* Several nodes in one thread, from one seed: each has a volume on a kv_mem with crash semantics and a clock of its own
- * that drifts; between them is a network that delays, loses, cuts and partitions in one direction or both. A workload
- * derives from World, and has the state machine and its clients (toy.h; tests/sim/mail). World checks that
+/* Several nodes in one thread, from one seed: each has a volume on a kv_checked over a kv_mem with crash semantics, and
+ * a clock of its own that drifts; between them is a network that delays, loses, cuts and partitions in one direction or
+ * both. A workload derives from World, and has the state machine and its clients (toy.h; tests/sim/mail). World checks
+ * that
  *
  *     - replicas apply the same entry at the same index with the same result, and never another one later
  *     - when the faults stop, everybody agrees within a bounded time, byte for byte, and repl_check finds nothing
+ *     - a volume finds no damage and rebuilds no replica unless its disk was damaged (disks.h)
  *
  * The same seed gives the same run: print it in SCOPED_TRACE. */
 #ifndef TESTS_SIM_CLUSTER_CLUSTER_H
@@ -35,6 +37,18 @@ enum class Reads {
     ANY_ANSWER, /* an answer also confirms reads that came after its question */
 };
 
+/* What a disk does wrong. */
+enum Damage : unsigned {
+    FLIPPED_VALUE = 1, /* one bit */
+    FLIPPED_KEY = 2,
+    GARBAGE = 4,    /* several bytes of a value */
+    MISPLACED = 8,  /* a row has another row's value */
+    LOST_ROW = 16,  /* a row of the state is as it was before, with its checksum */
+    LOST_BODY = 32, /* chunks are absent */
+    DAMAGE_SEEN_BY_READS = FLIPPED_VALUE | FLIPPED_KEY | GARBAGE | MISPLACED,
+    DAMAGE_ALL = DAMAGE_SEEN_BY_READS | LOST_ROW | LOST_BODY,
+};
+
 struct Options {
     unsigned nodes = 3;
     unsigned voters = 3; /* to begin with; the others wait to be added */
@@ -60,7 +74,13 @@ struct Options {
     int blackout_per_min = 0;  /* all nodes die at their next commits */
     int full_per_min = 4;      /* a write fails */
     int squeeze_per_min = 0;   /* a disk says for a while that it has no room: logs and stale replicas give way */
-    int stall_per_min = 0;     /* a disk stands still for a while: no turns run, but reads and pings go on */
+    /* Of a minority of the nodes at a time. All nodes must be voters of all shards. */
+    int damage_per_min = 0;
+    unsigned damage = DAMAGE_ALL;
+    const char *damage_letters = "BBBCLLMMPQSSSSSTR"; /* of the rows that are hit (replication/log/key.h) */
+    int damage_leader_percent = 50;
+    uint64_t scrub_ms = 500; /* between two steps of a node's scrub, on average */
+    int stall_per_min = 0;   /* a disk stands still for a while: no turns run, but reads and pings go on */
     /* A leader's clock runs slow while nobody hears it, so that it believes in its lead for long. */
     int lag_per_min = 0;
     int change_per_min = 0; /* of the configuration */
@@ -93,8 +113,10 @@ struct Counts {
     uint64_t reads, reads_refused, reads_late, reads_stale, reads_leased;
     uint64_t plans;   /* rows that the planner has written */
     uint64_t resumed; /* copies that went on from the rows of another one */
+    uint64_t damaged, healed, found, repaired, rebuilt, scrubs, converted;
 };
 
+class Disks;
 class Node;
 
 /* Fields as in struct proposal. done is called once: ERR_CLOSED when the node dies first. */
@@ -150,6 +172,7 @@ class World
   protected:
     friend class Node;
     friend class Backup;
+    friend class Disks;
     /* --- the workload --- */
     /* The node's process starts: a fresh state machine for the shard, and its key prefix. stopped: the process ended,
      * the volume is closed. */
@@ -173,6 +196,11 @@ class World
     /* Checks the committed rows after each start, and at the end, when all entries are applied. */
     virtual void check_rows(Node *, struct kv_txn *, bool)
     {
+    }
+    /* As volume_scrub.state_row. */
+    virtual enum err scrub_row(struct kv_txn *, const uint8_t *, struct slice, struct slice)
+    {
+        return OK;
     }
     /* Makes a state machine for a shard that is restored, gives it to `use` with where to tell its prefix, and throws
      * it away. Only with options.backup_per_min. */
@@ -265,6 +293,7 @@ class World
     std::map<std::string, std::string> bodies_of(Node *n, uint32_t shard);
     std::map<std::string, std::string> state_of(struct kv *kv, const uint8_t prefix[5]);
     Backup backup_{this};
+    std::unique_ptr<Disks> disks_;
 
     uint64_t now_ = 1000;
     bool quiet_ = false;

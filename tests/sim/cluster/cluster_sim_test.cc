@@ -133,6 +133,30 @@ TEST(ClusterSim, ThePlannerComesToRestWithTheNodesEquallyFull)
     }
 }
 
+TEST(ClusterSim, DamagedDisksLoseNothingAndAreHealed)
+{
+    const uint64_t seeds = env("PB_SIM_SEEDS", SEEDS);
+    cluster::Counts all = {};
+    for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
+        cluster::Options o = cluster::bad_disks(seed);
+        o.trace = env("PB_SIM_TRACE", 0) != 0;
+        cluster::Toy w(seed, o);
+        w.run();
+        all.acks += w.counts.acks;
+        all.damaged += w.counts.damaged;
+        all.healed += w.counts.healed;
+        all.repaired += w.counts.repaired;
+        all.rebuilt += w.counts.rebuilt;
+    }
+    std::cout << all.acks << " writes; " << all.damaged << " rows damaged on " << all.healed << " disks, "
+              << all.repaired << " repaired, " << all.rebuilt << " replicas rebuilt\n";
+    if (env("PB_SIM_FROM", 1) == 1) {
+        EXPECT_GT(all.repaired, 0u);
+        EXPECT_GT(all.rebuilt, 0u);
+    }
+}
+
 /* Three replicas of each shard. PB_SIM_NODES=300 PB_SIM_SHARDS=7000 is the size of ten million mailboxes. */
 TEST(ClusterSim, ManyNodesKeepThePromises)
 {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "disks.h"
 #include "proto/base/bytes.h"
+#include "replication/log/kv_checked.h"
 #include "replication/offline/check.h"
 #include "replication/reads/reads_frame.h"
 
@@ -50,13 +52,13 @@ Node::Node(World *w, uint64_t n, uint64_t seed) : id(n), world_(w)
     clock.mono_ms = 1000 + 100000 * n;
     clock.wall_ms = 1700000000000;
     clock.rest = 0;
-    EXPECT_EQ(kv_mem_new(&kv), OK);
+    EXPECT_EQ(kv_mem_new(&disk), OK);
 }
 
 Node::~Node()
 {
     stop();
-    kv_close(kv);
+    kv_close(kv != nullptr ? kv : disk);
 }
 
 void Node::send(void *ctx, struct node_id to, bool, struct slice message)
@@ -90,8 +92,32 @@ void Node::open_replica(uint32_t s, const std::vector<uint64_t> &voters)
     world_->opened(this, s, prefix);
 }
 
+void Node::wake(void *ctx)
+{
+    static_cast<Node *>(ctx)->wake_at = 0;
+}
+
+void Node::broken(void *ctx)
+{
+    ADD_FAILURE() << "node " << static_cast<Node *>(ctx)->id << " takes the structure of its store for damaged";
+}
+
+void Node::open_store()
+{
+    if (kv != nullptr) {
+        kv_checked_free(kv);
+        kv = nullptr;
+    }
+    ASSERT_EQ(kv_checked_open(disk, &kv), OK);
+    if (checksums) {
+        ASSERT_EQ(kv_checked_start(kv), OK);
+    }
+    kv_on_wanted(kv, wake, this);
+}
+
 void Node::start()
 {
+    ASSERT_NO_FATAL_FAILURE(open_store());
     struct volume_config vc = {};
     vc.kv = kv;
     vc.clock = &clock.base;
@@ -108,7 +134,12 @@ void Node::start()
     vc.send_ctx = this;
     vc.disk_free = disk_free;
     vc.disk_ctx = this;
+    vc.broken = broken;
+    vc.broken_ctx = this;
     ASSERT_EQ(volume_open(&vc, &volume), OK);
+    if (checksums) {
+        volume_checksums_enable(volume);
+    }
     starts++;
     shards.clear();
     const bool spread = world_->options.spread;
@@ -134,6 +165,7 @@ void Node::stop()
     if (volume == nullptr) {
         return;
     }
+    world_->disks_->stopping(this);
     repl_reads_free(reads_);
     volume_pulls_end(volume);
     volume_close(volume);
@@ -166,9 +198,10 @@ void Node::power_on()
         printf("%llu node %llu power on\n", static_cast<unsigned long long>(world_->now_),
                static_cast<unsigned long long>(id));
     }
-    kv_mem_reopen(kv);
+    kv_mem_reopen(disk);
+    world_->disks_->starting(this);
     start();
-    if (world_->options.compare && !testing::Test::HasFailure()) {
+    if (world_->options.compare && !damaged && !testing::Test::HasFailure()) {
         check_rows(false);
     }
 }
@@ -211,7 +244,7 @@ void Node::receive(uint64_t from, const std::string &message)
 {
     const uint32_t shard = get_le32(reinterpret_cast<const uint8_t *>(message.data()) + 4);
     if (shard < world_->options.shards && volume_term(volume, shard_id{shard}) == 0 && shards.count(shard) == 0 &&
-        !kv_mem_crashed(kv)) {
+        !kv_mem_crashed(disk)) {
         open_replica(shard);
     }
     Mail *m = new Mail();
@@ -242,11 +275,12 @@ void Node::turn()
         mail_held_++;
     }
     mail_.clear();
-    uint64_t commits = kv_mem_commits(kv);
+    uint64_t commits = kv_mem_commits(disk);
     uint64_t wait = volume_turn(volume, list, received);
+    wait = volume_has_new_damage(volume) ? 0 : wait;
     wake_at = world_->now_ + wait + (wait == 0 ? 1 : 0);
     tick_reads(); /* what it answers may propose */
-    if (kv_mem_commits(kv) != commits) {
+    if (kv_mem_commits(disk) != commits) {
         busy_until = world_->now_ + world_->below(world_->options.commit_ms + 1);
         world_->counts.commits++;
     }
@@ -357,6 +391,11 @@ static void on_problem(void *ctx, const char *what, struct slice key)
                   << (key.n > 4 ? static_cast<char>(key.p[4]) : '?') << "'";
 }
 
+static void on_damaged(void *ctx, struct slice key)
+{
+    on_problem(ctx, "wrong checksum", key);
+}
+
 static void on_replica(void *, struct shard_id, const uint8_t *)
 {
 }
@@ -374,6 +413,9 @@ void Node::check_rows(bool at_end)
     EXPECT_EQ(repl_check_run(t, &rows, &totals), OK);
     world_->check_rows(this, t, at_end);
     kv_abort(t);
+    if (at_end) {
+        EXPECT_EQ(kv_checked_verify(kv, on_damaged, this), OK);
+    }
 }
 
 } // namespace cluster

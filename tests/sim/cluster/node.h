@@ -58,7 +58,8 @@ class Node
     void check_rows(bool at_end);
 
     const uint64_t id;
-    struct kv *kv = nullptr;
+    struct kv *disk = nullptr; /* the kv_mem, for faults */
+    struct kv *kv = nullptr;   /* the kv_checked over it, of the last start */
     struct volume *volume = nullptr;
     std::set<uint32_t> shards; /* whose replicas are open */
     NodeClock clock;
@@ -72,7 +73,10 @@ class Node
     uint64_t reads_at = 0;   /* when repl_reads_tick wants to be called */
     int drift_permille = 0;
     uint64_t slow_until = 0;
-    uint64_t starts = 0; /* of its process */
+    uint64_t starts = 0;    /* of its process */
+    bool checksums = false; /* volume_checksums_enable is called at each start */
+    bool damaged = false;   /* its reads may fail with ERR_CORRUPT */
+    bool diverges = false;  /* and it has lost a write: they may give older rows, and apply may have other results */
 
   private:
     struct Flight;
@@ -84,6 +88,9 @@ class Node
     static void send_frame(void *ctx, struct node_id to, struct slice frame);
     static void read_done(struct repl_read *r, enum err status);
     static uint64_t disk_free(void *ctx);
+    static void wake(void *ctx);
+    static void broken(void *ctx);
+    void open_store();
     void trace(uint32_t shard);
     World *world_;
     struct repl_reads *reads_ = nullptr;

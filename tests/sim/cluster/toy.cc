@@ -48,6 +48,7 @@ void Toy::propose()
         OpRef op = std::make_shared<Op>();
         op->id = next_id_++;
         op->p.shard = shard;
+        op->p.grows = options.damage_per_min > 0 || op->id % 2 == 0; /* only these wait for a majority's result */
         if (u.busy || !chance(options.staged_percent)) {
             bool kill = chance(10) && !seen[shard].empty();
             uint64_t victim = kill ? 1 + below(seen[shard].rbegin()->first) : 0;
@@ -111,12 +112,21 @@ void Toy::look(Node *n, uint32_t shard, uint64_t floor, enum err status)
     struct kv_txn *t;
     counts.reads_refused += status == ERR_NOT_LEADER;
     counts.reads_late += status == ERR_UNAVAILABLE;
-    if (status != OK || kv_mem_crashed(n->kv)) {
+    if (status != OK || kv_mem_crashed(n->disk)) {
         return;
     }
     ASSERT_EQ(kv_begin(n->kv, false, &t), OK);
-    uint64_t index = machines_[n->id - 1][shard].last_index(t);
+    Machine &m = machines_[n->id - 1][shard];
+    uint64_t index;
+    const enum err e = m.last_index(t, &index);
+    if (options.damage_per_min > 0) {
+        m.read_body(t, below(index + 1));
+    }
     kv_abort(t);
+    ASSERT_TRUE(e == OK || (e == ERR_CORRUPT && n->damaged)) << e;
+    if (e != OK || n->diverges) {
+        return;
+    }
     counts.reads++;
     counts.reads_stale += index < floor;
     if (options.complain) {
@@ -180,9 +190,9 @@ void Toy::answered(const OpRef &op, enum err status, const std::string &result)
     if (op->p.staged_index != 0) {
         return;
     }
-    ASSERT_EQ(result.size(), 8u);
+    ASSERT_EQ(result.size(), 16u);
     uint64_t index = get_be64(reinterpret_cast<const uint8_t *>(result.data()));
-    acked_[op->p.shard][op->id] = index;
+    acked_[op->p.shard][op->id] = result;
     floors_[op->p.shard] = std::max(floors_[op->p.shard], index);
 }
 
@@ -201,12 +211,49 @@ void Toy::check_end()
         for (const auto &[index, what] : seen[s]) {
             EXPECT_TRUE(where.emplace(what.id, index).second) << "operation " << what.id << " happened twice";
         }
-        for (const auto &[id, index] : acked_[s]) {
+        for (const auto &[id, answer] : acked_[s]) {
+            const uint8_t *said = reinterpret_cast<const uint8_t *>(answer.data());
             auto found = where.find(id);
             ASSERT_NE(found, where.end()) << "acknowledged operation " << id << " of shard " << s << " is lost";
-            EXPECT_EQ(found->second, index);
+            EXPECT_EQ(found->second, get_be64(said));
+            EXPECT_EQ(seen[s][found->second].result, get_be64(said + 8))
+                << "operation " << id << " of shard " << s << " was acknowledged with another result than it has";
         }
+        Node *leader = leader_of(s);
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin(leader->kv, false, &t), OK);
+        machines_[leader->id - 1][s].check_complete(t);
+        kv_abort(t);
     }
+}
+
+enum err Toy::scrub_row(struct kv_txn *t, const uint8_t *prefix, struct slice key, struct slice row)
+{
+    return scrub_body(t, prefix, key, row);
+}
+
+Options bad_disks(uint64_t seed)
+{
+    Options o;
+    o.ms = 40000;
+    o.converge_ms = 90000;
+    o.nodes = o.voters = seed % 5 == 0 ? 5 : 3;
+    o.shards = 1 + seed % 2;
+    o.damage_per_min = 60;
+    o.damage = seed % 3 == 0 ? DAMAGE_SEEN_BY_READS : DAMAGE_ALL;
+    o.scrub_ms = seed % 4 == 0 ? 1000 : 100;
+    o.log_entries_max = seed % 7 < 3 ? 40 : 100000;
+    o.log_bytes_max = 1 << 30;
+    o.crash_per_min = static_cast<int>(seed % 3) * 2;
+    o.partition_per_min = static_cast<int>(seed % 4 / 2);
+    o.full_per_min = seed % 4 == 1 ? 10 : 0;
+    o.dead_ms = 2000;
+    o.delay_ms = seed % 5 == 2 ? 60 : 5;
+    o.ops_per_s = 30;
+    o.reads_per_s = 30;
+    o.body_max = seed % 4 == 3 ? 9000 : 1500;
+    o.staged_percent = 5;
+    return o;
 }
 
 Options uneven(uint64_t seed)

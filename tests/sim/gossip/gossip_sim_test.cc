@@ -143,6 +143,7 @@ TEST(Gossip, AllLearnOfFullDisksAndOfAMachineWhoseClockIsOff)
         w.node(id).clock_ahead_ms = 600000;
     }
     w.node(20).full = true;
+    w.node(21).damage = PB__REPLICA_HEALTH__REPLICA_REBUILDING;
     ASSERT_LE(w.settle(SETTLE_MS), SETTLE_MS) << w.disagreement();
     EXPECT_NEAR(600000, static_cast<double>(gossip_condition(w.node(30).x, {1}).clock_ms), 1000);
 }

@@ -203,6 +203,7 @@ void World::tick(Node &n)
 {
     std::pair<World *, Node *> ctx = {this, &n};
     const struct gossip_view view = {.full = n.full,
+                                     .damage = n.damage,
                                      .link =
                                          [](void *p, struct node_id to, struct rpc_ip *out_ip) {
                                              auto [w, from] = *static_cast<std::pair<World *, Node *> *>(p);
@@ -355,8 +356,8 @@ std::string World::node_disagreement(Node &n)
         const struct condition c = gossip_condition(n.x, {other.id});
         const bool up = reaches(n, other);
         const bool off = std::abs(other.clock_ahead_ms) > CONDITION_CLOCK_MS;
-        if (!other.removed &&
-            (c.down == up || c.reached != up || (up && (c.full != other.full || c.clock_off != off)))) {
+        if (!other.removed && (c.down == up || c.reached != up ||
+                               (up && (c.full != other.full || c.damage != other.damage || c.clock_off != off)))) {
             return "misjudges node " + std::to_string(other.id);
         }
         if (&other != &n && up && gossip_level(n.x, {other.id}, now_ms_) != 9) {

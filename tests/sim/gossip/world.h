@@ -28,6 +28,7 @@ struct Node {
     uint64_t id = 0;
     bool removed = false;
     bool full = false;
+    Pb__ReplicaHealth damage = PB__REPLICA_HEALTH__REPLICA_SOUND;
     int side = 0; /* of a partition */
     int64_t clock_ahead_ms = 0;
     std::string file;

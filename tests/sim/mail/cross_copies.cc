@@ -212,7 +212,7 @@ void Post::cross_copies()
         for (uint32_t s : n->shards) {
             uint64_t term;
             struct store st = {};
-            if (!n->alive() || kv_mem_crashed(n->kv)) {
+            if (!n->alive() || kv_mem_crashed(n->disk)) {
                 break;
             }
             if (!volume_leads(n->volume, shard_id{s}, &term) || kv_begin(n->kv, false, &st.t) != OK) {

@@ -117,7 +117,7 @@ void Post::attempt(const CallRef &c)
             }
         };
         bool overloaded = now() < overloaded_until_ && n->busy_until == overloaded_until_;
-        if (n->alive() && !kv_mem_crashed(n->kv) && !overloaded) {
+        if (n->alive() && !kv_mem_crashed(n->disk) && !overloaded) {
             serve(n, c, reply);
         } else {
             Answer closed;

@@ -22,7 +22,7 @@ namespace
 struct Snapshot {
     Snapshot(cluster::Node *n, uint32_t shard)
     {
-        open = n != nullptr && n->alive() && !kv_mem_crashed(n->kv) &&
+        open = n != nullptr && n->alive() && !kv_mem_crashed(n->disk) &&
                volume_state_prefix(n->volume, shard_id{shard}, store.prefix) == OK &&
                kv_begin(n->kv, false, &store.t) == OK;
     }
@@ -178,7 +178,7 @@ void Post::growth()
     growing_ = !settings_at(leader_of(0), &c) || c.growth.wanted >= options.shards || c.growth.n_splits > 0;
     for (auto &n : nodes) {
         cluster::Node *source = quiet() ? leader_of(0) : nodes[below(nodes.size())].get();
-        if (!n->alive() || kv_mem_crashed(n->kv) || chance(50) || !settings_at(source, &c)) {
+        if (!n->alive() || kv_mem_crashed(n->disk) || chance(50) || !settings_at(source, &c)) {
             continue;
         }
         for (; options.shards <= c.shards; options.shards++) {

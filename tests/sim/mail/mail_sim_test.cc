@@ -68,6 +68,26 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
     }
 }
 
+/* Only damage that a read notices: the checkers of mail have no model of a replica that has lost a write. */
+TEST(MailSim, DamagedDisksLoseNoMail)
+{
+    uint64_t found = 0;
+    const uint64_t seeds = post::env("PB_SIM_DAMAGE_SEEDS", SEEDS / 3);
+    for (uint64_t seed = post::env("PB_SIM_DAMAGE_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_DAMAGE_FROM=" + std::to_string(seed));
+        post::PostOptions o = post::swarm(seed);
+        o.voters = o.nodes;
+        o.change_per_min = o.table_per_min = o.move_per_min = 0;
+        o.damage_per_min = 120;
+        o.damage = cluster::DAMAGE_SEEN_BY_READS;
+        o.scrub_ms = 100;
+        post::Post w(seed, o);
+        w.run();
+        found += w.counts.found;
+    }
+    EXPECT_GT(found, 0u);
+}
+
 /* PB_SIM_FOLLOWER_SEEDS=n runs up to that seed. Accounts move in every second one. */
 TEST(MailSim, AClientThatResyncsEndsEqualToTheServer)
 {

@@ -38,7 +38,7 @@ void Post::send_own(const CallRef &c, const Reply &reply)
     };
     auto go = [this, c, once] {
         cluster::Node *n = leader_of(c->shard);
-        if (n == nullptr || !n->alive() || kv_mem_crashed(n->kv)) {
+        if (n == nullptr || !n->alive() || kv_mem_crashed(n->disk)) {
             Answer none;
             none.status = ERR_NOT_LEADER;
             once(none);
@@ -222,7 +222,7 @@ void Post::moves()
     }
     moving_ = false;
     for (auto &n : nodes) {
-        for (uint32_t s = 1; s < options.shards && n->alive() && !kv_mem_crashed(n->kv); s++) {
+        for (uint32_t s = 1; s < options.shards && n->alive() && !kv_mem_crashed(n->disk); s++) {
             uint64_t term;
             struct store st = {};
             if (n->shards.count(s) == 0) {
@@ -257,7 +257,7 @@ uint32_t Post::where(const Account &a, unsigned *out_places)
         cluster::Node *n = leader_of(s);
         struct store st = {};
         struct account_row row;
-        if (n == nullptr || !n->alive() || kv_mem_crashed(n->kv) || kv_begin(n->kv, false, &st.t) != OK) {
+        if (n == nullptr || !n->alive() || kv_mem_crashed(n->disk) || kv_begin(n->kv, false, &st.t) != OK) {
             continue;
         }
         EXPECT_EQ(volume_state_prefix(n->volume, shard_id{s}, st.prefix), OK);

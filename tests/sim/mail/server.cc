@@ -20,6 +20,12 @@ static Answer status_answer(enum err e)
     return a;
 }
 
+/* The caller tries again, here or at the next leader. */
+static enum err while_damaged(const cluster::Node *n, enum err e)
+{
+    return e == ERR_CORRUPT && n->damaged ? ERR_UNAVAILABLE : e;
+}
+
 void Post::serve(cluster::Node *n, const CallRef &c, const Reply &reply)
 {
     if (c->method <= METHOD_WRITE_MAX) {
@@ -86,7 +92,7 @@ bool Post::precheck(cluster::Node *n, const CallRef &c, const Reply &reply)
     enum err e = storage_precheck(t, prefix, &h, slice_make(c->op.data(), c->op.size()),
                                   static_cast<uint32_t>(c->body.size()), &done, &result);
     kv_abort(t);
-    Answer a = status_answer(e);
+    Answer a = status_answer(while_damaged(n, e));
     if (e == ERR_MOVED) {
         struct store s = {};
         EXPECT_EQ(kv_begin(n->kv, false, &s.t), OK);
@@ -148,7 +154,7 @@ void Post::propose(cluster::Node *n, const CallRef &c, const Reply &reply)
 void Post::confirmed(cluster::Node *n, const CallRef &c, const Reply &reply, std::function<void()> then)
 {
     n->read(c->shard, READ_WAIT_MS, [n, reply, then = std::move(then)](enum err status) {
-        if (status == OK && kv_mem_crashed(n->kv)) {
+        if (status == OK && kv_mem_crashed(n->disk)) {
             status = ERR_UNAVAILABLE;
         }
         if (status == OK) {
@@ -202,6 +208,7 @@ enum err Post::read(cluster::Node *n, const Call &c, Answer *out)
     buf_fini(&meta_buf);
     buf_fini(&attach_buf);
     arena_fini(&arena);
+    e = while_damaged(n, e);
     EXPECT_NE(e, ERR_CORRUPT) << mail::method_name(c.method);
     return e;
 }

@@ -25,6 +25,7 @@ constexpr unsigned SECONDS_MAX = 20;
 
 /* Sets the load and the faults under which the bug shows. */
 using Faults = std::function<void(post::PostOptions *)>;
+using DiskFaults = std::function<void(cluster::Options *)>;
 using QueueFaults = std::function<void(sending::Options *)>;
 using OutcomeFaults = std::function<void(scripted::Options *)>;
 using ShareFaults = std::function<void(sharing::Options *)>;
@@ -73,6 +74,16 @@ void simulate(uint64_t seed, const NameFaults &)
 void simulate(uint64_t seed, cluster::Options (*options)(uint64_t))
 {
     cluster::Toy(seed, options(seed)).run();
+}
+
+void simulate(uint64_t seed, const DiskFaults &faults)
+{
+    cluster::Options o = cluster::bad_disks(seed);
+    o.nodes = o.voters = 3;
+    o.shards = 1;
+    o.damage_per_min = 200;
+    faults(&o);
+    cluster::Toy(seed, o).run();
 }
 
 struct RestoreFaults {
@@ -306,6 +317,80 @@ TEST(Planted, AVoteOfWhoThrewItsLogAwayIsFound)
         o->table_per_min = 40;
         o->partition_per_min = 6;
         o->quiet_ms = 3000;
+    });
+}
+
+void must_be_found_with_bad_disks(enum plant plant, const DiskFaults &faults)
+{
+    must_be_the_cause(plant, faults);
+}
+
+void lost_writes_at_leaders(cluster::Options *o)
+{
+    o->damage = cluster::LOST_ROW;
+    o->damage_leader_percent = 100;
+    o->ops_per_s = 150; /* rows are soon written again */
+    o->body_max = 100;
+}
+
+TEST(PlantedInRepairs, ARowThatIsReadUncheckedIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_ROWS_UNCHECKED, [](cluster::Options *o) {
+        o->damage = cluster::FLIPPED_VALUE;
+        o->damage_letters = "S";
+    });
+}
+
+TEST(PlantedInRepairs, AnAnswerThatNoMajorityHasConfirmedIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_ANSWER_UNCONFIRMED, [](cluster::Options *o) {
+        lost_writes_at_leaders(o);
+        o->scrub_ms = 3000;
+    });
+}
+
+TEST(PlantedInRepairs, ALeaderThatOverrulesTheMajorityIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_LEADER_IS_RIGHT, lost_writes_at_leaders);
+}
+
+TEST(PlantedInRepairs, AScrubThatMissesALostWriteIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_SCRUB_UNSUMMED, [](cluster::Options *o) { o->damage = cluster::LOST_ROW; });
+}
+
+TEST(PlantedInRepairs, ACopyThatCarriesADamagedChunkIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_COPY_UNCHECKED, [](cluster::Options *o) {
+        o->damage = cluster::GARBAGE;
+        o->damage_letters = "B";
+        o->damage_leader_percent = 100;
+        o->scrub_ms = 20000;
+        o->reads_per_s = 0;
+        o->log_entries_max = 10;
+        o->crash_per_min = 10;
+        o->long_dead_percent = 50;
+    });
+}
+
+TEST(PlantedInRepairs, ARowOfAnotherIndexThatIsTakenIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_REPAIR_ANY_VERSION, [](cluster::Options *o) {
+        o->damage = cluster::GARBAGE;
+        o->damage_letters = "S";
+        o->scrub_ms = 3000;
+        o->ops_per_s = 150;
+        o->body_max = 100;
+    });
+}
+
+TEST(PlantedInRepairs, ARebuiltReplicaThatForgetsAnEntryIsFound)
+{
+    must_be_found_with_bad_disks(PLANT_REBUILD_FORGETS, [](cluster::Options *o) {
+        o->damage = cluster::GARBAGE;
+        o->damage_letters = "CMT";
+        o->crash_per_min = 10;
+        o->partition_per_min = 6;
     });
 }
 

@@ -17,7 +17,7 @@ bool Sending::look(uint32_t shard, const std::function<void(const struct store *
 {
     cluster::Node *n = leader_of(shard);
     struct store s = {};
-    if (n == nullptr || kv_mem_crashed(n->kv) || kv_begin(n->kv, false, &s.t) != OK) {
+    if (n == nullptr || kv_mem_crashed(n->disk) || kv_begin(n->kv, false, &s.t) != OK) {
         return false;
     }
     EXPECT_EQ(volume_state_prefix(n->volume, {shard}, s.prefix), OK);

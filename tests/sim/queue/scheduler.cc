@@ -104,9 +104,9 @@ void Scheduler::turned()
 void Scheduler::tick()
 {
     if (world_->now() >= stop_at_) {
-        kv_mem_crash(node_->kv);
+        kv_mem_crash(node_->disk);
     }
-    if (node_->clock.mono_ms < run_at_ || kv_mem_crashed(node_->kv)) {
+    if (node_->clock.mono_ms < run_at_ || kv_mem_crashed(node_->disk)) {
         return;
     }
     uint64_t wait = scheduler_run(scheduler_, time());

@@ -74,7 +74,7 @@ Linked::Ctl::Ctl(Linked *w, uint64_t calls) : link(), world(w), calls_left(calls
 bool Linked::look(cluster::Node *n, uint32_t shard, const std::function<void(const struct store *)> &at)
 {
     struct store s = {};
-    if (n == nullptr || !n->alive() || kv_mem_crashed(n->kv) ||
+    if (n == nullptr || !n->alive() || kv_mem_crashed(n->disk) ||
         volume_state_prefix(n->volume, {shard}, s.prefix) != OK || kv_begin(n->kv, false, &s.t) != OK) {
         return false;
     }
@@ -142,7 +142,7 @@ post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *
         auto answer = std::make_shared<std::optional<post::Answer>>();
         const Reply reply = [answer](const post::Answer &a) { *answer = a; };
         cluster::Node *n = leader_of(shard);
-        if (n == nullptr || kv_mem_crashed(n->kv)) {
+        if (n == nullptr || kv_mem_crashed(n->disk)) {
             continue;
         }
         if (m <= METHOD_WRITE_MAX) {

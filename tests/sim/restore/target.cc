@@ -67,7 +67,7 @@ void Target::clients()
     }
     for (uint32_t shard = 0; now() % GROUPS_MS == 0 && shard < options.shards; shard++) {
         cluster::Node *n = leader_of(shard);
-        if (n != nullptr && now() >= n->busy_until && !kv_mem_crashed(n->kv)) {
+        if (n != nullptr && now() >= n->busy_until && !kv_mem_crashed(n->disk)) {
             regroup(n, shard);
         }
     }

@@ -40,10 +40,7 @@ static enum err backup_run(struct verb *v)
     if (!b.stream) {
         ctl_backup_warn_ephemeral(v, b.dir);
     }
-    if (set.unsure) {
-        return ctl_backup_fail_unsure(v);
-    }
-    return OK;
+    return ctl_backup_verdict(v, &set);
 }
 
 CTL_CMD(backup) = {

@@ -33,7 +33,7 @@ static enum err backup_receive_run(struct verb *v)
     }
     verb_say(v, "%s: %zu files", dir, set.n);
     ctl_backup_warn_ephemeral(v, dir);
-    e = set.unsure ? ctl_backup_fail_unsure(v) : OK;
+    e = ctl_backup_verdict(v, &set);
     backup_set_fini(&set);
     return e;
 }

@@ -40,11 +40,11 @@ struct rotation {
     bool has_others;
     bool newest_is_long; /* it will soon have too many files */
     uint64_t now_s;
-    uint64_t next_s;     /* the name for a new chain: later than any in the folder */
-    uint64_t verified_s; /* the newest chain that this run has verified whole; 0: none */
-    uint64_t good_s;     /* the newest of those that is not unsure; 0: none */
-    bool unsure;         /* this run is */
-    uint64_t taken_ms;   /* up to when all shards are saved */
+    uint64_t next_s;         /* the name for a new chain: later than any in the folder */
+    uint64_t verified_s;     /* the newest chain that this run has verified whole; 0: none */
+    uint64_t good_s;         /* the newest of those that is not unsure, and lacks nothing; 0: none */
+    struct backup_set taken; /* the chain of this run */
+    uint64_t taken_ms;       /* up to when all shards are saved */
     struct buf why;
 };
 
@@ -112,25 +112,32 @@ static enum err successor_check(struct rotation *r)
     return OK;
 }
 
-static void verified_record(struct rotation *r, uint64_t began_s, bool unsure)
+static void verified_record(struct rotation *r, uint64_t began_s, const struct backup_set *set)
 {
     r->verified_s = u64_max(r->verified_s, began_s);
-    r->good_s = unsure ? r->good_s : u64_max(r->good_s, began_s);
+    if (!set->unsure && !backup_set_lacks(set)) {
+        r->good_s = u64_max(r->good_s, began_s);
+    }
 }
 
 static bool chain_verifies(struct rotation *r, uint64_t began_s)
 {
     char path[BACKUP_PATH_BYTES_MAX];
     SCOPED(backup_set_fini) struct backup_set set = {0};
+    uint64_t broken;
     if (began_s == r->verified_s) {
         return true;
     }
-    if (backup_chain_verify(r->folder, began_s, &r->why) != OK ||
+    if (backup_chain_verify(r->folder, began_s, &broken, &r->why) != OK ||
         backup_dir_load(backup_chain_path(r->folder, began_s, path), &set, &r->why) != OK) {
         rotation_warn(r, "this chain is damaged");
         return false;
     }
-    verified_record(r, began_s, set.unsure);
+    if (broken > 0) {
+        verb_warn(r->verb, "%s: parts of messages have wrong checksums; this chain is damaged", path);
+        return false;
+    }
+    verified_record(r, began_s, &set);
     return true;
 }
 
@@ -168,19 +175,18 @@ static enum err room_make(struct rotation *r)
 
 static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
 {
-    SCOPED(backup_set_fini) struct backup_set set = {0};
+    backup_set_fini(&r->taken);
     struct ctl_backup run = {.verb = r->verb,
                              .dir = dir,
-                             .set = &set,
+                             .set = &r->taken,
                              .bytes_per_s = r->bytes_per_s,
                              .incremental = incremental,
                              .verify = true};
     TRY(ctl_backup_take(&run, &r->why));
     ctl_backup_report(&run);
-    r->unsure = set.unsure;
     r->taken_ms = UINT64_MAX;
-    for (uint32_t i = 0; i <= set.shards; i++) {
-        r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&set, (struct shard_id){i})->wall_ms);
+    for (uint32_t i = 0; i <= r->taken.shards; i++) {
+        r->taken_ms = u64_min(r->taken_ms, backup_set_tip(&r->taken, (struct shard_id){i})->wall_ms);
     }
     return OK;
 }
@@ -197,7 +203,7 @@ static enum err full_take(struct rotation *r)
     memmove(&r->own.began_s[1], &r->own.began_s[0], u64_min(r->own.n, BACKUP_CHAINS_MAX - 1) * sizeof(uint64_t));
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
     r->own.began_s[0] = r->next_s;
-    verified_record(r, r->next_s, r->unsure);
+    verified_record(r, r->next_s, &r->taken);
     verb_say(r->verb, "%s: full backup, verified", backup_chain_path(r->folder, r->next_s, path));
     return OK;
 }
@@ -211,7 +217,7 @@ static enum err increment_take(struct rotation *r)
         return e;
     }
     if (r->verified_s == r->own.began_s[0]) {
-        verified_record(r, r->verified_s, r->unsure);
+        verified_record(r, r->verified_s, &r->taken);
     }
     verb_say(r->verb, "%s: increment, verified", path);
     return OK;
@@ -280,9 +286,7 @@ static enum err rotate_locked(struct rotation *r, struct slice cluster)
     TRY(chains_find(r, cluster));
     TRY(successor_check(r));
     TRY(rotation_take(r));
-    if (r->unsure) {
-        return ctl_backup_fail_unsure(r->verb);
-    }
+    TRY(ctl_backup_verdict(r->verb, &r->taken));
     while (r->own.n > r->keep && oldest_may_go(r)) {
         TRY(oldest_remove(r, "as older than those to keep"));
     }
@@ -319,6 +323,7 @@ static enum err backup_rotate_run(struct verb *v)
     buf_init(&r.why, WHY_BYTES_MAX);
     enum err e = verb_fail_why(v, rotate(&r), &r.why);
     buf_fini(&r.why);
+    backup_set_fini(&r.taken);
     return e;
 }
 

@@ -1,5 +1,6 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_backup.h"
+#include "deploy/program/ctl/ctl_lacks.h"
 #include "proto/base/scope.h"
 #include "storage/backup/backup_restore.h"
 
@@ -12,26 +13,30 @@ static const struct verb_param params[] = {
 static enum err backup_verify_files(struct verb *v, const char *dir, const struct backup_set *set, struct buf *why)
 {
     uint64_t bytes = 0;
-    uint64_t records = 0;
+    struct backup_verified all = {0};
     size_t bad = 0;
     for (size_t i = 0; i < set->n; i++) {
-        uint64_t n = 0;
+        const uint64_t broken = all.broken;
         buf_reset(why);
-        enum err e = backup_verify_file(dir, set, &set->files[i], &n, why);
+        enum err e = backup_verify_file(dir, set, &set->files[i], &all, why);
         if (e != OK) {
             struct slice w = buf_slice(why);
             verb_say(v, "%.*s", (int)w.n, (const char *)w.p);
             bad++;
+        } else if (all.broken > broken) {
+            verb_say(v, "%s/%s: parts of messages with wrong checksums, as they were in the store: %llu", dir,
+                     set->files[i].name, (unsigned long long)(all.broken - broken));
+            bad++;
         }
-        records += n;
         bytes += set->files[i].bytes;
     }
     verb_say(v, "%zu files, %llu bytes, %llu rows and entries, %zu damaged", set->n, (unsigned long long)bytes,
-             (unsigned long long)records, bad);
+             (unsigned long long)all.records, bad);
     if (set->unsure) {
         verb_warn(v, "%s: " CTL_BACKUP_UNSURE, dir);
     }
-    if (bad > 0) {
+    ctl_lacks_tell(v, set, BACKUP_NOW);
+    if (bad > 0 || backup_set_lacks(set)) {
         return verb_fail_quietly(v, ERR_CORRUPT);
     }
     return OK;

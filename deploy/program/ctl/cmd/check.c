@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "deploy/program/ctl/ctl_owner.h"
+#include "deploy/program/ctl/ctl_store.h"
 #include "proto/base/scope.h"
+#include "replication/log/kv_checked.h"
 #include "replication/log/saved.h"
 #include "replication/offline/check.h"
 #include "replication/volume_owner.h"
@@ -23,19 +25,36 @@ struct checking {
     enum err err;
 };
 
-static void check_show(struct checking *c, const char *what, struct slice key)
+static bool is_shown(uint64_t *io_shown)
 {
-    if (c->shown++ == FINDINGS_SHOWN) {
+    if ((*io_shown)++ == FINDINGS_SHOWN) {
         puts("(further findings are only counted)");
     }
-    if (c->shown > FINDINGS_SHOWN) {
-        return;
-    }
-    printf("shard %u: %s: key ", c->shard, what);
+    return *io_shown <= FINDINGS_SHOWN;
+}
+
+static void finding_print(const char *what, struct slice key)
+{
+    printf("%s: key ", what);
     for (size_t i = 0; i < key.n; i++) {
         printf("%02x", key.p[i]);
     }
     putchar('\n');
+}
+
+static void check_show(struct checking *c, const char *what, struct slice key)
+{
+    if (is_shown(&c->shown)) {
+        printf("shard %u: ", c->shard);
+        finding_print(what, key);
+    }
+}
+
+static void on_checksum(void *ctx, struct slice key)
+{
+    if (is_shown(ctx)) {
+        finding_print("row: wrong checksum or place", key);
+    }
 }
 
 static void on_problem(void *ctx, const char *what, struct slice key)
@@ -127,6 +146,14 @@ static enum err check_store(struct verb *v, struct kv *kv, const struct node_ide
 {
     struct checking c = {0};
     struct repl_check_totals log = {0};
+    uint64_t damaged = 0;
+    TRY(verb_report(v, kv_checked_verify(kv, on_checksum, &damaged), ctl_of(v)->data_dir));
+    if (damaged > 0) { /* the other checks would stop at the first of them */
+        printf("%llu findings in the checksums of rows: nothing else was checked; start the node, and run "
+               "`pillarbox ctl scrub start` to repair them\n",
+               (unsigned long long)damaged);
+        return verb_fail_quietly(v, ERR_CORRUPT);
+    }
     TRY(verb_report(v, store_read(kv, id, &c, &log), ctl_of(v)->data_dir));
     if (!check_print(&c, &log)) {
         return verb_fail_quietly(v, ERR_CORRUPT);
@@ -157,7 +184,7 @@ static enum err rows_check(struct verb *v, const char *path, const struct node_i
 {
     struct kv *kv = NULL;
     struct kv_lmdb_config cfg = {.path = path};
-    TRY(kv_lmdb_open(&cfg, &kv, why));
+    TRY(ctl_store_open(&cfg, &kv, why));
     enum err e = check_store(v, kv, id);
     kv_close(kv);
     return e;

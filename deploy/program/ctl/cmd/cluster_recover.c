@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/ctl/ctl_restore.h"
+#include "deploy/program/ctl/ctl_store.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
@@ -13,7 +14,6 @@
 #include "storage/backup/backup_restore.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
-#include "storage/kv/kv_lmdb.h"
 #include "storage/node/node_dir.h"
 #include "deploy/program/ctl/ctl.h"
 
@@ -171,7 +171,7 @@ static enum err open_and_recover(struct recovery *r, struct backup_restored *tot
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(r->verb)->map_bytes};
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(r->verb)->data_dir);
     TRY(node_dir_read(ctl_of(r->verb)->data_dir, &r->id, &r->why));
-    TRY(kv_lmdb_open(&kc, &r->kv, &r->why));
+    TRY(ctl_store_open(&kc, &r->kv, &r->why));
     enum err e = cluster_recover_store(r, totals);
     kv_close(r->kv);
     if (e != OK) {

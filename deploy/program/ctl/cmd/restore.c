@@ -3,6 +3,7 @@
 
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_backup.h"
+#include "deploy/program/ctl/ctl_lacks.h"
 #include "deploy/program/ctl/ctl_restore.h"
 #include "deploy/program/local_time.h"
 #include "proto/base/clock.h"
@@ -33,12 +34,15 @@ static const struct verb_param params[] = {
      .max = DIR_NODES_LIVE_MAX},
     {"afresh", PARAM_FLAG, PARAM_OPTION, "throw away an unfinished restore of another backup or time"},
     {"force", PARAM_FLAG, PARAM_OPTION, "although the backup seems too large"},
+    {"damaged", PARAM_FLAG, PARAM_OPTION, "only what is damaged in the running cluster, each in its place",
+     .excludes = "until|nodes|afresh|force|account"},
     {"account", PARAM_USER, PARAM_OPTION, "only this user's mail", .label = "NAME", .excludes = "nodes|afresh|force"},
     {"mailbox", PARAM_TEXT, PARAM_OPTION, "only this folder", .label = "NAME", .needs = "account"},
     {"to", PARAM_USER, PARAM_OPTION, "the user who gets the mail", .label = "NAME", .needs = "account"},
     {"prefix", PARAM_TEXT, PARAM_OPTION, "the folder below which it is put", .label = "FOLDER", .otherwise = "Restored",
      .needs = "account"},
-    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account is put together", .label = "DIR", .needs = "account"},
+    {"tmp", PARAM_TEXT, PARAM_OPTION, "where the account, or a shard with damaged rows, is put together",
+     .label = "DIR", .needs = "account|damaged"},
     {NULL},
 };
 
@@ -57,6 +61,7 @@ static const char *tmp_default(void)
 static enum err newest_chain_load(struct verb *v, const struct backup_chains *chains, struct restore_asked *a,
                                   char path[BACKUP_PATH_BYTES_MAX], struct backup_set *out, struct buf *why)
 {
+    uint64_t broken; /* the restore tells of them */
     size_t i = 0;
     while (i < chains->n && chains->began_s[i] > a->until_ms / 1000) {
         i++;
@@ -65,7 +70,7 @@ static enum err newest_chain_load(struct verb *v, const struct backup_chains *ch
     if (i == chains->n) {
         return EXPLAIN(why, ERR_NOTFOUND, "%s: none of its chains is old enough", chains->folder);
     }
-    enum err e = a->until_ms == BACKUP_NOW ? backup_chain_verify(chains->folder, chains->began_s[i], why) : OK;
+    enum err e = a->until_ms == BACKUP_NOW ? backup_chain_verify(chains->folder, chains->began_s[i], &broken, why) : OK;
     if (e != OK) {
         return EXPLAIN(why, e, ". Give --until a time before the damage, or --from the directory of an older chain");
     }
@@ -136,9 +141,15 @@ static enum err restore_run(struct verb *v)
     char path[BACKUP_PATH_BYTES_MAX];
     struct backup_set set;
     SCOPED_BUF(why, 8192);
+    if (verb_given(v, "damaged")) {
+        return ctl_restore_damaged(v, &a);
+    }
     TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
         verb_warn(v, "%s: " CTL_BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
+    }
+    if (a.account == NULL) { /* that names the messages which it meets */
+        ctl_lacks_tell(v, &set, a.until_ms);
     }
     enum err e = restore_from(v, &set, &a);
     backup_set_fini(&set);
@@ -149,9 +160,9 @@ CTL_CMD(restore) = {
     .name = "restore",
     .help = "restore a backup, or the newest of `backup rotate`: into a running empty cluster, as a new cluster's "
             "first node into an empty --data DIR, or one account's mail into the running cluster, below the folder "
-            "Restored",
+            "Restored, or what is damaged there",
     .params = params,
-    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] "
+    .usage = "--from DIR [--until TIME] [--nodes N] [--afresh] [--force] [--damaged [--tmp DIR]] "
              "[--account NAME [--mailbox NAME] [--to NAME] [--prefix FOLDER] [--tmp DIR]]",
     .run = restore_run,
 };

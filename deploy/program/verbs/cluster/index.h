@@ -2,26 +2,21 @@
 #ifndef DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
 #define DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H
 
-#include "deploy/program/verbs/verb.h"
-#include "storage/directory/nodes.h"
+#include "deploy/program/verbs/cluster/nodes.h"
 
 /* Outside of the arena, which may be reset. */
 struct verb_index {
     struct shard_id shard;
     struct account_id account; /* 0: all users */
-    size_t n_nodes;
-    struct verb_index_node {
-        uint64_t id;
-        bool down;
-    } nodes[DIR_NODES_LIVE_MAX];
+    struct verb_node_list nodes;
 };
 
 /* Finds the cluster's nodes, and the user of the parameter "address" if that is given. Reports its failure. */
 MUST_CHECK enum err verb_index_begin(struct verb *v, struct verb_index *out);
 /* Sends a request that names the node. ERR_UNAVAILABLE: the node is down; ERR_UNSUPPORTED: its program is older. */
-MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_index_node *node, enum method method,
+MUST_CHECK enum err verb_index_call(struct verb *v, const struct verb_node *node, enum method method,
                                     const ProtobufCMessage *request, ProtobufCMessage **out_reply);
 /* Says why a node has not done its part. Returns e, which may be OK. */
-enum err verb_index_report(struct verb *v, const struct verb_index_node *node, enum err e);
+enum err verb_index_report(struct verb *v, const struct verb_node *node, enum err e);
 
 #endif /* DEPLOY_PROGRAM_VERBS_CLUSTER_INDEX_H */

@@ -51,6 +51,11 @@ const char *verb_node_clock(struct arena *arena, const Pb__ReadMapResult *map, c
     return arena_printf(arena, "%+.1fs", (double)s->clock_ms / 1000);
 }
 
+Pb__ReplicaHealth verb_node_damage(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
+{
+    return node_state_find(map, row->node)->damage;
+}
+
 const char *verb_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
 {
     if (row->removed) {

@@ -15,6 +15,8 @@ const char *verb_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row
 /* What keeps the node from leading, or NULL: "full"; "+600.0s", in the arena. */
 const char *verb_node_disk(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 const char *verb_node_clock(struct arena *arena, const Pb__ReadMapResult *map, const Pb__NodeRow *row);
+/* The health of its worst replica. */
+Pb__ReplicaHealth verb_node_damage(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 
 size_t verb_members(const Pb__ReadMapResult *map);
 size_t verb_nodes_down(const Pb__ReadMapResult *map);

@@ -5,6 +5,23 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/cluster/shards.h"
 
+enum err verb_node_list(struct verb *v, struct verb_node_list *out)
+{
+    const Pb__ReadMapResult *map;
+    TRY(verb_map(v, &map));
+    out->n = 0;
+    for (size_t i = 0; i < map->n_nodes && out->n < DIR_NODES_LIVE_MAX; i++) {
+        const Pb__NodeRow *row = map->nodes[i];
+        if (verb_node_is_member(row)) {
+            out->at[out->n++] = (struct verb_node){.id = row->node, .down = row->away || verb_node_is_down(map, row)};
+        }
+    }
+    if (out->n == 0) { /* the first node has not entered itself into the table */
+        out->at[out->n++] = (struct verb_node){.id = 1};
+    }
+    return OK;
+}
+
 enum err verb_node_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_node)
 {
     if (slice_u64(slice_str(text), out_node) != OK || *out_node == 0) {

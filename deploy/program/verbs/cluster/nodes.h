@@ -4,9 +4,20 @@
 
 #include "deploy/program/verbs/cluster/map_facts.h"
 #include "deploy/program/verbs/verb.h"
+#include "storage/directory/nodes.h"
 
 /* The leaders hear of a drain with a delay, and may give the node replicas until then. */
 #define VERB_DRAIN_HEARD_MS 3000
+
+/* The members, for verbs that ask each of them. Outside of the arena, which may be reset. */
+struct verb_node_list {
+    size_t n;
+    struct verb_node {
+        uint64_t id;
+        bool down;
+    } at[DIR_NODES_LIVE_MAX];
+};
+MUST_CHECK enum err verb_node_list(struct verb *v, struct verb_node_list *out);
 
 /* The `check` of a node's id. */
 MUST_CHECK enum err verb_node_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_node);

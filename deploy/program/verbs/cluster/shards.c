@@ -56,24 +56,37 @@ bool verb_shard_has_voter(const Pb__ReadShardResult *s, uint64_t node)
     return false;
 }
 
-bool verb_shard_whole(const Pb__ReadShardResult *s)
+bool verb_shard_whole(const Pb__ReadShardResult *s, const struct verb_unsound *unsound)
 {
-    bool down = false;
+    bool lacks = false;
     for (size_t i = 0; i < s->n_servers; i++) {
-        down = down || s->servers[i]->down;
+        lacks = lacks || s->servers[i]->down ||
+                verb_unsound_health(unsound, s->servers[i]->node, s->shard) > PB__REPLICA_HEALTH__REPLICA_REPAIRING;
     }
-    return s->settled && !s->planning && !down;
+    return s->settled && !s->planning && !lacks;
 }
 
-static const char *shard_state(const Pb__ReadShardResult *s)
+/* What a shard's row is made of. */
+struct group {
+    const Pb__ReadShardResult *shard;
+    const struct verb_unsound *unsound;
+};
+
+static const char *shard_state(const struct group *g)
 {
-    if (!s->settled || s->planning) {
+    if (!g->shard->settled || g->shard->planning) {
         return "changing";
     }
-    if (verb_shard_whole(s)) {
+    if (verb_shard_whole(g->shard, g->unsound)) {
         return "settled";
     }
     return "degraded";
+}
+
+/* NULL: the replica is sound. */
+static const char *server_damage(const struct group *g, const Pb__ShardServer *server)
+{
+    return verb_health_name(verb_unsound_health(g->unsound, server->node, g->shard->shard));
 }
 
 static const struct verb_cell server_cells[] = {
@@ -81,6 +94,7 @@ static const struct verb_cell server_cells[] = {
     {"voter", CELL_BOOL, "otherwise it is a standby"},
     {"behind", CELL_NUMBER, "log entries that it lacks"},
     {"down", CELL_BOOL, "it does not answer the leader"},
+    {"damage", CELL_TEXT, "repairing, rebuilding, damaged or disputed, if it is", .optional = true},
     {NULL},
 };
 
@@ -98,37 +112,44 @@ const struct verb_cell verb_shard_cells[] = {
 
 static void server_rows(struct verb *v, const void *of)
 {
-    const Pb__ReadShardResult *s = of;
+    const struct group *g = of;
+    const Pb__ReadShardResult *s = g->shard;
     for (size_t i = 0; i < s->n_servers; i++) {
         const Pb__ShardServer *server = s->servers[i];
         VERB_ROW(v, {"node", .number = server->node}, {"voter", .flag = server->voter},
-                 {"behind", .number = server->behind}, {"down", .flag = server->down});
+                 {"behind", .number = server->behind}, {"down", .flag = server->down},
+                 {"damage", .text = server_damage(g, server)});
     }
 }
 
-/* "2=voter(behind 7)(down)"; NULL without memory. */
-static char *server_text(struct verb *v, const Pb__ShardServer *server)
+/* "2=voter(behind 7)(down)(rebuilding)"; NULL without memory. */
+static char *server_text(struct verb *v, const struct group *g, const Pb__ShardServer *server)
 {
     char behind[32] = "";
+    char damage[32] = "";
+    if (server_damage(g, server) != NULL) {
+        snprintf(damage, sizeof(damage), "(%s)", server_damage(g, server));
+    }
     if (server->behind > 0) {
         snprintf(behind, sizeof(behind), "(behind %" PRIu64 ")", server->behind);
     }
-    return arena_printf(&v->arena, "%" PRIu64 "=%s%s%s", server->node, server->voter ? "voter" : "standby", behind,
-                        server->down ? "(down)" : "");
+    return arena_printf(&v->arena, "%" PRIu64 "=%s%s%s%s", server->node, server->voter ? "voter" : "standby", behind,
+                        server->down ? "(down)" : "", damage);
 }
 
-void verb_shard_row(struct verb *v, const Pb__ReadShardResult *s)
+void verb_shard_row(struct verb *v, const Pb__ReadShardResult *s, const struct verb_unsound *unsound)
 {
+    const struct group g = {s, unsound};
     char *servers[SERVERS_MAX];
     char log[48];
     size_t n = size_min(s->n_servers, SERVERS_MAX);
     for (size_t i = 0; i < n; i++) {
-        servers[i] = server_text(v, s->servers[i]);
+        servers[i] = server_text(v, &g, s->servers[i]);
     }
     snprintf(log, sizeof(log), "%" PRIu64 "..%" PRIu64, s->log_first, s->log_last);
     VERB_ROW(v, {"shard", .number = s->shard}, {"leader", .number = s->leader}, {"term", .number = s->term},
-             {"log", .text = log}, {"state", .text = shard_state(s)}, {"replicas", .texts = servers, .n = n},
-             {"settled", .flag = s->settled && !s->planning}, {"servers", .rows = server_rows, .of = s});
+             {"log", .text = log}, {"state", .text = shard_state(&g)}, {"replicas", .texts = servers, .n = n},
+             {"settled", .flag = s->settled && !s->planning}, {"servers", .rows = server_rows, .of = &g});
 }
 
 /* --- changes --- */
@@ -192,7 +213,7 @@ enum err verb_shard_wait(struct verb *v, uint32_t shard, bool (*done)(const Pb__
             digest = digest * 31 + s->servers[i]->node * 2 + (s->servers[i]->voter != 0);
         }
         if (digest != shown) {
-            verb_shard_row(v, s);
+            verb_shard_row(v, s, &(struct verb_unsound){.n = 0});
             verb_flush(v);
             shown = digest;
         }

@@ -1,7 +1,6 @@
 #include <inttypes.h>
 
-#include "deploy/program/verbs/cluster/map_facts.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/cluster/damage.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 
@@ -19,6 +18,8 @@ static const struct verb_cell node_cells[] = {
     {"events", CELL_TEXT, "its address for change hints", .before = "\tevents="},
     {"disk", CELL_TEXT, "\"full\", if it is", .before = "\tdisk=", .optional = true},
     {"clock", CELL_TEXT, "how far its clock is off, if it is", .before = "\tclock=", .optional = true},
+    {"damage", CELL_TEXT, "repairing, rebuilding, damaged or disputed, if a replica of it is",
+     .before = "\tdamage=", .optional = true},
     {NULL},
 };
 
@@ -91,15 +92,28 @@ static void head_give(struct verb *v, const Pb__ReadMapResult *map)
     }
 }
 
+static Pb__ReplicaHealth worst_damage(const Pb__ReadMapResult *map)
+{
+    Pb__ReplicaHealth worst = PB__REPLICA_HEALTH__REPLICA_SOUND;
+    for (size_t i = 0; i < map->n_states; i++) {
+        if (map->states[i]->damage > worst) {
+            worst = map->states[i]->damage;
+        }
+    }
+    return worst;
+}
+
 static void nodes_list(struct verb *v, const Pb__ReadMapResult *map)
 {
+    const unsigned without_damage = worst_damage(map) == PB__REPLICA_HEALTH__REPLICA_SOUND ? FORM_TABLE : 0;
     verb_list(v, "nodes");
     for (size_t i = 0; i < map->n_nodes; i++) {
         const Pb__NodeRow *r = map->nodes[i];
         VERB_ROW(v, {"node", .number = r->node}, {"state", .text = verb_node_state(map, r)},
                  {"leads", .number = shards_led_by(map, r->node)}, {"peer", .text = r->peer}, {"rpc", .text = r->rpc},
                  {"events", .text = r->events}, {"disk", .text = verb_node_disk(map, r)},
-                 {"clock", .text = verb_node_clock(&v->arena, map, r)});
+                 {"clock", .text = verb_node_clock(&v->arena, map, r)},
+                 {"damage", .text = verb_health_name(verb_node_damage(map, r)), .hidden = without_damage});
     }
 }
 
@@ -133,7 +147,8 @@ static enum err cluster_status_run(struct verb *v)
         leaders_list(v, map);
     }
     verb_end(v);
-    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map)) {
+    if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map) ||
+        worst_damage(map) > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
         return verb_fail_quietly(v, ERR_UNAVAILABLE);
     }
     return OK;
@@ -141,8 +156,8 @@ static enum err cluster_status_run(struct verb *v)
 
 VERB(cluster_status) = {
     .name = "cluster status",
-    .help =
-        "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader or a node is down)",
+    .help = "show nodes and leaders as the asked node sees them (exit status 1 if a shard has no leader, or a node is "
+            "down or damaged)",
     .params = params,
     .fields = fields,
     .forms = FORMS_ALL,

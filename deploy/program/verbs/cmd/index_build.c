@@ -12,7 +12,7 @@ static const struct verb_param params[] = {
 };
 
 /* Reports its failure. It is none if the node is configured to have no index. */
-static enum err node_request(struct verb *v, const struct verb_index *x, const struct verb_index_node *node, bool begin,
+static enum err node_request(struct verb *v, const struct verb_index *x, const struct verb_node *node, bool begin,
                              bool *out_building)
 {
     Pb__ReadIndexBuild req = PB__READ_INDEX_BUILD__INIT;
@@ -35,8 +35,7 @@ static enum err node_request(struct verb *v, const struct verb_index *x, const s
     return OK;
 }
 
-static enum err node_await(struct verb *v, const struct verb_index *x, const struct verb_index_node *node,
-                           bool building)
+static enum err node_await(struct verb *v, const struct verb_index *x, const struct verb_node *node, bool building)
 {
     while (building) {
         backend_pause(POLL_MS);
@@ -52,14 +51,14 @@ static enum err index_build_run(struct verb *v)
     bool building[DIR_NODES_LIVE_MAX] = {false};
     enum err last = OK;
     TRY(verb_index_begin(v, &x));
-    for (size_t i = 0; i < x.n_nodes; i++) {
-        enum err e = node_request(v, &x, &x.nodes[i], true, &building[i]);
+    for (size_t i = 0; i < x.nodes.n; i++) {
+        enum err e = node_request(v, &x, &x.nodes.at[i], true, &building[i]);
         if (e != OK) {
             last = e;
         }
     }
-    for (size_t i = 0; verb_given(v, "wait") && i < x.n_nodes; i++) {
-        enum err e = node_await(v, &x, &x.nodes[i], building[i]);
+    for (size_t i = 0; verb_given(v, "wait") && i < x.nodes.n; i++) {
+        enum err e = node_await(v, &x, &x.nodes.at[i], building[i]);
         if (e != OK) {
             last = e;
         }

@@ -31,7 +31,7 @@ static void page_add(Pb__ReadIndexStatusResult *sum, const Pb__ReadIndexStatusRe
     sum->bytes += page->bytes;
 }
 
-static enum err node_sum(struct verb *v, const struct verb_index *x, const struct verb_index_node *node,
+static enum err node_sum(struct verb *v, const struct verb_index *x, const struct verb_node *node,
                          Pb__ReadIndexStatusResult *sum)
 {
     Pb__ReadIndexStatus req = PB__READ_INDEX_STATUS__INIT;
@@ -59,7 +59,7 @@ static const char *state_name(Pb__IndexState state)
     return (size_t)state < sizeof(names) / sizeof(names[0]) ? names[state] : "unknown";
 }
 
-static enum err node_row(struct verb *v, const struct verb_index *x, const struct verb_index_node *node)
+static enum err node_row(struct verb *v, const struct verb_index *x, const struct verb_node *node)
 {
     Pb__ReadIndexStatusResult sum = PB__READ_INDEX_STATUS_RESULT__INIT;
     const enum err e = node_sum(v, x, node, &sum);
@@ -77,8 +77,8 @@ static enum err index_status_run(struct verb *v)
     struct verb_index x;
     enum err last = OK;
     TRY(verb_index_begin(v, &x));
-    for (size_t i = 0; i < x.n_nodes; i++) {
-        enum err e = node_row(v, &x, &x.nodes[i]);
+    for (size_t i = 0; i < x.nodes.n; i++) {
+        enum err e = node_row(v, &x, &x.nodes.at[i]);
         if (e != OK) {
             last = e;
         }

@@ -17,14 +17,16 @@ static enum err shard_status_run(struct verb *v)
     const uint32_t first = (uint32_t)verb_number(v, "shard");
     uint32_t last = first;
     bool whole = true;
+    struct verb_unsound unsound;
+    TRY(verb_unsound_find(v, &unsound));
     if (!verb_given(v, "shard")) {
         TRY(verb_shards(v, &last));
     }
     for (uint32_t i = first; i <= last; i++) {
         const Pb__ReadShardResult *s;
         TRY(verb_shard(v, i, &s));
-        verb_shard_row(v, s);
-        whole = whole && verb_shard_whole(s);
+        verb_shard_row(v, s, &unsound);
+        whole = whole && verb_shard_whole(s, &unsound);
     }
     verb_end(v);
     if (!whole) {
@@ -36,7 +38,7 @@ static enum err shard_status_run(struct verb *v)
 VERB(shard_status) = {
     .name = "shard status",
     .help = "show each shard's replicas as its leader sees them: voters, standbys, how far they are behind (exit "
-            "status 1 unless all are settled and up)",
+            "status 1 unless all are settled, up and sound)",
     .params = params,
     .rows = verb_shard_cells,
     .forms = FORMS_ALL,

@@ -59,6 +59,24 @@ class Stream : public ::testing::Test
     std::string manifest;
 };
 
+TEST_F(Stream, KeepsWhatABaseLacks)
+{
+    Folder to;
+    Why why;
+    struct backup_set set;
+    struct slice text;
+    sent.set.files[1].left_out = 2;
+    ASSERT_EQ(OK, backup_set_lack_add(&sent.set, slice_str(sent.set.files[1].name), slice_str("alice, UID 7")));
+    ASSERT_EQ("", receive(files + manifest_of(sent.set), to));
+    ASSERT_EQ(OK, backup_dir_load(to.path.c_str(), &set, &why.b)) << why.text();
+    EXPECT_FALSE(set.unsure);
+    EXPECT_EQ(nullptr, backup_set_lacking(&set, {0}, BACKUP_NOW));
+    EXPECT_EQ(&set.files[1], backup_set_lacking(&set, {1}, BACKUP_NOW));
+    struct slice lacks = buf_slice(&set.lacks);
+    EXPECT_TRUE(backup_set_lack_next(&lacks, &set.files[1], &text) && slice_eq_str(text, "alice, UID 7"));
+    backup_set_fini(&set);
+}
+
 TEST_F(Stream, IsADirectoryAsIfItHadBeenTakenThere)
 {
     Folder to;

@@ -76,7 +76,7 @@ TEST(BackupRestore, AShardComesBackAtEveryTimeThatTheBackupReaches)
             ASSERT_TRUE(r.state(1) == point.second) << "seed " << seed << ", at " << point.first;
         }
         for (size_t i = 0; i < dir.set.n; i++) {
-            uint64_t records = 0;
+            struct backup_verified records = {};
             Why why;
             EXPECT_EQ(OK, backup_verify_file(dir.path.c_str(), &dir.set, &dir.set.files[i], &records, &why.b))
                 << why.text();
@@ -792,7 +792,7 @@ class BadBackup : public ::testing::Test
     std::string restore(const Dir &dir)
     {
         Restored r(dir, 1, BACKUP_NOW);
-        uint64_t records;
+        struct backup_verified records = {};
         Why why;
         enum err verified = OK;
         for (size_t i = 0; verified == OK && i < dir.set.n; i++) {
@@ -826,6 +826,37 @@ TEST_F(BadBackup, IsFineWhenNothingIsWrong)
     dir.add(base);
     dir.add(log_file(log));
     EXPECT_EQ("", restore(dir));
+}
+
+TEST(BackupRestore, AChunkThatWasBrokenInTheStoreIsFoundAndLeftOut)
+{
+    Source src(1, 1);
+    Dir dir;
+    std::vector<std::string> records;
+    struct backup_end end = {};
+    struct backup_verified verified = {};
+    Why why;
+    src.make_account(5);
+    ASSERT_EQ(OK, src.s.append(5, "INBOX", simple_mail(1, std::string(9000, 'x'))).status);
+    Rows sound = src.state();
+    const auto chunk = std::next(sound.begin());
+    ASSERT_EQ('B', chunk->first[0]);
+    chunk->second[100] ^= 1;
+    for (const auto &x : sound) {
+        records.push_back(row(x.first, x.second));
+    }
+    sound.erase(chunk);
+    end.index = src.index();
+    end.term = src.s.term;
+    end.records = records.size();
+    dir.add(write_file(head_of(BACKUP_BASE, 1), records, end));
+
+    EXPECT_EQ(OK, backup_verify_from(dir.path.c_str(), &dir.set, 0, &verified, &why.b)) << why.text();
+    EXPECT_EQ(1u, verified.broken);
+    Restored r(dir, 1, BACKUP_NOW);
+    ASSERT_EQ(OK, r.status) << r.why;
+    EXPECT_EQ(1u, r.done.broken);
+    EXPECT_TRUE(sound == state_rows(shard_test::Shard(1, get_be32(r.done.prefix), r.kv).rows()));
 }
 
 TEST_F(BadBackup, AMissingEntryIsFound)

@@ -2,6 +2,8 @@
 #include <errno.h>
 
 #include <algorithm>
+#include <list>
+#include <set>
 #include <thread>
 
 #include "disk_sim.h"
@@ -169,6 +171,48 @@ TEST(DeferredInMemory, ACrashTakesBackWhatNoOtherCommitFollowed)
     kv_mem_reopen(kv);
     EXPECT_EQ(a_and_b(kv), "11");
     kv_close(kv);
+}
+
+TEST_F(Deferred, ACommitByCheckpointIsInNoRecordAndNoReplayUndoesIt)
+{
+    std::vector<Event> events;
+    disk::record = &events;
+    ASSERT_EQ(put_with(kv, kv_commit_checkpoint, "a", "<2>"), OK);
+    disk::record = nullptr;
+    for (const Event &e : events) {
+        EXPECT_FALSE(e.is_log() && e.bytes.find("<2>") != std::string::npos);
+    }
+    EXPECT_EQ(after_a_crash(), "<2>0");
+    ASSERT_EQ(put_with(kv, kv_commit_durable, "b", "1"), OK);
+    EXPECT_EQ(after_a_crash(), "<2>1");
+    ASSERT_EQ(put_with(kv, kv_commit_checkpoint, "b", "2"), OK);
+    ASSERT_EQ(put_with(kv, kv_commit_checkpoint, "b", "3"), OK);
+    ASSERT_EQ(put_with(kv, kv_commit_durable, "a", "4"), OK);
+    EXPECT_EQ(after_a_crash(), "43");
+}
+
+TEST_F(Deferred, ACrashDuringACommitByCheckpointGivesTheStateBeforeOrAfter)
+{
+    std::list<QuickDir> crashes;
+    std::set<std::string> states;
+    struct kv_txn *t;
+    ASSERT_EQ(put_with(kv, kv_commit_durable, "b", "1"), OK);
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    ASSERT_EQ(kv_put(t, str("a"), str("2")), OK);
+    ASSERT_EQ(kv_put(t, str("b"), str("2")), OK);
+    disk::fault = [&](const Event &, size_t *) {
+        copy_volume(dir.file(), crashes.emplace_back().file());
+        return 0;
+    };
+    ASSERT_EQ(kv_commit_checkpoint(t), OK);
+    disk::fault = nullptr;
+    for (const QuickDir &crash : crashes) {
+        struct kv *again;
+        ASSERT_EQ(open_lmdb(crash.file(), &again), OK);
+        states.insert(a_and_b(again));
+        kv_close(again);
+    }
+    EXPECT_EQ(states, (std::set<std::string>{"11", "22"}));
 }
 
 } // namespace

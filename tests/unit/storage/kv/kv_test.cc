@@ -1,4 +1,5 @@
 /* What all stores promise (proto/base/kv.h): every test runs on a volume, on a cache and in memory. */
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -182,6 +183,23 @@ std::string random_key(struct rng *r)
     return key;
 }
 
+/* The cursor stands at the key, behind its place, past the end, or with `back` one row before. */
+void put_by_cursor(struct kv_txn *t, const std::string &key, const std::string &value, bool back)
+{
+    struct kv_cursor *c;
+    struct slice k;
+    struct slice v;
+    uint8_t *p;
+    ASSERT_EQ(kv_cursor_open(t, &c), OK);
+    (void)!kv_cursor_seek(c, str(key), &k, &v);
+    if (back) {
+        (void)!kv_cursor_prev(c, &k, &v);
+    }
+    ASSERT_EQ(kv_cursor_reserve(c, str(key), value.size(), &p), OK);
+    std::copy(value.begin(), value.end(), p);
+    kv_cursor_close(c);
+}
+
 /* One random write, on the store and on the model. */
 void step(struct rng *r, struct kv_txn *t, Model *m)
 {
@@ -192,7 +210,11 @@ void step(struct rng *r, struct kv_txn *t, Model *m)
     }
     std::string value(rng_below(r, 5) == 0 ? rng_below(r, 5000) : rng_below(r, 30),
                       static_cast<char>(rng_below(r, 256)));
-    ASSERT_EQ(kv_put(t, str(key), str(value)), OK);
+    if (rng_below(r, 2) == 0) {
+        put_by_cursor(t, key, value, rng_below(r, 2) == 0);
+    } else {
+        ASSERT_EQ(kv_put(t, str(key), str(value)), OK);
+    }
     (*m)[key] = value;
 }
 

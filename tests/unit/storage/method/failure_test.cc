@@ -58,6 +58,7 @@ struct node_info facts_of(Shard *s)
     };
     info.index = [](void *, struct node_index_info *i) { *i = {PB__INDEX_STATE__INDEX_OPENING, true, OK}; };
     info.logs_hold = [](void *, uint64_t, uint32_t) { return OK; };
+    info.scrub = [](void *, const Pb__ReadScrub *, struct arena *, Pb__ReadScrubResult *) { return OK; };
     info.leader = [](void *, struct shard_id) { return node_id{9}; };
     info.group = [](void *, struct shard_id, struct node_group_info *g) {
         *g = {};
@@ -302,10 +303,22 @@ class MethodFailure : public ::testing::Test
         add(METHOD_INDEX_STATUS, ask(&s, METHOD_INDEX_STATUS, Pb__ReadIndexStatus(PB__READ_INDEX_STATUS__INIT)));
         add(METHOD_INDEX_BUILD, ask(&s, METHOD_INDEX_BUILD, Pb__ReadIndexBuild(PB__READ_INDEX_BUILD__INIT)));
         add(METHOD_BACKUP_HOLD, ask(&s, METHOD_BACKUP_HOLD, Pb__ReadBackupHold(PB__READ_BACKUP_HOLD__INIT)));
+        add(METHOD_SCRUB, ask(&s, METHOD_SCRUB, Pb__ReadScrub(PB__READ_SCRUB__INIT)));
         Pb__ReadBackupLog log = PB__READ_BACKUP_LOG__INIT;
         log.index = kLogFirst;
         log.term_before = 3;
         add(METHOD_BACKUP_LOG, ask(&s, METHOD_BACKUP_LOG, log));
+    }
+
+    uint64_t first_body()
+    {
+        uint64_t index = 0;
+        for (const auto &row : s.rows()) {
+            if (index == 0 && row.first[0] == 'B') {
+                index = get_be64(reinterpret_cast<const uint8_t *>(row.first.data()) + 1);
+            }
+        }
+        return index;
     }
 
     void add_account(Add add)
@@ -373,6 +386,15 @@ class MethodFailure : public ::testing::Test
         size.n_parts = 2;
         size.split = &split;
         add(METHOD_SHARD_SIZE, ask(&s, METHOD_SHARD_SIZE, size));
+        static Pb__Damage body = PB__DAMAGE__INIT, *damage = &body;
+        static const std::string walk = "w";
+        Pb__ReadDamageNames names = PB__READ_DAMAGE_NAMES__INIT;
+        body.is_body = true;
+        body.index = first_body();
+        names.damage = &damage;
+        names.n_damage = 1;
+        names.position = bin(walk);
+        add(METHOD_DAMAGE_NAMES, ask(&s, METHOD_DAMAGE_NAMES, names));
         add(METHOD_GROWTH, ask(&directory, METHOD_GROWTH, Pb__ReadGrowth(PB__READ_GROWTH__INIT)));
         Pb__ReadRemoved removed = PB__READ_REMOVED__INIT;
         removed.name = const_cast<char *>("user77@example.test");
@@ -610,7 +632,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
         for (const Case &c : cases()) {
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
-                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD ||
+                        c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD || c.method == METHOD_SCRUB ||
                         c.method == METHOD_GUARD_COUNT)
                 << "method " << c.method << " read nothing";
         }

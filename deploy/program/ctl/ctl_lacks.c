@@ -1,0 +1,84 @@
+#include "deploy/program/ctl/ctl_lacks.h"
+
+#include "deploy/program/ctl/ctl_damage.h"
+
+#define NAMES_MAX 1000 /* of one base, in the manifest */
+
+static enum err base_record(struct verb *v, struct backup_set *set, const struct backup_entry *base,
+                            const struct ctl_damage *all)
+{
+    const struct slice file = slice_str(base->name);
+    struct ctl_damage_lines lines;
+    struct ctl_damage damage;
+    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
+    TRY(ctl_damage_lines(v, &damage, &lines));
+    for (size_t i = 0; i < lines.n; i++) {
+        if (i == NAMES_MAX) {
+            return backup_set_lack_add(set, file, slice_str("more than these"));
+        }
+        TRY(backup_set_lack_add(set, file, slice_str(lines.at[i])));
+    }
+    return OK;
+}
+
+enum err ctl_lacks_record(struct verb *v, struct backup_set *set, size_t first)
+{
+    struct ctl_damage all = {.list = NULL};
+    for (size_t i = first; i < set->n; i++) {
+        if (set->files[i].left_out == 0) {
+            continue;
+        }
+        if (all.list == NULL && ctl_damage_find(v, &all) != OK) {
+            return OK; /* the backup is worth more than its names */
+        }
+        TRY(base_record(v, set, &set->files[i], &all));
+    }
+    return OK;
+}
+
+/* Anybody may have written the manifest. */
+static void base_tell(struct verb *v, const struct backup_set *set, const struct backup_entry *base)
+{
+    struct slice rest = buf_slice(&set->lacks);
+    struct slice text;
+    verb_warn(v, "shard %u: damaged rows that the backup lacks: %llu", base->shard.v,
+              (unsigned long long)base->left_out);
+    while (backup_set_lack_next(&rest, base, &text)) {
+        const char *line = arena_slice_str(&v->arena, text);
+        if (line != NULL) {
+            verb_warn(v, "lacking: %s", verb_safe(&v->arena, line));
+        }
+    }
+}
+
+void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms)
+{
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        const struct backup_entry *base = backup_set_lacking(set, shard, until_ms);
+        if (base != NULL) {
+            base_tell(v, set, base);
+        }
+    }
+}
+
+enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out)
+{
+    struct ctl_damage all = {.n = 0};
+    bool *renews = arena_calloc(&v->arena, set->shards + 1, sizeof(*renews));
+    if (renews == NULL) {
+        return ERR_NOMEM;
+    }
+    if (backup_set_lacks(set)) {
+        TRY(ctl_damage_find(v, &all));
+    }
+    for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
+        renews[shard.v] = backup_set_lacking(set, shard, BACKUP_NOW) != NULL;
+    }
+    for (size_t i = 0; i < all.n; i++) {
+        if (all.list[i]->has_shard && all.list[i]->shard <= set->shards) {
+            renews[all.list[i]->shard] = false;
+        }
+    }
+    *out = renews;
+    return OK;
+}

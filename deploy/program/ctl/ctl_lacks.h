@@ -1,0 +1,15 @@
+/* What a backup lacks, because it was damaged and no node had a good copy. */
+#ifndef DEPLOY_PROGRAM_CTL_CTL_LACKS_H
+#define DEPLOY_PROGRAM_CTL_CTL_LACKS_H
+
+#include "deploy/program/verbs/verb.h"
+#include "storage/backup/backup_set.h"
+
+/* Puts the names into the set, for its files from `first` on. If the cluster does not tell them, there are none. */
+MUST_CHECK enum err ctl_lacks_record(struct verb *v, struct backup_set *set, size_t first);
+/* Warns of what a restore to that time lacks. */
+void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms);
+/* By shard, in the arena: whether its last base lacks rows, and no node knows of damage in it any more. */
+MUST_CHECK enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out);
+
+#endif /* DEPLOY_PROGRAM_CTL_CTL_LACKS_H */

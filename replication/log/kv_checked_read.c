@@ -1,0 +1,360 @@
+/* Reading the checked store.
+ *
+ * A search that meets a damaged key goes the wrong way, and ends beside that key. One that a damaged branch page leads
+ * astray ends between two rows that are both smaller or both larger. So a key is absent if the rows on both sides of
+ * the search's end have sound keys, and it lies between them. A chunk's checksum would cost a page from the disk, so
+ * its key counts as sound if it is in order with the row beyond it: then it cannot have misled the search. */
+#include "proto/base/hash.h"
+#include "proto/base/mem.h"
+#include "proto/base/plant.h"
+#include "replication/log/kv_checked_run.h"
+#include "replication/log/rows.h"
+
+#define PAGE_BYTES 4096
+
+enum direction { BACKWARD = -1, FORWARD = 1 };
+
+/* --- damage --- */
+
+struct kv_checked *kv_checked_of(struct kv *kv)
+{
+    return kv->ops->get == checked_get ? (struct kv_checked *)(void *)kv : NULL;
+}
+
+enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice key, struct slice near)
+{
+    t->noted += damage_note(&t->store->damage, kind, key, near);
+    if (t->write && !t->failed) {
+        t->failed = true;
+        t->store->refused++;
+    }
+    return ERR_CORRUPT;
+}
+
+enum err checked_result(struct checked_txn *t, struct slice key, enum err e)
+{
+    return e == ERR_CORRUPT ? checked_fail(t, DAMAGE_STRUCTURE, key, key) : e;
+}
+
+enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r)
+{
+    struct stored_row before = *r;
+    struct stored_row same;
+    if (kv_cursor_prev(c, &before.key, &before.bytes) == OK) {
+        enum err ignored = kv_cursor_next(c, &same.key, &same.bytes);
+        (void)ignored; /* the caller gets an error anyway */
+    }
+    return checked_fail(t, DAMAGE_ROW, r->key, before.key);
+}
+
+void kv_checked_report(struct kv_txn *t, enum damage_kind kind, struct slice key)
+{
+    struct kv_checked *s = kv_checked_of(t->kv);
+    if (s == NULL) {
+        return;
+    }
+    const bool is_new = damage_note(&s->damage, kind, key, key);
+    if (t->ops == s->base.ops) {
+        checked_txn_of(t)->noted += is_new;
+    } else {
+        s->refused++; /* only the writer's transactions are wrapped */
+    }
+}
+
+uint32_t kv_checked_skip(struct kv_txn *base, enum damage_state state)
+{
+    if (kv_checked_of(base->kv) == NULL) {
+        return 0;
+    }
+    struct checked_txn *t = checked_txn_of(base);
+    const uint32_t skipped = t->skipped;
+    t->skips = state != DAMAGE_REPAIRING;
+    t->skip_state = state;
+    t->skipped = 0;
+    return skipped;
+}
+
+static bool may_skip(const struct checked_txn *t, struct slice key)
+{
+    return t->skips && damage_is_at(&t->store->damage, key, t->skip_state);
+}
+
+bool kv_checked_skips(struct kv_txn *base, struct slice key)
+{
+    if (kv_checked_of(base->kv) == NULL || !may_skip(checked_txn_of(base), key)) {
+        return false;
+    }
+    checked_txn_of(base)->skipped++;
+    return true;
+}
+
+/* --- one row --- */
+
+uint32_t checked_seal(const struct checked_pending *p)
+{
+    const uint32_t crc = crc32c(p->key_crc, p->value, p->value_n);
+    if (p->has_trailer) {
+        row_trailer_put(p->value + p->value_n, p->replica, p->key_crc, crc);
+    }
+    return crc;
+}
+
+static void seal_if_pending(const struct checked_txn *t, const struct stored_row *r)
+{
+    if (t->write && r->bytes.p == t->store->pending.value) {
+        (void)checked_seal(&t->store->pending);
+    }
+}
+
+/* False: the row is damaged. */
+static bool value_of(const struct checked_txn *t, const struct stored_row *r, struct slice *out)
+{
+    uint32_t crc;
+    if (!checked_has_trailer(t, r->key)) {
+        *out = r->bytes;
+        return true;
+    }
+    seal_if_pending(t, r);
+    if (!row_trailer_matches(r, &crc) && !(planted(PLANT_ROWS_UNCHECKED) && r->bytes.n >= ROW_TRAILER_BYTES)) {
+        return false;
+    }
+    *out = slice_make(r->bytes.p, r->bytes.n - ROW_TRAILER_BYTES);
+    return true;
+}
+
+/* --- the rows around a key --- */
+
+static enum err move(struct kv_cursor *c, enum direction way, struct stored_row *out)
+{
+    return way == FORWARD ? kv_cursor_next(c, &out->key, &out->bytes) : kv_cursor_prev(c, &out->key, &out->bytes);
+}
+
+static bool follows(struct slice key, struct slice other, enum direction way)
+{
+    return way == FORWARD ? slice_cmp(key, other) > 0 : slice_cmp(key, other) < 0;
+}
+
+/* Takes back a move from r, which may have found no row. */
+static enum err move_back(struct kv_cursor *c, const struct stored_row *r, enum direction way, bool found)
+{
+    struct stored_row same;
+    if (way == BACKWARD && !found) {
+        return kv_cursor_seek(c, r->key, &same.key, &same.bytes);
+    }
+    return move(c, way == FORWARD ? BACKWARD : FORWARD, &same);
+}
+
+/* Whether the row at the cursor is in order with the one beyond it. The cursor stays. */
+static enum err check_beyond(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r, enum direction way)
+{
+    struct stored_row beyond;
+    bool found;
+    TRY(checked_result(t, r->key, row_optional(move(c, way, &beyond), &found)));
+    if (found && !follows(beyond.key, r->key, way) && !may_skip(t, beyond.key)) {
+        return checked_fail(t, DAMAGE_ROW, r->key, beyond.key);
+    }
+    return checked_result(t, r->key, move_back(c, r, way, found));
+}
+
+/* The row at the cursor is the first one on that side of the absent key. */
+static enum err check_side(struct checked_txn *t, struct kv_cursor *c, struct slice key, const struct stored_row *r,
+                           enum direction side)
+{
+    if (checked_has_trailer(t, r->key)) {
+        seal_if_pending(t, r);
+        if (!row_key_is_sound(r) && !planted(PLANT_ROWS_UNCHECKED)) {
+            return may_skip(t, r->key) ? OK : checked_fail_at(t, c, r);
+        }
+    }
+    if (!follows(r->key, key, side)) {
+        return checked_fail(t, DAMAGE_ROW, key, r->key);
+    }
+    if (row_is_chunk(r->key) && !row_same_body(r->key, key)) {
+        return check_beyond(t, c, r, side);
+    }
+    return OK;
+}
+
+/* A chunk's checksum does not cover its replica's number. Only its place shows that it is not another replica's. */
+static enum err check_hit(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r)
+{
+    if (!row_is_chunk(r->key)) {
+        return OK;
+    }
+    TRY(check_beyond(t, c, r, FORWARD));
+    return check_beyond(t, c, r, BACKWARD);
+}
+
+struct place {
+    struct stored_row at; /* the first row from the key on, */
+    bool found;           /* if there is one */
+    bool is_key;
+    bool has_before; /* it is not the key's, and the cursor stands at the row before the key */
+};
+
+static enum err locate(struct checked_txn *t, struct kv_cursor *c, struct slice key, struct place *out)
+{
+    struct stored_row before;
+    if (t->failed) {
+        return ERR_CORRUPT;
+    }
+    TRY(checked_result(t, key, row_optional(kv_cursor_seek(c, key, &out->at.key, &out->at.bytes), &out->found)));
+    out->is_key = out->found && slice_eq(out->at.key, key);
+    if (out->is_key) {
+        return check_hit(t, c, &out->at);
+    }
+    if (out->found) {
+        TRY(check_side(t, c, key, &out->at, FORWARD));
+    }
+    TRY(checked_result(t, key, row_optional(move(c, BACKWARD, &before), &out->has_before)));
+    return out->has_before ? check_side(t, c, key, &before, BACKWARD) : OK;
+}
+
+enum err checked_find(struct checked_txn *t, struct slice key, struct stored_row *out)
+{
+    struct place p;
+    if (t->own == NULL) {
+        TRY(kv_cursor_open(t->inner, &t->own));
+    }
+    TRY(locate(t, t->own, key, &p));
+    if (!p.is_key) {
+        return ERR_NOTFOUND;
+    }
+    *out = p.at;
+    return OK;
+}
+
+enum err checked_get(struct kv_txn *base, struct slice key, struct slice *out_value)
+{
+    struct checked_txn *t = checked_txn_of(base);
+    struct stored_row r;
+    TRY(checked_find(t, key, &r));
+    return value_of(t, &r, out_value) ? OK : checked_fail_at(t, t->own, &r);
+}
+
+/* --- cursors --- */
+
+static struct checked_cursor *cursor_of(struct kv_cursor *c)
+{
+    return (struct checked_cursor *)(void *)c;
+}
+
+enum err checked_cursor_open(struct kv_txn *base, struct kv_cursor **out)
+{
+    struct checked_cursor *c = mem_alloc(sizeof(*c));
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    *c = (struct checked_cursor){.base = {.ops = base->ops, .txn = base}};
+    enum err e = kv_cursor_open(checked_txn_of(base)->inner, &c->inner);
+    if (e != OK) {
+        mem_free(c);
+        return e;
+    }
+    *out = &c->base;
+    return OK;
+}
+
+void checked_cursor_close(struct kv_cursor *base)
+{
+    kv_cursor_close(cursor_of(base)->inner);
+    mem_free(base);
+}
+
+void checked_prefetch(struct kv_cursor *base, size_t pairs)
+{
+    kv_cursor_prefetch(cursor_of(base)->inner, pairs);
+}
+
+void checked_within(struct kv_cursor *base, struct slice prefix)
+{
+    cursor_of(base)->within = prefix;
+}
+
+/* A damaged row that only ends a walk must not make it fail: it may be another account's. */
+static bool is_outside(const struct checked_cursor *c, const struct stored_row *r)
+{
+    return c->within.n > 0 && !slice_eq(slice_sub(r->key, 0, c->within.n), c->within) && row_key_is_sound(r);
+}
+
+/* Sound rows of one page are in order. Those of two may not be, if a page is an older one or another place's. A walk
+ * ends at a chunk of another replica, so that has to be in its place. */
+static enum err check_step(struct checked_txn *t, struct checked_cursor *c, const struct stored_row *r,
+                           enum direction way, bool is_proven)
+{
+    if (c->at.key.n == 0 || (is_proven && ((uintptr_t)r->key.p ^ (uintptr_t)c->at.key.p) < PAGE_BYTES &&
+                             !row_is_chunk(slice_make(c->head, c->at.key.n)))) {
+        return OK;
+    }
+    if (c->writes == t->writes && !follows(r->key, c->at.key, way)) {
+        return checked_fail(t, DAMAGE_ROW, r->key, c->at.key);
+    }
+    if (row_is_chunk(r->key) && memcmp(r->key.p, c->head, KEY_HEAD_BYTES) != 0) {
+        return check_beyond(t, c->inner, r, way);
+    }
+    return OK;
+}
+
+/* The wrapped cursor has moved to r, with the result e. */
+static enum err arrive(struct checked_cursor *c, enum err e, struct stored_row r, enum direction way,
+                       struct slice *out_key, struct slice *out_value)
+{
+    struct checked_txn *t = checked_txn_of(c->base.txn);
+    struct slice value;
+    while (e == OK && !value_of(t, &r, &value)) {
+        if (is_outside(c, &r)) {
+            value = slice_sub(r.bytes, 0, 0);
+            break;
+        }
+        if (!may_skip(t, r.key)) {
+            c->at.key.n = 0;
+            return checked_fail_at(t, c->inner, &r);
+        }
+        t->skipped++;
+        e = move(c->inner, way, &r);
+    }
+    if (e != OK) {
+        c->at.key.n = 0;
+        return checked_result(t, slice_make(c->head, sizeof(c->head)), e);
+    }
+    TRY(check_step(t, c, &r, way, value.n != r.bytes.n));
+    c->at = r;
+    c->writes = t->writes;
+    if (r.key.n >= KEY_HEAD_BYTES) {
+        memcpy(c->head, r.key.p, KEY_HEAD_BYTES);
+    }
+    *out_key = r.key;
+    *out_value = value;
+    return OK;
+}
+
+enum err checked_seek(struct kv_cursor *base, struct slice key, struct slice *out_key, struct slice *out_value)
+{
+    struct checked_cursor *c = cursor_of(base);
+    struct place p;
+    enum err e = OK;
+    c->at.key.n = 0;
+    TRY(locate(checked_txn_of(base->txn), c->inner, key, &p));
+    if (!p.is_key) {
+        e = p.has_before ? move(c->inner, FORWARD, &p.at) : kv_cursor_seek(c->inner, key, &p.at.key, &p.at.bytes);
+    }
+    return arrive(c, e, p.at, FORWARD, out_key, out_value);
+}
+
+static enum err step(struct kv_cursor *base, enum direction way, struct slice *out_key, struct slice *out_value)
+{
+    struct checked_cursor *c = cursor_of(base);
+    struct stored_row r = {.key.n = 0};
+    enum err e = move(c->inner, way, &r);
+    return arrive(c, e, r, way, out_key, out_value);
+}
+
+enum err checked_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
+{
+    return step(base, FORWARD, out_key, out_value);
+}
+
+enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
+{
+    return step(base, BACKWARD, out_key, out_value);
+}

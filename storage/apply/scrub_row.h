@@ -1,0 +1,21 @@
+/* What a scrub asks about a row of the state (volume_scrub.state_row in replication/volume_health.h). Checksums show
+ * only what is there, so a body that has gone missing is found by the row that names it. */
+#ifndef STORAGE_APPLY_SCRUB_ROW_H
+#define STORAGE_APPLY_SCRUB_ROW_H
+
+#include "proto/base/kv.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* key begins with the prefix, and ctx is not used. ERR_CORRUPT: the row names a body that is not all there, which has
+ * been reported (repl_body_report), or a damaged row was met. */
+MUST_CHECK enum err storage_scrub_row(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key,
+                                      struct slice row);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_SCRUB_ROW_H */

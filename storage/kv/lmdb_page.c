@@ -1,0 +1,163 @@
+#include "storage/kv/lmdb_page.h"
+
+#include <lmdb.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "proto/base/kv.h"
+
+#define META_DBS 24
+#define DB_BYTES 48
+#define MAGIC 0xBEEFC0DEU
+#define VERSION 1
+#define P_META 0x08
+#define INTEGER_KEYS 0x08
+#define PAGE_BYTES_MIN 512
+#define PAGE_BYTES_MAX 65536
+#define ENV_WORDS 12 /* of MDB_env, among which its path is */
+
+int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b)
+{
+    if (tree->free_list) {
+        uint64_t x = get_le64(a.p);
+        uint64_t y = get_le64(b.p);
+        return x < y ? -1 : x > y;
+    }
+    return slice_cmp(a, b);
+}
+
+/* --- meta pages --- */
+
+static struct lmdb_tree tree_decode(const uint8_t *db, bool free_list)
+{
+    return (struct lmdb_tree){
+        .free_list = free_list,
+        .depth = get_le16(db + 6),
+        .branches = get_le64(db + 8),
+        .leaves = get_le64(db + 16),
+        .overflow = get_le64(db + 24),
+        .rows = get_le64(db + 32),
+        .root = get_le64(db + 40),
+    };
+}
+
+bool lmdb_meta_decode(const uint8_t *page, struct lmdb_meta *out)
+{
+    const uint8_t *m = page + PAGE_HEAD;
+    const uint8_t *dbs = m + META_DBS;
+    out->page_bytes = get_le32(dbs);
+    out->free_list = tree_decode(dbs, true);
+    out->rows = tree_decode(dbs + DB_BYTES, false);
+    out->last_page = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES);
+    out->txn = get_le64(m + META_DBS + 2 * (size_t)DB_BYTES + 8);
+    return page_flags(page) == P_META && get_le32(m) == MAGIC && get_le32(m + 4) == VERSION &&
+           (get_le16(dbs + 4) & INTEGER_KEYS) != 0 && get_le16(dbs + DB_BYTES + 4) == 0 &&
+           out->page_bytes >= PAGE_BYTES_MIN && out->page_bytes <= PAGE_BYTES_MAX &&
+           (out->page_bytes & (out->page_bytes - 1)) == 0;
+}
+
+/* --- branches and leaves --- */
+
+bool lmdb_page_has_bounds(const uint8_t *page, uint32_t page_bytes)
+{
+    const uint32_t lower = page_lower(page);
+    const uint32_t upper = page_upper(page);
+    return lower > PAGE_HEAD && lower % 2 == 0 && lower <= upper && upper + NODE_HEAD <= page_bytes;
+}
+
+/* Every delivery runs this loop, so it does not sort the nodes. If each one ends where another begins, the differences
+ * of the squares of their ends and starts add up to that of the whole space. One wrong offset or size changes the sum.
+ */
+static inline bool nodes_fill(const uint8_t *page, uint32_t page_bytes, bool leaf)
+{
+    const uint64_t upper = page_upper(page);
+    const uint64_t starts = page_bytes - NODE_HEAD - upper;
+    uint64_t squares = (uint64_t)page_bytes * page_bytes - upper * upper;
+    uint8_t all[NODE_HEAD]; /* has each bit that the head of any node has */
+    uint64_t heads = 0;
+    for (unsigned i = page_nodes(page); i-- > 0;) {
+        const uint64_t start = page_node_offset(page, i);
+        if (start - upper > starts) {
+            return false;
+        }
+        const uint8_t *node = page + start;
+        uint64_t end = start + NODE_HEAD + node_key(node).n + 1;
+        if (leaf) {
+            end += node_flags(node) != 0 ? sizeof(uint64_t) : node_value_bytes(node);
+        }
+        end &= ~(uint64_t)1;
+        if (end > page_bytes) {
+            return false;
+        }
+        heads |= get_le64(node);
+        squares -= (end - start) * (end + start);
+    }
+    put_le64(all, heads);
+    return squares == 0 && node_key(all).n <= KV_KEY_BYTES_MAX && (!leaf || node_flags(all) <= F_BIGDATA);
+}
+
+bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes)
+{
+    if (!lmdb_page_has_bounds(page, page_bytes)) {
+        return false;
+    }
+    if (page_flags(page) == P_LEAF) {
+        return nodes_fill(page, page_bytes, true);
+    }
+    return nodes_fill(page, page_bytes, false);
+}
+
+/* --- the map --- */
+
+/* No call of LMDB gives the map's address. In MDB_env it follows the path, which a call does give. */
+static const uint8_t *map_base(MDB_env *env)
+{
+    const void *words[ENV_WORDS];
+    const char *path = NULL;
+    (void)mdb_env_get_path(env, &path);
+    memcpy(words, env, sizeof(words));
+    for (size_t i = 0; i + 1 < ENV_WORDS; i++) {
+        if (words[i] == path) {
+            return words[i + 1];
+        }
+    }
+    return NULL;
+}
+
+bool lmdb_map_find(MDB_env *env, struct lmdb_map *out)
+{
+    MDB_envinfo info;
+    MDB_stat st;
+    out->base = map_base(env);
+    if (out->base == NULL || get_le32(out->base + PAGE_HEAD) != MAGIC || mdb_env_info(env, &info) != MDB_SUCCESS ||
+        mdb_env_stat(env, &st) != MDB_SUCCESS || mdb_env_get_fd(env, &out->fd) != MDB_SUCCESS) {
+        return false;
+    }
+    out->bytes = info.me_mapsize;
+    out->page_bytes = st.ms_psize;
+    return true;
+}
+
+/* A value that was replaced by a shorter one in the same transaction keeps its pages. A count that is too large by
+ * damage takes in pages with heads of their own, or runs past the file's end. */
+static bool is_spare(const struct lmdb_map *map, uint64_t number)
+{
+    uint8_t head[PAGE_HEAD];
+    return pread(map->fd, head, sizeof(head), (off_t)(number * map->page_bytes)) == (ssize_t)sizeof(head) &&
+           !page_is(head, number, P_BRANCH) && !page_is(head, number, P_LEAF) && !page_is(head, number, P_OVERFLOW);
+}
+
+bool lmdb_overflow_is_sound(const struct lmdb_map *map, uint64_t first, uint64_t value_n)
+{
+    const uint8_t *page = lmdb_map_page(map, first);
+    const uint64_t needed = overflow_pages_needed(map->page_bytes, value_n);
+    if (!page_is(page, first, P_OVERFLOW) || overflow_pages(page) < needed) {
+        return false;
+    }
+    for (uint64_t i = needed; i < overflow_pages(page); i++) {
+        if (!is_spare(map, first + i)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,145 @@
+/* The pages of LMDB 0.9 on 64 bits (struct MDB_page, MDB_node, MDB_meta and MDB_db in mdb.c), for the code that
+ * verifies them. They have no checksums, and LMDB trusts them: to change a page it copies it to the heap and follows
+ * its offsets and sizes there.
+ *
+ *   page      number(8) pad(2) flags(2) lower(2) upper(2), node offsets (2 each) up to lower, nodes from upper on
+ *   overflow  number(8) pad(2) flags(2) pages(4), a large value
+ *   branch    node: number of the child(6) key size(2) key
+ *   leaf      node: value size(4) flags(2) key size(2) key, then the value or the number of its overflow page(8)
+ *   meta      magic(4) version(4) address(8) map size(8), dbs of free list and rows, last page(8) transaction(8)
+ *   db        pad(4) flags(2) depth(2) branches(8) leaves(8) overflow pages(8) rows(8) root(8)
+ *
+ * Nodes are padded to an even size. LMDB does not use the first key of a branch. The pad of the first db is the size of
+ * a page. A row of the free list has a transaction's number as its key; its value is a count and so many page numbers,
+ * descending (8 each). */
+#ifndef STORAGE_KV_LMDB_PAGE_H
+#define STORAGE_KV_LMDB_PAGE_H
+
+#include <stdbool.h>
+
+#include "proto/base/bytes.h"
+#include "proto/base/slice.h"
+
+#define PAGE_HEAD 16
+#define NODE_HEAD 8
+#define META_PAGES 2
+#define META_BYTES (PAGE_HEAD + 136)
+#define P_BRANCH 0x01
+#define P_LEAF 0x02
+#define P_OVERFLOW 0x04
+#define F_BIGDATA 0x01
+#define NO_PAGE UINT64_MAX
+#define DEPTH_MAX 32
+
+struct MDB_env;
+
+struct lmdb_tree {
+    bool free_list;
+    uint16_t depth;
+    uint64_t branches;
+    uint64_t leaves;
+    uint64_t overflow;
+    uint64_t rows;
+    uint64_t root;
+};
+
+struct lmdb_meta {
+    uint32_t page_bytes;
+    uint64_t last_page;
+    uint64_t txn;
+    struct lmdb_tree free_list;
+    struct lmdb_tree rows;
+};
+
+/* The file of an open environment. Reading the map faults behind the file's end. */
+struct lmdb_map {
+    const uint8_t *base;
+    uint64_t bytes;
+    uint32_t page_bytes;
+    int fd;
+};
+
+static inline uint64_t page_number(const uint8_t *page)
+{
+    return get_le64(page);
+}
+static inline uint16_t page_flags(const uint8_t *page)
+{
+    return get_le16(page + 10);
+}
+static inline bool page_is(const uint8_t *page, uint64_t number, uint16_t flags)
+{
+    return page_number(page) == number && page_flags(page) == flags;
+}
+static inline uint16_t page_lower(const uint8_t *page)
+{
+    return get_le16(page + 12);
+}
+static inline uint16_t page_upper(const uint8_t *page)
+{
+    return get_le16(page + 14);
+}
+static inline unsigned page_nodes(const uint8_t *page)
+{
+    return (unsigned)(page_lower(page) - PAGE_HEAD) / 2;
+}
+static inline uint16_t page_node_offset(const uint8_t *page, unsigned i)
+{
+    return get_le16(page + PAGE_HEAD + 2 * (size_t)i);
+}
+static inline const uint8_t *page_node(const uint8_t *page, unsigned i)
+{
+    return page + page_node_offset(page, i);
+}
+
+static inline struct slice node_key(const uint8_t *node)
+{
+    return slice_make(node + NODE_HEAD, get_le16(node + 6));
+}
+static inline uint16_t node_flags(const uint8_t *node)
+{
+    return get_le16(node + 4);
+}
+static inline uint32_t node_value_bytes(const uint8_t *node)
+{
+    return get_le32(node);
+}
+/* With F_BIGDATA: the number of the overflow page. */
+static inline const uint8_t *node_value(const uint8_t *node)
+{
+    return node + NODE_HEAD + node_key(node).n;
+}
+static inline uint64_t node_child(const uint8_t *node)
+{
+    return get_le32(node) | (uint64_t)get_le16(node + 4) << 32;
+}
+
+static inline uint32_t overflow_pages(const uint8_t *page)
+{
+    return get_le32(page + 12);
+}
+static inline uint64_t overflow_pages_needed(uint32_t page_bytes, uint64_t value_n)
+{
+    return (PAGE_HEAD - 1 + value_n) / page_bytes + 1;
+}
+
+/* The order of a tree's keys. Those of the free list must have 8 bytes. */
+int lmdb_key_compare(const struct lmdb_tree *tree, struct slice a, struct slice b);
+/* Reads META_BYTES. False: it is no meta page of a store of ours. */
+bool lmdb_meta_decode(const uint8_t *page, struct lmdb_meta *out);
+/* Of a branch or a leaf: whether lower and upper are possible. */
+bool lmdb_page_has_bounds(const uint8_t *page, uint32_t page_bytes);
+/* Of a branch or a leaf: its bounds, the flags and key sizes of its nodes, and that the nodes fill the space from upper
+ * on without a gap or an overlap. LMDB can change such a page safely. */
+bool lmdb_page_is_sound(const uint8_t *page, uint32_t page_bytes);
+
+/* False: the library is not LMDB 0.9. */
+bool lmdb_map_find(struct MDB_env *env, struct lmdb_map *out);
+static inline const uint8_t *lmdb_map_page(const struct lmdb_map *map, uint64_t number)
+{
+    return map->base + number * map->page_bytes;
+}
+/* Whether the overflow pages of a value of this size begin at `first`, which lies in the map. */
+bool lmdb_overflow_is_sound(const struct lmdb_map *map, uint64_t first, uint64_t value_n);
+
+#endif /* STORAGE_KV_LMDB_PAGE_H */

@@ -1,0 +1,349 @@
+#include "storage/node/scrub/scrub.h"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "proto/base/job.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "replication/volume_health.h"
+#include "storage/apply/scrub_row.h"
+#include "storage/node/node_config.h"
+#include "storage/node/node_dir.h"
+
+#define TICK_MS 1000
+#define SAVE_MS 10000 /* of the position; a node may have thousands of small replicas */
+#define LOCKED_MS 2
+#define STEPS_PER_S 64
+#define STEP_BYTES_MAX (256 * 1024)
+#define NICE 10
+#define SPREAD_SHARE 8 /* the nodes' intervals differ by up to this share */
+
+METRIC_GAUGE(metric_age, "pillarbox_scrub_age_seconds",
+             "Since the last complete pass of the scrub, or since the node's first start");
+METRIC_GAUGE(metric_interval, "pillarbox_scrub_interval_seconds",
+             "Between passes (storage.scrub_interval); 0: by hand");
+METRIC_GAUGE(metric_pass, "pillarbox_scrub_pass_bytes", "Read by the pass that is under way; 0: there is none");
+
+struct scrub {
+    const struct node_common *node;
+    uint64_t bytes_per_s;
+    uint64_t interval_ms; /* this node's; 0: passes are begun by hand */
+    struct job job;
+
+    pthread_mutex_t lock;
+    struct scrub_state state;
+    uint64_t replica_bytes; /* that the pass has read of state.shard, */
+    uint64_t replica_found; /* and found there */
+    uint64_t orders;        /* passes that were begun or given up */
+    uint64_t save_ms;       /* monotonic: when the file is due. UINT64_MAX: it is up to date */
+    bool was_damaged[SHARDS_MAX + 1];
+
+    /* The thread's: */
+    uint64_t tick_ms;
+    uint64_t rest_us;             /* that it owes to the rate */
+    bool unsaved;                 /* which has been logged */
+    bool damaged[SHARDS_MAX + 1]; /* as in the file */
+};
+
+static uint64_t scrub_wall_ms(const struct scrub *s)
+{
+    return clock_wall_ms(s->node->clock);
+}
+
+/* --- passes --- */
+
+/* With the lock held, as for the next two. started_ms 0: none is under way from now on. */
+static void pass_replace(struct scrub *s, uint64_t started_ms)
+{
+    s->state.pass = (struct scrub_pass){.started_ms = started_ms};
+    s->state.shard.v = 0;
+    s->replica_bytes = s->replica_found = 0;
+    s->orders++;
+    s->save_ms = 0;
+}
+
+static uint64_t next_pass_ms(const struct scrub *s)
+{
+    if (s->interval_ms == 0) {
+        return 0;
+    }
+    return s->state.since_ms + s->interval_ms;
+}
+
+static void pass_advance(struct scrub *s)
+{
+    struct scrub_state *state = &s->state;
+    state->pass.bytes += s->replica_bytes;
+    state->pass.found += s->replica_found;
+    s->replica_bytes = s->replica_found = 0;
+    s->save_ms = u64_min(s->save_ms, clock_mono_ms(s->node->clock) + SAVE_MS);
+    if (++state->shard.v < node_n_shards(s->node)) {
+        return;
+    }
+    state->last = state->pass;
+    state->last.ended_ms = scrub_wall_ms(s);
+    state->since_ms = state->last.started_ms;
+    pass_replace(s, 0);
+    log_info("scrub.done", "all replicas of this node have been read", LOG_U64("bytes", state->last.bytes),
+             LOG_U64("found", state->last.found),
+             LOG_U64("took_s", u64_minus(state->last.ended_ms, state->last.started_ms) / 1000));
+}
+
+void scrub_pass_begin(struct scrub *s)
+{
+    pthread_mutex_lock(&s->lock);
+    pass_replace(s, scrub_wall_ms(s));
+    pthread_mutex_unlock(&s->lock);
+    log_info("scrub.begun", "all replicas of this node are read and checked");
+    job_wake(&s->job);
+}
+
+void scrub_pass_abort(struct scrub *s)
+{
+    pthread_mutex_lock(&s->lock);
+    if (s->state.pass.started_ms != 0) {
+        s->state.since_ms = scrub_wall_ms(s);
+        pass_replace(s, 0);
+    }
+    pthread_mutex_unlock(&s->lock);
+    job_wake(&s->job);
+}
+
+struct scrub_state scrub_state(struct scrub *s, uint64_t *out_next_ms)
+{
+    pthread_mutex_lock(&s->lock);
+    s->state.since_ms = u64_min(s->state.since_ms, scrub_wall_ms(s)); /* the clock may have been set back */
+    struct scrub_state state = s->state;
+    state.pass.bytes += s->replica_bytes;
+    state.pass.found += s->replica_found;
+    *out_next_ms = next_pass_ms(s);
+    pthread_mutex_unlock(&s->lock);
+    return state;
+}
+
+bool scrub_was_damaged(struct scrub *s, struct shard_id shard)
+{
+    return __atomic_load_n(&s->was_damaged[shard.v], __ATOMIC_ACQUIRE);
+}
+
+/* --- the file --- */
+
+static enum err file_load(struct scrub *s)
+{
+    SCOPED_BUF(text, SCRUB_FILE_BYTES_MAX);
+    TRY(node_dir_scrub_get(s->node->data_dir, &text));
+    return scrub_file_decode(buf_slice(&text), &s->state, s->was_damaged);
+}
+
+static enum err file_save(const struct scrub *s, const struct scrub_state *state)
+{
+    SCOPED_BUF(text, SCRUB_FILE_BYTES_MAX);
+    TRY(scrub_file_encode(state, s->damaged, &text));
+    return node_dir_scrub_put(s->node->data_dir, buf_slice(&text));
+}
+
+/* Returns whether the set of damaged replicas has changed. */
+static bool damaged_update(struct scrub *s)
+{
+    bool changed = false;
+    for (struct shard_id shard = {0}; shard.v < node_n_shards(s->node); shard.v++) {
+        const enum volume_replica_health health = volume_replica_health(s->node->volume, shard);
+        const bool undecided = s->damaged[shard.v] && health == VOLUME_REPLICA_REPAIRING;
+        const bool damaged = health == VOLUME_REPLICA_DAMAGED || undecided || scrub_was_damaged(s, shard);
+        changed = changed || damaged != s->damaged[shard.v];
+        s->damaged[shard.v] = damaged;
+    }
+    return changed;
+}
+
+/* Writes the file if it is due by that time, or if the damage has changed. */
+static void file_update(struct scrub *s, uint64_t by_ms)
+{
+    const bool changed = damaged_update(s);
+    pthread_mutex_lock(&s->lock);
+    const struct scrub_state state = s->state;
+    const bool due = changed || s->unsaved || s->save_ms < by_ms;
+    if (due) {
+        s->save_ms = UINT64_MAX;
+    }
+    pthread_mutex_unlock(&s->lock);
+    if (!due) {
+        return;
+    }
+    enum err e = file_save(s, &state);
+    if (e != OK && !s->unsaved) {
+        log_warn("scrub.file", "node.scrub could not be written; it will be tried again", LOG_ERR(e));
+    }
+    s->unsaved = e != OK;
+}
+
+/* --- the thread --- */
+
+static void tick_if_due(struct scrub *s)
+{
+    const uint64_t now_ms = clock_mono_ms(s->node->clock);
+    uint64_t next_ms;
+    if (now_ms < s->tick_ms) {
+        return;
+    }
+    s->tick_ms = now_ms + TICK_MS;
+    const struct scrub_state state = scrub_state(s, &next_ms);
+    metric_set(&metric_age,
+               (int64_t)(u64_minus(scrub_wall_ms(s), u64_max(state.last.ended_ms, state.first_ms)) / 1000));
+    metric_set(&metric_pass, (int64_t)state.pass.bytes);
+    file_update(s, now_ms);
+    if (state.pass.started_ms == 0 && next_ms != 0 && scrub_wall_ms(s) >= next_ms) {
+        scrub_pass_begin(s);
+    }
+}
+
+/* One step, and the rest that follows it. Errors: the replica cannot be read any further. */
+static enum err replica_step(struct scrub *s, struct volume_scrub *replica)
+{
+    const uint64_t before = replica->bytes;
+    const uint64_t began_us = clock_perf_us();
+    enum err e = volume_scrub_step(s->node->volume, replica, u64_min(s->bytes_per_s / STEPS_PER_S, STEP_BYTES_MAX));
+    if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
+        return e;
+    }
+    s->rest_us += u64_minus(replica->bytes, before) * 1000000 / s->bytes_per_s;
+    if (e != OK) {
+        s->rest_us = u64_max(s->rest_us, 1000 * (e == ERR_LOCKED ? LOCKED_MS : TICK_MS));
+    } else {
+        s->rest_us = u64_minus(s->rest_us, clock_perf_us() - began_us);
+    }
+    tick_if_due(s);
+    const uint64_t rest_ms = s->rest_us / 1000;
+    s->rest_us %= 1000;
+    return job_sleep(&s->job, rest_ms);
+}
+
+static struct volume_scrub replica_begin(struct shard_id shard)
+{
+    return (struct volume_scrub){.shard = shard, .state_row = storage_scrub_row};
+}
+
+static void failure_log(struct shard_id shard, enum err e)
+{
+    if (e == ERR_CORRUPT) {
+        log_error("scrub.failed", "the store's structure is damaged, so a replica cannot be read to its end",
+                  LOG_U64("shard", shard.v));
+    }
+}
+
+/* Reads the pass's next replica. False: no pass is under way. */
+static bool pass_run(struct scrub *s)
+{
+    enum err e = OK;
+    pthread_mutex_lock(&s->lock);
+    const bool runs = s->state.pass.started_ms != 0;
+    const uint64_t orders = s->orders;
+    struct volume_scrub replica = replica_begin(s->state.shard);
+    while (runs && orders == s->orders && e == OK && !replica.done) {
+        s->replica_bytes = replica.bytes;
+        s->replica_found = replica.damaged;
+        pthread_mutex_unlock(&s->lock);
+        e = replica_step(s, &replica);
+        pthread_mutex_lock(&s->lock);
+    }
+    if (runs && orders == s->orders && e != ERR_SHUTDOWN) {
+        s->replica_bytes = replica.bytes;
+        s->replica_found = replica.damaged + (replica.differs || e == ERR_CORRUPT);
+        pass_advance(s);
+    }
+    pthread_mutex_unlock(&s->lock);
+    failure_log(replica.shard, e);
+    return runs;
+}
+
+static enum err replica_read_again(struct scrub *s, struct shard_id shard)
+{
+    struct volume_scrub replica = replica_begin(shard);
+    while (!replica.done) {
+        TRY(replica_step(s, &replica));
+    }
+    return OK;
+}
+
+static void damaged_read_again(struct scrub *s)
+{
+    for (struct shard_id shard = {0}; shard.v <= SHARDS_MAX; shard.v++) {
+        if (!scrub_was_damaged(s, shard)) {
+            continue;
+        }
+        enum err e = replica_read_again(s, shard);
+        if (e == ERR_SHUTDOWN) {
+            return;
+        }
+        failure_log(shard, e);
+        __atomic_store_n(&s->was_damaged[shard.v], false, __ATOMIC_RELEASE);
+    }
+}
+
+static void scrub_run(void *arg)
+{
+    struct scrub *s = arg;
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE); /* this thread's alone */
+    damaged_read_again(s);
+    do {
+        tick_if_due(s);
+    } while (job_sleep(&s->job, pass_run(s) ? 0 : TICK_MS) == OK);
+    file_update(s, UINT64_MAX);
+}
+
+/* --- life --- */
+
+/* Each node's interval is a little shorter than the setting, by another amount. So passes that began together drift
+ * apart. The multiplier is the golden ratio's fraction of 1024, which spreads consecutive ids evenly. */
+static uint64_t own_interval_ms(struct node_id self, uint64_t interval_ms)
+{
+    return interval_ms - interval_ms / SPREAD_SHARE * ((self.v - 1) * 633 % 1024) / 1024;
+}
+
+enum err scrub_new(const struct node_common *n, const struct node_config *cfg, struct scrub **out)
+{
+    struct scrub *s = mem_zalloc(sizeof(*s));
+    if (s == NULL) {
+        return ERR_NOMEM;
+    }
+    s->node = n;
+    s->bytes_per_s = cfg->scrub_bytes_per_s != 0 ? cfg->scrub_bytes_per_s : UINT64_MAX;
+    s->interval_ms = own_interval_ms(n->self, cfg->scrub_interval_ms);
+    s->state.first_ms = s->state.since_ms = scrub_wall_ms(s);
+    pthread_mutex_init(&s->lock, NULL);
+    enum err e = file_load(s);
+    if (e == OK) {
+        s->save_ms = UINT64_MAX;
+    } else if (e != ERR_NOTFOUND) {
+        log_warn("scrub.file", "node.scrub cannot be used, so a pass begins now", LOG_ERR(e));
+        pass_replace(s, scrub_wall_ms(s));
+    }
+    memcpy(s->damaged, s->was_damaged, sizeof(s->damaged));
+    metric_set(&metric_interval, (int64_t)(cfg->scrub_interval_ms / 1000));
+    *out = s;
+    return OK;
+}
+
+enum err scrub_start(struct scrub *s)
+{
+    return job_start(&s->job, "pb-scrub", scrub_run, s);
+}
+
+void scrub_stop(struct scrub *s)
+{
+    if (s != NULL) {
+        job_stop(&s->job);
+    }
+}
+
+void scrub_free(struct scrub *s)
+{
+    if (s != NULL) {
+        pthread_mutex_destroy(&s->lock);
+        mem_free(s);
+    }
+}

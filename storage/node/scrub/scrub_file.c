@@ -1,0 +1,88 @@
+#include "storage/node/scrub/scrub_file.h"
+
+#include <inttypes.h>
+
+#define FORMAT 1
+
+static enum err line_put(const char *name, const uint64_t *numbers, size_t n, struct buf *out)
+{
+    TRY(buf_append_str(out, name));
+    for (size_t i = 0; i < n; i++) {
+        TRY(buf_printf(out, " %" PRIu64, numbers[i]));
+    }
+    return buf_append_str(out, "\n");
+}
+
+enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged, struct buf *out)
+{
+    const struct scrub_pass *last = &state->last;
+    const struct scrub_pass *pass = &state->pass;
+    TRY(line_put("pillarbox-scrub", (uint64_t[]){FORMAT}, 1, out));
+    TRY(line_put("since", (uint64_t[]){state->first_ms, state->since_ms}, 2, out));
+    TRY(line_put("last", (uint64_t[]){last->started_ms, last->ended_ms, last->bytes, last->found}, 4, out));
+    TRY(line_put("pass", (uint64_t[]){pass->started_ms, state->shard.v, pass->bytes, pass->found}, 4, out));
+    for (uint64_t shard = 0; shard <= SHARDS_MAX; shard++) {
+        if (damaged[shard]) {
+            TRY(line_put("damaged", &shard, 1, out));
+        }
+    }
+    return OK;
+}
+
+/* Cuts off the text up to the next `end`, and that too. */
+static struct slice word_take(struct slice *io_text, uint8_t end)
+{
+    const size_t n = slice_find(*io_text, end);
+    const struct slice word = slice_sub(*io_text, 0, n);
+    *io_text = slice_sub(*io_text, word.n + 1, io_text->n);
+    return word;
+}
+
+static enum err line_take(struct slice *io_text, const char *name, size_t n, uint64_t *out_numbers)
+{
+    struct slice line = word_take(io_text, '\n');
+    bool good = slice_eq_str(word_take(&line, ' '), name);
+    for (size_t i = 0; i < n; i++) {
+        good = good && slice_u64(word_take(&line, ' '), &out_numbers[i]) == OK;
+    }
+    if (!good || line.n > 0) {
+        return ERR_CORRUPT;
+    }
+    return OK;
+}
+
+static enum err damaged_take(struct slice text, bool *out_damaged)
+{
+    while (text.n > 0) {
+        uint64_t shard;
+        TRY(line_take(&text, "damaged", 1, &shard));
+        if (shard > SHARDS_MAX) {
+            return ERR_CORRUPT;
+        }
+        out_damaged[shard] = true;
+    }
+    return OK;
+}
+
+enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out_damaged)
+{
+    uint64_t format;
+    uint64_t since[2];
+    uint64_t last[4];
+    uint64_t pass[4];
+    TRY(line_take(&text, "pillarbox-scrub", 1, &format));
+    TRY(line_take(&text, "since", 2, since));
+    TRY(line_take(&text, "last", 4, last));
+    TRY(line_take(&text, "pass", 4, pass));
+    if (format != FORMAT || pass[1] > SHARDS_MAX + 1) {
+        return ERR_CORRUPT;
+    }
+    TRY(damaged_take(text, out_damaged));
+    *out =
+        (struct scrub_state){.first_ms = since[0],
+                             .since_ms = since[1],
+                             .last = {.started_ms = last[0], .ended_ms = last[1], .bytes = last[2], .found = last[3]},
+                             .pass = {.started_ms = pass[0], .bytes = pass[2], .found = pass[3]},
+                             .shard = {(uint32_t)pass[1]}};
+    return OK;
+}

@@ -1,0 +1,47 @@
+/* What the scrub keeps over a restart, and the text of `node.scrub` that holds it. Pure.
+ *
+ *     pillarbox-scrub 1
+ *     since FIRST_MS SINCE_MS
+ *     last STARTED_MS ENDED_MS BYTES FOUND
+ *     pass STARTED_MS SHARD BYTES FOUND
+ *     damaged SHARD
+ *
+ * The last line comes once for each such shard. Times are Unix milliseconds. */
+#ifndef STORAGE_NODE_SCRUB_SCRUB_FILE_H
+#define STORAGE_NODE_SCRUB_SCRUB_FILE_H
+
+#include "proto/base/buf.h"
+#include "proto/base/id.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define SCRUB_FILE_BYTES_MAX ((size_t)(SHARDS_MAX + 1) * 16 + 1024)
+
+/* One reading of all replicas. */
+struct scrub_pass {
+    uint64_t started_ms; /* 0: there is no such pass */
+    uint64_t ended_ms;
+    uint64_t bytes;
+    uint64_t found; /* damaged rows and bodies, and states that are not what was written */
+};
+
+struct scrub_state {
+    uint64_t first_ms; /* when the node first ran with a scrub */
+    uint64_t since_ms; /* the interval to the next pass counts from here */
+    struct scrub_pass last;
+    struct scrub_pass pass; /* is under way, */
+    struct shard_id shard;  /* and has read the replicas before this one */
+};
+
+/* `damaged` has SHARDS_MAX + 1 elements in both. */
+MUST_CHECK enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged, struct buf *out);
+/* ERR_CORRUPT: `out` is untouched, but some of `out_damaged` may be set. */
+MUST_CHECK enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out_damaged);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_SCRUB_SCRUB_FILE_H */

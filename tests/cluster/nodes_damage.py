@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+"""One wrong bit in a body, and one in a folder's key, on the leader of three nodes: nodes_damage.py.
+
+No client's command fails, and the node heals. The scrub finds what nobody reads on a follower. An operator has replicas copied anew."""
+
+import json
+import os
+import signal
+import time
+
+import mail
+import pillarbox
+from nodes_rig import Cluster
+from queue_case import eventually
+from wire import Imap
+
+USER = f"anna@{pillarbox.DOMAIN}"
+FOLDER = "Invoices2026"
+FOLDER_KEY = b"\x01T\0\0\0\0" + FOLDER.encode()  # the end of its key in the account's tree
+MESSAGES = [mail.dense(n, 4000) for n in range(2)]
+
+
+class Test:
+    def __init__(self):
+        release = os.environ.get("PB_RELEASE_BIN", "")
+        self.cluster = Cluster(release if release and os.path.exists(release) else pillarbox.binary(), 3, frontends=1)
+        self.cluster.first += ["--shards", "1"]
+
+    def imap(self):
+        c = Imap(self.ports["imap"])
+        c.login(USER, "password")
+        return c
+
+    def nodes(self):
+        """Of `scrub status`, by id; None while something is not repaired."""
+        r = self.cluster.run("ctl", "--", "scrub", "status", "--json", check=False)
+        return {n["node"]: n for n in json.loads(r.stdout)["nodes"]} if r.returncode == 0 else None
+
+    def healed(self, node, count):
+        return (nodes := self.nodes()) and nodes[node]["repaired"] + nodes[node]["rebuilt"] >= count
+
+    def damage(self, node, *needles):
+        pid = self.cluster.pid(f"node-{node}")
+        os.kill(pid, signal.SIGTERM)  # after a crash the write-ahead log would put the bit right
+        eventually(lambda: not os.path.exists(f"/proc/{pid}"), "the node's end")
+        for needle in needles:
+            pillarbox.flip_bit(self.cluster.data(node), needle)
+        self.cluster.run("start-node", str(node))
+
+    def must_have_all(self):
+        with self.imap() as c:
+            assert [line for line in c.must('LIST "" Inv*') if line.startswith(b"* LIST")][0].rstrip(b'"\r\n').endswith(FOLDER.encode())
+            c.must(f"EXAMINE {FOLDER}")
+            for uid, message in enumerate(MESSAGES, 1):
+                assert message in b"".join(c.must(f"UID FETCH {uid} (BODY.PEEK[])"))
+
+    def prepare(self):
+        self.cluster.run(*self.cluster.first)
+        self.ports = self.cluster.frontends()[0].ports
+        self.cluster.ctl("user", "add", USER, stdin="password\n")
+        with self.imap() as c:
+            c.must(f"CREATE {FOLDER}")
+            for message in MESSAGES:
+                c.append(FOLDER, message)
+        eventually(lambda: (nodes := self.nodes()) and all(n["checksums"] for n in nodes.values()), "checksums")
+
+    def the_leader_meets_damage(self):
+        self.damage(1, MESSAGES[0][-500:-468], FOLDER_KEY)
+        self.cluster.ctl("shard", "transfer", "1", "1")
+        self.must_have_all()
+        eventually(lambda: self.healed(1, 1), "the repair")
+
+    def the_scrub_finds_damage_on_a_follower(self):
+        self.damage(2, MESSAGES[1][-500:-468])
+        self.cluster.ctl("scrub", "start", "--wait")
+        assert self.healed(2, 1), self.nodes()
+        assert self.nodes()[3]["found"] == 0
+
+    def an_operator_chooses_a_replica(self):
+        refused = self.cluster.run("ctl", "--", "shard", "repair", "1", "--from", "4", check=False)
+        assert refused.returncode == 1 and "no working replica" in refused.stderr, refused
+        before = self.nodes()
+        self.cluster.ctl("shard", "repair", "1", "--from", "2")
+        eventually(lambda: (nodes := self.nodes()) and all(nodes[n]["rebuilt"] > before[n]["rebuilt"] for n in (1, 3)), "the copies")
+        self.must_have_all()
+
+    def run(self):
+        try:
+            for story in (self.prepare, self.the_leader_meets_damage, self.the_scrub_finds_damage_on_a_follower,
+                          self.an_operator_chooses_a_replica):
+                begun = time.monotonic()
+                story()
+                print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)
+            self.cluster.run("stop")
+            assert not self.cluster.defects(), self.cluster.defects()
+            self.cluster.check()
+        except BaseException:
+            print(self.cluster.logs()[-20000:])
+            raise
+        finally:
+            self.cluster.abandon()
+
+
+if __name__ == "__main__":
+    Test().run()

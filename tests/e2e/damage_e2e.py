@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""One server: its scrub, and a message whose body is damaged with no other replica to repair it from."""
+
+import json
+import os
+import re
+import unittest
+
+import case
+import mail
+import pillarbox
+from queue_case import eventually
+
+
+class Case(case.ServerCase):
+    users = ("alice",)
+
+    def status(self, exit_status: int = 0) -> dict:
+        r = self.server.ctl("scrub", "status", "--json", check=False)
+        self.assertEqual(r.returncode, exit_status, r.stdout + r.stderr)
+        return json.loads(r.stdout)
+
+    def node(self) -> dict:
+        return self.status()["nodes"][0]
+
+    def metric(self, name: str) -> int:
+        return int(re.search(rf"^{re.escape(name)} (\d+)", self.server.get("/metrics")[1], re.M).group(1))
+
+    def restart(self, meanwhile=lambda: None) -> None:
+        for process in reversed(self.server.processes):
+            self.assertEqual(process.terminate(), 0)
+        meanwhile()
+        self.server.restart()
+
+
+class Alone(Case):
+    def test_a_damaged_body_is_named_and_the_rest_is_served(self) -> None:
+        messages = [mail.dense(n, 4000) for n in range(3)]
+        c = self.wire_imap("alice")
+        for message in messages:
+            c.append("Sent", message)
+        eventually(lambda: self.node()["checksums"], "checksums")
+        self.server.ctl("scrub", "start", "--wait")
+        self.assertEqual(self.node()["found"], 0)
+
+        self.restart(lambda: pillarbox.flip_bit(self.server.data, messages[1][-500:-468]))
+        self.assertEqual(self.node()["found"], 0)
+        r = self.server.ctl("scrub", "start", "--wait", check=False)
+        self.assertEqual(r.returncode, 1, r.stdout + r.stderr)
+        self.assertRegex(r.stdout, r"\ndamage\tnode=1\tshard=\d\tlost\tbody [\d.]+\talice@example.test, folder Sent, UID 2\n")
+
+        c = self.imap("alice", "Sent")
+        for uid in (1, 3):
+            self.assertEqual(self.ok(c.uid("FETCH", str(uid), "(BODY.PEEK[])"))[0][1], messages[uid - 1])
+        self.assertEqual(c.uid("FETCH", "2", "(BODY.PEEK[])")[0], "NO")
+        self.assertEqual(self.lmtp().sendmail("sender@example.test", [self.address("alice")], mail.made(3)), {})
+
+        eventually(lambda: self.metric("pillarbox_damage_unrepaired") == 1, "the metric")
+        self.assertEqual(self.metric('pillarbox_replicas_unsound{health="damaged"}'), 1)
+        self.assertRegex(self.server.get("/readyz")[1], r"shard \d: this node's replica is damaged")
+        for verb, words in (("cluster", "\tdamage=damaged\n"), ("shard", "\tdegraded\t1=voter(damaged)\n")):
+            r = self.server.ctl(verb, "status", check=False)
+            self.assertEqual((r.returncode, words in r.stdout), (1, True), r.stdout)
+
+        self.restart()
+        damage = eventually(lambda: [d for d in self.status(1)["damage"] if d["state"] == "lost"], "the damage after a restart")
+        self.assertEqual([(d["user"], d["folder"], d["uid"]) for d in damage], [(self.address("alice"), "Sent", 2)])
+
+
+class Passes(Case):
+    settings = {"storage.scrub_rate": "64 KiB"}
+
+    def test_a_pass_moves_outlasts_a_restart_is_stopped_and_comes_when_due(self) -> None:
+        self.wire_imap("alice").append("INBOX", mail.dense(0, 2_000_000))
+        self.assertEqual((self.node()["state"], self.node()["last"]), ("idle", None))
+        self.server.ctl("scrub", "start")
+        first = eventually(lambda: self.node()["read_bytes"], "progress")
+        eventually(lambda: first < self.node()["read_bytes"] < 1_000_000, "more progress")
+        self.restart()
+        self.assertEqual(self.node()["state"], "running")
+        self.server.ctl("scrub", "stop")
+        self.assertEqual((self.node()["state"], self.node()["last"]), ("idle", None))
+
+        self.server.settings.update({"storage.scrub_interval": "1 s", "storage.scrub_rate": "1 GiB"})
+        self.restart()
+        eventually(lambda: self.node()["last"], "a pass by itself")
+        self.server.settings["storage.scrub_interval"] = "7 d"
+        self.restart()
+        done = eventually(lambda: (node := self.node())["state"] == "idle" and node, "the last pass")
+        self.assertGreater(done["read_bytes"], 2_000_000 * 0.95)
+
+        def spoil() -> None:
+            with open(os.path.join(self.server.data, "node.scrub"), "r+") as f:
+                f.truncate(40)
+
+        self.restart(spoil)
+        eventually(lambda: '"scrub.file"' in self.server.logs() and self.node()["last"], "a pass in place of the lost file")
+
+
+if __name__ == "__main__":
+    unittest.main()

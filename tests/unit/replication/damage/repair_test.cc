@@ -1,0 +1,781 @@
+/* Volumes on kv_checked stores whose rows are damaged by hand. */
+#include "../peers_fixture.h"
+#include "proto/base/kv_scope.h"
+#include "replication/copy/copy_row.h"
+#include "replication/log/key.h"
+#include "replication/log/kv_checked.h"
+#include "replication/volume_health.h"
+
+namespace
+{
+
+using Rows = std::map<std::string, std::string>;
+
+std::string pattern(size_t n, unsigned seed)
+{
+    std::string s(n, '\0');
+    for (size_t i = 0; i < n; i++) {
+        s[i] = static_cast<char>(i * 7 + i / 251 + seed);
+    }
+    return s;
+}
+
+const std::string MAIL = pattern(3 * REPL_BODY_CHUNK_DATA - 100, 1);
+const std::string OTHER_MAIL = pattern(5000, 2);
+
+/* Keys are without the replica's number. */
+std::string rest_of(const struct repl_key &k)
+{
+    return string_of(key_without_replica(key_slice(&k)));
+}
+
+std::string row_key(uint64_t index, char letter = 'S')
+{
+    return rest_of(key_index(0, letter, index));
+}
+
+std::string chunk_key(uint64_t index, uint32_t chunk)
+{
+    return rest_of(key_chunk(0, index, 0, chunk));
+}
+
+struct Backup {
+    struct volume_pull p = {}; /* first */
+    bool answered = false;
+    enum err status = OK;
+    bool last = false;
+    uint32_t left_out = 0;
+    Rows rows;
+
+    static void done(struct volume_pull *p, enum err status, const struct volume_batch *b)
+    {
+        Backup *self = reinterpret_cast<Backup *>(p);
+        self->answered = true;
+        self->status = status;
+        if (b == nullptr) {
+            return;
+        }
+        p->arrived++;
+        self->last = b->last;
+        self->left_out += b->left_out;
+        for (struct reader r = reader_make(b->rows); reader_left(&r) > 0;) {
+            struct slice key;
+            struct slice value;
+            bool gone;
+            ASSERT_EQ(copy_row_get(&r, &key, &value, &gone), OK);
+            self->rows[string_of(key)] = string_of(value);
+        }
+    }
+};
+
+class Repair : public Peers
+{
+  protected:
+    explicit Repair(uint64_t n = 3) : Peers(n)
+    {
+    }
+    void SetUp() override
+    {
+        Peers::SetUp();
+        for (auto &[id, n] : nodes) {
+            disks[id] = n->kv;
+            ASSERT_EQ(kv_checked_open(disks[id], &n->kv), OK);
+        }
+    }
+    /* The rows are as an older program writes them. */
+    void start_without_checksums()
+    {
+        if (n_nodes == 1) {
+            open(1);
+            run(100);
+        } else {
+            start();
+        }
+    }
+    void enable()
+    {
+        for (auto &[id, n] : nodes) {
+            volume_checksums_enable(n->volume);
+        }
+    }
+    void begin()
+    {
+        for (auto &[id, n] : nodes) {
+            ASSERT_EQ(kv_checked_start(n->kv), OK);
+        }
+        start_without_checksums();
+        enable();
+        run(2000);
+    }
+    void reopen(uint64_t id)
+    {
+        kv_checked_free(nodes[id]->kv);
+        ASSERT_EQ(kv_checked_open(disks[id], &nodes[id]->kv), OK);
+        open(id);
+        volume_checksums_enable(nodes[id]->volume);
+    }
+    bool until(const std::function<bool()> &done, uint64_t ms = 30000)
+    {
+        for (const uint64_t end = clock.ms + ms; clock.ms < end && !done();) {
+            run(50);
+        }
+        return done();
+    }
+    enum err deliver_at(uint64_t id, const std::string &data, const std::string &body = "")
+    {
+        Write w(SHARD.v, data, body);
+        w.p.grows = true;
+        propose(id, &w);
+        EXPECT_TRUE(until([&] { return w.answers > 0; }));
+        return w.status;
+    }
+    /* Returns the entry's index, when all have applied it. */
+    uint64_t store(const std::string &data, const std::string &body = "")
+    {
+        const uint64_t id = leader();
+        EXPECT_EQ(deliver_at(id, data, body), OK);
+        run(400);
+        return status(id).applied;
+    }
+
+    /* --- the disks --- */
+
+    std::string whole(uint64_t id, const std::string &key)
+    {
+        return string_of(slice_make(nodes[id]->machine.prefix, KEY_REPLICA_BYTES)) + key;
+    }
+    /* Empty: there is no such row. */
+    std::string on_disk(uint64_t id, const std::string &key)
+    {
+        struct slice v;
+        SCOPED_TXN(t);
+        EXPECT_EQ(kv_begin(disks[id], false, &t), OK);
+        return kv_get(t, slice_of(whole(id, key)), &v) == OK ? string_of(v) : "";
+    }
+    void to_disk(uint64_t id, const std::string &key, const std::string &value)
+    {
+        const std::string k = whole(id, key);
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin(disks[id], true, &t), OK);
+        EXPECT_EQ(value.empty() ? kv_del(t, slice_of(k)) : kv_put(t, slice_of(k), slice_of(value)), OK);
+        ASSERT_EQ(kv_commit(t), OK);
+    }
+    void flip(uint64_t id, const std::string &key)
+    {
+        std::string value = on_disk(id, key);
+        value.at(value.size() / 2) ^= 4;
+        to_disk(id, key, value);
+    }
+    void destroy(uint64_t id, const std::string &key)
+    {
+        const std::string value = on_disk(id, key);
+        ASSERT_FALSE(value.empty());
+        to_disk(id, key, pattern(value.size(), 99));
+    }
+
+    /* --- what a node sees --- */
+
+    /* The value, or the error's name. */
+    std::string read_row(uint64_t id, uint64_t index)
+    {
+        struct slice v;
+        SCOPED_TXN(t);
+        EXPECT_EQ(kv_begin(nodes[id]->kv, false, &t), OK);
+        enum err e = kv_get(t, slice_of(whole(id, row_key(index))), &v);
+        return e == OK ? string_of(v) : err_name(e);
+    }
+    enum err read_body(uint64_t id, uint64_t index, const std::string &expected)
+    {
+        SCOPED_TXN(t);
+        SCOPED_BUF(b, 1 << 20);
+        EXPECT_EQ(kv_begin(nodes[id]->kv, false, &t), OK);
+        TRY(repl_body_read(t, nodes[id]->machine.prefix, index, 0, 0, expected.size(), &b));
+        EXPECT_TRUE(string_of(buf_slice(&b)) == expected);
+        return OK;
+    }
+    struct volume_health health(uint64_t id)
+    {
+        struct volume_health h;
+        volume_health(nodes[id]->volume, &h);
+        return h;
+    }
+    enum volume_replica_health replica_health(uint64_t id)
+    {
+        return volume_replica_health(nodes[id]->volume, SHARD);
+    }
+    bool heals(uint64_t id)
+    {
+        run(50);
+        return until([&] { return replica_health(id) == VOLUME_REPLICA_SOUND; });
+    }
+    bool is_rebuilt(uint64_t id)
+    {
+        return until([&] { return health(id).rebuilt == 1; }) && heals(id);
+    }
+    bool first_damage_becomes(uint64_t id, enum volume_damage_state state)
+    {
+        return until([&] { return volume_damage_get(nodes[id]->volume, 0, &damage) && damage.state == state; });
+    }
+    struct volume_scrub scrub(uint64_t id)
+    {
+        struct volume_scrub s = {};
+        s.shard = SHARD;
+        EXPECT_TRUE(until([&] {
+            enum err e = s.done ? OK : volume_scrub_step(nodes[id]->volume, &s, 10000);
+            EXPECT_TRUE(e == OK || e == ERR_LOCKED) << e;
+            return s.done;
+        }));
+        return s;
+    }
+    std::unique_ptr<Backup> back_up(uint64_t id)
+    {
+        auto b = std::make_unique<Backup>();
+        b->p.shard = SHARD;
+        b->p.copy = ++copies;
+        b->p.done = Backup::done;
+        for (int i = 0; i < 300 && !b->last; i++) {
+            b->answered = false;
+            volume_pull(nodes[id]->volume, &b->p);
+            run(100);
+            EXPECT_TRUE(until([&] { return b->answered; }));
+            EXPECT_TRUE(b->status == OK || b->status == ERR_UNAVAILABLE) << b->status;
+        }
+        EXPECT_TRUE(b->last);
+        return b;
+    }
+    void order(uint64_t id, struct buf *message)
+    {
+        nodes[id]->inbox.emplace_back(id, string_of(buf_slice(message)));
+        turn(id);
+    }
+    void offer(uint64_t id, const Rows &rows)
+    {
+        SCOPED_BUF(bytes, VOLUME_OFFER_BYTES_MAX);
+        SCOPED_BUF(message, 2 * VOLUME_OFFER_BYTES_MAX);
+        for (const auto &[key, value] : rows) {
+            ASSERT_EQ(copy_row_put(&bytes, slice_of(key), slice_of(value), 0), OK);
+        }
+        ASSERT_EQ(volume_order_offer({id}, SHARD, buf_slice(&bytes), &message), OK);
+        order(id, &message);
+    }
+    /* Whether node `id` gives its vote to a candidate whose log ends as it says. */
+    bool grants(uint64_t id, uint64_t candidate, uint64_t term, uint64_t index, uint64_t index_term)
+    {
+        struct repl_message m = {};
+        m.type = REPL_MESSAGE_VOTE;
+        m.from.v = candidate;
+        m.to.v = id;
+        m.term = term;
+        m.index = index;
+        m.index_term = index_term;
+        m.disrupt = true;
+        wire.clear();
+        receive(id, encode(m));
+        turn(id);
+        turn(id);
+        bool granted = false;
+        for (const Packet &p : wire) {
+            granted = granted || (repl_message_get(slice_of(p.bytes), &m) == OK && m.granted);
+        }
+        wire.clear();
+        return granted;
+    }
+    void expect_equal_states()
+    {
+        run(1000);
+        EXPECT_TRUE(state(1) == state(2));
+        EXPECT_TRUE(state(1) == state(3));
+    }
+
+    const std::string CORRUPT = err_name(ERR_CORRUPT);
+    std::map<uint64_t, struct kv *> disks;
+    struct volume_damage damage = {};
+    uint64_t copies = 0;
+};
+
+/* --- bodies and rows --- */
+
+TEST_F(Repair, ALeaderWithADamagedBodyGivesUpTheLeadAndGetsTheBodyFromAPeer)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    destroy(1, chunk_key(mail, 1));
+    ASSERT_EQ(read_body(1, mail, MAIL), ERR_CORRUPT);
+    EXPECT_TRUE(volume_has_new_damage(nodes[1]->volume));
+    EXPECT_TRUE(volume_is_repairing(nodes[1]->volume, SHARD));
+    ASSERT_TRUE(heals(1));
+    EXPECT_EQ(read_body(1, mail, MAIL), OK);
+    EXPECT_NE(leader(), 1u);
+    EXPECT_EQ(health(1).found, 1u);
+    EXPECT_EQ(health(1).repaired, 1u);
+    EXPECT_EQ(health(1).rebuilt, 0u);
+}
+
+TEST_F(Repair, ABodyThatIsReportedMissingComesFromAPeer)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    for (uint32_t chunk = 0; chunk < 3; chunk++) {
+        to_disk(2, chunk_key(mail, chunk), "");
+    }
+    {
+        SCOPED_TXN(t);
+        ASSERT_EQ(kv_begin(nodes[2]->kv, false, &t), OK);
+        repl_body_report(t, nodes[2]->machine.prefix, mail, 0);
+    }
+    ASSERT_TRUE(heals(2));
+    EXPECT_EQ(read_body(2, mail, MAIL), OK);
+    EXPECT_EQ(health(2).rebuilt, 0u);
+}
+
+TEST_F(Repair, TwoReplicasThatAreDamagedInDifferentBodiesHealEachOther)
+{
+    begin();
+    const uint64_t a = store("a", MAIL);
+    const uint64_t b = store("b", OTHER_MAIL);
+    stop(3);
+    destroy(1, chunk_key(a, 0));
+    destroy(2, chunk_key(b, 1));
+    ASSERT_EQ(read_body(1, a, MAIL), ERR_CORRUPT);
+    ASSERT_EQ(read_body(2, b, OTHER_MAIL), ERR_CORRUPT);
+    ASSERT_TRUE(heals(1) && heals(2));
+    EXPECT_EQ(read_body(1, a, MAIL), OK);
+    EXPECT_EQ(read_body(2, b, OTHER_MAIL), OK);
+    store("c");
+}
+
+TEST_F(Repair, AllReplicasThatAreDamagedInDifferentChunksOfOneBodyHealEachOther)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    for (uint32_t id = 1; id <= 3; id++) {
+        destroy(id, chunk_key(mail, id - 1));
+    }
+    ASSERT_EQ(read_body(1, mail, MAIL), ERR_CORRUPT);
+    for (uint64_t id = 1; id <= 3; id++) {
+        scrub(id);
+        ASSERT_TRUE(heals(id));
+        EXPECT_EQ(read_body(id, mail, MAIL), OK);
+        EXPECT_EQ(health(id).rebuilt, 0u);
+    }
+}
+
+TEST_F(Repair, ABodyWaitsForAServerThatIsDownAndIsNotLostBeforeItHasAnswered)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    stop(3);
+    destroy(1, chunk_key(mail, 0));
+    destroy(2, chunk_key(mail, 0));
+    ASSERT_EQ(read_body(1, mail, MAIL), ERR_CORRUPT);
+    ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_WAITING));
+    run(20000);
+    ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_WAITING));
+    store("the rest is served");
+    reopen(3);
+    ASSERT_TRUE(heals(1));
+    EXPECT_EQ(read_body(1, mail, MAIL), OK);
+}
+
+TEST_F(Repair, ARowComesFromAPeer)
+{
+    begin();
+    const uint64_t row = store("a row of some bytes");
+    std::string value = on_disk(2, row_key(row));
+    to_disk(2, row_key(row), value.replace(2, 3, "xyz"));
+    ASSERT_EQ(read_row(2, row), CORRUPT);
+    ASSERT_TRUE(heals(2));
+    EXPECT_EQ(read_row(2, row), "a row of some bytes");
+    EXPECT_EQ(health(2).repaired, 1u);
+    EXPECT_EQ(health(2).rebuilt, 0u);
+}
+
+TEST_F(Repair, APeersNewerRowIsNotTakenInThePlaceOfADamagedOne)
+{
+    begin();
+    const uint64_t row = store("the first version");
+    for (auto &[id, n] : nodes) {
+        n->machine.over = row;
+    }
+    std::string value = on_disk(2, row_key(row));
+    to_disk(2, row_key(row), value.replace(2, 3, "xyz"));
+    isolate(2);
+    store("over: the second version");
+    cut.clear();
+    ASSERT_TRUE(is_rebuilt(2));
+    expect_equal_states();
+}
+
+/* --- states that differ --- */
+
+TEST_F(Repair, ALeaderWhoseResultDiffersAcknowledgesNothingAndIsRebuilt)
+{
+    begin();
+    const uint64_t row = store("first");
+    const std::string first = on_disk(1, row_key(row));
+    for (auto &[id, n] : nodes) {
+        n->machine.over = row;
+    }
+    store("over: second");
+    to_disk(1, row_key(row), first);
+    EXPECT_EQ(deliver_at(1, "over: third"), ERR_UNAVAILABLE);
+    ASSERT_TRUE(is_rebuilt(1));
+    EXPECT_EQ(health(2).rebuilt + health(3).rebuilt, 0u);
+    expect_equal_states();
+    EXPECT_EQ(read_row(1, row), "over: third");
+}
+
+TEST_F(Repair, AScrubFindsALostWrite)
+{
+    begin();
+    const uint64_t row = store("a row");
+    store("another", MAIL);
+    EXPECT_FALSE(scrub(1).differs);
+    to_disk(1, row_key(row), "");
+    run(5000);
+    EXPECT_EQ(health(1).found, 0u);
+    EXPECT_TRUE(scrub(1).differs);
+    ASSERT_TRUE(is_rebuilt(1));
+    EXPECT_EQ(read_row(1, row), "a row");
+    EXPECT_FALSE(scrub(1).differs);
+}
+
+/* Otherwise the receiver and its source would be a majority against the sound replica. */
+TEST_F(Repair, ALostWriteDoesNotSpreadByACopy)
+{
+    log_entries_max = 8;
+    begin();
+    const uint64_t row = store("a row");
+    stop(3);
+    run(11000);
+    for (int i = 0; i < 30; i++) {
+        store("filler");
+    }
+    to_disk(1, row_key(row), "");
+    reopen(3);
+    run(20000);
+    for (uint64_t id : {1, 3, 2}) {
+        scrub(id);
+        run(10000);
+    }
+    for (uint64_t id = 1; id <= 3; id++) {
+        ASSERT_TRUE(heals(id));
+        EXPECT_EQ(read_row(id, row), "a row");
+    }
+}
+
+TEST_F(Repair, AFollowerThatHasLostWholeCommitsIsRebuilt)
+{
+    begin();
+    const uint64_t row = store("a row");
+    const std::string keys[] = {"M", "Mb", row_key(row + 1), row_key(row + 1, 'L')};
+    Rows earlier;
+    for (const std::string &key : keys) {
+        earlier[key] = on_disk(2, key);
+    }
+    store("acknowledged");
+    stop(2);
+    for (const auto &[key, value] : earlier) {
+        to_disk(2, key, value);
+    }
+    reopen(2);
+    ASSERT_EQ(status(2).log_last, row);
+    ASSERT_TRUE(is_rebuilt(2));
+    EXPECT_EQ(read_row(2, row + 1), "acknowledged");
+}
+
+TEST_F(Repair, WithoutAMajorityNothingIsOverwrittenUntilTheOperatorChooses)
+{
+    begin();
+    const uint64_t a = store("a");
+    const uint64_t b = store("b");
+    stop(3);
+    to_disk(2, row_key(a), "");
+    ASSERT_TRUE(scrub(2).differs);
+    to_disk(3, row_key(b), "");
+    reopen(3);
+    run(100);
+    isolate(3);
+    ASSERT_TRUE(scrub(3).differs);
+    cut.clear();
+    ASSERT_TRUE(until([&] { return replica_health(leader()) == VOLUME_REPLICA_DISPUTED; }));
+    const std::string states = state(1) + state(2) + state(3);
+    run(20000);
+    EXPECT_TRUE(states == state(1) + state(2) + state(3));
+    SCOPED_BUF(message, 1000);
+    ASSERT_EQ(volume_order_rebuild({2}, SHARD, {1}, &message), OK);
+    order(2, &message);
+    ASSERT_TRUE(is_rebuilt(2));
+    ASSERT_TRUE(is_rebuilt(3));
+    ASSERT_TRUE(heals(1));
+    expect_equal_states();
+    EXPECT_EQ(read_row(3, a) + read_row(3, b), "ab");
+}
+
+/* --- a replica as a whole --- */
+
+TEST_F(Repair, AReplicaThatCannotBeLoadedIsRebuiltAndTheOthersStart)
+{
+    begin();
+    Machine other;
+    const struct repl_fsm fsm = other.fsm();
+    ASSERT_EQ(volume_replica_open(nodes[2]->volume, {1}, {2}, &fsm), OK);
+    const uint64_t mail = store("mail", MAIL);
+    stop(2);
+    destroy(2, "M");
+    reopen(2);
+    ASSERT_EQ(volume_replica_open(nodes[2]->volume, {1}, {2}, &fsm), OK);
+    turn(2);
+    uint64_t term;
+    EXPECT_TRUE(volume_leads(nodes[2]->volume, {1}, &term));
+    ASSERT_TRUE(is_rebuilt(2));
+    EXPECT_EQ(read_body(2, mail, MAIL), OK);
+    expect_equal_states();
+}
+
+TEST_F(Repair, ARebuiltReplicaKeepsItsVoteThoughItsMetaRowWasDestroyed)
+{
+    begin();
+    store("a");
+    ASSERT_EQ(volume_transfer(nodes[1]->volume, SHARD, {3}), OK);
+    stop(1); /* so node 3 needs the vote of node 2 */
+    ASSERT_TRUE(until([&] { return leads(3); }));
+    const uint64_t term = status(3).term;
+    store("b");
+    stop(2);
+    destroy(2, "M");
+    reopen(2);
+    EXPECT_FALSE(grants(2, 1, term, 1000, term));
+    ASSERT_TRUE(is_rebuilt(2));
+    ASSERT_EQ(status(2).term, term);
+    stop(2);
+    isolate(2);
+    reopen(2);
+    run(5000); /* it knows of no leader now, and votes again */
+    EXPECT_FALSE(grants(2, 1, term, 1000, term));
+    EXPECT_TRUE(grants(2, 1, term + 1, 1000, term));
+}
+
+class Rebuild : public Repair, public testing::WithParamInterface<char>
+{
+};
+
+/* Nodes 1 and 2 alone have the entry. Node 3 lacks it, and is the only source for a while. */
+TEST_P(Rebuild, AReplicaKeepsWhatItHasAcknowledged)
+{
+    begin();
+    store("a");
+    isolate(3);
+    const uint64_t mail = store("mail", MAIL);
+    stop(1);
+    stop(2);
+    destroy(2, GetParam() == 'M' ? "M" : row_key(1, GetParam()));
+    cut.clear();
+    reopen(2);
+    run(30000);
+    EXPECT_FALSE(leads(3) && read_row(3, mail) != "mail");
+    reopen(1);
+    ASSERT_TRUE(is_rebuilt(2));
+    store("b");
+    expect_equal_states();
+    EXPECT_EQ(read_body(3, mail, MAIL), OK);
+}
+
+INSTANTIATE_TEST_SUITE_P(OfARowThatAStartReads, Rebuild, testing::Values('M', 'C', 'T'));
+
+TEST_F(Repair, AReplicaIsRebuiltWhileTheThirdNodeIsDown)
+{
+    begin();
+    const uint64_t row = store("a row");
+    stop(3);
+    const uint64_t mail = store("mail", MAIL);
+    stop(2);
+    destroy(2, row_key(1, 'C'));
+    run(5000); /* no leader is left */
+    reopen(2);
+    ASSERT_TRUE(is_rebuilt(2));
+    store("served by two");
+    EXPECT_EQ(read_row(2, row), "a row");
+    EXPECT_EQ(read_body(2, mail, MAIL), OK);
+}
+
+/* --- copies --- */
+
+TEST_F(Repair, ACopyWaitsForTheRepairOfADamagedChunk)
+{
+    log_entries_max = 8;
+    begin();
+    stop(3);
+    run(11000);
+    const uint64_t mail = store("mail", MAIL);
+    for (int i = 0; i < 30; i++) {
+        store("filler");
+    }
+    ASSERT_GT(status(1).log_first, mail);
+    destroy(1, chunk_key(mail, 2));
+    reopen(3);
+    ASSERT_TRUE(until([&] { return volume_applied(nodes[3]->volume, SHARD) > mail; }));
+    EXPECT_EQ(read_body(3, mail, MAIL), OK);
+    EXPECT_EQ(health(3).found, 0u);
+    EXPECT_EQ(health(1).repaired, 1u);
+}
+
+TEST_F(Repair, ABackupHasThePeersChunkInThePlaceOfADamagedOne)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    const Rows sound = back_up(1)->rows;
+    destroy(1, chunk_key(mail, 1));
+    const auto b = back_up(1);
+    EXPECT_EQ(b->left_out, 0u);
+    EXPECT_TRUE(b->rows == sound);
+}
+
+/* --- rows of older programs --- */
+
+TEST_F(Repair, RowsGetChecksumsOnlyAfterTheReplicasHaveComparedThem)
+{
+    start_without_checksums();
+    ASSERT_EQ(one(1, "an old row"), OK);
+    run(400);
+    const uint64_t row = status(1).applied;
+    ASSERT_EQ(on_disk(1, row_key(row)), "an old row");
+    stop(1);
+    flip(1, row_key(row));
+    to_disk(1, "Mb", ""); /* an older program keeps no digest */
+    isolate(1);
+    reopen(1);
+    enable();
+    run(10000);
+    EXPECT_FALSE(kv_checked_is_complete(nodes[1]->kv));
+    EXPECT_EQ(on_disk(1, row_key(row)).size(), strlen("an old row"));
+    cut.clear();
+    ASSERT_TRUE(is_rebuilt(1));
+    for (auto &[id, n] : nodes) {
+        struct kv *kv = n->kv;
+        EXPECT_TRUE(until([&] { return kv_checked_is_complete(kv); }));
+        EXPECT_EQ(read_row(id, row), "an old row");
+        EXPECT_GT(on_disk(id, row_key(row)).size(), strlen("an old row"));
+    }
+}
+
+/* --- one server --- */
+
+class Alone : public Repair
+{
+  protected:
+    Alone() : Repair(1)
+    {
+    }
+};
+
+TEST_F(Alone, AnyOneBitOfARowOrOfItsChecksumIsCorrected)
+{
+    begin();
+    const uint64_t row = store("a row");
+    const std::string sound = on_disk(1, row_key(row));
+    const size_t bits = 8 * (sound.size() - 2); /* the last two bytes only matter beside other damage */
+    for (size_t bit = 0; bit < bits; bit++) {
+        std::string value = sound;
+        value[bit / 8] = static_cast<char>(value[bit / 8] ^ 1 << bit % 8);
+        to_disk(1, row_key(row), value);
+        ASSERT_EQ(read_row(1, row), CORRUPT) << bit;
+        ASSERT_TRUE(heals(1)) << bit;
+        ASSERT_EQ(on_disk(1, row_key(row)), sound) << bit;
+    }
+    EXPECT_EQ(health(1).repaired, bits);
+}
+
+TEST_F(Alone, ARowWhoseKeyHasAWrongBitIsNotTakenForAbsent)
+{
+    begin();
+    const uint64_t row = store("the last row");
+    const std::string value = on_disk(1, row_key(row));
+    to_disk(1, row_key(row), "");
+    to_disk(1, row_key(row + 256), value);
+    ASSERT_EQ(read_row(1, row), CORRUPT);
+    ASSERT_TRUE(heals(1));
+    EXPECT_EQ(read_row(1, row), "the last row");
+    EXPECT_EQ(on_disk(1, row_key(row + 256)), "");
+}
+
+TEST_F(Alone, ALostBodyIsNamedTheRestIsServedAndABackupBringsItBack)
+{
+    begin();
+    const uint64_t lost = store("lost", MAIL);
+    const uint64_t other = store("other", OTHER_MAIL);
+    const Rows saved = back_up(1)->rows;
+    flip(1, chunk_key(lost, 1));
+    ASSERT_EQ(read_body(1, lost, MAIL), ERR_CORRUPT);
+    ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+    EXPECT_TRUE(damage.is_body);
+    EXPECT_EQ(damage.index, lost);
+    EXPECT_FALSE(volume_is_repairing(nodes[1]->volume, SHARD));
+    EXPECT_EQ(replica_health(1), VOLUME_REPLICA_DAMAGED);
+    EXPECT_EQ(health(1).unrepaired, 1u);
+    EXPECT_EQ(read_body(1, other, OTHER_MAIL), OK);
+    store("more", OTHER_MAIL);
+
+    Rows spoilt = saved;
+    spoilt[chunk_key(lost, 1)][50] ^= 1;
+    spoilt[row_key(other)] = "not damaged, so not taken";
+    offer(1, spoilt);
+    run(1000);
+    EXPECT_EQ(read_body(1, lost, MAIL), ERR_CORRUPT);
+    EXPECT_EQ(read_row(1, other), "other");
+
+    offer(1, saved);
+    ASSERT_TRUE(heals(1));
+    EXPECT_EQ(read_body(1, lost, MAIL), OK);
+    EXPECT_EQ(health(1).unrepaired, 0u);
+}
+
+TEST_F(Alone, ADamagedEntryLeavesTheLog)
+{
+    begin();
+    const uint64_t entry = store("a row of some bytes");
+    store("other");
+    std::string value = on_disk(1, row_key(entry, 'L'));
+    to_disk(1, row_key(entry, 'L'), value.replace(6, 4, "wxyz"));
+    EXPECT_EQ(scrub(1).damaged, 1u);
+    ASSERT_TRUE(heals(1));
+    EXPECT_TRUE(until([&] { return status(1).log_first == entry + 1; }));
+    EXPECT_EQ(read_row(1, entry), "a row of some bytes");
+    store("more");
+}
+
+TEST_F(Alone, ALostRowIsTakenFromABackupOnlyInTheSameVersion)
+{
+    begin();
+    const uint64_t row = store("a row of some bytes");
+    const uint64_t other = store("other");
+    std::string value = on_disk(1, row_key(row));
+    to_disk(1, row_key(row), value.replace(2, 3, "xyz"));
+    ASSERT_EQ(read_row(1, row), CORRUPT);
+    ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+    EXPECT_EQ(read_row(1, other), "other");
+    store("more");
+    offer(1, {{row_key(row), "a row of older bytes"}});
+    run(1000);
+    EXPECT_EQ(read_row(1, row), CORRUPT);
+    offer(1, {{row_key(row), "a row of some bytes"}});
+    ASSERT_TRUE(heals(1));
+    EXPECT_EQ(read_row(1, row), "a row of some bytes");
+}
+
+TEST_F(Alone, ABackupLeavesOutADamagedChunkAndSaysSo)
+{
+    begin();
+    const uint64_t lost = store("lost", MAIL);
+    store("other", OTHER_MAIL);
+    Rows rest = back_up(1)->rows;
+    rest.erase(chunk_key(lost, 1));
+    const std::string saved_chunk = on_disk(1, chunk_key(lost, 1));
+    flip(1, chunk_key(lost, 1));
+    const auto b = back_up(1);
+    EXPECT_EQ(b->left_out, 1u);
+    EXPECT_TRUE(b->rows == rest);
+    to_disk(1, chunk_key(lost, 1), saved_chunk); /* for the check at the end */
+}
+
+} // namespace
