@@ -51,6 +51,7 @@ struct group_rebuild {
     struct list list;      /* in the volume's, while a rebuild is wanted or under way */
     struct node_id source; /* 0: any sound replica */
     bool differs;          /* its state is not the majority's: it must not run again */
+    bool is_ordered;       /* an operator has chosen the source, whose rows are taken as they are */
     uint64_t id;           /* of the question for a source */
     uint64_t since_ms;     /* since when it has been without a copy */
     uint64_t due_ms;
@@ -78,6 +79,7 @@ struct group_health {
     uint64_t told_commit;               /* what a question has shown to be committed */
     struct group_question questions[2]; /* of a round, and for held answers */
     bool compared;                      /* a majority had this replica's digest */
+    bool has_lost_write;                /* so it has a digest that no other replica has */
 
     struct list held;
     size_t n_held;

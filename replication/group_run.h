@@ -157,6 +157,8 @@ struct group {
     size_t copied_bytes;     /* and what they add to it */
     struct list copies;      /* of this replica, for others: struct group_copy */
     uint32_t partial;        /* the replica that has the rows of an unfinished copy, to go on from; 0 = none */
+    bool partial_is_summed;  /* this process has written all of them, */
+    uint32_t partial_digest; /* and those of the state have this digest */
     uint64_t partial_ms;     /* when a copy last used it */
     struct list lags;        /* followers that catch up from the log (volume_catch_up.c) */
 

@@ -165,6 +165,8 @@ void volume_publish_health(struct group *g)
         health = VOLUME_REPLICA_DISPUTED;
     } else if (!list_empty(&g->health.rebuild.list)) {
         health = VOLUME_REPLICA_DAMAGED;
+    } else if (g->health.has_lost_write) {
+        health = VOLUME_REPLICA_REPAIRING;
     }
     __atomic_store_n(&g->health.published, (unsigned)health, __ATOMIC_RELEASE);
     __atomic_store_n(&g->health.is_stopped, g->state == GROUP_FAILED, __ATOMIC_RELEASE);

@@ -1,7 +1,7 @@
 /* The replicas of a group compare the digests of their states (group_health.h). The leader asks, and counts.
  *
- * An answer that acknowledges mail is held until a majority's entries have changed the digest as the leader's did: a
- * leader whose state has gone wrong may have stored what the others refuse. The question also tells a follower that
+ * An answer that acknowledges mail is held until a majority has the leader's digest behind its entry: a leader whose
+ * state has gone wrong may have stored what the others refuse. The question also tells a follower that
  * these entries are committed, so it applies them at once.
  *
  * Once a second a round compares the whole digests of all servers. Whoever differs from a majority of the voters is
@@ -93,6 +93,47 @@ static void take_majority(struct volume *v, struct group *g, const struct health
     }
 }
 
+/* --- lost writes --- */
+
+/* The replica takes a digest that no other one has, so the next round finds the difference. With that of its rows, it
+ * and a copy of it could be a majority. */
+void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_digest, uint64_t now_ms)
+{
+    const bool is_alone = group_is_alone(g);
+    if (!g->health.has_lost_write || is_alone) {
+        log_error("replica.lost_write", "this replica's rows are not those that were written",
+                  LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
+        volume_count(&v->health.found, 1);
+        g->stats.usage.digest = rows_digest + (is_alone ? 0 : row_digest_of((uint32_t)g->node.v));
+        g->next_stats.usage.digest = g->stats.usage.digest;
+        g->stats.due = g->next_stats.due = true;
+        g->health.has_lost_write = !is_alone;
+        g->health.compared = false;
+        volume_cleanup(v, g);
+        volume_publish_health(g);
+    }
+    if (is_alone) {
+        return;
+    }
+    g->health.round.began_ms = 0;
+    if (group_leads_term(g) != 0) {
+        enum err ignored = volume_step_transfer(v, g, (struct node_id){0}, now_ms);
+        (void)ignored; /* a round does not depend on it */
+    } else if (raft_driver_leader(g->raft).v != 0) {
+        const struct health_message m = {.kind = HEALTH_LOST_WRITE, .node = g->node};
+        volume_health_send(v, g, raft_driver_leader(g->raft), m);
+    }
+}
+
+static void take_lost_write(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms)
+{
+    if (m->node.v != g->node.v) {
+        g->health.round.complete = false;
+    } else if (g->counted) {
+        volume_digest_lost_write(v, g, g->stats.usage.digest, now_ms);
+    }
+}
+
 /* --- held answers --- */
 
 static struct group_held *oldest_held(const struct group *g)
@@ -151,13 +192,15 @@ static bool confirm(struct group_held *h, struct node_id node)
     return h->n_confirmed == h->needed;
 }
 
+/* A repeated request changes nothing anywhere, whatever became of the first one. So the change counts only while a
+ * digest is still being added up. */
 static bool is_alike(const struct group *g, const struct health_message *m)
 {
     uint32_t own;
-    if (health_has(m, HEALTH_HAS_CHANGE) && group_digest_change(g, m->first, m->index, &own)) {
-        return own == m->change;
+    if (health_has(m, HEALTH_HAS_DIGEST) && group_digest_at(g, m->index, &own)) {
+        return own == m->digest;
     }
-    return health_has(m, HEALTH_HAS_DIGEST) && group_digest_at(g, m->index, &own) && own == m->digest;
+    return health_has(m, HEALTH_HAS_CHANGE) && group_digest_change(g, m->first, m->index, &own) && own == m->change;
 }
 
 static void take_confirmation(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms)
@@ -197,7 +240,7 @@ void volume_digest_committed(struct volume *v, struct group *g, bool has_held)
 
 /* --- rounds --- */
 
-static void set_disputed(struct volume *v, struct group *g, bool disputed)
+static void set_disputed(struct group *g, bool disputed)
 {
     if (disputed == g->health.disputed) {
         return;
@@ -205,7 +248,6 @@ static void set_disputed(struct volume *v, struct group *g, bool disputed)
     if (disputed) {
         log_error("replica.disputed", "the replicas' states differ, and no majority has the same: none is overwritten",
                   LOG_U64("shard", g->shard.v), LOG_U64("index", g->health.round.index));
-        volume_count(&v->health.found, 1);
     }
     g->health.disputed = disputed;
     volume_publish_health(g);
@@ -295,10 +337,10 @@ static void add_answer(struct volume *v, struct group *g, struct group_answer an
     const struct group_answer *majority = majority_of(r, &s);
     if (majority != NULL) {
         g->health.rounds_undecided = 0;
-        set_disputed(v, g, false);
+        set_disputed(g, false);
         tell_majority(v, g, majority, now_ms);
     } else if (voters_answered(r, &s) == s.voters) {
-        set_disputed(v, g, true);
+        set_disputed(g, true);
     }
 }
 
@@ -308,7 +350,7 @@ static void begin_round(struct volume *v, struct group *g, uint64_t now_ms)
     const struct servers s = servers_of(g);
     struct group_answer own = {.node = g->node};
     if (has_difference(r) && majority_of(r, &s) == NULL && ++g->health.rounds_undecided >= UNDECIDED_MAX) {
-        set_disputed(v, g, true);
+        set_disputed(g, true);
     }
     *r = (struct group_round){.index = g->meta.applied, .began_ms = u64_max(now_ms, 1)};
     const struct health_message ask = {.kind = HEALTH_DIGEST_ASK, .first = r->index, .index = r->index};
@@ -329,7 +371,7 @@ void volume_digest_tick(struct volume *v, struct group *g, uint64_t now_ms)
     if (!volume_health_is_enabled(&v->health) || group_leads_term(g) == 0) {
         r->began_ms = 0;
         r->n = 0;
-        set_disputed(v, g, false);
+        set_disputed(g, false);
         return;
     }
     const bool is_idle = r->complete && r->index == g->meta.applied;
@@ -345,6 +387,8 @@ void volume_digest_received(struct volume *v, struct group *g, const struct heal
         take_question(v, g, m);
     } else if (m->kind == HEALTH_MAJORITY) {
         take_majority(v, g, m, now_ms);
+    } else if (m->kind == HEALTH_LOST_WRITE) {
+        take_lost_write(v, g, m, now_ms);
     } else if (m->first != m->index) {
         take_confirmation(v, g, m, now_ms);
     } else if (r->began_ms != 0 && m->index == r->index && health_has(m, HEALTH_HAS_DIGEST)) {

@@ -33,6 +33,8 @@ void volume_switched(struct volume *v, struct group *g)
     v->garbage = true;
     list_remove(&g->health.rebuild.list);
     g->health.rebuild.differs = false;
+    g->health.rebuild.is_ordered = false;
+    g->health.has_lost_write = false;
     g->health.cleanup_stopped = false;
     volume_reload(v, g);
 }

@@ -20,6 +20,7 @@ static void take_order(struct volume *v, struct group *g, const struct health_me
         volume_repair_received(v, g, m, now_ms);
     } else if (m->kind == HEALTH_REBUILD && m->node.v != 0 && m->node.v != g->node.v) {
         volume_rebuild_from(v, g, m->node, now_ms);
+        g->health.rebuild.is_ordered = true;
     }
 }
 
@@ -54,6 +55,7 @@ static void take_health(struct volume *v, struct group *g, const struct health_m
     case HEALTH_DIGEST_ASK:
     case HEALTH_DIGEST:
     case HEALTH_MAJORITY:
+    case HEALTH_LOST_WRITE:
         if (g->state == GROUP_RUNNING) {
             volume_digest_received(v, g, m, now_ms);
         }
@@ -165,6 +167,7 @@ void volume_health_turn(struct volume *v, uint64_t now_ms)
     if (v->health.store == NULL) {
         return;
     }
+    v->copies.sends_digests = volume_health_is_enabled(&v->health);
     volume_repair_turn(v, now_ms);
     volume_rebuild_turn(v, now_ms);
     if (!v->dead) {

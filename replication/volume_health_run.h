@@ -51,6 +51,8 @@ static inline bool volume_health_is_enabled(const struct volume_health_state *h)
 void volume_health_send(struct volume *v, const struct group *g, struct node_id to, struct health_message m);
 /* The group's other servers, as far as they are known. */
 size_t volume_other_servers(const struct group *g, struct node_id out[RAFT_SERVERS_MAX]);
+/* If the copy that has just ended was refused (copy_in_is_refused), tells its source. */
+bool volume_copy_is_refused(struct volume *v, const struct group *g);
 
 /* --- volume_rebuild.c --- */
 
@@ -68,10 +70,12 @@ void volume_rebuild_turn(struct volume *v, uint64_t now_ms);
 /* True: the answer to this applied proposal is given later. */
 bool volume_digest_hold(struct volume *v, struct group *g, struct proposal *p, const struct group_slot *slot,
                         uint64_t now_ms);
+/* The state's rows are not those that were written. rows_digest: theirs, as far as it is known. */
+void volume_digest_lost_write(struct volume *v, struct group *g, uint32_t rows_digest, uint64_t now_ms);
 /* After a transaction of a group of several servers. has_held: it has added held answers. */
 void volume_digest_committed(struct volume *v, struct group *g, bool has_held);
 void volume_digest_tick(struct volume *v, struct group *g, uint64_t now_ms);
-/* HEALTH_DIGEST_ASK, HEALTH_DIGEST or HEALTH_MAJORITY, for a running group. */
+/* HEALTH_DIGEST_ASK, HEALTH_DIGEST, HEALTH_MAJORITY or HEALTH_LOST_WRITE, for a running group. */
 void volume_digest_received(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms);
 
 /* --- volume_supply.c, volume_repair.c --- */

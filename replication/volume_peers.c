@@ -68,6 +68,16 @@ size_t volume_other_servers(const struct group *g, struct node_id out[RAFT_SERVE
     return n;
 }
 
+bool volume_copy_is_refused(struct volume *v, const struct group *g)
+{
+    struct node_id source;
+    if (!copy_in_is_refused(g, &source)) {
+        return false;
+    }
+    volume_health_send(v, g, source, (struct health_message){.kind = HEALTH_LOST_WRITE, .node = source});
+    return true;
+}
+
 static enum err order_put(const struct health_message *m, struct shard_id shard, struct buf *out)
 {
     uint8_t length[4];

@@ -14,9 +14,10 @@ enum health_kind {
     HEALTH_DIGEST_ASK = 1, /* first, index: the sender has applied up to index */
     HEALTH_DIGEST,         /* first, index; change of the entries between them, digest at index */
     HEALTH_MAJORITY,       /* index, digest: a majority has this one, `node` among them */
-    HEALTH_ROWS_ASK,       /* id; rows: one key. With id 0 only the flags are wanted, and `first` comes back */
+    HEALTH_ROWS_ASK,       /* id, applied index; rows: one key. Id 0 wants only the flags, and `first` comes back */
     HEALTH_ROWS,           /* id; the sender's applied index, its digest and last index; rows as in a copy */
     HEALTH_ACKNOWLEDGED,   /* index: the receiver has acknowledged it in this term, and now says that it lacks it */
+    HEALTH_LOST_WRITE,     /* node: its rows are not those of its digest. It is the sender or the receiver */
     HEALTH_OFFER,          /* rows */
     HEALTH_REBUILD,        /* node */
 };

@@ -38,6 +38,7 @@ void volume_rebuild_from(struct volume *v, struct group *g, struct node_id sourc
     stop(v, g, now_ms);
     g->health.rebuild.source = source;
     g->health.rebuild.differs = true;
+    g->health.rebuild.is_ordered = false;
 }
 
 /* --- the source --- */
@@ -228,6 +229,9 @@ static void store_batches(struct volume *v, struct group *g, uint64_t now_ms)
         g->health.rebuild.not_before_ms = now_ms + AGAIN_MS;
         volume_end_reader(v);
         volume_switched(v, g);
+    } else if (volume_copy_is_refused(v, g)) {
+        g->health.rebuild.source.v = 0;
+        end_copy(v, g, now_ms);
     }
 }
 
@@ -249,6 +253,7 @@ static void rebuild_step(struct volume *v, struct group *g, uint64_t now_ms)
     if (g->state == GROUP_FAILED && r->n_peers > 0 && now_ms >= r->since_ms + RESUME_MS) {
         r->since_ms = now_ms;
         r->source.v = 0;
+        r->is_ordered = false;
         if (!r->differs) {
             volume_reload(v, g);
         }

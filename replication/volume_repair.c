@@ -155,8 +155,10 @@ static bool has_answered(const struct damage *d, struct node_id node)
 /* Returns how many peers there are. A stopped replica knows only those that it has heard, so it never gives up. */
 static size_t ask_peers(struct repair *r)
 {
-    const struct health_message ask = {
-        .kind = HEALTH_ROWS_ASK, .id = r->d->id, .rows = key_without_replica(key_of(r->d))};
+    const struct health_message ask = {.kind = HEALTH_ROWS_ASK,
+                                       .id = r->d->id,
+                                       .index = r->g != NULL ? r->g->meta.applied : 0,
+                                       .rows = key_without_replica(key_of(r->d))};
     struct node_id peers[RAFT_SERVERS_MAX];
     const size_t n = r->g != NULL ? volume_other_servers(r->g, peers) : 0;
     size_t silent = 0;
@@ -202,6 +204,13 @@ static bool body_is_good(const struct damage *d, enum body_condition condition)
     return d->kind != DAMAGE_MISSING || (condition == BODY_ENDS_FULL && d->supplied);
 }
 
+static void trim_log(struct repair *r, uint64_t upto)
+{
+    r->g->health.trim_upto = u64_max(r->g->health.trim_upto, upto);
+    group_check_trim(r->g, r->now_ms);
+    volume_cleanup(r->v, r->g);
+}
+
 static enum err repair_body(struct repair *r)
 {
     enum body_condition condition;
@@ -220,6 +229,10 @@ static enum err repair_body(struct repair *r)
     confirm(r, r->g->replica);
     if (ask_peers(r) > 0 && body_index(r->d) > r->g->meta.applied && r->now_ms >= r->d->found_ms + ROW_WAIT_MS) {
         volume_want_rebuild(r->v, r->g, r->now_ms); /* no peer can vouch for an entry that is not committed */
+    }
+    if (r->d->state == DAMAGE_LOST && r->g->state == GROUP_RUNNING && !group_is_alone(r->g) &&
+        body_index(r->d) <= r->g->meta.applied) {
+        trim_log(r, body_index(r->d)); /* its entry cannot be sent: a follower that lacks it gets a copy */
     }
     return OK;
 }
@@ -361,9 +374,14 @@ static enum err trim_entry(struct repair *r, const struct checked_finding *f)
         return ERR_NOTFOUND;
     }
     TRY(kv_checked_replace(r->v->health.store, f, slice_make(row, value.n)));
-    r->g->health.trim_upto = u64_max(r->g->health.trim_upto, index);
-    group_check_trim(r->g, r->now_ms);
+    trim_log(r, index);
     return repaired(r, "removal");
+}
+
+/* A checked read or write has noted the damage that it met. That has its own repair, and this one is tried again. */
+static enum err after_other_damage(enum err e)
+{
+    return e == ERR_CORRUPT ? ERR_LOCKED : e;
 }
 
 /* What needs no peer. ERR_NOTFOUND: none of it helps. */
@@ -371,13 +389,13 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
 {
     struct kv_checked *store = r->v->health.store;
     bool garbage = false;
-    if (r->g == NULL) {
-        TRY(is_garbage(r->v, f->replica, &garbage));
-    }
     enum err e = kv_checked_correct(store, f);
     if (e != ERR_NOTFOUND) {
         TRY(e);
         return repaired(r, "checksum");
+    }
+    if (r->g == NULL && f->replica != 0) {
+        TRY(after_other_damage(is_garbage(r->v, f->replica, &garbage)));
     }
     if (garbage) {
         abandon_copy(r->v, f->replica);
@@ -387,7 +405,7 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
         return repaired(r, "removal");
     }
     if (is_known_meta(r, f)) {
-        TRY(write_meta(r));
+        TRY(after_other_damage(write_meta(r)));
         return repaired(r, "memory");
     }
     if (is_applied_entry(r, f)) {

@@ -6,8 +6,8 @@
  *   volume_send.c     messages that raft wants sent: now, or after the commit
  *   volume_catch_up.c entries for followers that are behind, as fast as they take them
  *   volume_fail.c     a group that fails starts again from the disk, or stops
- *   volume_step.c     raft goes on, for groups of several servers
  *   volume_peers.c    messages about damage, as bytes
+ *   volume_step.c     raft goes on, for groups of several servers
  *   volume_rebuild.c  a damaged replica is copied anew
  *   volume_digest.c   replicas compare their states; answers wait for that
  *   volume_supply.c   rows for a peer that repairs its own

@@ -1,7 +1,6 @@
 /* The scrub. Its own thread reads every row of a replica, and so waits for the disk. The volume's thread follows, and
  * adds up the digests of the state's rows. Writes to rows that it has passed change that sum as they change the digest,
  * so at the end the two must be equal: otherwise the disk has lost a write, though every row is sound. */
-#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
@@ -98,6 +97,21 @@ static enum err walk_rows(struct walk *w, size_t bytes_max)
     return OK;
 }
 
+/* The volume's own rows are few, and most of them are otherwise read only at a start. */
+static enum err check_own_rows(struct kv_txn *t)
+{
+    struct slice key;
+    struct slice row;
+    bool more;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    kv_cursor_within(c, slice_make("\0\0\0", KEY_REPLICA_BYTES));
+    do {
+        TRY(row_optional(kv_cursor_next(c, &key, &row), &more));
+    } while (more && key.n >= KEY_HEAD_BYTES && get_be32(key.p) == 0);
+    return OK;
+}
+
 /* ERR_LOCKED: damage is being repaired, and the walk goes on from before it. */
 static enum err read_slice(struct volume *v, const struct group *g, struct volume_scrub *s, size_t bytes_max)
 {
@@ -109,7 +123,10 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
     struct walk w = {.s = s, .t = t};
     key_state_prefix(s->replica, w.prefix);
     (void)kv_checked_skip(t, DAMAGE_WAITING);
-    enum err e = walk_rows(&w, bytes_max);
+    enum err e = s->bytes == 0 ? check_own_rows(t) : OK;
+    if (e == OK) {
+        e = walk_rows(&w, bytes_max);
+    }
     s->damaged += checked_txn_of(t)->noted;
     if (w.before.n > 0 && w.before.n <= sizeof(s->at)) {
         s->at_n = (uint16_t)w.before.n;
@@ -220,30 +237,17 @@ static enum err sum_begin(struct volume *v, struct group *g, uint64_t id)
     return OK;
 }
 
-/* The replica takes a digest that no other one has, so the next round of the group finds the difference. With that of
- * its rows, it and a copy of it could be a majority. */
-static bool sum_differs(struct volume *v, struct group *g)
+static bool sum_differs(struct volume *v, struct group *g, uint64_t now_ms)
 {
     if (v->health.scrub.has_gaps || g->stats.scrub_sum == g->stats.usage.digest || planted(PLANT_SCRUB_UNSUMMED)) {
         return false;
     }
-    const uint32_t own = g->stats.scrub_sum + (group_is_alone(g) ? 0 : row_digest_of((uint32_t)g->node.v));
-    if (g->stats.usage.digest == own) {
-        return true; /* an earlier scrub has found it */
-    }
-    log_error("replica.lost_write", "the scrub has found that rows are not those that were written",
-              LOG_U64("shard", g->shard.v), LOG_U64("index", g->meta.applied));
-    volume_count(&v->health.found, 1);
-    g->stats.usage.digest = g->next_stats.usage.digest = own;
-    g->stats.due = g->next_stats.due = true;
-    g->health.compared = false;
-    g->health.round.began_ms = 0;
-    volume_cleanup(v, g);
+    volume_digest_lost_write(v, g, g->stats.scrub_sum, now_ms);
     return true;
 }
 
 /* With the lock held. */
-static enum err sum_step(struct volume *v, struct volume_scrub_shared *shared)
+static enum err sum_step(struct volume *v, struct volume_scrub_shared *shared, uint64_t now_ms)
 {
     struct group *g = volume_group(v, shared->shard);
     enum sum_progress progress;
@@ -257,7 +261,7 @@ static enum err sum_step(struct volume *v, struct volume_scrub_shared *shared)
     TRY(sum_rows(v, g, shared->walked ? slice_make("", 0) : key_rest_slice(&shared->read), &progress));
     __atomic_store_n(&shared->has_work, progress == SUM_GOES_ON, __ATOMIC_RELEASE);
     if (progress == SUM_ENDED) {
-        shared->differs = sum_differs(v, g);
+        shared->differs = sum_differs(v, g, now_ms);
         shared->done = true;
         sum_end(v, g->shard);
     }
@@ -272,7 +276,7 @@ void volume_scrub_turn(struct volume *v, uint64_t now_ms)
     }
     volume_end_reader(v);
     pthread_mutex_lock(&shared->lock);
-    enum err e = sum_step(v, shared);
+    enum err e = sum_step(v, shared, now_ms);
     pthread_mutex_unlock(&shared->lock);
     v->dead = v->dead || e == ERR_IO;
     shared->due_ms = now_ms + (e == OK ? SUM_MS : VOLUME_RETRY_MS);

@@ -437,6 +437,10 @@ void volume_step_committed(struct volume *v, struct group *g, uint64_t now_ms)
         volume_switched(v, g);
         return;
     }
+    if (volume_copy_is_refused(v, g)) {
+        volume_reload(v, g);
+        return;
+    }
     if (appended && g->copy_in == NULL) {
         volume_drop_partial(v, g); /* it catches up from the log */
     }

@@ -11,6 +11,7 @@ struct supply {
     struct volume *v;
     struct group *g;
     struct node_id to;
+    uint64_t applied; /* at that node */
     struct health_message m;
     size_t parts;
 };
@@ -83,6 +84,9 @@ static enum err add_body(struct supply *s, struct kv_txn *t, struct slice key)
     const uint16_t ordinal = get_be16(key.p + KEY_INDEX_BYTES);
     const struct repl_key chunks = key_chunk(s->g->replica, index, ordinal, 0);
     const struct repl_key pieces = key_piece(s->g->replica, index, 0);
+    if (s->g->state == GROUP_RUNNING && index > s->g->meta.log_last && index <= s->applied) {
+        return OK; /* it can only get the entry from a server that has the body */
+    }
     if (index > s->g->meta.applied) {
         return ERR_STALE;
     }
@@ -113,7 +117,7 @@ static enum err add_asked(struct supply *s, struct slice rest)
 
 void volume_supply(struct volume *v, struct group *g, const struct health_message *ask)
 {
-    struct supply s = {.v = v, .g = g, .to = ask->from, .m = status_of(v, g, ask)};
+    struct supply s = {.v = v, .g = g, .to = ask->from, .applied = ask->index, .m = status_of(v, g, ask)};
     buf_reset(&v->body);
     if (add_asked(&s, ask->rows) == OK) {
         s.m.flags |= HEALTH_LAST;

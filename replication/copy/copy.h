@@ -16,6 +16,9 @@
  * that holds it makes it the shard's replica and the old one garbage. raft then starts again from the disk. Garbage is
  * deleted in bounded steps (volume_garbage.c), but not the rows that another copy may go on from (group.partial).
  *
+ * The last batch has the digest of the source's state (group_health.h), and the receiver adds up the rows that it
+ * writes. If they differ, the source's disk has lost a write, and the copy is refused.
+ *
  * Everything here runs on the volume's thread. */
 #ifndef REPLICATION_COPY_COPY_H
 #define REPLICATION_COPY_COPY_H
@@ -67,6 +70,8 @@ uint64_t copy_in_bytes(const struct group *g);
 MUST_CHECK enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica);
 /* The transaction is durable. True: the group has another replica now and must start again. */
 MUST_CHECK bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms);
+/* After copy_in_written: whether the copy has ended with other rows than its source should have. */
+bool copy_in_is_refused(const struct group *g, struct node_id *out_source);
 void copy_in_aborted(struct group *g);
 void copy_in_drop(struct group *g);
 /* Number of the replica that is being written; 0: none. */
@@ -83,6 +88,7 @@ struct copy_scheduler {
     struct list stalled; /* have met damage, and try again a moment later */
     struct list backups; /* the copies for backups, in whatever state */
     unsigned sending;
+    bool sends_digests;  /* no receiver is an older program */
     uint64_t sent_bytes; /* atomic */
 };
 void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, uint64_t bytes_per_s);

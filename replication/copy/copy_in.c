@@ -18,9 +18,12 @@ struct copy_in {
     struct node_id from;
     uint64_t id;
     uint16_t attempt;
-    uint32_t replica;       /* where the rows go; 0: not chosen yet */
-    bool resumable;         /* the source says that another copy may go on from its rows */
-    struct key_rest cursor; /* the source's, while rows of an earlier copy are compared; empty: they are not */
+    uint32_t replica;        /* where the rows go; 0: not chosen yet */
+    bool resumable;          /* the source says that another copy may go on from its rows */
+    struct copy_marks marks; /* of the last batch that was written */
+    bool is_summed;          /* as in the group, with the open transaction */
+    uint32_t digest;
+    bool is_refused;
     uint64_t bytes;
     uint64_t done;  /* batches that are durable */
     uint64_t taken; /* received in order */
@@ -48,11 +51,11 @@ static bool is_rebuild(const struct group *g)
 static enum err send_pull(const struct copy_host *h, const struct copy_in *c, struct repl_message *m)
 {
     SCOPED_BUF(ranges, COPY_RANGES_BYTES_MAX);
-    m->resumes = m->sequence == 0 ? c->replica != 0 : c->cursor.n > 0;
+    m->resumes = m->sequence == 0 ? c->replica != 0 : c->marks.cursor.n > 0;
     if (m->resumes && m->sequence > 0) {
         struct kv_txn *t;
         TRY(h->reader(h->ctx, &t));
-        TRY(copy_ranges_list(t, c->replica, c->id, key_rest_slice(&c->cursor), &ranges));
+        TRY(copy_ranges_list(t, c->replica, c->id, key_rest_slice(&c->marks.cursor), &ranges));
         m->rows = buf_slice(&ranges);
     }
     return h->send(h->ctx, m);
@@ -280,20 +283,47 @@ static enum err choose_replica(const struct group *g, struct kv_txn *t, uint32_t
     return replicas_copy_put(t, c->replica, g->shard, c->resumable);
 }
 
+static uint32_t digest_change(const struct group *g)
+{
+    return g->health.store != NULL ? kv_checked_take_change(g->health.store) : 0;
+}
+
+static bool differs_from_source(const struct group *g, const struct copy_in *c)
+{
+    return c->is_summed && c->marks.has_digest && c->digest != c->marks.digest && !g->health.rebuild.is_ordered;
+}
+
 enum err copy_in_write(struct group *g, struct kv_txn *t, uint32_t *next_replica)
 {
     struct copy_in *c = g->copy_in;
+    c->is_summed = g->health.store != NULL && (c->replica == 0 || g->partial_is_summed);
+    c->digest = c->replica == 0 ? 0 : g->partial_digest;
     if (c->replica == 0) {
         TRY(choose_replica(g, t, next_replica));
     }
+    (void)digest_change(g); /* not this copy's */
     for (size_t i = 0; i < g->copied; i++) {
-        TRY(copy_ranges_write(t, c->replica, c->waiting[i].rows, &c->cursor));
+        TRY(copy_ranges_write(t, c->replica, c->waiting[i].rows, &c->marks));
     }
+    c->digest += digest_change(g);
     c->in_transaction = g->copied;
+    if (c->last && differs_from_source(g, c)) {
+        c->is_refused = true;
+        c->last = false;
+    }
     if (!c->last) {
         return OK;
     }
     return write_switch(g, t);
+}
+
+bool copy_in_is_refused(const struct group *g, struct node_id *out_source)
+{
+    if (g->copy_in == NULL || !g->copy_in->is_refused) {
+        return false;
+    }
+    *out_source = g->copy_in->from;
+    return true;
 }
 
 void copy_in_aborted(struct group *g)
@@ -320,6 +350,14 @@ bool copy_in_written(const struct copy_host *h, struct group *g, uint64_t now_ms
     c->in_transaction = 0;
     c->named = false;
     g->partial = c->resumable && !c->last ? c->replica : 0;
+    g->partial_is_summed = c->is_summed;
+    g->partial_digest = c->digest;
+    if (c->is_refused) {
+        log_warn("replica.copy", "the copy is refused: its source's rows are not those that were written",
+                 LOG_U64("shard", g->shard.v), LOG_U64("from", c->from.v));
+        g->partial = 0;
+        return false;
+    }
     if (!c->last) {
         pull_batches(h, g, false, now_ms);
         return false;

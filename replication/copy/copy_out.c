@@ -104,6 +104,7 @@ void copy_scheduler_init(struct copy_scheduler *t, const struct copy_host *h, ui
     list_init(&t->stalled);
     list_init(&t->backups);
     t->sending = 0;
+    t->sends_digests = false;
     t->sent_bytes = 0;
 }
 

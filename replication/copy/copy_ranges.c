@@ -90,10 +90,11 @@ static enum err clear_range(struct kv_txn *t, uint32_t replica, struct slice fro
     return OK;
 }
 
-enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows, struct key_rest *out_cursor)
+enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows, struct copy_marks *out)
 {
     struct reader r = reader_make(rows);
-    out_cursor->n = 0;
+    out->cursor.n = 0;
+    out->has_digest = false;
     while (reader_left(&r) > 0) {
         const uint8_t *row = r.p;
         uint16_t key_n = reader_le16(&r);
@@ -106,7 +107,10 @@ enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows
             return ERR_CORRUPT;
         }
         if (flags == ROW_CURSOR) {
-            key_rest_set(out_cursor, key);
+            key_rest_set(&out->cursor, key);
+        } else if (flags == COPY_ROW_DIGEST && value.n == sizeof(out->digest)) {
+            out->has_digest = true;
+            out->digest = get_le32(value.p);
         } else if (flags == ROW_CLEAR) {
             TRY(clear_range(t, replica, key, value));
         } else {

@@ -32,9 +32,14 @@ struct copy_range {
 /* Appends the next ranges of a replica's rows. */
 MUST_CHECK enum err copy_ranges_list(struct kv_txn *t, uint32_t replica, uint64_t copy, struct slice from,
                                      struct buf *out);
-/* As copy_rows_write, for a batch that may answer ranges. out_cursor->n is 0 when it does not. */
-MUST_CHECK enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows,
-                                      struct key_rest *out_cursor);
+/* What a batch says beside its rows. */
+struct copy_marks {
+    struct key_rest cursor; /* the source's, while rows of an earlier copy are compared; empty: they are not */
+    bool has_digest;
+    uint32_t digest;
+};
+/* As copy_rows_write, for a batch that may answer ranges. */
+MUST_CHECK enum err copy_ranges_write(struct kv_txn *t, uint32_t replica, struct slice rows, struct copy_marks *out);
 
 /* --- the source --- */
 

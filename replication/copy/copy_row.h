@@ -1,5 +1,5 @@
 /* The rows of a copy, as bytes: key bytes(2) flags(1) value bytes(4) key value. Keys are without the replica's number.
- * Flag 1: the row is gone. Little-endian. Other flags are for a receiver that resumes (copy_ranges.h). */
+ * Little-endian. Flags 2 and 4 are for a receiver that resumes (copy_ranges.h). */
 #ifndef REPLICATION_COPY_COPY_ROW_H
 #define REPLICATION_COPY_COPY_ROW_H
 
@@ -13,6 +13,13 @@ extern "C" {
 
 #define COPY_ROW_HEAD_BYTES 7
 #define COPY_ROW_GONE 1
+#define COPY_ROW_DIGEST 8   /* no row: the value is the digest(4) of the state. It ends a copy for a server */
+#define COPY_ROW_DAMAGED 16 /* with GONE, in a backup: the state has this row, but it could not be read */
+
+static inline bool copy_row_is_damaged(struct slice row)
+{
+    return (row.p[2] & COPY_ROW_DAMAGED) != 0;
+}
 
 /* Whether a copy has rows of this letter: bodies, pieces and state. Log, terms, configurations and the meta row are the
  * receiver's own. */

@@ -111,15 +111,33 @@ static enum err add_row(struct copy_out *c, struct kv_txn *t, struct slice rest,
     return ERR_CORRUPT;
 }
 
-/* Bodies that are known to lack chunks: no walk meets those. */
-static uint32_t bodies_missing(const struct group *g)
+/* The end of a backup tells of damage that its walk has passed over or cannot meet. */
+static enum err add_damage(const struct group *g, struct copy_out *c)
 {
-    uint32_t n = 0;
     const struct damage *d;
     for (size_t i = 0; g->health.store != NULL && (d = damage_nth(&g->health.store->damage, i)) != NULL; i++) {
-        n += d->kind == DAMAGE_MISSING && d->replica == g->replica && d->state != DAMAGE_REPAIRING;
+        const struct slice key = damage_key_slice(&d->key);
+        if (d->replica != g->replica || d->state == DAMAGE_REPAIRING) {
+            continue;
+        }
+        c->left_out += d->kind == DAMAGE_MISSING;
+        if (key.n > KEY_HEAD_BYTES && key_under(key, g->replica, 'S')) {
+            TRY(copy_row_put(&c->rows, key_without_replica(key), slice_make("", 0), COPY_ROW_GONE | COPY_ROW_DAMAGED));
+        }
     }
-    return n;
+    return OK;
+}
+
+/* The only voter sends none: no replica has better rows than it has. */
+static enum err add_digest(const struct group *g, struct copy_out *c)
+{
+    uint8_t value[4];
+    uint32_t digest;
+    if (!c->scheduler->sends_digests || g->view.n_voters == 1 || !group_digest_at(g, g->meta.applied, &digest)) {
+        return OK;
+    }
+    put_le32(value, digest);
+    return copy_row_put(&c->rows, slice_make("S", 1), slice_make(value, sizeof(value)), COPY_ROW_DIGEST);
 }
 
 /* Adds the walk's rows before `end` (empty: all), and moves *io_cursor behind them. *out_done: the batch took all. */
@@ -274,7 +292,7 @@ enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_tx
     if (c->at.ended) {
         TRY(last_fields(g, t, m));
         c->copy.index = m->index;
-        c->left_out += bodies_missing(g);
+        TRY(c->to.v == 0 ? add_damage(g, c) : add_digest(g, c));
     }
     m->rows = buf_slice(&c->rows);
     return OK;

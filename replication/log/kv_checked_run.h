@@ -111,6 +111,8 @@ enum err checked_put(struct kv_txn *base, struct slice key, struct slice value);
 enum err checked_reserve(struct kv_txn *base, struct slice key, size_t value_n, uint8_t **out_p);
 enum err checked_del(struct kv_txn *base, struct slice key);
 enum err checked_cursor_del(struct kv_cursor *base);
+/* Writes a row that every read finds damaged. ERR_UNSUPPORTED: it would have no trailer in this store. */
+MUST_CHECK enum err kv_checked_put_damaged(struct kv_txn *t, struct slice key);
 /* By how much the writes since the last call have changed the sum of row_digest over rows of states. It counts as a
  * write: a reserved value has to be filled. */
 uint32_t kv_checked_take_change(struct kv_checked *s);

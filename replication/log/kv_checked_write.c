@@ -94,6 +94,19 @@ enum err checked_put(struct kv_txn *base, struct slice key, struct slice value)
     return OK;
 }
 
+enum err kv_checked_put_damaged(struct kv_txn *base, struct slice key)
+{
+    uint8_t trailer[ROW_TRAILER_BYTES];
+    if (kv_checked_of(base->kv) == NULL || !checked_has_trailer(checked_txn_of(base), key)) {
+        return ERR_UNSUPPORTED;
+    }
+    struct checked_txn *t = checked_txn_of(base);
+    end_pending(t->store);
+    t->writes++;
+    row_trailer_make(trailer, key, slice_str("damaged"));
+    return kv_put(t->inner, key, slice_make(trailer, sizeof(trailer)));
+}
+
 enum err checked_del(struct kv_txn *base, struct slice key)
 {
     struct checked_txn *t = checked_txn_of(base);

@@ -8,6 +8,7 @@
 #include "replication/group_run.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
+#include "replication/offline/load.h"
 
 #define COMMIT_BYTES ((size_t)4 << 20)
 #define TRIM_ROWS 20000    /* a commit */
@@ -20,6 +21,7 @@ struct restore {
     size_t bytes;       /* in it, */
     size_t entries;
     bool based;
+    struct buf damaged; /* rows that the backup could not read, as it has them */
     struct group_slot spare;
     bool adopted;           /* the replica is the store's own: every commit leaves it whole */
     struct repl_meta found; /* then: its log */
@@ -125,6 +127,7 @@ static enum err restore_new(const struct restore_config *cfg, const struct repl_
     r->group.node = cfg->node;
     r->group.fsm = *fsm;
     buf_init(&r->spare.result, REPL_RESULT_BYTES_MAX);
+    buf_init(&r->damaged, COMMIT_BYTES);
     enum err e = open(r);
     if (e != OK) {
         restore_free(r);
@@ -220,6 +223,33 @@ void restore_prefix(const struct restore *r, uint8_t out[5])
 
 /* --- the state --- */
 
+static enum err damaged_keep(struct restore *r, struct slice rows)
+{
+    while (rows.n > 0) {
+        struct load_row row;
+        TRY(load_row_take(&rows, &row));
+        if (copy_row_is_damaged(row.bytes)) {
+            TRY(buf_append_slice(&r->damaged, row.bytes));
+        }
+    }
+    return OK;
+}
+
+/* Were such a row absent, the others would contradict each other, and the first entry to find that would stop the
+ * shard. A damaged one is named, and fails only what needs it. */
+static enum err damaged_put(struct restore *r)
+{
+    for (struct reader rest = reader_make(buf_slice(&r->damaged)); reader_left(&rest) > 0;) {
+        uint8_t scratch[KV_KEY_BYTES_MAX];
+        struct slice key;
+        struct slice value;
+        bool gone;
+        TRY(copy_row_get(&rest, &key, &value, &gone));
+        TRY(kv_checked_put_damaged(r->txn, key_with_replica(r->group.replica, key, scratch)));
+    }
+    return OK;
+}
+
 enum err restore_rows(struct restore *r, struct slice rows, uint64_t *out_n)
 {
     if (r->based) {
@@ -227,6 +257,9 @@ enum err restore_rows(struct restore *r, struct slice rows, uint64_t *out_n)
     }
     TRY(txn_begin(r));
     TRY(copy_rows_write(r->txn, r->group.replica, rows, out_n));
+    if (kv_checked_is_complete(r->cfg.kv)) {
+        TRY(damaged_keep(r, rows));
+    }
     return commit_some(r, rows.n, 0);
 }
 
@@ -299,6 +332,7 @@ enum err restore_end(struct restore *r, uint64_t index)
     TRY(log_meta_put(r->txn, r->group.replica, &m));
     TRY(replicas_shard_put(r->txn, r->cfg.shard, r->group.replica));
     TRY(row_optional(replicas_garbage_del(r->txn, r->group.replica), &was_garbage)); /* an adopted one was not */
+    TRY(damaged_put(r));
     return restore_commit(r);
 }
 
@@ -314,5 +348,6 @@ void restore_free(struct restore *r)
         }
     }
     buf_fini(&r->spare.result);
+    buf_fini(&r->damaged);
     mem_free(r);
 }

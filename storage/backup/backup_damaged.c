@@ -174,3 +174,29 @@ enum err backup_damaged_replay(const struct backup_restore_config *cfg, struct s
     }
     return OK;
 }
+
+/* --- rows that a base lacks --- */
+
+static enum err damaged_search(void *ctx, struct slice rows)
+{
+    bool *found = ctx;
+    while (rows.n > 0) {
+        struct load_row row;
+        TRY(load_row_take(&rows, &row));
+        *found = *found || copy_row_is_damaged(row.bytes);
+    }
+    return OK;
+}
+
+enum err backup_lacks_state(const struct backup_input *in, bool *out, struct buf *why)
+{
+    const struct backup_visitor visitor = {.ctx = out, .rows = damaged_search};
+    *out = false;
+    for (struct shard_id shard = {0}; shard.v <= in->set->shards && !*out; shard.v++) {
+        const struct backup_entry *base = backup_set_lacking(in->set, shard, in->until_ms);
+        if (base != NULL) {
+            TRY(backup_input_read_file(in, base, &visitor, why));
+        }
+    }
+    return OK;
+}

@@ -29,6 +29,9 @@ bool backup_damaged_has_state(Pb__Damage *const *damage, size_t n, struct shard_
 MUST_CHECK enum err backup_damaged_replay(const struct backup_restore_config *cfg, struct shard_id shard,
                                           const struct backup_damaged *wanted, struct buf *why);
 
+/* Whether the bases of a restore lack rows of a state, and not only parts of bodies. Errors of reading them. */
+MUST_CHECK enum err backup_lacks_state(const struct backup_input *in, bool *out, struct buf *why);
+
 #ifdef __cplusplus
 }
 #endif

@@ -5,6 +5,8 @@ import os
 import poplib
 import random
 import re
+import shutil
+import smtplib
 import subprocess
 
 import case
@@ -53,6 +55,21 @@ class Case(case.ServerCase):
 class Rows(Case):
     users = ("alice", "bob")
 
+    def a_restored_server_has_the_same_damage(self):
+        self.ctl("backup", self.path("lacking"), status=1)
+        other = pillarbox.Server(self.settings).start()
+        self.addCleanup(other.stop)
+        self.assertIn("replicas cannot do without them", self.ctl("restore", "--from", self.path("lacking"), status=1, server=other))
+        for p in reversed(other.processes):
+            self.assertEqual(p.terminate(), 0)
+        shutil.rmtree(other.data)
+        self.ctl("restore", "--from", self.path("lacking"), server=other)
+        other.restart()
+        self.assertEqual(self.ctl("scrub", "start", "--wait", status=1, server=other).count("\tlost\t"), 2)
+        with smtplib.LMTP("127.0.0.1", other.ports["lmtp"], timeout=pillarbox.CTL_S) as lmtp:
+            self.assertRaises(smtplib.SMTPException, lmtp.sendmail, "", [self.address("alice")], message(LAST))
+            self.assertEqual(lmtp.sendmail("", [self.address("bob")], message(LAST)), {})
+
     def test_rows_that_have_changed_since_the_base_come_back_and_others_are_served_meanwhile(self):
         self.append(IN_BASE)
         self.ctl("backup", self.path("monday"))
@@ -70,6 +87,7 @@ class Rows(Case):
         self.server.restart()
         self.ctl("scrub", "start", "--wait", status=1)
         self.imap("bob", "INBOX").logout()
+        self.a_restored_server_has_the_same_damage()
 
         self.assertIn("add an increment", self.ctl("restore", "--damaged", "--from", self.path("monday"), status=1))
         self.server.ctl("backup", self.path("monday"), "--incremental", check=False)

@@ -61,6 +61,24 @@ void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until
     }
 }
 
+/* Later entries may need what has been repaired, so the base would not do for them. */
+static enum err base_is_outdated(struct verb *v, const struct backup_set *set, const struct backup_entry *base,
+                                 const struct ctl_damage *all, bool *out)
+{
+    struct slice rest = buf_slice(&set->lacks);
+    struct slice text;
+    struct ctl_damage_lines lines;
+    struct ctl_damage damage;
+    TRY(ctl_damage_of_shard(v, all, base->shard, &damage));
+    TRY(ctl_damage_lines(v, &damage, &lines));
+    *out = damage.n == 0;
+    while (!*out && backup_set_lack_next(&rest, base, &text)) {
+        const char *line = arena_slice_str(&v->arena, text);
+        *out = line == NULL || !ctl_damage_lines_have(&lines, line);
+    }
+    return OK;
+}
+
 enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out)
 {
     struct ctl_damage all = {.n = 0};
@@ -72,11 +90,9 @@ enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool *
         TRY(ctl_damage_find(v, &all));
     }
     for (struct shard_id shard = {0}; shard.v <= set->shards; shard.v++) {
-        renews[shard.v] = backup_set_lacking(set, shard, BACKUP_NOW) != NULL;
-    }
-    for (size_t i = 0; i < all.n; i++) {
-        if (all.list[i]->has_shard && all.list[i]->shard <= set->shards) {
-            renews[all.list[i]->shard] = false;
+        const struct backup_entry *base = backup_set_lacking(set, shard, BACKUP_NOW);
+        if (base != NULL) {
+            TRY(base_is_outdated(v, set, base, &all, &renews[shard.v]));
         }
     }
     *out = renews;

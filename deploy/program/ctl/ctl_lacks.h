@@ -9,7 +9,7 @@
 MUST_CHECK enum err ctl_lacks_record(struct verb *v, struct backup_set *set, size_t first);
 /* Warns of what a restore to that time lacks. */
 void ctl_lacks_tell(struct verb *v, const struct backup_set *set, uint64_t until_ms);
-/* By shard, in the arena: whether its last base lacks rows, and no node knows of damage in it any more. */
+/* By shard, in the arena: whether its last base lacks something that is not damaged any more. */
 MUST_CHECK enum err ctl_lacks_renewals(struct verb *v, const struct backup_set *set, bool **out);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_LACKS_H */

@@ -16,9 +16,10 @@ struct restore_asked {
     const char *prefix;  /* the folder below which the mail is restored; empty: none */
     const char *tmp;     /* where an account or a shard is put together */
     /* Into a running cluster: */
-    bool afresh;    /* an unfinished restore of another backup or time is thrown away */
-    bool force;     /* although the backup seems too large */
-    uint32_t nodes; /* members to wait for */
+    bool has_damaged_rows; /* backup_lacks_state */
+    bool afresh;           /* an unfinished restore of another backup or time is thrown away */
+    bool force;            /* although the backup seems too large */
+    uint32_t nodes;        /* members to wait for */
 };
 
 /* A store in a new directory below `parent`. Zero it first, and remove it also after an error. */

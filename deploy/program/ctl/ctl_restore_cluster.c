@@ -15,6 +15,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "replication/volume_owner.h"
+#include "replication/log/kv_checked.h"
 #include "storage/backup/backup_io.h"
 #include "storage/backup/backup_restore.h"
 #include "storage/kv/kv_lmdb.h"
@@ -96,7 +97,10 @@ static enum err restore_cluster_store(struct verb *v, const struct backup_set *s
     snprintf(path, sizeof(path), "%s/volume.mdb", ctl_of(v)->data_dir);
     const struct kv_lmdb_config kc = {.path = path, .map_bytes = ctl_of(v)->map_bytes};
     TRY(ctl_store_open(&kc, &kv, why));
-    enum err e = restore_cluster_fill(v, kv, id, set, a, totals, why);
+    enum err e = a->has_damaged_rows ? kv_checked_start(kv) : OK; /* only a row with a checksum can be damaged */
+    if (e == OK) {
+        e = restore_cluster_fill(v, kv, id, set, a, totals, why);
+    }
     kv_close(kv);
     id->level = totals->level;
     return e;

@@ -95,10 +95,12 @@ void expect_sound_chunks(struct slice rows)
     struct slice key;
     struct slice value;
     bool gone;
-    while (reader_left(&r) > 0 && copy_row_get(&r, &key, &value, &gone) == OK) {
+    while (reader_left(&r) >= COPY_ROW_HEAD_BYTES) {
+        const bool is_row = r.p[2] == 0; /* not a mark, which may have a chunk's key */
+        ASSERT_EQ(copy_row_get_any(&r, &key, &value, &gone), OK);
         const std::string whole = std::string(KEY_REPLICA_BYTES, '\0') + text(key);
         struct slice data;
-        if (!gone && key.p[0] == 'B') {
+        if (is_row && key.p[0] == 'B') {
             EXPECT_EQ(body_chunk_decode(view(whole), value, &data), OK)
                 << "a copy carries the damaged chunk " << text_of(text(key));
         }

@@ -191,6 +191,11 @@ static enum err dir_take(struct rotation *r, const char *dir, bool incremental)
     return OK;
 }
 
+static const char *verdict_of(const struct rotation *r)
+{
+    return backup_set_lacks(&r->taken) ? "without what is damaged" : "verified";
+}
+
 static enum err full_take(struct rotation *r)
 {
     char path[BACKUP_PATH_BYTES_MAX];
@@ -204,7 +209,7 @@ static enum err full_take(struct rotation *r)
     r->own.n = u64_min(r->own.n + 1, BACKUP_CHAINS_MAX);
     r->own.began_s[0] = r->next_s;
     verified_record(r, r->next_s, &r->taken);
-    verb_say(r->verb, "%s: full backup, verified", backup_chain_path(r->folder, r->next_s, path));
+    verb_say(r->verb, "%s: full backup, %s", backup_chain_path(r->folder, r->next_s, path), verdict_of(r));
     return OK;
 }
 
@@ -219,7 +224,7 @@ static enum err increment_take(struct rotation *r)
     if (r->verified_s == r->own.began_s[0]) {
         verified_record(r, r->verified_s, &r->taken);
     }
-    verb_say(r->verb, "%s: increment, verified", path);
+    verb_say(r->verb, "%s: increment, %s", path, verdict_of(r));
     return OK;
 }
 

@@ -11,6 +11,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/socket.h"
 #include "storage/backup/backup_chains.h"
+#include "storage/backup/backup_damaged.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/node_dir.h"
 
@@ -115,15 +116,25 @@ static bool is_into_running(const struct verb *v, const struct restore_asked *a)
     return node_runs_in(ctl_of(v)->data_dir);
 }
 
-static enum err restore_from(struct verb *v, const struct backup_set *set, const struct restore_asked *a)
+static enum err restore_from(struct verb *v, const struct backup_set *set, struct restore_asked *a)
 {
+    const struct backup_input in = {.set = set, .dir = a->from, .until_ms = a->until_ms};
+    SCOPED_BUF(why, 8192);
     if (a->account != NULL) {
         return ctl_restore_account(v, set, a);
     }
-    if (is_into_running(v, a)) {
-        return ctl_restore_running(v, set, a);
+    ctl_lacks_tell(v, set, a->until_ms);
+    TRY(verb_fail_why(v, backup_lacks_state(&in, &a->has_damaged_rows, &why), &why));
+    if (!is_into_running(v, a)) {
+        return ctl_restore_cluster(v, set, a);
     }
-    return ctl_restore_cluster(v, set, a);
+    if (a->has_damaged_rows) {
+        return verb_fail(v, ERR_CORRUPT, NULL,
+                         "%s lacks rows, and replicas cannot do without them: restore an older backup, or this one "
+                         "into the empty data directory of a single server",
+                         a->from);
+    }
+    return ctl_restore_running(v, set, a);
 }
 
 static enum err restore_run(struct verb *v)
@@ -147,9 +158,6 @@ static enum err restore_run(struct verb *v)
     TRY(verb_fail_why(v, set_load(v, &a, path, &set, &why), &why));
     if (set.unsure && a.until_ms == BACKUP_NOW) { /* at a time that all shards cover, they agree */
         verb_warn(v, "%s: " CTL_BACKUP_UNSURE ". A restore with --until does not, nor one of a sound backup", a.from);
-    }
-    if (a.account == NULL) { /* that names the messages which it meets */
-        ctl_lacks_tell(v, &set, a.until_ms);
     }
     enum err e = restore_from(v, &set, &a);
     backup_set_fini(&set);

@@ -453,15 +453,66 @@ TEST_F(Repair, ALostWriteDoesNotSpreadByACopy)
     }
     to_disk(1, row_key(row), "");
     reopen(3);
-    run(20000);
-    for (uint64_t id : {1, 3, 2}) {
-        scrub(id);
-        run(10000);
-    }
-    for (uint64_t id = 1; id <= 3; id++) {
-        ASSERT_TRUE(heals(id));
-        EXPECT_EQ(read_row(id, row), "a row");
-    }
+    ASSERT_TRUE(until([&] { return volume_applied(nodes[3]->volume, SHARD) > row + 20; }));
+    EXPECT_EQ(read_row(3, row), "a row");
+    ASSERT_TRUE(is_rebuilt(1));
+    EXPECT_EQ(read_row(1, row), "a row");
+    EXPECT_EQ(health(2).found + health(3).found, 0u);
+}
+
+TEST_F(Repair, AFollowerThatFindsALostWriteIsRebuiltAtOnceInAnIdleShard)
+{
+    begin();
+    const uint64_t row = store("a row");
+    run(3000);
+    to_disk(2, row_key(row), "");
+    ASSERT_TRUE(scrub(2).differs);
+    EXPECT_NE(replica_health(2), VOLUME_REPLICA_SOUND);
+    EXPECT_TRUE(until([&] { return health(2).rebuilt == 1; }, 5000));
+}
+
+/* The entry changes both alike, as a repeated request would that one of them has refused before. */
+TEST_F(Repair, MailIsNotAcknowledgedByAReplicaWithAnotherState)
+{
+    begin();
+    const uint64_t row = store("a row");
+    stop(3);
+    to_disk(2, row_key(row), "");
+    ASSERT_TRUE(scrub(2).differs);
+    EXPECT_EQ(deliver_at(1, "mail"), ERR_UNAVAILABLE);
+    reopen(3);
+    ASSERT_TRUE(is_rebuilt(2));
+    EXPECT_EQ(deliver_at(leader(), "mail"), OK);
+}
+
+TEST_F(Repair, ABodyThatNoServerHasDoesNotKeepAFollowerFromCatchingUp)
+{
+    begin();
+    stop(3);
+    const uint64_t lost = store("mail", MAIL);
+    const uint64_t other = store("other mail", OTHER_MAIL);
+    destroy(1, chunk_key(lost, 1));
+    destroy(2, chunk_key(lost, 1));
+    reopen(3);
+    ASSERT_TRUE(until([&] { return volume_applied(nodes[3]->volume, SHARD) >= other; }, 60000));
+    EXPECT_EQ(read_body(3, other, OTHER_MAIL), OK);
+    EXPECT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+}
+
+TEST_F(Repair, AScrubFindsAWrongBitInTheVolumesOwnRows)
+{
+    begin();
+    const std::string key = string_of(slice_make("\0\0\0\0V", KEY_HEAD_BYTES));
+    struct kv_txn *t;
+    struct slice row;
+    ASSERT_EQ(kv_begin(disks[2], true, &t), OK);
+    ASSERT_EQ(kv_get(t, slice_of(key), &row), OK);
+    std::string value = string_of(row);
+    value[1] ^= 4;
+    ASSERT_EQ(kv_put(t, slice_of(key), slice_of(value)), OK);
+    ASSERT_EQ(kv_commit(t), OK);
+    EXPECT_EQ(scrub(2).damaged, 1u);
+    EXPECT_EQ(health(2).repaired, 1u);
 }
 
 TEST_F(Repair, AFollowerThatHasLostWholeCommitsIsRebuilt)
