@@ -14,7 +14,7 @@ static enum err all_start(const struct config *c, struct storage *storage, struc
     }
     TRY(storage_tls(c, storage, why));
     TRY(storage_start(c, true, storage, why));
-    return frontend_start(c, INPROC_RPC_URL, INPROC_PUB_URL, storage->peer_tls, out_front, why);
+    return frontend_start(c, INPROC_RPC_URL, INPROC_PUB_URL, storage->peer_tls, storage->node, out_front, why);
 }
 
 int role_all(struct service *s)

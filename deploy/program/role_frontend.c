@@ -25,6 +25,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "storage/node/node.h"
 
 #define LISTENERS_MAX 64
 #define TEXT_BYTES_MAX 8192
@@ -36,6 +37,7 @@ struct frontend {
     const struct config *config;
     struct certificates *certificates;
     const struct rpc_tls *storage_tls; /* NULL: plain */
+    const struct node *node;           /* of this process; NULL: none */
     struct backend *backend;
     struct auth *auth;
     struct abuse *abuse; /* NULL: nothing needs it */
@@ -320,6 +322,9 @@ static void role_frontend_notes(void *user, struct buf *out)
             buf_printf(out, "the clock is %+.1f s off; requests carry the cluster's time\n", (double)ahead_ms / 1000);
         (void)e; /* as much as fits */
     }
+    if (f->node != NULL) {
+        node_notes(f->node, out);
+    }
 }
 
 static enum err backend_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
@@ -442,7 +447,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
 }
 
 enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url, const struct rpc_tls *tls,
-                        struct frontend **out, struct buf *why)
+                        const struct node *node, struct frontend **out, struct buf *why)
 {
     struct frontend *f = mem_zalloc(sizeof(*f));
     if (f == NULL) {
@@ -450,6 +455,7 @@ enum err frontend_start(const struct config *c, const char *rpc_urls, const char
     }
     f->config = c;
     f->storage_tls = tls;
+    f->node = node;
     open_ports_frontend(c);
     f->admin = (struct admin_config){.ready = role_frontend_ready, .notes = role_frontend_notes, .user = f};
     enum err e = components_start(f, rpc_urls, pub_url, why);
@@ -479,7 +485,7 @@ static enum err alone_start(const struct config *c, struct cluster_certificates 
                             struct buf *why)
 {
     TRY(cluster_certificates_open(certificates, c, false, why));
-    return frontend_start(c, c->frontend_storage, c->frontend_events, certificates->to_nodes, out, why);
+    return frontend_start(c, c->frontend_storage, c->frontend_events, certificates->to_nodes, NULL, out, why);
 }
 
 static bool storage_is_replaced(void *user)

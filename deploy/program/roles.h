@@ -34,9 +34,10 @@ void storage_stop(struct storage *s);
 /* Splits storage.listen or storage.publish. The addresses lie in copy. Returns how many there are. */
 #define STORAGE_URLS_MAX 8
 size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX]);
-/* tls: toward storage nodes; it outlives the frontend. */
+/* tls: toward storage nodes; it outlives the frontend, as does `node`, the one in this process or NULL. */
 MUST_CHECK enum err frontend_start(const struct config *c, const char *rpc_urls, const char *pub_url,
-                                   const struct rpc_tls *tls, struct frontend **out, struct buf *why);
+                                   const struct rpc_tls *tls, const struct node *node, struct frontend **out,
+                                   struct buf *why);
 /* For struct service; the user is the frontend. */
 bool frontend_ready(void *user);
 MUST_CHECK enum err frontend_reload(void *user, const struct config *c, struct buf *why);

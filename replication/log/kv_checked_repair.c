@@ -47,6 +47,7 @@ static enum err take_row(const struct stored_row rows[3], struct checked_finding
     const struct stored_row *r = &rows[1];
     damage_key_set(&f->key, r->key);
     damage_key_set(&f->near, rows[rows[0].key.n > 0 ? 0 : 1].key);
+    damage_key_set(&f->after, rows[2].key.n > 0 ? rows[2].key : slice_make("", 0));
     f->replica = replica_of(r->key);
     if (!row_key_is_sound(r) && f->replica != replica_of(rows[2].key) && f->replica != replica_of(rows[0].key)) {
         f->replica = replica_of(rows[0].key);
@@ -156,6 +157,17 @@ enum err kv_checked_replace(struct kv_checked *s, const struct checked_finding *
     return exchange(s, f, &(struct stored_row){damage_key_slice(&f->key), buf_slice(&bytes)});
 }
 
+/* A row stays in its place when a bit of its key flips. One that is sound only under a key from elsewhere has been
+ * written to the wrong place. */
+static bool fits_place(const struct checked_finding *f, struct slice key)
+{
+    const struct slice found = damage_key_slice(&f->key);
+    const struct slice before = damage_key_slice(&f->near);
+    return row_is_chunk(key) || slice_eq(key, found) ||
+           ((slice_eq(before, found) || slice_cmp(before, key) < 0) &&
+            (f->after.n == 0 || slice_cmp(key, damage_key_slice(&f->after)) < 0));
+}
+
 enum err kv_checked_correct(struct kv_checked *s, const struct checked_finding *f)
 {
     const struct stored_row found = checked_finding_row(f);
@@ -169,7 +181,7 @@ enum err kv_checked_correct(struct kv_checked *s, const struct checked_finding *
     memcpy(bytes, found.bytes.p, found.bytes.n);
     if (row_is_chunk(found.key) && row_is_sound(&found)) {
         put_be32(key.b, f->replica); /* it is misplaced */
-    } else if (!row_correct(key.b, key.n, bytes, found.bytes.n)) {
+    } else if (!row_correct(key.b, key.n, bytes, found.bytes.n) || !fits_place(f, damage_key_slice(&key))) {
         return ERR_NOTFOUND;
     }
     return exchange(s, f, &(struct stored_row){damage_key_slice(&key), slice_make(bytes, found.bytes.n)});

@@ -121,11 +121,12 @@ uint32_t kv_checked_take_change(struct kv_checked *s);
 
 /* What is around noted damage. */
 struct checked_finding {
-    bool disorder;         /* rows are out of order there, or a search goes astray */
-    struct damage_key key; /* of a row whose checksum is wrong; empty: there is none */
-    struct damage_key near;
-    struct buf bytes; /* that row's */
-    uint32_t replica; /* whose it is, by the rows around it */
+    bool disorder;           /* rows are out of order there, or a search goes astray */
+    struct damage_key key;   /* of a row whose checksum is wrong; empty: there is none */
+    struct damage_key near;  /* of the row before it; its own if there is none */
+    struct damage_key after; /* of the row behind it; empty: there is none */
+    struct buf bytes;        /* that row's */
+    uint32_t replica;        /* whose it is, by the rows around it */
 };
 static inline struct stored_row checked_finding_row(const struct checked_finding *f)
 {

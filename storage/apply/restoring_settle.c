@@ -44,17 +44,22 @@ enum err restoring_account_get(const struct store *s, struct shard_id shard, str
 
 static enum err accounts_list(const struct store *s, struct shard_id shard, uint64_t from, struct buf *out)
 {
-    for (size_t i = 0; i < RESTORING_PAGE_ITEMS && from != 0; i++) {
+    for (size_t i = 0; i < RESTORING_PAGE_ITEMS && from != 0;) {
         struct restoring_account item;
         struct account_row row;
-        struct account_id a;
+        struct account_id a = {0};
         enum err e = account_next(s, from, &a, &row);
+        if (e == ERR_CORRUPT && a.v >= from) { /* its row was damaged, and the backup lacks it */
+            from = a.v + 1;
+            continue;
+        }
         if (e != OK) {
             return store_optional(e);
         }
         TRY(account_describe(s, shard, a, &row, &item));
         TRY(buf_append(out, &item, sizeof(item)));
         from = a.v + 1;
+        i++;
     }
     return OK;
 }

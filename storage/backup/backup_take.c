@@ -53,7 +53,7 @@ static bool is_gap(enum err e)
 static const char *gap_text(enum err e)
 {
     if (e == GAP_RENEWED) {
-        return "its last base lacks rows, and no damage is known now";
+        return "its last base lacks rows that are not damaged any more";
     }
     if (e == ERR_CORRUPT) {
         return "an entry of its log is damaged";

@@ -12,10 +12,12 @@ enum err account_next(const struct store *s, uint64_t from, struct account_id *o
     TRY(scan_open(&sc, s, &k));
     key_u64(&k, from);
     TRY(scan_seek(&sc, &k, &rest, &value));
+    if (rest.n >= 9) {
+        out->v = get_be64(rest.p);
+    }
     if (rest.n != 9 || rest.p[8] != ACCOUNT_ROW || value.n != sizeof(*out_row)) { /* its own row is the first */
         return ERR_CORRUPT;
     }
-    out->v = get_be64(rest.p);
     memcpy(out_row, value.p, sizeof(*out_row));
     return OK;
 }

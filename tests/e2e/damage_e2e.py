@@ -58,7 +58,7 @@ class Alone(Case):
         eventually(lambda: self.metric("pillarbox_damage_unrepaired") == 1, "the metric")
         self.assertEqual(self.metric('pillarbox_replicas_unsound{health="damaged"}'), 1)
         self.assertRegex(self.server.get("/readyz")[1], r"shard \d: this node's replica is damaged")
-        for verb, words in (("cluster", "\tdamage=damaged\n"), ("shard", "\tdegraded\t1=voter(damaged)\n")):
+        for verb, words in (("cluster", "\ndamage   damaged\n"), ("shard", "\tdegraded\t1=voter(damaged)\n")):
             r = self.server.ctl(verb, "status", check=False)
             self.assertEqual((r.returncode, words in r.stdout), (1, True), r.stdout)
 

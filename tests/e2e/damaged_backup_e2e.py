@@ -65,7 +65,7 @@ class Rows(Case):
         shutil.rmtree(other.data)
         self.ctl("restore", "--from", self.path("lacking"), server=other)
         other.restart()
-        self.assertEqual(self.ctl("scrub", "start", "--wait", status=1, server=other).count("\tlost\t"), 2)
+        self.assertEqual(self.ctl("scrub", "start", "--wait", status=1, server=other).count("\tlost\t"), 3)
         with smtplib.LMTP("127.0.0.1", other.ports["lmtp"], timeout=pillarbox.CTL_S) as lmtp:
             self.assertRaises(smtplib.SMTPException, lmtp.sendmail, "", [self.address("alice")], message(LAST))
             self.assertEqual(lmtp.sendmail("", [self.address("bob")], message(LAST)), {})
@@ -78,14 +78,14 @@ class Rows(Case):
         for p in reversed(self.server.processes):
             self.assertEqual(p.terminate(), 0)
         path = os.path.join(self.server.data, "volume.mdb")
-        inbox = b"Sa" + (1).to_bytes(8, "big") + b"M" + (1).to_bytes(4, "big")
-        places = [at for key, at in lmdb_pages.Pages(path).values().items() if key[4:] == inbox or key.endswith(b"test\0alice")]
-        self.assertEqual(len(places), 2)
+        rows = [b"Sa" + (1).to_bytes(8, "big") + rest for rest in (b"A", b"M" + (1).to_bytes(4, "big"))]
+        places = [at for key, at in lmdb_pages.Pages(path).values().items() if key[4:] in rows or key.endswith(b"test\0alice")]
+        self.assertEqual(len(places), 3)
         with open(path, "r+b") as f:
             for at in places:
                 os.pwrite(f.fileno(), b"\xa5" * 3, at + 1)
         self.server.restart()
-        self.ctl("scrub", "start", "--wait", status=1)
+        self.assertIn("alice@example.test, folder INBOX\n", self.ctl("scrub", "start", "--wait", status=1))
         self.imap("bob", "INBOX").logout()
         self.a_restored_server_has_the_same_damage()
 

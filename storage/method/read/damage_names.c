@@ -83,12 +83,28 @@ static enum err address_set(struct naming *n, Pb__DamageName *name)
     return text_set(n, secret.name, &name->name);
 }
 
+/* For a mailbox whose own row cannot be read. */
+static enum err folder_search(struct naming *n, uint32_t mailbox, Pb__DamageName *name)
+{
+    SCOPED(tree_scan_close) struct tree_scan w = {.depth = 0};
+    struct tree_item item;
+    tree_scan_open(&w, &n->store, (struct account_id){name->account}, 0);
+    do {
+        TRY(tree_scan_next(&w, &item));
+    } while (item.entry.mailbox != mailbox);
+    return text_set(n, item.path, &name->folder);
+}
+
 static enum err folder_set(struct naming *n, uint32_t mailbox, Pb__DamageName *name)
 {
     const struct account_id a = {name->account};
     struct mailbox_row row;
     SCOPED_BUF(path, NAME_BYTES_MAX + 1);
-    TRY(mailbox_get_live(&n->store, a, mailbox, &row));
+    const enum err e = mailbox_get_live(&n->store, a, mailbox, &row);
+    if (e == ERR_CORRUPT) {
+        return folder_search(n, mailbox, name);
+    }
+    TRY(e);
     TRY(tree_path(&n->store, a, row.node, &path));
     return text_set(n, buf_slice(&path), &name->folder);
 }

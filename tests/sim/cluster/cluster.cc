@@ -392,9 +392,9 @@ bool World::agrees(uint32_t s, std::string *why)
             return false;
         }
         /* Some have counted their rows, others have kept up with each write. A log may still end with a deposed
-         * leader's entries, whose bodies count. */
+         * leader's entries, whose bodies count. A lost chunk may be counted wrongly. */
         uint64_t bytes = volume_replica_bytes(n->volume, shard_id{s});
-        if (options.compare && other.log_last == st.log_last &&
+        if (options.compare && options.damage_per_min == 0 && other.log_last == st.log_last &&
             bytes != volume_replica_bytes(leader->volume, shard_id{s})) {
             *why = "shard " + std::to_string(s) + " has " + std::to_string(bytes) + " bytes on node " +
                    std::to_string(n->id) + ", " + std::to_string(volume_replica_bytes(leader->volume, shard_id{s})) +

@@ -4,6 +4,7 @@
 
 #include "deploy/program/ctl/ctl_owner.h"
 #include "deploy/program/ctl/ctl_store.h"
+#include "proto/base/bytes.h"
 #include "proto/base/scope.h"
 #include "replication/log/kv_checked.h"
 #include "replication/log/saved.h"
@@ -21,7 +22,8 @@ struct checking {
     struct kv_txn *t;
     struct check_totals totals;
     uint64_t shown;
-    uint32_t shard; /* in hand */
+    uint32_t shard;                    /* in hand */
+    uint32_t replicas[SHARDS_MAX + 1]; /* their numbers, by shard */
     enum err err;
 };
 
@@ -57,9 +59,16 @@ static void on_checksum(void *ctx, struct slice key)
     }
 }
 
+/* All replicas have been named before the first row of one is checked. */
 static void on_problem(void *ctx, const char *what, struct slice key)
 {
-    check_show(ctx, what, key);
+    struct checking *c = ctx;
+    for (uint32_t shard = 0; key.n >= sizeof(c->replicas[0]) && shard <= SHARDS_MAX; shard++) {
+        if (c->replicas[shard] != 0 && c->replicas[shard] == get_be32(key.p)) {
+            c->shard = shard;
+        }
+    }
+    check_show(c, what, key);
 }
 
 static void on_finding(void *ctx, const struct check_finding *f)
@@ -74,6 +83,9 @@ static void on_replica(void *ctx, struct shard_id shard, const uint8_t prefix[5]
     struct check_config cfg = {.finding = on_finding, .ctx = c};
     struct saved_span log;
     c->shard = shard.v;
+    if (shard.v <= SHARDS_MAX) {
+        c->replicas[shard.v] = get_be32(prefix);
+    }
     if (saved_span_get(c->t, prefix, &log) == OK) { /* a meta row that cannot be read is repl_check_run's finding */
         cfg.applied_index = log.last;
     }

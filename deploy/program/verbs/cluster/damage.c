@@ -196,6 +196,9 @@ enum err verb_unsound_find(struct verb *v, struct verb_unsound *out)
     if (out->nodes == NULL) {
         return ERR_NOMEM;
     }
+    if (map->n_states == 0) { /* a single server is in no table of nodes */
+        out->n += verb_scrub(v, map->node, &req, &out->nodes[0]) == OK;
+    }
     for (size_t i = 0; i < map->n_states; i++) {
         const Pb__NodeState *s = map->states[i];
         if (s->damage != PB__REPLICA_HEALTH__REPLICA_SOUND && !s->down) {

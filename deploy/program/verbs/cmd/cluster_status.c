@@ -103,6 +103,22 @@ static Pb__ReplicaHealth worst_damage(const Pb__ReadMapResult *map)
     return worst;
 }
 
+/* A single server has no line in the list of nodes. */
+static enum err single_damage_say(struct verb *v, Pb__ReplicaHealth *io_worst)
+{
+    struct verb_unsound unsound;
+    TRY(verb_unsound_find(v, &unsound));
+    for (size_t i = 0; unsound.n > 0 && i < unsound.nodes[0]->n_unsound; i++) {
+        if (unsound.nodes[0]->unsound[i]->health > *io_worst) {
+            *io_worst = unsound.nodes[0]->unsound[i]->health;
+        }
+    }
+    if (*io_worst != PB__REPLICA_HEALTH__REPLICA_SOUND && verb_form(v) == FORM_LINES) {
+        verb_say(v, "damage   %s", verb_health_name(*io_worst));
+    }
+    return OK;
+}
+
 static void nodes_list(struct verb *v, const Pb__ReadMapResult *map)
 {
     const unsigned without_damage = worst_damage(map) == PB__REPLICA_HEALTH__REPLICA_SOUND ? FORM_TABLE : 0;
@@ -140,7 +156,11 @@ static enum err cluster_status_run(struct verb *v)
 {
     const Pb__ReadMapResult *map;
     TRY(verb_map(v, &map));
+    Pb__ReplicaHealth worst = worst_damage(map);
     head_give(v, map);
+    if (map->n_states == 0) {
+        TRY(single_damage_say(v, &worst));
+    }
     nodes_list(v, map);
     pins_list(v, map);
     if (verb_given(v, "shards")) {
@@ -148,7 +168,7 @@ static enum err cluster_status_run(struct verb *v)
     }
     verb_end(v);
     if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map) ||
-        worst_damage(map) > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
+        worst > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
         return verb_fail_quietly(v, ERR_UNAVAILABLE);
     }
     return OK;

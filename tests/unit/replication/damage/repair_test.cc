@@ -390,6 +390,18 @@ TEST_F(Repair, ARowComesFromAPeer)
     EXPECT_EQ(health(2).rebuilt, 0u);
 }
 
+TEST_F(Repair, ARowThatWasWrittenOverAnotherIsNotTakenForOneWithAWrongKey)
+{
+    begin();
+    uint64_t row = store("first");
+    row = row % 2 == 0 ? row : store("first");
+    ASSERT_EQ(store("second"), row + 1);
+    to_disk(2, row_key(row + 1), on_disk(2, row_key(row)));
+    EXPECT_EQ(read_row(2, row + 1), CORRUPT);
+    ASSERT_TRUE(heals(2));
+    EXPECT_EQ(read_row(2, row + 1), "second");
+}
+
 TEST_F(Repair, APeersNewerRowIsNotTakenInThePlaceOfADamagedOne)
 {
     begin();
@@ -491,12 +503,16 @@ TEST_F(Repair, ABodyThatNoServerHasDoesNotKeepAFollowerFromCatchingUp)
     stop(3);
     const uint64_t lost = store("mail", MAIL);
     const uint64_t other = store("other mail", OTHER_MAIL);
+    const std::string chunk = on_disk(1, chunk_key(lost, 1));
     destroy(1, chunk_key(lost, 1));
     destroy(2, chunk_key(lost, 1));
     reopen(3);
     ASSERT_TRUE(until([&] { return volume_applied(nodes[3]->volume, SHARD) >= other; }, 60000));
     EXPECT_EQ(read_body(3, other, OTHER_MAIL), OK);
     EXPECT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+    for (uint64_t id = 1; id <= 3; id++) {
+        to_disk(id, chunk_key(lost, 1), chunk); /* for the check at the end */
+    }
 }
 
 TEST_F(Repair, AScrubFindsAWrongBitInTheVolumesOwnRows)
