@@ -10,6 +10,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/level.h"
+#include "replication/log/kv_checked.h"
 #include "replication/volume.h"
 #include "storage/apply/fsm.h"
 #include "storage/kv/kv_lmdb.h"
@@ -136,6 +137,8 @@ struct shard *shard_open(enum shard_kv kind)
     } else {
         MICRO_OK(kv_mem_new(&s->kv));
     }
+    MICRO_OK(kv_checked_open(s->kv, &s->kv));
+    MICRO_OK(kv_checked_start(s->kv));
     MICRO_OK(pop3_locks_new(&s->pop3));
     open_volume(s);
     create_account(s);

@@ -92,30 +92,48 @@ __attribute__((target("sse4.2"))) static uint64_t lanes_sum(uint64_t a, const ui
     return lanes_join(lanes_join(a, b), c);
 }
 
-__attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, const void *p, size_t n)
+/* Most input is a row of a few words, so the instructions around the sums count. */
+__attribute__((target("sse4.2"))) static uint32_t short_sum(uint32_t crc, const uint8_t *at, size_t n)
 {
-    const uint8_t *at = p;
     uint64_t wide = (uint32_t)~crc;
-    if (n >= 3 * LANE_BYTES) {
-        (void)pthread_once(&lane_tables_once, lane_tables_fill);
+    for (const uint8_t *end = at + (n & ~(size_t)31); at != end; at += 32) {
+        wide = _mm_crc32_u64(_mm_crc32_u64(wide, get_le64(at)), get_le64(at + 8));
+        wide = _mm_crc32_u64(_mm_crc32_u64(wide, get_le64(at + 16)), get_le64(at + 24));
     }
+    if ((n & 16) != 0) {
+        wide = _mm_crc32_u64(_mm_crc32_u64(wide, get_le64(at)), get_le64(at + 8));
+        at += 16;
+    }
+    if ((n & 8) != 0) {
+        wide = _mm_crc32_u64(wide, get_le64(at));
+        at += 8;
+    }
+    crc = (uint32_t)wide;
+    if ((n & 4) != 0) {
+        crc = _mm_crc32_u32(crc, get_le32(at));
+        at += 4;
+    }
+    if ((n & 2) != 0) {
+        crc = _mm_crc32_u16(crc, get_le16(at));
+        at += 2;
+    }
+    return ~((n & 1) != 0 ? _mm_crc32_u8(crc, *at) : crc);
+}
+
+__attribute__((target("sse4.2"), noinline)) static uint32_t long_sum(uint32_t crc, const uint8_t *at, size_t n)
+{
+    uint64_t wide = (uint32_t)~crc;
+    (void)pthread_once(&lane_tables_once, lane_tables_fill);
     for (; n >= 3 * LANE_BYTES; n -= 3 * LANE_BYTES, at += 3 * LANE_BYTES) {
         wide = lanes_sum(wide, at);
     }
-    for (; n >= 8; n -= 8, at += 8) {
-        wide = _mm_crc32_u64(wide, get_le64(at));
-    }
-    crc = (uint32_t)wide;
-    for (; n > 0; n--, at++) {
-        crc = _mm_crc32_u8(crc, *at);
-    }
-    return ~crc;
+    return short_sum(~(uint32_t)wide, at, n);
 }
 
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
     if (__builtin_cpu_supports("sse4.2")) {
-        return crc32c_sse42(crc, p, n);
+        return n < 3 * LANE_BYTES ? short_sum(crc, p, n) : long_sum(crc, p, n);
     }
     return crc32c_portable(crc, p, n);
 }

@@ -295,12 +295,18 @@ static enum err check_step(struct checked_txn *t, struct checked_cursor *c, cons
     return OK;
 }
 
-/* The wrapped cursor has moved to r, with the result e. */
-static enum err arrive(struct checked_cursor *c, enum err e, struct stored_row r, enum direction way,
-                       struct slice *out_key, struct slice *out_value)
+/* The wrapped cursor has moved, with the result e, to the row that *io_key and *io_value have. */
+static enum err arrive(struct checked_cursor *c, enum err e, enum direction way, struct slice *io_key,
+                       struct slice *io_value)
 {
     struct checked_txn *t = checked_txn_of(c->base.txn);
+    struct stored_row r = {.key.n = 0};
     struct slice value;
+    c->at_is_plain = false;
+    if (e == OK) {
+        r = (struct stored_row){*io_key, *io_value};
+        io_value->n = 0; /* nothing unchecked is left there after an error */
+    }
     while (e == OK && !value_of(t, &r, &value)) {
         if (is_outside(c, &r)) {
             value = slice_sub(r.bytes, 0, 0);
@@ -323,8 +329,9 @@ static enum err arrive(struct checked_cursor *c, enum err e, struct stored_row r
     if (r.key.n >= KEY_HEAD_BYTES) {
         memcpy(c->head, r.key.p, KEY_HEAD_BYTES);
     }
-    *out_key = r.key;
-    *out_value = value;
+    c->at_is_plain = t->all && !t->write && value.n + ROW_TRAILER_BYTES == r.bytes.n;
+    *io_key = r.key;
+    *io_value = value;
     return OK;
 }
 
@@ -334,27 +341,41 @@ enum err checked_seek(struct kv_cursor *base, struct slice key, struct slice *ou
     struct place p;
     enum err e = OK;
     c->at.key.n = 0;
+    c->at_is_plain = false;
     TRY(locate(checked_txn_of(base->txn), c->inner, key, &p));
     if (!p.is_key) {
         e = p.has_before ? move(c->inner, FORWARD, &p.at) : kv_cursor_seek(c->inner, key, &p.at.key, &p.at.bytes);
     }
-    return arrive(c, e, p.at, FORWARD, out_key, out_value);
+    if (e == OK) {
+        *out_key = p.at.key;
+        *out_value = p.at.bytes;
+    }
+    return arrive(c, e, FORWARD, out_key, out_value);
 }
 
-static enum err step(struct kv_cursor *base, enum direction way, struct slice *out_key, struct slice *out_value)
+/* The usual step of a scan needs no more than the checksum: a sound row lies in the page of the one before. */
+static bool is_plain_step(const struct checked_cursor *c, struct slice key, struct slice bytes)
 {
-    struct checked_cursor *c = cursor_of(base);
-    struct stored_row r = {.key.n = 0};
-    enum err e = move(c->inner, way, &r);
-    return arrive(c, e, r, way, out_key, out_value);
+    return c->at_is_plain && ((uintptr_t)key.p ^ (uintptr_t)c->at.key.p) < PAGE_BYTES && key.p + key.n == bytes.p &&
+           key.n >= KEY_HEAD_BYTES && bytes.n - ROW_TRAILER_BYTES < PAGE_BYTES && !row_is_chunk(key) &&
+           row_is_sound_in_leaf(key, bytes);
 }
 
 enum err checked_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    return step(base, FORWARD, out_key, out_value);
+    struct checked_cursor *c = cursor_of(base);
+    const enum err e = kv_cursor_next(c->inner, out_key, out_value);
+    if (e != OK || !is_plain_step(c, *out_key, *out_value)) {
+        return arrive(c, e, FORWARD, out_key, out_value);
+    }
+    c->at.key = *out_key;
+    memcpy(c->head, out_key->p, KEY_HEAD_BYTES);
+    out_value->n -= ROW_TRAILER_BYTES;
+    return OK;
 }
 
 enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    return step(base, BACKWARD, out_key, out_value);
+    struct checked_cursor *c = cursor_of(base);
+    return arrive(c, kv_cursor_prev(c->inner, out_key, out_value), BACKWARD, out_key, out_value);
 }

@@ -70,6 +70,7 @@ struct checked_cursor {
     struct kv_cursor base;
     struct kv_cursor *inner;
     struct stored_row at; /* the row that it gave last; empty: none */
+    bool at_is_plain;     /* it has a sound trailer, and the transaction only reads. Then only at.key is kept up */
     uint64_t writes;      /* of the transaction, then */
     struct slice within;  /* kv_cursor_within */
     uint8_t head[KEY_HEAD_BYTES];

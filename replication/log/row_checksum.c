@@ -1,10 +1,7 @@
 #include "replication/log/row_checksum.h"
 
-#include "proto/base/hash.h"
-
 #define CRC_BYTES 4
-#define PLACE_BYTES 14 /* of a chunk: index, ordinal, number */
-#define GOLDEN 0x9e3779b1u
+#define PLACE_BYTES 14         /* of a chunk: index, ordinal, number */
 #define CORRECT_BYTES_MAX 4200 /* the search takes the square of a row's size: 20 ms for these */
 
 uint32_t row_key_crc(struct slice rest)
@@ -15,7 +12,7 @@ uint32_t row_key_crc(struct slice rest)
 /* A crc is linear: without mixing, two rows that swap a change would keep their sum too often. */
 uint32_t row_digest_of(uint32_t crc)
 {
-    crc *= GOLDEN;
+    crc *= ROW_GOLDEN;
     crc = (crc ^ crc >> 15) * 0x85ebca6bu;
     return crc ^ crc >> 13;
 }
@@ -27,13 +24,13 @@ uint32_t row_digest(struct slice rest, struct slice value)
 
 static uint16_t key_check(uint32_t replica, uint32_t key_crc)
 {
-    const uint32_t all = key_crc ^ replica * GOLDEN;
+    const uint32_t all = key_crc ^ replica * ROW_GOLDEN;
     return (uint16_t)(all ^ all >> 16);
 }
 
 void row_trailer_put(uint8_t out[ROW_TRAILER_BYTES], uint32_t replica, uint32_t key_crc, uint32_t crc)
 {
-    put_le32(out, crc ^ replica * GOLDEN);
+    put_le32(out, crc ^ replica * ROW_GOLDEN);
     put_le16(out + CRC_BYTES, key_check(replica, key_crc));
 }
 
@@ -62,7 +59,7 @@ bool row_trailer_matches(const struct stored_row *r, uint32_t *out_crc)
     } else {
         *out_crc = crc32c(row_key_crc(slice_make(rest, rest_n)), r->bytes.p, value_n);
     }
-    return get_le32(r->bytes.p + value_n) == (*out_crc ^ get_be32(r->key.p) * GOLDEN);
+    return get_le32(r->bytes.p + value_n) == (*out_crc ^ get_be32(r->key.p) * ROW_GOLDEN);
 }
 
 static bool has_key_check(const struct stored_row *r)

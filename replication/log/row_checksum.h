@@ -5,6 +5,7 @@
 #ifndef REPLICATION_LOG_ROW_CHECKSUM_H
 #define REPLICATION_LOG_ROW_CHECKSUM_H
 
+#include "proto/base/hash.h"
 #include "replication/log/key.h"
 
 #ifdef __cplusplus
@@ -12,6 +13,7 @@ extern "C" {
 #endif
 
 #define ROW_TRAILER_BYTES 6
+#define ROW_GOLDEN 0x9e3779b1u          /* spreads a number over 32 bits */
 #define ROW_BYTES_MAX ((size_t)1 << 20) /* a larger size is damage itself, and the bytes are not read */
 
 /* A key and its value as they are stored. */
@@ -40,6 +42,14 @@ void row_trailer_put(uint8_t out[ROW_TRAILER_BYTES], uint32_t replica, uint32_t 
 /* The trailer that belongs behind this value. */
 void row_trailer_make(uint8_t out[ROW_TRAILER_BYTES], struct slice key, struct slice value);
 
+/* As row_trailer_matches, for a row of possible sizes whose value follows its key. */
+static inline bool row_is_sound_in_leaf(struct slice key, struct slice bytes)
+{
+    const size_t rest_n = key.n - KEY_REPLICA_BYTES;
+    const size_t value_n = bytes.n - ROW_TRAILER_BYTES;
+    return (crc32c((uint32_t)rest_n, key.p + KEY_REPLICA_BYTES, rest_n + value_n) ^ get_be32(key.p) * ROW_GOLDEN) ==
+           get_le32(bytes.p + value_n);
+}
 /* Of a row with a trailer. *out_crc: of key and value. */
 bool row_trailer_matches(const struct stored_row *r, uint32_t *out_crc);
 bool row_key_is_sound(const struct stored_row *r);

@@ -5,11 +5,13 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "storage/kv/lmdb_leaf.h"
 #include "storage/kv/readahead.h"
 
 #define PREFETCH_BYTES 4096
 #define CACHE_LINE_BYTES 64
 #define FETCH_PAIRS_MIN 3
+#define SCAN_STEPS 3 /* forward in a row; fewer are a look at the neighbours */
 
 struct lmdb_cursor {
     struct kv_cursor base;
@@ -17,6 +19,8 @@ struct lmdb_cursor {
     bool past_end;
     uintptr_t page; /* that the last step forward ended in; 0: there was none */
     size_t fetched; /* pairs ahead whose values were asked for */
+    size_t steps;   /* forward, since it last moved otherwise */
+    struct lmdb_leaf leaf;
 };
 
 static struct lmdb_cursor *cursor_of(struct kv_cursor *c)
@@ -183,6 +187,8 @@ static enum err lmdb_cursor_seek(struct kv_cursor *base, struct slice key, struc
     MDB_val k = val_of(key);
     check_key(key);
     c->fetched = 0;
+    c->steps = 0;
+    c->leaf.nodes = 0;
     enum err e = cursor_move(c, &k, MDB_SET_RANGE, out_key, out_value);
     c->past_end = e == ERR_NOTFOUND;
     return e;
@@ -200,25 +206,47 @@ static void page_prefetch(struct lmdb_cursor *c, const uint8_t *key)
     c->page = (uintptr_t)page;
 }
 
-static enum err lmdb_cursor_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
+static enum err leaf_end(struct lmdb_cursor *c)
 {
-    struct lmdb_cursor *c = cursor_of(base);
+    if (c->leaf.nodes == 0) {
+        return OK;
+    }
+    return txn_error(lmdb_txn_of(c->base.txn), "mdb_cursor_get", lmdb_leaf_end(&c->leaf, c->cursor));
+}
+
+/* Not inlined, which keeps a step within a leaf short. */
+__attribute__((noinline)) static enum err cursor_step(struct lmdb_cursor *c, struct slice *out_key,
+                                                      struct slice *out_value)
+{
     MDB_val k;
     if (c->past_end) {
         return ERR_NOTFOUND;
     }
+    TRY(leaf_end(c));
     enum err e = cursor_move(c, &k, MDB_NEXT, out_key, out_value);
-    if (e == OK) {
-        page_prefetch(c, out_key->p);
-    }
     c->past_end = e == ERR_NOTFOUND;
-    return e;
+    TRY(e);
+    page_prefetch(c, out_key->p);
+    if (out_value->p != out_key->p + out_key->n) {
+        c->steps = 0; /* where one value has pages of its own, more will */
+    } else if (++c->steps >= SCAN_STEPS && c->fetched == 0 && !lmdb_txn_of(c->base.txn)->write) {
+        lmdb_leaf_begin(&c->leaf, &lmdb_kv_of(c->base.txn->kv)->map, out_key->p);
+    }
+    return OK;
+}
+
+static enum err lmdb_cursor_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
+{
+    struct lmdb_cursor *c = cursor_of(base);
+    return lmdb_leaf_next(&c->leaf, out_key, out_value) ? OK : cursor_step(c, out_key, out_value);
 }
 
 static enum err lmdb_cursor_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
     struct lmdb_cursor *c = cursor_of(base);
     MDB_val k;
+    c->steps = 0;
+    TRY(leaf_end(c));
     TRY(cursor_move(c, &k, c->past_end ? MDB_LAST : MDB_PREV, out_key, out_value));
     c->past_end = false;
     return OK;
@@ -289,7 +317,8 @@ static void lmdb_cursor_prefetch(struct kv_cursor *base, size_t pairs)
     MDB_cursor *second;
     MDB_val k;
     MDB_val v;
-    if (pairs < FETCH_PAIRS_MIN || mdb_cursor_get(c->cursor, &k, &v, MDB_GET_CURRENT) != MDB_SUCCESS ||
+    if (pairs < FETCH_PAIRS_MIN || leaf_end(c) != OK ||
+        mdb_cursor_get(c->cursor, &k, &v, MDB_GET_CURRENT) != MDB_SUCCESS ||
         mdb_cursor_open(mdb_cursor_txn(c->cursor), mdb_cursor_dbi(c->cursor), &second) != MDB_SUCCESS) {
         return;
     }

@@ -45,10 +45,24 @@ void scan_close(struct scan *sc)
     sc->c = NULL;
 }
 
-/* Cuts the prefix off; past the range is the end. */
-static enum err scan_inside(const struct scan *sc, struct slice key, struct slice *out_rest)
+/* By words: a call of memcmp would be a tenth of a scan. */
+static inline bool has_prefix(const uint8_t *key, const struct key *prefix)
 {
-    if (key.n < sc->prefix.n || memcmp(key.p, sc->prefix.b, sc->prefix.n) != 0) {
+    if (prefix->n < sizeof(uint64_t)) {
+        return memcmp(key, prefix->b, prefix->n) == 0;
+    }
+    const size_t last = prefix->n - sizeof(uint64_t);
+    uint64_t differs = get_le64(key + last) ^ get_le64(prefix->b + last);
+    for (size_t at = 0; at < last; at += sizeof(uint64_t)) {
+        differs |= get_le64(key + at) ^ get_le64(prefix->b + at);
+    }
+    return differs == 0;
+}
+
+/* Cuts the prefix off; past the range is the end. */
+static inline enum err scan_inside(const struct scan *sc, struct slice key, struct slice *out_rest)
+{
+    if (key.n < sc->prefix.n || !has_prefix(key.p, &sc->prefix)) {
         return ERR_NOTFOUND;
     }
     *out_rest = slice_make(key.p + sc->prefix.n, key.n - sc->prefix.n);

@@ -156,6 +156,59 @@ TEST_F(Damage, RowsOfImpossibleSizesAreNotGivenOut)
     EXPECT_EQ(read(first), "ERR_CORRUPT");
 }
 
+/* It goes `turn` rows forward and one back, again and again: so it leaves each leaf, and turns, at many places. */
+TEST_F(Damage, AScanGivesEachRowInItsPlaceWhateverItsKeyHasBecome)
+{
+    const uint64_t nodes = file->nodes(leaf);
+    for (uint64_t node : {uint64_t{0}, nodes / 2, nodes - 1}) {
+        for (uint64_t bit : {0u, 2u}) { /* the key's first letter becomes a lower one, or a higher one */
+            file->flip(file->node(leaf, node) + 8, bit);
+            for (int turn : {2, 7, 1000}) {
+                struct kv_txn *t;
+                struct kv_cursor *c;
+                struct slice k;
+                struct slice v;
+                ASSERT_EQ(kv_begin(kv, false, &t), OK);
+                ASSERT_EQ(kv_cursor_open(t, &c), OK);
+                for (int at = 999, steps = 1; at < 1199; steps++) {
+                    const bool back = steps % (turn + 1) == 0;
+                    at += back ? -1 : 1;
+                    ASSERT_EQ(back ? kv_cursor_prev(c, &k, &v) : kv_cursor_next(c, &k, &v), OK);
+                    ASSERT_TRUE(slice_eq(slice_sub(k, 2, k.n), str(std::to_string(at)))) << at;
+                    ASSERT_EQ(v.n, 100u);
+                }
+                ASSERT_EQ(kv_cursor_next(c, &k, &v), OK);
+                EXPECT_EQ(v.n, KV_CHUNK_BYTES);
+                kv_cursor_close(c);
+                kv_abort(t);
+            }
+            file->flip(file->node(leaf, node) + 8, bit);
+        }
+    }
+}
+
+TEST_F(Damage, AScanStopsAtARowOfAnImpossibleSize)
+{
+    const uint64_t node = file->node(leaf, 9);
+    for (uint64_t bit : {57u, 12u, 31u}) {
+        struct kv_txn *t;
+        struct kv_cursor *c;
+        struct slice k;
+        struct slice v;
+        file->flip(node, bit);
+        ASSERT_EQ(kv_begin(kv, false, &t), OK);
+        ASSERT_EQ(kv_cursor_open(t, &c), OK);
+        ASSERT_EQ(kv_cursor_seek(c, str(first), &k, &v), OK);
+        for (int i = 1; i < 9; i++) {
+            ASSERT_EQ(kv_cursor_next(c, &k, &v), OK);
+        }
+        EXPECT_EQ(kv_cursor_next(c, &k, &v), ERR_CORRUPT);
+        kv_cursor_close(c);
+        kv_abort(t);
+        file->flip(node, bit);
+    }
+}
+
 TEST_F(Damage, AReaderGoesOnGettingErrorsAfterAChildOutsideTheFile)
 {
     struct kv_txn *t;
