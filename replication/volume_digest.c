@@ -34,7 +34,7 @@ static struct servers servers_of(const struct group *g)
     return s;
 }
 
-static bool is_voter(const struct servers *s, struct node_id node)
+static bool has_vote(const struct servers *s, struct node_id node)
 {
     for (size_t i = 0; i < s->n; i++) {
         if (s->at[i].node.v == node.v) {
@@ -181,7 +181,7 @@ static void ask_for_held(struct volume *v, struct group *g, bool all)
     }
 }
 
-static bool confirm(struct group_held *h, struct node_id node)
+static bool add_confirmation(struct group_held *h, struct node_id node)
 {
     for (size_t i = 0; i < h->n_confirmed; i++) {
         if (h->confirmed[i] == node.v) {
@@ -210,7 +210,7 @@ static void take_confirmation(struct volume *v, struct group *g, const struct he
     }
     LIST_FOREACH_SAFE (it, &g->health.held) {
         struct group_held *h = LIST_ENTRY(it, struct group_held, list);
-        if (h->proposal->index > m->first && h->proposal->index <= m->index && confirm(h, m->from)) {
+        if (h->proposal->index > m->first && h->proposal->index <= m->index && add_confirmation(h, m->from)) {
             volume_answer_held(g, h, OK);
         }
     }
@@ -258,7 +258,7 @@ static size_t votes_for(const struct group_round *r, const struct servers *s, ui
 {
     size_t n = 0;
     for (size_t i = 0; i < r->n; i++) {
-        n += r->answers[i].digest == digest && is_voter(s, r->answers[i].node);
+        n += r->answers[i].digest == digest && has_vote(s, r->answers[i].node);
     }
     return n;
 }
@@ -288,7 +288,7 @@ static size_t voters_answered(const struct group_round *r, const struct servers 
 {
     size_t n = 0;
     for (size_t i = 0; i < r->n; i++) {
-        n += is_voter(s, r->answers[i].node);
+        n += has_vote(s, r->answers[i].node);
     }
     return n;
 }

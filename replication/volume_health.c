@@ -256,7 +256,10 @@ enum volume_replica_health volume_replica_health(struct volume *v, struct shard_
     if (!damage_worst_of(volume_damage(v), shard, &worst)) {
         return VOLUME_REPLICA_SOUND;
     }
-    return worst == DAMAGE_REPAIRING ? VOLUME_REPLICA_REPAIRING : VOLUME_REPLICA_DAMAGED;
+    if (worst == DAMAGE_REPAIRING) {
+        return VOLUME_REPLICA_REPAIRING;
+    }
+    return VOLUME_REPLICA_DAMAGED;
 }
 
 void volume_health(struct volume *v, struct volume_health *out)

@@ -18,7 +18,10 @@ enum err health_message_put(const struct health_message *m, struct shard_id shar
     put_le32(p + 46, m->digest);
     TRY(repl_message_put(&outer, out));
     TRY(buf_append(out, p, sizeof(p)));
-    return m->rows.n == 0 ? OK : buf_append_slice(out, m->rows);
+    if (m->rows.n == 0) {
+        return OK;
+    }
+    return buf_append_slice(out, m->rows);
 }
 
 enum err health_message_get(const struct repl_message *outer, struct health_message *out)

@@ -116,7 +116,7 @@ static enum err repaired(struct repair *r, const char *by)
     return dismiss(r);
 }
 
-static void stall(struct repair *r, enum damage_state state)
+static void stall_repair(struct repair *r, enum damage_state state)
 {
     if (r->d->state == DAMAGE_REPAIRING) {
         log_error("replica.no_good_copy", "no good copy is at hand; `pillarbox ctl scrub status` names what is damaged",
@@ -168,9 +168,9 @@ static size_t ask_peers(struct repair *r)
     }
     r->d->due_ms = r->now_ms + ASK_MS;
     if (silent == 0 && (r->g == NULL || r->g->state == GROUP_RUNNING) && (n == 0 || row_is_chunk(key_of(r->d)))) {
-        stall(r, DAMAGE_LOST);
+        stall_repair(r, DAMAGE_LOST);
     } else if (r->now_ms >= r->d->found_ms + WAITING_MS) {
-        stall(r, DAMAGE_WAITING);
+        stall_repair(r, DAMAGE_WAITING);
     }
     return n;
 }
@@ -221,7 +221,10 @@ static enum err repair_body(struct repair *r)
     }
     TRY(body_look(r, &condition, &dead));
     if (body_is_good(r->d, condition)) {
-        return r->d->supplied ? repaired(r, "copy") : dismiss(r);
+        if (r->d->supplied) {
+            return repaired(r, "copy");
+        }
+        return dismiss(r);
     }
     if (dead && (body_index(r->d) < r->g->meta.log_first || group_is_alone(r->g) || r->d->state == DAMAGE_LOST)) {
         return dismiss(r); /* only a follower that lacks its entry could need it */
@@ -381,7 +384,10 @@ static enum err trim_entry(struct repair *r, const struct checked_finding *f)
 /* A checked read or write has noted the damage that it met. That has its own repair, and this one is tried again. */
 static enum err after_other_damage(enum err e)
 {
-    return e == ERR_CORRUPT ? ERR_LOCKED : e;
+    if (e == ERR_CORRUPT) {
+        return ERR_LOCKED;
+    }
+    return e;
 }
 
 /* What needs no peer. ERR_NOTFOUND: none of it helps. */
@@ -496,7 +502,10 @@ static enum err repair_step(struct repair *r)
     if (!row_is_chunk(key_of(r->d))) {
         return dismiss(r); /* a neighbour was meant, or the reader's snapshot was older than a repair */
     }
-    return other ? OK : repair_body(r); /* the other one may be this body's chunk, under a wrong key */
+    if (other) {
+        return OK; /* it may be this body's chunk, under a wrong key */
+    }
+    return repair_body(r);
 }
 
 static void step_failed(struct repair *r, enum err e)
@@ -506,7 +515,7 @@ static void step_failed(struct repair *r, enum err e)
         enum err ignored = structure_damaged(r);
         (void)ignored; /* it cannot fail */
     } else if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
-        stall(r, DAMAGE_WAITING);
+        stall_repair(r, DAMAGE_WAITING);
     }
 }
 
@@ -550,7 +559,9 @@ static enum err take_rows(struct repair *r, const struct health_message *m)
     const bool is_last = health_has(m, HEALTH_LAST);
     if (is_last && d->n_answers < DAMAGE_ANSWERS_MAX && !has_answered(d, m->from)) {
         d->answers[d->n_answers++] = m->from.v;
-        d->due_ms = d->supplied ? r->now_ms : d->due_ms;
+        if (d->supplied) {
+            d->due_ms = r->now_ms;
+        }
     } else if (d->supplied) {
         d->due_ms = u64_min(d->due_ms, r->now_ms + ASK_MS); /* more parts may follow */
     }

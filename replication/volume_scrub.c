@@ -49,7 +49,7 @@ static enum err check_chunk(struct walk *w, struct slice key, struct slice row, 
     return OK;
 }
 
-static enum err check_row(struct walk *w, struct slice key, struct slice row)
+static enum err scrub_row(struct walk *w, struct slice key, struct slice row)
 {
     struct volume_scrub *s = w->s;
     bool sound = true;
@@ -87,7 +87,7 @@ static enum err walk_rows(struct walk *w, size_t bytes_max)
         TRY(row_optional(kv_cursor_next(c, &key, &row), &more));
     }
     for (; more && key.n >= KEY_HEAD_BYTES && get_be32(key.p) == s->replica;) {
-        TRY(check_row(w, key, row));
+        TRY(scrub_row(w, key, row));
         if (s->bytes >= until && w->before.p == key.p) {
             return OK;
         }
@@ -132,7 +132,10 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
         s->at_n = (uint16_t)w.before.n;
         memcpy(s->at, w.before.p, w.before.n);
     }
-    return e == ERR_CORRUPT && volume_is_repairing(v, s->shard) ? ERR_LOCKED : e;
+    if (e == ERR_CORRUPT && volume_is_repairing(v, s->shard)) {
+        return ERR_LOCKED;
+    }
+    return e;
 }
 
 static void scrub_begin(struct volume_scrub_shared *shared, struct volume_scrub *s, uint32_t replica)
@@ -171,7 +174,10 @@ enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t byte
     const uint32_t replica = __atomic_load_n(&g->replica, __ATOMIC_ACQUIRE);
     scrub_exchange(&v->health.scrub, s, replica);
     if (s->walked) {
-        return s->done ? OK : ERR_LOCKED;
+        if (s->done) {
+            return OK;
+        }
+        return ERR_LOCKED;
     }
     TRY(read_slice(v, g, s, bytes_max));
     scrub_exchange(&v->health.scrub, s, replica);

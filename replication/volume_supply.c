@@ -58,7 +58,7 @@ static void send_part(struct supply *s)
 }
 
 /* The sound rows of one letter whose keys begin as `from` does, in its first n bytes. */
-static enum err add_rows(struct supply *s, struct kv_txn *t, const struct repl_key *from, size_t n)
+static enum err add_sound_rows(struct supply *s, struct kv_txn *t, const struct repl_key *from, size_t n)
 {
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
@@ -90,8 +90,11 @@ static enum err add_body(struct supply *s, struct kv_txn *t, struct slice key)
     if (index > s->g->meta.applied) {
         return ERR_STALE;
     }
-    TRY(add_rows(s, t, &chunks, KEY_BODY_BYTES));
-    return ordinal == 0 ? add_rows(s, t, &pieces, KEY_INDEX_BYTES) : OK;
+    TRY(add_sound_rows(s, t, &chunks, KEY_BODY_BYTES));
+    if (ordinal == 0) {
+        return add_sound_rows(s, t, &pieces, KEY_INDEX_BYTES);
+    }
+    return OK;
 }
 
 static enum err add_asked(struct supply *s, struct slice rest)

@@ -117,7 +117,10 @@ __attribute__((target("sse4.2"))) static uint32_t short_sum(uint32_t crc, const 
         crc = _mm_crc32_u16(crc, get_le16(at));
         at += 2;
     }
-    return ~((n & 1) != 0 ? _mm_crc32_u8(crc, *at) : crc);
+    if ((n & 1) != 0) {
+        crc = _mm_crc32_u8(crc, *at);
+    }
+    return ~crc;
 }
 
 __attribute__((target("sse4.2"), noinline)) static uint32_t long_sum(uint32_t crc, const uint8_t *at, size_t n)
@@ -132,10 +135,13 @@ __attribute__((target("sse4.2"), noinline)) static uint32_t long_sum(uint32_t cr
 
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)
 {
-    if (__builtin_cpu_supports("sse4.2")) {
-        return n < 3 * LANE_BYTES ? short_sum(crc, p, n) : long_sum(crc, p, n);
+    if (!__builtin_cpu_supports("sse4.2")) {
+        return crc32c_portable(crc, p, n);
     }
-    return crc32c_portable(crc, p, n);
+    if (n < 3 * LANE_BYTES) {
+        return short_sum(crc, p, n);
+    }
+    return long_sum(crc, p, n);
 }
 #elif defined(__ARM_FEATURE_CRC32)
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)

@@ -285,7 +285,10 @@ static enum err choose_replica(const struct group *g, struct kv_txn *t, uint32_t
 
 static uint32_t digest_change(const struct group *g)
 {
-    return g->health.store != NULL ? kv_checked_take_change(g->health.store) : 0;
+    if (g->health.store == NULL) {
+        return 0;
+    }
+    return kv_checked_take_change(g->health.store);
 }
 
 static bool differs_from_source(const struct group *g, const struct copy_in *c)

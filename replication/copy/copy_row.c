@@ -43,7 +43,10 @@ enum err copy_row_get_any(struct reader *r, struct slice *out_key, struct slice 
 enum err copy_row_get(struct reader *r, struct slice *out_key, struct slice *out_value, bool *out_gone)
 {
     TRY(copy_row_get_any(r, out_key, out_value, out_gone));
-    return copy_has_letter(out_key->p[0]) ? OK : ERR_CORRUPT;
+    if (!copy_has_letter(out_key->p[0])) {
+        return ERR_CORRUPT;
+    }
+    return OK;
 }
 
 enum err copy_rows_write(struct kv_txn *t, uint32_t replica, struct slice rows, uint64_t *out_n)

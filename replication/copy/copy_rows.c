@@ -195,7 +195,10 @@ static enum err add_current(const struct group *g, struct copy_out *c, struct kv
     struct slice row = {NULL, 0};
     bool found;
     TRY(row_optional(kv_get(t, key_with_replica(g->replica, rest, scratch), &row), &found));
-    return found ? add_row(c, t, rest, row) : copy_row_put(&c->rows, rest, row, COPY_ROW_GONE);
+    if (!found) {
+        return copy_row_put(&c->rows, rest, row, COPY_ROW_GONE);
+    }
+    return add_row(c, t, rest, row);
 }
 
 /* Adds what was written behind the cursor. The keys move to the batch. */

@@ -28,7 +28,10 @@ void damage_on_new(struct damage_list *l, void (*wake)(void *ctx), void *ctx)
 /* A damaged key may have any size. */
 static struct slice key_bounded(struct slice key)
 {
-    return key.n == 0 ? slice_make("", 1) : slice_sub(key, 0, KV_KEY_BYTES_MAX);
+    if (key.n == 0) {
+        return slice_make("", 1);
+    }
+    return slice_sub(key, 0, KV_KEY_BYTES_MAX);
 }
 
 static struct damage *find_locked(const struct damage_list *l, struct slice key)
@@ -125,7 +128,10 @@ bool damage_copy(struct damage_list *l, size_t nth, struct damage *out)
 
 struct damage *damage_nth(struct damage_list *l, size_t nth)
 {
-    return nth < __atomic_load_n(&l->n, __ATOMIC_ACQUIRE) ? l->at[nth] : NULL;
+    if (nth < __atomic_load_n(&l->n, __ATOMIC_ACQUIRE)) {
+        return l->at[nth];
+    }
+    return NULL;
 }
 
 void damage_enter(struct damage_list *l, struct damage *d, enum damage_state state)

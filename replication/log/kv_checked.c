@@ -256,7 +256,10 @@ static enum err store_load(struct kv_checked *s)
     TRY(own_rows_correct(s));
     TRY(kv_begin(&s->base, false, &t));
     s->complete = checked_txn_of(t)->all;
-    return s->begun == (s->complete || checked_txn_of(t)->upto.n > 0) ? OK : ERR_CORRUPT;
+    if (s->begun == (s->complete || checked_txn_of(t)->upto.n > 0)) {
+        return OK;
+    }
+    return ERR_CORRUPT;
 }
 
 enum err kv_checked_open(struct kv *inner, struct kv **out)
@@ -300,7 +303,10 @@ static enum err convert_row(struct checked_txn *t, struct kv_cursor *c, struct s
         TRY(row_required(kv_cursor_seek(c, key, &r->key, &r->bytes)));
     }
     TRY(kv_cursor_next(c, &r->key, &r->bytes));
-    return slice_cmp(key, r->key) < 0 ? OK : checked_fail(t, DAMAGE_ROW, key, r->key);
+    if (slice_cmp(key, r->key) < 0) {
+        return OK;
+    }
+    return checked_fail(t, DAMAGE_ROW, key, r->key);
 }
 
 struct conversion {
@@ -361,7 +367,10 @@ enum err kv_checked_start(struct kv *kv)
 {
     bool any = true;
     TRY(has_rows(store_of(kv)->inner, &any));
-    return any ? OK : kv_checked_convert(store_of(kv), 0, NULL, NULL);
+    if (any) {
+        return OK;
+    }
+    return kv_checked_convert(store_of(kv), 0, NULL, NULL);
 }
 
 /* --- ctl check --- */

@@ -18,7 +18,10 @@ enum direction { BACKWARD = -1, FORWARD = 1 };
 
 struct kv_checked *kv_checked_of(struct kv *kv)
 {
-    return kv->ops->get == checked_get ? (struct kv_checked *)(void *)kv : NULL;
+    if (kv->ops->get == checked_get) {
+        return (struct kv_checked *)(void *)kv;
+    }
+    return NULL;
 }
 
 enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice key, struct slice near)
@@ -33,7 +36,10 @@ enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice
 
 enum err checked_result(struct checked_txn *t, struct slice key, enum err e)
 {
-    return e == ERR_CORRUPT ? checked_fail(t, DAMAGE_STRUCTURE, key, key) : e;
+    if (e == ERR_CORRUPT) {
+        return checked_fail(t, DAMAGE_STRUCTURE, key, key);
+    }
+    return e;
 }
 
 enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r)
@@ -126,12 +132,18 @@ static bool value_of(const struct checked_txn *t, const struct stored_row *r, st
 
 static enum err move(struct kv_cursor *c, enum direction way, struct stored_row *out)
 {
-    return way == FORWARD ? kv_cursor_next(c, &out->key, &out->bytes) : kv_cursor_prev(c, &out->key, &out->bytes);
+    if (way == FORWARD) {
+        return kv_cursor_next(c, &out->key, &out->bytes);
+    }
+    return kv_cursor_prev(c, &out->key, &out->bytes);
 }
 
 static bool follows(struct slice key, struct slice other, enum direction way)
 {
-    return way == FORWARD ? slice_cmp(key, other) > 0 : slice_cmp(key, other) < 0;
+    if (way == FORWARD) {
+        return slice_cmp(key, other) > 0;
+    }
+    return slice_cmp(key, other) < 0;
 }
 
 /* Takes back a move from r, which may have found no row. */
@@ -163,7 +175,10 @@ static enum err check_side(struct checked_txn *t, struct kv_cursor *c, struct sl
     if (checked_has_trailer(t, r->key)) {
         seal_if_pending(t, r);
         if (!row_key_is_sound(r) && !planted(PLANT_ROWS_UNCHECKED)) {
-            return may_skip(t, r->key) ? OK : checked_fail_at(t, c, r);
+            if (may_skip(t, r->key)) {
+                return OK;
+            }
+            return checked_fail_at(t, c, r);
         }
     }
     if (!follows(r->key, key, side)) {
@@ -207,7 +222,10 @@ static enum err locate(struct checked_txn *t, struct kv_cursor *c, struct slice 
         TRY(check_side(t, c, key, &out->at, FORWARD));
     }
     TRY(checked_result(t, key, row_optional(move(c, BACKWARD, &before), &out->has_before)));
-    return out->has_before ? check_side(t, c, key, &before, BACKWARD) : OK;
+    if (out->has_before) {
+        return check_side(t, c, key, &before, BACKWARD);
+    }
+    return OK;
 }
 
 enum err checked_find(struct checked_txn *t, struct slice key, struct stored_row *out)
@@ -229,12 +247,15 @@ enum err checked_get(struct kv_txn *base, struct slice key, struct slice *out_va
     struct checked_txn *t = checked_txn_of(base);
     struct stored_row r;
     TRY(checked_find(t, key, &r));
-    return value_of(t, &r, out_value) ? OK : checked_fail_at(t, t->own, &r);
+    if (value_of(t, &r, out_value)) {
+        return OK;
+    }
+    return checked_fail_at(t, t->own, &r);
 }
 
 /* --- cursors --- */
 
-static struct checked_cursor *cursor_of(struct kv_cursor *c)
+static struct checked_cursor *checked_cursor_of(struct kv_cursor *c)
 {
     return (struct checked_cursor *)(void *)c;
 }
@@ -257,18 +278,18 @@ enum err checked_cursor_open(struct kv_txn *base, struct kv_cursor **out)
 
 void checked_cursor_close(struct kv_cursor *base)
 {
-    kv_cursor_close(cursor_of(base)->inner);
+    kv_cursor_close(checked_cursor_of(base)->inner);
     mem_free(base);
 }
 
 void checked_prefetch(struct kv_cursor *base, size_t pairs)
 {
-    kv_cursor_prefetch(cursor_of(base)->inner, pairs);
+    kv_cursor_prefetch(checked_cursor_of(base)->inner, pairs);
 }
 
 void checked_within(struct kv_cursor *base, struct slice prefix)
 {
-    cursor_of(base)->within = prefix;
+    checked_cursor_of(base)->within = prefix;
 }
 
 /* A damaged row that only ends a walk must not make it fail: it may be another account's. */
@@ -337,7 +358,7 @@ static enum err arrive(struct checked_cursor *c, enum err e, enum direction way,
 
 enum err checked_seek(struct kv_cursor *base, struct slice key, struct slice *out_key, struct slice *out_value)
 {
-    struct checked_cursor *c = cursor_of(base);
+    struct checked_cursor *c = checked_cursor_of(base);
     struct place p;
     enum err e = OK;
     c->at.key.n = 0;
@@ -363,7 +384,7 @@ static bool is_plain_step(const struct checked_cursor *c, struct slice key, stru
 
 enum err checked_next(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct checked_cursor *c = cursor_of(base);
+    struct checked_cursor *c = checked_cursor_of(base);
     const enum err e = kv_cursor_next(c->inner, out_key, out_value);
     if (e != OK || !is_plain_step(c, *out_key, *out_value)) {
         return arrive(c, e, FORWARD, out_key, out_value);
@@ -376,6 +397,6 @@ enum err checked_next(struct kv_cursor *base, struct slice *out_key, struct slic
 
 enum err checked_prev(struct kv_cursor *base, struct slice *out_key, struct slice *out_value)
 {
-    struct checked_cursor *c = cursor_of(base);
+    struct checked_cursor *c = checked_cursor_of(base);
     return arrive(c, kv_cursor_prev(c->inner, out_key, out_value), BACKWARD, out_key, out_value);
 }

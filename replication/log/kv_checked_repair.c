@@ -23,7 +23,10 @@ static enum err window_begin(struct kv_cursor *c, struct slice key, struct store
 
 static uint32_t replica_of(struct slice key)
 {
-    return key.n >= KEY_REPLICA_BYTES ? get_be32(key.p) : 0;
+    if (key.n >= KEY_REPLICA_BYTES) {
+        return get_be32(key.p);
+    }
+    return 0;
 }
 
 static bool is_damaged(const struct checked_txn *t, const struct stored_row *r)
@@ -42,7 +45,7 @@ static bool is_misplaced(const struct stored_row rows[3])
            (slice_cmp(rows[0].key, rows[1].key) > 0 || slice_cmp(rows[1].key, rows[2].key) > 0);
 }
 
-static enum err take_row(const struct stored_row rows[3], struct checked_finding *f)
+static enum err finding_set(const struct stored_row rows[3], struct checked_finding *f)
 {
     const struct stored_row *r = &rows[1];
     damage_key_set(&f->key, r->key);
@@ -66,7 +69,7 @@ static enum err examine_row(struct checked_txn *t, const struct damage *d, const
     }
     const bool is_own = slice_eq(key, noted) || row_same_body(key, noted);
     if (is_own || (f->key.n == 0 && !damage_is_at(&t->store->damage, key, DAMAGE_WAITING))) {
-        return take_row(rows, f);
+        return finding_set(rows, f);
     }
     return OK;
 }

@@ -37,7 +37,10 @@ static enum err take_old(struct checked_txn *t, struct kv_cursor *c, const struc
         if (has_letter(r->key, 'Q')) {
             damage_forget_body(&t->store->damage, r->key);
         }
-        return !has_trailer || row_key_is_sound(r) ? OK : checked_fail_at(t, c, r);
+        if (!has_trailer || row_key_is_sound(r)) {
+            return OK;
+        }
+        return checked_fail_at(t, c, r);
     }
     if (!has_trailer) {
         t->store->change -= row_digest(key_without_replica(r->key), r->bytes);

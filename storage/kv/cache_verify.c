@@ -80,7 +80,10 @@ void cache_verify_free(struct cache_verify *v)
 
 static enum err require(bool sound)
 {
-    return sound ? OK : ERR_CORRUPT;
+    if (sound) {
+        return OK;
+    }
+    return ERR_CORRUPT;
 }
 
 /* --- pages --- */
@@ -175,7 +178,10 @@ static enum err level_enter(struct cache_verify *v, struct path *p, unsigned lev
 
 static unsigned edge_node(const struct level *l, enum side side)
 {
-    return side == LEFT ? 0 : page_nodes(l->page) - 1;
+    if (side == LEFT) {
+        return 0;
+    }
+    return page_nodes(l->page) - 1;
 }
 
 /* Enters the levels from `from` up to `end`, each at its node on that side. */

@@ -9,7 +9,7 @@
 
 #define WATCHED_MAX 8 /* a program has one volume open, or two */
 
-_Thread_local volatile bool lmdb_in_call;
+__thread volatile bool lmdb_in_call;
 
 /* Atomic, as a handler of signals reads them. begin 0: unused. */
 static struct {

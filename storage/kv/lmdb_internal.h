@@ -110,7 +110,7 @@ void lmdb_watch(struct lmdb_kv *kv);
 void lmdb_unwatch(const struct lmdb_kv *kv);
 
 /* So does any fault inside LMDB_CALL, which is for the calls that follow pages. */
-extern _Thread_local volatile bool lmdb_in_call;
+extern __thread volatile bool lmdb_in_call;
 #define LMDB_CALL(call) (lmdb_in_call = true, lmdb_call_end(call))
 static inline int lmdb_call_end(int rc)
 {

@@ -30,7 +30,7 @@ static bool is_found_at_once(const struct lmdb_leaf *w)
            slice_cmp(first_key, node_key(page_node(w->page, w->at))) < 0;
 }
 
-static int catch_up(const struct lmdb_leaf *w, MDB_cursor *cursor)
+static int cursor_catch_up(const struct lmdb_leaf *w, MDB_cursor *cursor)
 {
     const struct slice key = node_key(page_node(w->page, w->at));
     MDB_val k = {.mv_size = key.n, .mv_data = (void *)(uintptr_t)key.p};
@@ -43,12 +43,15 @@ static int catch_up(const struct lmdb_leaf *w, MDB_cursor *cursor)
             rc = LMDB_CALL(mdb_cursor_get(cursor, &k, &v, MDB_NEXT));
         }
     }
-    return rc == MDB_SUCCESS && k.mv_data == key.p ? MDB_SUCCESS : MDB_CORRUPTED;
+    if (rc == MDB_SUCCESS && k.mv_data == key.p) {
+        return MDB_SUCCESS;
+    }
+    return MDB_CORRUPTED;
 }
 
 int lmdb_leaf_end(struct lmdb_leaf *w, MDB_cursor *cursor)
 {
-    const int rc = w->nodes != 0 && w->at != w->from ? catch_up(w, cursor) : MDB_SUCCESS;
+    const int rc = w->nodes != 0 && w->at != w->from ? cursor_catch_up(w, cursor) : MDB_SUCCESS;
     w->nodes = 0;
     return rc;
 }

@@ -19,6 +19,7 @@ import case
 import mail
 import pillarbox
 import wire
+from queue_case import eventually
 from small_disk import SmallDisk
 
 DISK_BYTES = 48 << 20
@@ -87,7 +88,7 @@ class FullDisk(SmallDisk, Disk):
         self.assertEqual(self.deliver_code(octets), 452)
         self.assertEqual(self.deliver_code(octets, "lmtp"), 452)
         self.assertIn("FULL", self.status())
-        self.assertEqual(self.metric("pillarbox_store_full"), 1)
+        eventually(lambda: self.metric("pillarbox_store_full") == 1, "the metric")
         self.assertGreater(self.metric("pillarbox_store_full_refusals"), 0)
         # The reserve includes blocks that the store has taken ahead and not used.
         taken_ahead = self.metric("pillarbox_store_file_bytes") - self.metric("pillarbox_store_used_bytes")

@@ -47,12 +47,16 @@ endfunction()
 if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
   pb_sim_short(storage 28 PB_SIM_STRIDE=3)
   pb_sim_short(cluster 4)
+  set_tests_properties(sim_cluster PROPERTIES TIMEOUT 600)
+  set_tests_properties(sim_cluster_all PROPERTIES TIMEOUT 1200)
   pb_sim_short(replication 54)
 endif()
 
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
   add_test(NAME sim_gossip_large COMMAND sim_gossip)
   set_tests_properties(sim_gossip_large PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT "PB_SIM_SEEDS=300;PB_SIM_NODES=300;PB_SIM_SHARDS=7000")
+  add_test(NAME sim_cluster_disks COMMAND sim_cluster --gtest_filter=*DamagedDisks*)
+  set_tests_properties(sim_cluster_disks PROPERTIES LABELS long TIMEOUT 900 ENVIRONMENT PB_SIM_SEEDS=150)
 endif()
 
 # Many seeds of a minute each, in a build without sanitizers (preset release): two halves, side by side.

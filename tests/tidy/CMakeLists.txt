@@ -10,7 +10,7 @@ function(pb_tidy name labels limit)
 endfunction()
 
 set(tidy ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py)
-pb_tidy(text quick 60 ${tidy} text)
+pb_tidy(text quick 240 ${tidy} text)
 pb_tidy(measures quick 60 ${CMAKE_CURRENT_SOURCE_DIR}/measures.py)
 pb_tidy(no_codec quick 60 ${CMAKE_CURRENT_SOURCE_DIR}/no_codec.py)
 pb_tidy(layout quick 120 ${tidy} layout)

@@ -61,7 +61,10 @@ static struct slice state_key_of(const Pb__Damage *d)
 /* A row that is missing or damaged leaves a gap in a name. */
 static enum err unless_unreadable(enum err e)
 {
-    return e == ERR_CORRUPT ? OK : store_optional(e);
+    if (e == ERR_CORRUPT) {
+        return OK;
+    }
+    return store_optional(e);
 }
 
 /* --- names --- */

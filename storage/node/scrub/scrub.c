@@ -227,7 +227,7 @@ static struct volume_scrub replica_begin(struct shard_id shard)
     return (struct volume_scrub){.shard = shard, .state_row = storage_scrub_row};
 }
 
-static void failure_log(struct shard_id shard, enum err e)
+static void scrub_failure_log(struct shard_id shard, enum err e)
 {
     if (e == ERR_CORRUPT) {
         log_error("scrub.failed", "the store's structure is damaged, so a replica cannot be read to its end",
@@ -256,7 +256,7 @@ static bool pass_run(struct scrub *s)
         pass_advance(s);
     }
     pthread_mutex_unlock(&s->lock);
-    failure_log(replica.shard, e);
+    scrub_failure_log(replica.shard, e);
     return runs;
 }
 
@@ -279,12 +279,12 @@ static void damaged_read_again(struct scrub *s)
         if (e == ERR_SHUTDOWN) {
             return;
         }
-        failure_log(shard, e);
+        scrub_failure_log(shard, e);
         __atomic_store_n(&s->was_damaged[shard.v], false, __ATOMIC_RELEASE);
     }
 }
 
-static void scrub_run(void *arg)
+static void scrub_thread_run(void *arg)
 {
     struct scrub *s = arg;
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICE); /* this thread's alone */
@@ -330,7 +330,7 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
 
 enum err scrub_start(struct scrub *s)
 {
-    return job_start(&s->job, "pb-scrub", scrub_run, s);
+    return job_start(&s->job, "pb-scrub", scrub_thread_run, s);
 }
 
 void scrub_stop(struct scrub *s)

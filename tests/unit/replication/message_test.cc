@@ -369,7 +369,7 @@ TEST(ReplMessage, WhatRaftWouldNotExpectIsRefused)
     m.term = 0; /* not raft's */
     EXPECT_EQ(decode(encode(m)), OK);
     std::string bytes = encode(m);
-    bytes[0] = 9;
+    bytes[0] = REPL_MESSAGE_HEALTH + 1;
     EXPECT_EQ(decode(bytes), ERR_CORRUPT);
     bytes[0] = 0;
     EXPECT_EQ(decode(bytes), ERR_CORRUPT);

@@ -187,12 +187,12 @@ TEST_F(Damage, ALargeShardIsNamedInPagesWithoutAGapOrADouble)
 {
     const uint64_t body = s.index;
     ASSERT_EQ(OK, s.append(kAlice, "INBOX", simple_mail(1)).status);
-    for (uint32_t n = 1; n < 2048; n *= 2) {
+    for (uint32_t n = 1; n < 4608; n += std::min(n, 512u)) {
         ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, std::min(n, 512u)), "INBOX").status);
     }
     const Names names = names_of_body(body);
     EXPECT_GT(pages, 1);
-    ASSERT_EQ(1536u, names.size());
+    ASSERT_EQ(4608u, names.size());
     for (size_t i = 0; i < names.size(); i++) {
         ASSERT_EQ("user5@example.test INBOX " + std::to_string(i + 1), names[i]);
     }
