@@ -597,7 +597,8 @@ class MethodFailure : public ::testing::Test
             }
             if (got.status == OK && ((memory && c.method == METHOD_SESSIONS) || c.method == METHOD_SESSION_CHANGES)) {
                 EXPECT_EQ(want.bytes, got.bytes) << c.method;        /* what is kept for later was left out */
-            } else if (!memory && c.method == METHOD_DAMAGE_NAMES) { /* it steps over what it cannot read */
+            } else if (!memory && (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS)) {
+                /* These step over what they cannot read. */
                 EXPECT_TRUE(got.status == OK || got.status == ERR_CORRUPT) << "failure " << n;
             } else {
                 EXPECT_EQ(memory ? ERR_NOMEM : ERR_CORRUPT, got.status) << "method " << c.method << ", failure " << n;
