@@ -19,6 +19,7 @@ from nodes_rig import Rig
 NODE = 3
 TOGETHER = 5
 ROUND_FLIPS = 50
+CLUSTER_FLIPS = 100  # then a new one, since a scrub takes longer as the mail grows
 HEAL_S = 90
 
 
@@ -124,12 +125,15 @@ class Flips:
             self.c.run("start-node", str(NODE))
         print(f"flips: {dict(self.parts)}; {dict(self.findings)}; stops: {self.stops}, and at most {waiting} to come")
         assert self.findings["replica.repaired by copy"] > 0
-        assert self.stops + waiting <= flips // 20
+        return self.stops + waiting
 
 
 def main(flips):
-    rig = Rig(settings=["storage.scrub_rate=1 GiB"])
-    rig.run(lambda _rig: Flips(rig).rounds(flips))
+    stops = []
+    for nth in range(flips // CLUSTER_FLIPS):
+        Rig(settings=["storage.scrub_rate=1 GiB"], nth=nth).run(lambda rig: stops.append(Flips(rig).rounds(CLUSTER_FLIPS)))
+    print(f"{flips} flips, of which at most {sum(stops)} stop the node")
+    assert sum(stops) <= flips // 20
 
 
 if __name__ == "__main__":

@@ -214,12 +214,12 @@ class Watcher(threading.Thread):
 
 
 class Rig:
-    def __init__(self, nodes=3, settings=()):
+    def __init__(self, nodes=3, settings=(), nth=0):
         release = os.environ.get("PB_RELEASE_BIN", "")
         self.program = release if release and os.path.exists(release) else pillarbox.binary()
         self.seed = int(os.environ.get("PB_SEED", random.randrange(1 << 30)))
         print(f"seed {self.seed} (PB_SEED), {self.program}")
-        self.rng = random.Random(self.seed)
+        self.rng = random.Random(self.seed + nth)  # of the rigs of one run
         self.ledger = Ledger(USERS, TREE_USERS)
         self.cluster = Cluster(self.program, nodes, settings)
         self.rounds = 0
