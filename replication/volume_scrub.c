@@ -33,35 +33,20 @@ static enum err check_search(struct walk *w, struct slice key)
     return e;
 }
 
-/* *out_sound is false for a damaged chunk, whose key may be wrong too. */
-static enum err check_chunk(struct walk *w, struct slice key, struct slice row, bool *out_sound)
-{
-    struct slice data;
-    bool dead;
-    *out_sound = body_chunk_decode(key, row, &data) == OK;
-    if (*out_sound) {
-        return OK;
-    }
-    TRY(body_is_dead(w->t, w->s->replica, get_be64(key.p + KEY_HEAD_BYTES), get_be16(key.p + KEY_INDEX_BYTES), &dead));
-    if (!dead) {
-        kv_checked_report(w->t, DAMAGE_ROW, key);
-    }
-    return OK;
-}
-
 static enum err scrub_row(struct walk *w, struct slice key, struct slice row)
 {
     struct volume_scrub *s = w->s;
+    struct slice data;
     bool sound = true;
-    if (row_is_chunk(key)) {
-        TRY(check_chunk(w, key, row, &sound));
+    if (row_is_chunk(key)) { /* also of a dead body: a follower or a backup may still need its entry */
+        sound = body_chunk_read(w->t, key, row, &data) == OK;
     } else if (key.p[4] == 'S' && s->state_row != NULL) {
         enum err e = s->state_row(s->ctx, w->t, w->prefix, key, row);
         TRY(e == ERR_CORRUPT ? OK : e);
     }
     s->bytes += key.n + row.n + ROW_COST_BYTES;
     if (!sound) {
-        return OK;
+        return OK; /* its key may be wrong too */
     }
     if (w->before.n > 0 && ((uintptr_t)key.p ^ (uintptr_t)w->before.p) >= PAGE_BYTES) {
         TRY(check_search(w, w->before));

@@ -27,6 +27,7 @@ disk_result() { printf '{"row": "disk_%s", "server": "%s", %s}\n' "${1%%=*}" "$2
 disk_of_pillarbox() {
   local server=$1 d=$data/$1 empty sent full indexed=
   server_up "$server"
+  sleep 2 # a new store gets its checksums after the start, and mail that is there by then splits its pages
   server_down "$server"
   empty=$(disk nodes "$d")
   server_up "$server"

@@ -42,6 +42,9 @@ void lmdb_stop(const char *what, enum err e)
     if (e == ERR_CORRUPT) {
         kv_lmdb_stop_damaged();
     }
+    if (e == ERR_FULL) { /* the blocks were taken before; but a wrong number in the free list looks the same */
+        lmdb_fatal(what, "no room. If the disk has some, the store is damaged: " LMDB_REMEDY, (int)e);
+    }
     lmdb_fatal(what, err_text(e), (int)e);
 }
 

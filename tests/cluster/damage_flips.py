@@ -7,6 +7,7 @@ names the remedy, and at most one in twenty does. No client is refused, and all 
 import collections
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -85,7 +86,7 @@ class Flips:
     def stopped(self):
         log = self.new_log()
         assert self.in_structure > 0, f"the node has stopped, and its structure is whole:\n{log[-3000:]}"
-        assert '"event":"kv.damaged"' in log and "--replace" in log, f"the node has named no remedy:\n{log[-3000:]}"
+        assert re.search(r'"event":"kv.(damaged|fatal)".*--replace', log), f"the node has named no remedy:\n{log[-3000:]}"
         print("  the node has stopped", flush=True)
         self.stops += 1
         self.replace()
