@@ -204,6 +204,7 @@ static enum err write_batches(struct volume *v, struct group *g)
         TRY(volume_reader(v, &reader)); /* damage that a write transaction meets would end it */
     }
     TRY(kv_begin(v->cfg.kv, true, &t));
+    (void)kv_checked_skip(t, DAMAGE_WAITING); /* the new replica's first row may lie beside the damaged one */
     TRY(copy_in_write(g, t, &v->next_replica));
     if (copy_in_has_last(g)) {
         TRY(carry_log(v, g, t));

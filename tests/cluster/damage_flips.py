@@ -64,7 +64,17 @@ class Flips:
             os.kill(pid, signal.SIGCONT)
 
     def ctl(self, *words):
-        return subprocess.run([self.c.program, "ctl", "--data", self.c.data(NODE), *words], capture_output=True, text=True, timeout=HEAL_S)
+        """It would go on asking a node that stops meanwhile."""
+        ran, deadline = self.is_running(), time.monotonic() + HEAL_S
+        argv = [self.c.program, "ctl", "--data", self.c.data(NODE), *words]
+        with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as p:
+            while True:
+                try:
+                    out, err = p.communicate(timeout=0.5)
+                    return subprocess.CompletedProcess(argv, p.returncode, out, err)
+                except subprocess.TimeoutExpired:
+                    if time.monotonic() > deadline or (ran and not self.is_running()):
+                        p.kill()
 
     def new_log(self):
         with open(os.path.join(self.c.dir, f"node-{NODE}", "log"), errors="replace") as f:

@@ -596,7 +596,7 @@ class MethodFailure : public ::testing::Test
                 return n - 1;
             }
             if (got.status == OK && ((memory && c.method == METHOD_SESSIONS) || c.method == METHOD_SESSION_CHANGES)) {
-                EXPECT_EQ(want.bytes, got.bytes) << c.method;        /* what is kept for later was left out */
+                EXPECT_EQ(want.bytes, got.bytes) << c.method; /* what is kept for later was left out */
             } else if (!memory && (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS)) {
                 /* These step over what they cannot read. */
                 EXPECT_TRUE(got.status == OK || got.status == ERR_CORRUPT) << "failure " << n;
