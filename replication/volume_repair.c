@@ -516,6 +516,9 @@ static void step_failed(struct repair *r, enum err e)
         (void)ignored; /* it cannot fail */
     } else if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
         stall_repair(r, DAMAGE_WAITING);
+        if ((e == ERR_CORRUPT || e == ERR_STALE) && r->g != NULL && !group_is_alone(r->g)) {
+            volume_want_rebuild(r->v, r->g, r->now_ms); /* a wrong key keeps searches from the body's place */
+        }
     }
 }
 
