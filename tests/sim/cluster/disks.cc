@@ -80,15 +80,6 @@ std::string prefix_of(Node *n, uint32_t shard, char letter)
     return text(slice_make(prefix, KEY_REPLICA_BYTES)) + letter;
 }
 
-void flush(struct kv *disk)
-{
-    const struct kv_mem_faults faults = std::exchange(*kv_mem_faults(disk), {});
-    struct kv_txn *t;
-    ASSERT_EQ(kv_begin(disk, true, &t), OK);
-    ASSERT_EQ(kv_commit(t), OK);
-    *kv_mem_faults(disk) = faults;
-}
-
 void flip(std::string *s, uint64_t bit)
 {
     (*s)[bit / 8] = static_cast<char>((*s)[bit / 8] ^ 1 << bit % 8);
@@ -487,9 +478,9 @@ void Disks::look_at_damaged(Node *n)
         hit(n);
     } else if (world_->now() % LOOK_MS == 0 && has_healed(n, &why)) {
         count(n);
-        flush(n->disk); /* or a crash could bring the rows of a replaced replica back */
         n->damaged = n->diverges = false;
         d.hit.clear();
+        d.scrubbing = false; /* it may have counted some of the damage */
         world_->counts.healed++;
     }
 }
