@@ -68,7 +68,7 @@ struct volume_config {
     /* Free bytes of the file system under the store, NULL for memory. */
     uint64_t (*disk_free)(void *ctx);
     void *disk_ctx;
-    /* The store's own structure is damaged, which no repair of rows can mend. On the volume's thread, at most once a
+    /* The store's own structure is damaged, which no repair of rows can fix. On the volume's thread, at most once a
      * minute; the volume goes on if it returns. May be NULL. */
     void (*broken)(void *ctx);
     void *broken_ctx;

@@ -8,7 +8,6 @@
 
 #define CONVERT_ROWS 1024 /* a step, */
 #define CONVERT_MS 10     /* and the pause after it */
-#define JUST_REPAIRED_MS 2000
 
 _Static_assert(VOLUME_DAMAGE_MAX == DAMAGE_MAX && (int)VOLUME_DAMAGE_LOST == (int)DAMAGE_LOST, "they are one list");
 
@@ -223,18 +222,6 @@ bool volume_damage_get(struct volume *v, size_t nth, struct volume_damage *out)
         out->ordinal = get_be16(key.p + KEY_INDEX_BYTES);
     }
     return true;
-}
-
-bool volume_is_repairing(struct volume *v, struct shard_id shard)
-{
-    const struct group *g = volume_group(v, shard);
-    if (v->health.store == NULL) {
-        return false;
-    }
-    const uint64_t repaired_ms = __atomic_load_n(&v->health.repaired_ms, __ATOMIC_RELAXED);
-    return damage_any_repairing(volume_damage(v)) ||
-           (repaired_ms != 0 && clock_mono_ms(v->cfg.clock) < repaired_ms + JUST_REPAIRED_MS) ||
-           (g != NULL && __atomic_load_n(&g->health.is_stopped, __ATOMIC_ACQUIRE));
 }
 
 bool volume_has_new_damage(struct volume *v)

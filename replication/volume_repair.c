@@ -15,6 +15,7 @@
 #define ROW_WAIT_MS 600 /* for a peer's row, before the replica is rebuilt */
 #define WAITING_MS 5000
 #define STALLED_MS 10000 /* between tries from then on */
+#define JUST_REPAIRED_MS 2000
 #define BROKEN_MS 60000
 #define STEPS_MAX 4 /* of a turn: one may wait for the disk */
 
@@ -582,4 +583,16 @@ void volume_repair_received(struct volume *v, struct group *g, const struct heal
             v->dead = take_rows(&r, m) == ERR_IO;
         }
     }
+}
+
+bool volume_is_repairing(struct volume *v, struct shard_id shard)
+{
+    const struct group *g = volume_group(v, shard);
+    if (v->health.store == NULL) {
+        return false;
+    }
+    const uint64_t repaired_ms = __atomic_load_n(&v->health.repaired_ms, __ATOMIC_RELAXED);
+    return damage_any_repairing(volume_damage(v)) ||
+           (repaired_ms != 0 && clock_mono_ms(v->cfg.clock) < repaired_ms + JUST_REPAIRED_MS) ||
+           (g != NULL && __atomic_load_n(&g->health.is_stopped, __ATOMIC_ACQUIRE));
 }

@@ -1,6 +1,7 @@
 /* Inside a volume (internal to replication/). The files call each other in one direction, from the last to the first of
  * this list:
  *
+ *   volume_unsound.c  a replica is marked as unsound
  *   volume.c          open; the table of groups, the lists that a turn serves, look-ups for readers
  *   volume_floor.c    the free space that other nodes cannot fill
  *   volume_send.c     messages that raft wants sent: now, or after the commit

@@ -253,6 +253,19 @@ enum copy_in_outcome copy_in_tick(const struct copy_host *h, struct group *g, ui
 
 /* --- the transaction --- */
 
+/* Term and vote never fall behind their second row, whatever a damaged replica has in memory. */
+static enum err keep_vote(struct kv_txn *t, struct shard_id shard, struct repl_meta *io)
+{
+    uint64_t term;
+    uint64_t vote;
+    TRY(replicas_vote_get(t, shard, &term, &vote));
+    if (term > io->term || (term == io->term && vote != 0)) {
+        io->term = term;
+        io->vote = vote;
+    }
+    return replicas_vote_put(t, shard, io->term, io->vote);
+}
+
 /* The new replica becomes the shard's, the old one garbage. */
 static enum err write_switch(struct group *g, struct kv_txn *t)
 {
@@ -264,11 +277,11 @@ static enum err write_switch(struct group *g, struct kv_txn *t)
     TRY(copy_drop_later_bodies(t, c->replica, c->meta.applied));
     TRY(log_configuration_put(t, c->replica, c->meta.snapshot_configuration,
                               slice_make(c->configuration, c->configuration_n)));
+    if (g->health.store != NULL && g->health.store->begun) {
+        TRY(keep_vote(t, g->shard, &c->meta));
+    }
     TRY(log_meta_put(t, c->replica, &c->meta));
     TRY(replicas_shard_put(t, g->shard, c->replica));
-    if (g->health.store != NULL && g->health.store->begun) {
-        TRY(replicas_vote_put(t, g->shard, c->meta.term, c->meta.vote));
-    }
     TRY(replicas_garbage_del(t, c->replica));
     return replicas_garbage_put(t, g->replica);
 }
