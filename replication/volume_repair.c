@@ -457,6 +457,13 @@ static bool has_same_state(const struct group *g, const struct health_message *m
            own == m->digest;
 }
 
+/* Meta rows, term ranges and configurations end with a crc32c of their own. So all sound ones of a size fit the same
+ * trailer, which cannot show that a peer's is the one that was here. */
+static bool trailer_tells_version(struct slice rest)
+{
+    return rest.p[0] != 'M' && rest.p[0] != 'T' && rest.p[0] != 'C';
+}
+
 /* ERR_NOTFOUND: the damaged row is not among them. */
 static enum err take_row(struct repair *r, const struct health_message *m)
 {
@@ -467,7 +474,7 @@ static enum err take_row(struct repair *r, const struct health_message *m)
         struct slice value;
         bool gone;
         TRY(copy_row_get_any(&rest, &key, &value, &gone));
-        if (gone || !slice_eq(key, key_without_replica(key_of(r->d)))) {
+        if (gone || !trailer_tells_version(key) || !slice_eq(key, key_without_replica(key_of(r->d)))) {
             continue;
         }
         checked_finding_fini(&f);
