@@ -506,7 +506,7 @@ static enum err repair_step(struct repair *r)
     if (slice_eq(found, key_of(r->d)) || (row_same_body(found, key_of(r->d)) && r->d->found_ms == 0)) {
         return repair_row(r, &f);
     }
-    const bool other = found.n > 0 && damage_note(volume_damage(r->v), DAMAGE_ROW, found, damage_key_slice(&f.near));
+    const bool other = found.n > 0 && damage_note_place(volume_damage(r->v), found, damage_key_slice(&f.near));
     if (!row_is_chunk(key_of(r->d))) {
         return dismiss(r); /* a neighbour was meant, or the reader's snapshot was older than a repair */
     }
@@ -524,9 +524,6 @@ static void step_failed(struct repair *r, enum err e)
         (void)ignored; /* it cannot fail */
     } else if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
         stall_repair(r, DAMAGE_WAITING);
-        if ((e == ERR_CORRUPT || e == ERR_STALE) && r->g != NULL && !group_is_alone(r->g)) {
-            volume_want_rebuild(r->v, r->g, r->now_ms); /* a wrong key keeps searches from the body's place */
-        }
     }
 }
 

@@ -29,7 +29,7 @@ void damage_on_new(struct damage_list *l, void (*wake)(void *ctx), void *ctx)
 static struct slice key_bounded(struct slice key)
 {
     if (key.n == 0) {
-        return slice_make("", 1);
+        return key_before_all();
     }
     return slice_sub(key, 0, KV_KEY_BYTES_MAX);
 }
@@ -71,6 +71,21 @@ bool damage_note(struct damage_list *l, enum damage_kind kind, struct slice key,
 {
     pthread_mutex_lock(&l->lock);
     const bool is_new = note_locked(l, kind, key_bounded(key), key_bounded(near));
+    pthread_mutex_unlock(&l->lock);
+    return is_new;
+}
+
+bool damage_note_place(struct damage_list *l, struct slice key, struct slice near)
+{
+    pthread_mutex_lock(&l->lock);
+    struct damage *known = find_locked(l, key);
+    const bool had_no_place = known != NULL && known->found_ms == 0 &&
+                              slice_eq(damage_key_slice(&known->key), damage_key_slice(&known->near)) &&
+                              !slice_eq(key, near);
+    if (had_no_place) {
+        damage_key_set(&known->near, near);
+    }
+    const bool is_new = had_no_place || note_locked(l, DAMAGE_ROW, key, near);
     pthread_mutex_unlock(&l->lock);
     return is_new;
 }

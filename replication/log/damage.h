@@ -88,6 +88,8 @@ bool damage_copy(struct damage_list *l, size_t nth, struct damage *out);
 
 /* NULL: there are fewer. */
 struct damage *damage_nth(struct damage_list *l, size_t nth);
+/* As damage_note for a row. A finder that knew no row beside it may have come first: this one is added then. */
+bool damage_note_place(struct damage_list *l, struct slice key, struct slice near);
 void damage_enter(struct damage_list *l, struct damage *d, enum damage_state state);
 void damage_set_shard(struct damage_list *l, struct damage *d, struct shard_id shard);
 void damage_remove(struct damage_list *l, struct damage *d);

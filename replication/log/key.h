@@ -61,6 +61,11 @@ static inline void key_rest_set(struct key_rest *k, struct slice rest)
     memcpy(k->b, rest.p, rest.n);
 }
 
+static inline struct slice key_before_all(void)
+{
+    return slice_make("", 1);
+}
+
 static inline struct slice key_without_replica(struct slice key)
 {
     return slice_sub(key, KEY_REPLICA_BYTES, key.n);

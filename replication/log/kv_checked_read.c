@@ -46,9 +46,12 @@ enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struc
 {
     struct stored_row before = *r;
     struct stored_row same;
-    if (kv_cursor_prev(c, &before.key, &before.bytes) == OK) {
+    const enum err e = kv_cursor_prev(c, &before.key, &before.bytes);
+    if (e == OK) {
         enum err ignored = kv_cursor_next(c, &same.key, &same.bytes);
         (void)ignored; /* the caller gets an error anyway */
+    } else if (e == ERR_NOTFOUND) {
+        before.key = key_before_all();
     }
     return checked_fail(t, DAMAGE_ROW, r->key, before.key);
 }

@@ -2,19 +2,27 @@
 #include "replication/log/kv_checked_run.h"
 #include "replication/log/rows.h"
 
-#define REACH 3 /* rows on each side of a search's end */
+#define REACH 4 /* rows on each side of a search's end */
 
-/* Moves to the first of the rows around a key. *out_astray: the search has ended at a place where the key is not. */
-static enum err window_begin(struct kv_cursor *c, struct slice key, struct stored_row *out, bool *out_astray)
+/* Moves to the first of the rows around a key, rows[1]. At the store's start, rows[0] gets a key before all others.
+ * *out_astray: the search has ended at a place where the key is not. */
+static enum err window_begin(struct kv_cursor *c, struct slice key, struct stored_row rows[2], bool *out_astray)
 {
+    struct stored_row *out = &rows[1];
     bool found;
     TRY(row_optional(kv_cursor_seek(c, key, &out->key, &out->bytes), &found));
     *out_astray = found && slice_cmp(out->key, key) < 0;
+    if (found && slice_eq(out->key, key)) { /* unlike a seek, a get does not go on into the next leaf */
+        struct slice bytes;
+        TRY(row_optional(kv_get(c->txn, key, &bytes), &found));
+        *out_astray = !found;
+    }
     for (size_t i = 0; i < REACH; i++) {
         bool more;
         TRY(row_optional(kv_cursor_prev(c, &out->key, &out->bytes), &more));
         if (!more) {
-            return kv_cursor_seek(c, slice_make("", 1), &out->key, &out->bytes);
+            rows[0].key = key_before_all();
+            return kv_cursor_seek(c, rows[0].key, &out->key, &out->bytes);
         }
         *out_astray = *out_astray || (i == 0 && slice_cmp(out->key, key) >= 0);
     }
@@ -34,14 +42,20 @@ static bool is_damaged(const struct checked_txn *t, const struct stored_row *r)
     return (row_is_chunk(r->key) || checked_has_trailer(t, r->key)) && !row_is_sound(r);
 }
 
-/* rows[1] is the one in question; the others lie beside it, and are empty at the store's ends. A chunk of a wrong
- * replica has a good checksum, and is known by its place alone. */
+/* rows[1] is the one in question; the others lie beside it, and rows[2] may be empty. Chunks are a replica's first
+ * rows. */
+static uint32_t replica_of_chunk_at(const struct stored_row rows[3])
+{
+    const bool goes_on =
+        row_is_chunk(rows[0].key) && slice_cmp(key_without_replica(rows[0].key), key_without_replica(rows[1].key)) < 0;
+    return replica_of(rows[goes_on ? 0 : 2].key);
+}
+
+/* A chunk of a wrong replica has a good checksum, and is known by its place alone. */
 static bool is_misplaced(const struct stored_row rows[3])
 {
-    const uint32_t replica = replica_of(rows[1].key);
-    return row_is_chunk(rows[1].key) && rows[0].key.n > 0 && rows[2].key.n > 0 &&
-           slice_cmp(rows[0].key, rows[2].key) < 0 && replica != replica_of(rows[0].key) &&
-           replica != replica_of(rows[2].key) &&
+    return row_is_chunk(rows[1].key) && rows[2].key.n > 0 && slice_cmp(rows[0].key, rows[2].key) < 0 &&
+           replica_of(rows[1].key) != replica_of_chunk_at(rows) &&
            (slice_cmp(rows[0].key, rows[1].key) > 0 || slice_cmp(rows[1].key, rows[2].key) > 0);
 }
 
@@ -49,10 +63,12 @@ static enum err finding_set(const struct stored_row rows[3], struct checked_find
 {
     const struct stored_row *r = &rows[1];
     damage_key_set(&f->key, r->key);
-    damage_key_set(&f->near, rows[rows[0].key.n > 0 ? 0 : 1].key);
+    damage_key_set(&f->near, rows[0].key);
     damage_key_set(&f->after, rows[2].key.n > 0 ? rows[2].key : slice_make("", 0));
     f->replica = replica_of(r->key);
-    if (!row_key_is_sound(r) && f->replica != replica_of(rows[2].key) && f->replica != replica_of(rows[0].key)) {
+    if (is_misplaced(rows)) {
+        f->replica = replica_of_chunk_at(rows);
+    } else if (!row_key_is_sound(r) && f->replica != replica_of(rows[2].key) && f->replica != replica_of(rows[0].key)) {
         f->replica = replica_of(rows[0].key);
     }
     buf_reset(&f->bytes);
@@ -83,13 +99,15 @@ static enum err examine_window(struct checked_txn *t, const struct damage *d, st
     bool explained = false;
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t->inner, &c));
-    TRY(row_optional(window_begin(c, key, &rows[1], &astray), &more));
+    TRY(row_optional(window_begin(c, key, rows, &astray), &more));
     for (size_t i = 0; more && i <= 2 * (size_t)REACH; i++) {
         rows[2] = (struct stored_row){.key.n = 0};
         TRY(row_optional(kv_cursor_next(c, &rows[2].key, &rows[2].bytes), &more));
-        astray = astray || (more && i < 2 * (size_t)REACH && slice_cmp(rows[1].key, rows[2].key) >= 0);
-        explained = explained || damage_is_at(&t->store->damage, rows[1].key, DAMAGE_WAITING);
-        TRY(examine_row(t, d, rows, f));
+        if (rows[0].key.n > 0) { /* a row is found again by the one before it */
+            astray = astray || (more && i < 2 * (size_t)REACH && slice_cmp(rows[1].key, rows[2].key) >= 0);
+            explained = explained || damage_is_at(&t->store->damage, rows[1].key, DAMAGE_WAITING);
+            TRY(examine_row(t, d, rows, f));
+        }
         rows[0] = rows[1];
         rows[1] = rows[2];
     }
@@ -115,17 +133,18 @@ static bool is_found(const struct stored_row *r, const struct checked_finding *f
 
 static enum err delete_found(struct kv_txn *t, const struct checked_finding *f)
 {
-    struct stored_row r;
+    struct stored_row rows[2];
+    struct stored_row *r = &rows[1];
     bool more;
     bool astray;
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
-    TRY(row_optional(window_begin(c, damage_key_slice(&f->near), &r, &astray), &more));
+    TRY(row_optional(window_begin(c, damage_key_slice(&f->near), rows, &astray), &more));
     for (size_t i = 0; more && i <= 3 * (size_t)REACH; i++) {
-        if (is_found(&r, f)) {
+        if (is_found(r, f)) {
             return kv_cursor_del(c);
         }
-        TRY(row_optional(kv_cursor_next(c, &r.key, &r.bytes), &more));
+        TRY(row_optional(kv_cursor_next(c, &r->key, &r->bytes), &more));
     }
     return ERR_STALE;
 }
@@ -167,8 +186,7 @@ static bool fits_place(const struct checked_finding *f, struct slice key)
     const struct slice found = damage_key_slice(&f->key);
     const struct slice before = damage_key_slice(&f->near);
     return row_is_chunk(key) || slice_eq(key, found) ||
-           ((slice_eq(before, found) || slice_cmp(before, key) < 0) &&
-            (f->after.n == 0 || slice_cmp(key, damage_key_slice(&f->after)) < 0));
+           (slice_cmp(before, key) < 0 && (f->after.n == 0 || slice_cmp(key, damage_key_slice(&f->after)) < 0));
 }
 
 enum err kv_checked_correct(struct kv_checked *s, const struct checked_finding *f)

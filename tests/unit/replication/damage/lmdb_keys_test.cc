@@ -1,0 +1,133 @@
+/* In a file, a key with a wrong bit stays in its place, out of order. A kv_mem would sort it. */
+#include "../../storage/kv/kv_fixture.h"
+#include "../../storage/kv/page_file.h"
+#include "repair_fixture.h"
+
+namespace
+{
+
+class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
+{
+  protected:
+    void SetUp() override
+    {
+        Repair::SetUp();
+        kv_close(nodes[2]->kv);
+        ASSERT_EQ(open_lmdb(dir.file(), &disks[2], 64 << 20, 1 << 30), OK);
+        ASSERT_EQ(kv_checked_open(disks[2], &nodes[2]->kv), OK);
+        begin();
+        file = std::make_unique<PageFile>(dir.file());
+        rng_seeded_init(&rng, GetParam());
+        deliver_some(60);
+    }
+    void deliver_some(uint64_t n)
+    {
+        for (; n > 0; n--) {
+            store("mail", pattern(rng_below(&rng, 3) * REPL_BODY_CHUNK_DATA + 300 + rng_below(&rng, 3000), 0));
+        }
+    }
+    void checkpoint()
+    {
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin(disks[2], true, &t), OK);
+        ASSERT_EQ(kv_commit(t), OK);
+        ASSERT_EQ(kv_begin(disks[2], true, &t), OK);
+        ASSERT_EQ(kv_commit_checkpoint(t), OK);
+    }
+    /* Appends the places of the leaves' nodes, in order. */
+    void collect(uint64_t page, std::vector<uint64_t> *out) const
+    {
+        for (uint64_t i = 0; i < file->nodes(page); i++) {
+            if (file->kind(page) == PageFile::BRANCH) {
+                collect(file->child(page, i), out);
+            } else {
+                out->push_back(file->node(page, i));
+            }
+        }
+    }
+    /* Mostly the first or last one of a leaf, or of a kind of rows. */
+    uint64_t choose_node()
+    {
+        std::vector<uint64_t> all;
+        std::vector<uint64_t> edges;
+        collect(file->root(PageFile::ROWS), &all);
+        const bool by_leaf = rng_below(&rng, 2) == 0;
+        for (size_t i = 0; i < all.size(); i++) {
+            const uint64_t next = all[(i + 1) % all.size()];
+            if (by_leaf ? all[i] / PageFile::PAGE != next / PageFile::PAGE
+                        : file->key(all[i]).compare(0, KEY_HEAD_BYTES, file->key(next), 0, KEY_HEAD_BYTES) != 0) {
+                edges.insert(edges.end(), {all[i], next});
+            }
+        }
+        const std::vector<uint64_t> &among = rng_below(&rng, 3) == 0 ? all : edges;
+        return among[rng_below(&rng, among.size())];
+    }
+    void try_scrub()
+    {
+        struct volume_scrub s = {};
+        s.shard = SHARD;
+        EXPECT_TRUE(until([&] { return volume_scrub_step(nodes[2]->volume, &s, 10000) == ERR_CORRUPT || s.done; }));
+    }
+    /* Node 2 then stops, as a program would. */
+    bool has_damaged_structure()
+    {
+        run(50);
+        for (size_t i = 0; volume_damage_get(nodes[2]->volume, i, &damage); i++) {
+            if (!damage.has_shard && damage.state == VOLUME_DAMAGE_LOST) {
+                stop(2);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    QuickDir dir;
+    std::unique_ptr<PageFile> file;
+    struct rng rng = {};
+};
+
+TEST_P(LmdbKeys, ARowWithAWrongBitInItsKeyIsHealedWhileMailComes)
+{
+    for (int i = 0; i < 60 && !HasFailure(); i++) {
+        checkpoint();
+        const uint64_t node = choose_node();
+        const std::string key = file->key(node);
+        const uint64_t bit = rng_below(&rng, 8 * key.size());
+        SCOPED_TRACE("bit " + std::to_string(bit) + " of " + testing::PrintToString(key));
+        file->flip(node + 8, bit);
+        deliver_some(rng_below(&rng, 2) * rng_below(&rng, 8));
+        try_scrub();
+        if (has_damaged_structure()) {
+            return; /* a split has copied the key into a branch */
+        }
+        ASSERT_TRUE(heals(2));
+        EXPECT_EQ(scrub(2).damaged, 0u);
+        expect_clean(2);
+    }
+    expect_equal_states();
+    EXPECT_EQ(count(2, whole(2, "B")), count(1, whole(1, "B")));
+}
+
+/* A seek still finds that row, by going on from the leaf before, but a write would double it. */
+TEST_P(LmdbKeys, ABranchKeyThatHidesOneRowIsDamageToTheStructure)
+{
+    checkpoint();
+    const uint64_t node = file->node(file->root(PageFile::ROWS), 1);
+    const std::string key = file->key(node);
+    ASSERT_EQ(key[KEY_REPLICA_BYTES], 'B');
+    ASSERT_EQ(key.back() % 2, 0);
+    file->flip(node + 8 + key.size() - 1, 0);
+    try_scrub();
+    EXPECT_TRUE(has_damaged_structure());
+}
+
+/* PB_KEY_SEEDS=n tries more. */
+uint64_t seeds()
+{
+    const char *n = getenv("PB_KEY_SEEDS");
+    return n != nullptr ? strtoull(n, nullptr, 10) : 2;
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, LmdbKeys, testing::Range<uint64_t>(0, seeds()));
+
+} // namespace
