@@ -61,6 +61,15 @@ struct group_rebuild {
     struct node_id peers[RAFT_SERVERS_MAX];
 };
 
+/* After volume_abstain. */
+struct group_abstention {
+    uint64_t rollbacks; /* the volume's count, to which the rest belongs */
+    uint64_t heard_ms;
+    uint64_t term; /* of the last leader that was heard */
+    uint64_t ignores_until_ms;
+    bool has_caught_up;
+};
+
 struct group_health {
     struct kv_checked *store; /* NULL: the store is another kind, and nothing here is used */
     unsigned published;       /* atomic: enum volume_replica_health, but for what the damage list says */
@@ -88,6 +97,7 @@ struct group_health {
     bool disputed;
 
     struct group_rebuild rebuild;
+    struct group_abstention abstention;
 };
 
 #ifdef __cplusplus

@@ -93,7 +93,7 @@ bool volume_health_received(struct volume *v, struct group *g, const struct repl
         remind_follower(v, g, outer);
     }
     if (outer->type != REPL_MESSAGE_HEALTH) {
-        return g->state == GROUP_FAILED;
+        return g->state == GROUP_FAILED || (g->state == GROUP_RUNNING && volume_abstain_drops(v, g, outer, now_ms));
     }
     if (health_message_get(outer, &m) != OK) {
         volume_count(&v->stats.messages_dropped, 1);
@@ -169,6 +169,7 @@ void volume_health_turn(struct volume *v, uint64_t now_ms)
     v->copies.sends_digests = volume_health_is_enabled(&v->health);
     volume_repair_turn(v, now_ms);
     volume_rebuild_turn(v, now_ms);
+    volume_abstain_turn(v, now_ms);
     if (!v->dead) {
         volume_scrub_turn(v, now_ms);
     }

@@ -62,6 +62,14 @@ struct volume_health {
 };
 void volume_health(struct volume *v, struct volume_health *out);
 
+/* --- a rollback --- */
+
+/* The store is an older copy of itself. From the next message on, no replica votes or is elected until it has caught up
+ * with a leader that does without it. A restart forgets this. */
+void volume_abstain(struct volume *v);
+/* Whether a replica in use has yet to catch up. */
+bool volume_abstains(const struct volume *v);
+
 /* --- an operator's orders ---
  *
  * Each appends a message with its length to `out`. The caller hands it to volume_turn as a struct repl_received from

@@ -36,7 +36,9 @@ struct volume_health_state {
     uint64_t found;
     uint64_t repaired;
     uint64_t rebuilt;
-    uint64_t repaired_ms; /* the last time */
+    uint64_t repaired_ms;      /* the last time */
+    uint64_t rollbacks;        /* calls of volume_abstain, */
+    uint64_t rollbacks_healed; /* and after how many all replicas have caught up */
     struct volume_scrub_shared scrub;
 };
 
@@ -85,6 +87,12 @@ void volume_supply(struct volume *v, struct group *g, const struct health_messag
 /* A HEALTH_ROWS or HEALTH_OFFER. */
 void volume_repair_received(struct volume *v, struct group *g, const struct health_message *m, uint64_t now_ms);
 void volume_repair_turn(struct volume *v, uint64_t now_ms);
+
+/* --- volume_abstain.c --- */
+
+/* For a running group. */
+bool volume_abstain_drops(struct volume *v, struct group *g, const struct repl_message *m, uint64_t now_ms);
+void volume_abstain_turn(struct volume *v, uint64_t now_ms);
 
 /* --- volume_scrub.c, volume_health.c --- */
 

@@ -14,6 +14,7 @@
  *   volume_supply.c   rows for a peer that repairs its own
  *   volume_repair.c   damaged rows and bodies are repaired by themselves
  *   volume_scrub.c    the scrub
+ *   volume_abstain.c  no votes from a volume that is an older copy of itself
  *   volume_health.c   their part of a turn; checksums for an older store; what others may ask
  *   volume_start.c    from loaded to running
  *   volume_commit.c   the turn's transaction, and what follows it

@@ -60,6 +60,7 @@ enum plant {
     PLANT_REPAIR_ANY_VERSION, /* a damaged row is replaced by a peer's, of whatever index */
     PLANT_REBUILD_FORGETS,    /* a rebuilt replica drops the entries that its copy lacks */
     PLANT_SCRUB_UNSUMMED,     /* a scrub does not compare the state's rows with their digest */
+    PLANT_ROLLBACK_VOTES,     /* a node that runs on an older copy of its disk votes */
 };
 
 #ifdef PB_PLANT

@@ -17,6 +17,7 @@
 #define PATH_BYTES_MAX 4096
 #define TABLES "node.tables"
 #define SCRUB "node.scrub"
+#define STAMPS "node.stamps"
 #define HOLD "node.hold"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
@@ -408,6 +409,16 @@ enum err node_dir_scrub_put(const char *path, struct slice bytes)
     return bytes_put(path, SCRUB, SCRUB ".new", bytes);
 }
 
+enum err node_dir_stamps_get(const char *path, struct buf *out)
+{
+    return bytes_get(path, STAMPS, out);
+}
+
+enum err node_dir_stamps_put(const char *path, struct slice bytes)
+{
+    return bytes_put(path, STAMPS, STAMPS ".new", bytes);
+}
+
 bool node_dir_hold_get(const char *path)
 {
     return dir_has(path, HOLD);
@@ -438,7 +449,7 @@ static bool is_of_node(const char *name)
     return slice_istarts_with(s, "volume.mdb") || slice_istarts_with(s, "text.mdb") || slice_eq_str(s, "node.id") ||
            slice_eq_str(s, "node.claim") || slice_eq_str(s, "node.started") || slice_eq_str(s, "node.leaving") ||
            slice_eq_str(s, "node.returned") || slice_eq_str(s, HOLD) || slice_istarts_with(s, TABLES) ||
-           slice_istarts_with(s, SCRUB);
+           slice_istarts_with(s, SCRUB) || slice_istarts_with(s, STAMPS);
 }
 
 static enum err files_move(DIR *d, const char *to)

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """One wrong bit in a body, and one in a folder's key, on the leader of three nodes: nodes_damage.py.
 
-No client's command fails, and the node heals. The scrub finds what nobody reads on a follower. An operator has replicas copied anew."""
+No client's command fails, and the node heals. The scrub finds what nobody reads on a follower. An operator has replicas copied anew.
+A node on an older copy of its data directory helps nobody to the lead who lacks mail."""
 
 import json
 import os
+import shutil
 import signal
+import struct
 import time
 
 import mail
@@ -18,6 +21,13 @@ USER = f"anna@{pillarbox.DOMAIN}"
 FOLDER = "Invoices2026"
 FOLDER_KEY = b"\x01T\0\0\0\0" + FOLDER.encode()  # the end of its key in the account's tree
 MESSAGES = [mail.dense(n, 4000) for n in range(2)]
+
+
+def stamps(data):
+    """Of node.stamps, by node."""
+    with open(os.path.join(data, "node.stamps"), "rb") as f:
+        numbers = f.read().split(b"\n", 1)[1][:-4]
+    return {"own": struct.unpack_from("<Q", numbers)[0], **dict(struct.iter_unpack("<QQ", numbers[8:]))}
 
 
 class Test:
@@ -39,10 +49,17 @@ class Test:
     def healed(self, node, count):
         return (nodes := self.nodes()) and nodes[node]["repaired"] + nodes[node]["rebuilt"] >= count
 
-    def damage(self, node, *needles):
+    def stop(self, node):
         pid = self.cluster.pid(f"node-{node}")
-        os.kill(pid, signal.SIGTERM)  # after a crash the write-ahead log would put the bit right
+        os.kill(pid, signal.SIGTERM)
         eventually(lambda: not os.path.exists(f"/proc/{pid}"), "the node's end")
+
+    def has_logged(self, node, event):
+        with open(os.path.join(self.cluster.dir, f"node-{node}", "log"), errors="replace") as f:
+            return f'"event":"{event}"' in f.read()
+
+    def damage(self, node, *needles):
+        self.stop(node)  # after a crash the write-ahead log would put the bit right
         for needle in needles:
             pillarbox.flip_bit(self.cluster.data(node), needle)
         self.cluster.run("start-node", str(node))
@@ -72,6 +89,7 @@ class Test:
 
     def the_scrub_finds_damage_on_a_follower(self):
         self.damage(2, MESSAGES[1][-500:-468])
+        eventually(self.nodes, "node 2's answer")
         self.cluster.ctl("scrub", "start", "--wait")
         assert self.healed(2, 1), self.nodes()
         assert self.nodes()[3]["found"] == 0
@@ -84,10 +102,34 @@ class Test:
         eventually(lambda: (nodes := self.nodes()) and all(nodes[n]["rebuilt"] > before[n]["rebuilt"] for n in (1, 3)), "the copies")
         self.must_have_all()
 
+    def a_node_starts_on_an_older_copy(self):
+        data, copy = self.cluster.data(3), os.path.join(self.cluster.dir, "copy")
+        self.stop(3)
+        shutil.copytree(data, copy, ignore=shutil.ignore_patterns("*.sock"))
+        self.cluster.run("start-node", "3")
+        eventually(lambda: stamps(self.cluster.data(2))[3] > stamps(copy)["own"], "node 3's new stamp at node 2")
+        self.stop(2)
+        with self.imap() as c:
+            c.append("INBOX", MESSAGES[0])
+        self.stop(1)
+        self.stop(3)
+        shutil.rmtree(data)
+        os.rename(copy, data)
+        self.cluster.run("start-node", "2")
+        self.cluster.run("start-node", "3")
+        eventually(lambda: self.has_logged(3, "node.rolled_back"), "the rollback's discovery")
+        time.sleep(5)  # the two would have elected a leader
+        self.cluster.run("start-node", "1")
+        eventually(lambda: self.has_logged(3, "node.caught_up"), "the node's return")
+        assert not self.has_logged(1, "node.rolled_back") and not self.has_logged(2, "node.rolled_back")
+        with self.imap() as c:
+            c.must("EXAMINE INBOX")
+            assert MESSAGES[0] in b"".join(c.must("UID FETCH 1 (BODY.PEEK[])"))
+
     def run(self):
         try:
             for story in (self.prepare, self.the_leader_meets_damage, self.the_scrub_finds_damage_on_a_follower,
-                          self.an_operator_chooses_a_replica):
+                          self.an_operator_chooses_a_replica, self.a_node_starts_on_an_older_copy):
                 begun = time.monotonic()
                 story()
                 print(f"{story.__name__}: {time.monotonic() - begun:.1f} s", flush=True)

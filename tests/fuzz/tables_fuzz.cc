@@ -1,6 +1,7 @@
 /* The input is the file node.tables, as it is and with a right head and checksum around it; and it is a neighbour's
  * answer to a request for changes, and to one for tables. Tables that are taken encode to a file that gives them back.
- */
+ * The same goes for the peers in node.stamps. */
+#include <memory>
 #include <string>
 
 #include "proto/base/assert.h"
@@ -9,6 +10,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/tables.h"
 #include "storage/mailbox/pb.h"
+#include "storage/node/cluster/stamps.h"
 #include "storage/node/cluster/table_content.h"
 #include "storage/node/gossip/gossip.h"
 #include "storage/node/gossip/tables_file.h"
@@ -55,6 +57,23 @@ std::string as_rows_of_a_file(const std::string &rows)
     return bytes + std::string(checksum, checksum + 4);
 }
 
+void stamps_try(const std::string &peers)
+{
+    const auto none = std::make_unique<struct stamps>();
+    const auto read = std::make_unique<struct stamps>();
+    uint8_t checksum[4];
+    SCOPED_BUF(file, STAMPS_FILE_BYTES_MAX);
+    ASSERT(stamps_file_encode(none.get(), 7, &file) == OK);
+    std::string bytes = std::string(buf_slice(&file).p, buf_slice(&file).p + file.len - 4) + peers;
+    put_le32(checksum, crc32c(0, bytes.data(), bytes.size()));
+    bytes.append(checksum, checksum + 4);
+    if (stamps_file_decode(slice_make(bytes.data(), bytes.size()), read.get()) == OK) {
+        buf_reset(&file);
+        ASSERT(stamps_file_encode(read.get(), read->own, &file) == OK);
+        ASSERT(slice_eq(buf_slice(&file), slice_make(bytes.data(), bytes.size())));
+    }
+}
+
 void answer_try(const Pb__ReadMapResult *map)
 {
     const struct gossip_config cfg = {
@@ -91,6 +110,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const std::string input(data, data + size);
     ProtobufCMessage *map;
     SCOPED_ARENA(arena, 16 << 20);
+    stamps_try(input);
     file_try(input);
     file_try(as_rows_of_a_file(input));
     if (pb_unpack(&pb__read_map_result__descriptor, slice_make(data, size), &arena, &map) == OK) {

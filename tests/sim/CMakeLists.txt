@@ -34,7 +34,7 @@ foreach(l ${sim_links})
   add_test(NAME sim_${name} COMMAND sim_${name})
   set_tests_properties(sim_${name} PROPERTIES LABELS "${LABEL}" TIMEOUT 300)
   if(name STREQUAL planted) # some bugs take dozens of seeds, and others after each change of the code
-    set_tests_properties(sim_planted PROPERTIES ENVIRONMENT PB_SIM_SEEDS=150)
+    set_tests_properties(sim_planted PROPERTIES TIMEOUT 900 ENVIRONMENT PB_SIM_SEEDS=150)
   endif()
 endforeach()
 
@@ -55,7 +55,7 @@ endif()
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
   add_test(NAME sim_gossip_large COMMAND sim_gossip)
   set_tests_properties(sim_gossip_large PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT "PB_SIM_SEEDS=300;PB_SIM_NODES=300;PB_SIM_SHARDS=7000")
-  add_test(NAME sim_cluster_disks COMMAND sim_cluster --gtest_filter=*DamagedDisks*)
+  add_test(NAME sim_cluster_disks COMMAND sim_cluster --gtest_filter=*Disks*)
   set_tests_properties(sim_cluster_disks PROPERTIES LABELS long TIMEOUT 900 ENVIRONMENT PB_SIM_SEEDS=150)
 endif()
 

@@ -9,6 +9,7 @@
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/own_damage.h"
+#include "storage/node/cluster/peers.h"
 
 #define TICK_MS 1000
 
@@ -39,6 +40,7 @@ static void cluster_tick(const struct cluster *c)
     own_damage_metrics_update(c->node);
     node_table_save(c->table); /* long before a replica of the directory is deleted */
     left_replicas_tick(c->left_replicas);
+    peers_stamp(c->peers, clock_mono_ms(c->node->clock));
 }
 
 static void *cluster_run(void *arg)

@@ -58,6 +58,8 @@ bool node_table_restoring(struct node_table *t);
 void node_table_pins(struct node_table *t, struct node_table_pin *out);
 /* The same for their plans. */
 void node_table_plans(struct node_table *t, struct node_table_plan *out, struct node_table_standbys *out_standbys);
+/* The other nodes that are planned for a shard together with this one; returns how many. */
+size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX]);
 /* Another number after each change. */
 uint64_t node_table_generation(struct node_table *t);
 

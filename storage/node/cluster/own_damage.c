@@ -91,6 +91,9 @@ enum err own_damage_notes(const struct node_common *n, struct buf *out)
     for (size_t i = VOLUME_REPLICA_DISPUTED; i > VOLUME_REPLICA_SOUND; i--) {
         TRY(kind_note(n, &kinds[i], health.replicas[i], out));
     }
+    if (volume_abstains(n->volume)) {
+        TRY(buf_append_str(out, "the data directory is an older copy: no votes until its replicas have caught up\n"));
+    }
     if (health.unrepaired == 0) {
         return OK;
     }

@@ -6,13 +6,19 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
+#include "proto/rpc/level.h"
 #include "proto/rpc/links.h"
 #include "replication/reads/reads_frame.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/cluster/rollback.h"
 #include "storage/node/node_config.h"
 #include "storage/node/node_dir.h"
 
-#define FRAME_BUNDLE 1                    /* the first byte; READS_FRAME_* are the others */
+#define FRAME_BUNDLE 1  /* the first byte; READS_FRAME_* are the others */
+#define FRAME_STAMPED 4 /* a bundle behind a head of stamps */
+#define STAMPED_HEAD_BYTES (1 + STAMPS_HEAD_BYTES)
+#define STAMP_MS 10000
 #define BUNDLE_BYTES ((size_t)256 * 1024) /* cut when it has this much */
 #define BUNDLE_BYTES_MAX (BUNDLE_BYTES + REPL_ENTRY_BYTES_MAX / 2)
 #define OUTGOING_MAX 128 /* nodes with bundles that wait; then all leave early */
@@ -37,7 +43,10 @@ struct peers {
     pthread_mutex_t follow;  /* `generation`; held while the links are told of the table */
     uint64_t generation;
     struct outgoing out[OUTGOING_MAX];
-    size_t n_out; /* since the last flush */
+    size_t n_out;              /* since the last flush */
+    struct rollback *rollback; /* is there when the links are */
+    uint64_t stamp_every_ms;   /* the cluster's thread; it grows to STAMP_MS */
+    uint64_t stamp_at_ms;
 };
 
 /* A frame on its way through the volume. */
@@ -55,7 +64,7 @@ static void inbound_release(struct repl_received *r)
     mem_free(in);
 }
 
-static void bundle_arrived(const struct peers *p, struct rpc_links_frame *f)
+static void bundle_arrived(const struct peers *p, struct rpc_links_frame *f, size_t head_bytes)
 {
     struct inbound *in = mem_zalloc(sizeof(*in));
     if (in == NULL) {
@@ -64,7 +73,7 @@ static void bundle_arrived(const struct peers *p, struct rpc_links_frame *f)
     }
     in->frame = f;
     in->r.from = f->from;
-    in->r.bytes = slice_sub(f->bytes, 1, f->bytes.n);
+    in->r.bytes = slice_sub(f->bytes, head_bytes, f->bytes.n);
     in->r.release = inbound_release;
     p->to.message(p->to.ctx, &in->r);
 }
@@ -75,8 +84,17 @@ static void frame_arrived(void *user, struct rpc_links_frame *f)
     metric_inc(&metric_received);
     switch (f->bytes.n > 0 ? f->bytes.p[0] : 0) {
     case FRAME_BUNDLE:
-        bundle_arrived(p, f);
+        bundle_arrived(p, f, 1);
         return;
+    case FRAME_STAMPED:
+        if (f->bytes.n >= STAMPED_HEAD_BYTES) {
+            rollback_head_take(p->rollback, f->from, f->bytes.p + 1);
+        }
+        if (f->bytes.n > STAMPED_HEAD_BYTES) {
+            bundle_arrived(p, f, STAMPED_HEAD_BYTES);
+            return;
+        }
+        break;
     case READS_FRAME_PING:
     case READS_FRAME_PONG:
         p->to.read_frame(p->to.ctx, f->from, f->bytes);
@@ -130,14 +148,25 @@ static void bundle_leave(struct peers *p, const struct outgoing *o, enum rpc_lan
     }
 }
 
-static enum err bundle_add(struct buf *b, struct slice message)
+/* Returns its length. */
+static size_t frame_head_put(const struct peers *p, struct node_id to, uint8_t out[STAMPED_HEAD_BYTES])
 {
-    uint8_t *p;
-    size_t head = b->len == 0 ? 1 : 0;
-    TRY(buf_reserve(b, head + 4 + message.n, &p));
-    p[0] = FRAME_BUNDLE;
-    put_le32(p + head, (uint32_t)message.n);
-    memcpy(p + head + 4, message.p, message.n);
+    if (node_table_level(p->table) < LEVEL_STAMPS) {
+        out[0] = FRAME_BUNDLE;
+        return 1;
+    }
+    out[0] = FRAME_STAMPED;
+    rollback_head_put(p->rollback, to, out + 1);
+    return STAMPED_HEAD_BYTES;
+}
+
+static enum err bundle_add(const struct peers *p, struct node_id to, struct buf *b, struct slice message)
+{
+    uint8_t *room;
+    TRY(buf_reserve(b, STAMPED_HEAD_BYTES + 4 + message.n, &room));
+    const size_t head = b->len == 0 ? frame_head_put(p, to, room) : 0;
+    put_le32(room + head, (uint32_t)message.n);
+    memcpy(room + head + 4, message.p, message.n);
     buf_commit(b, head + 4 + message.n);
     return OK;
 }
@@ -154,7 +183,7 @@ void peers_send(void *peers, struct node_id to, bool bulk, struct slice message)
     if (b->len > 0 && b->len + 4 + message.n > BUNDLE_BYTES) {
         bundle_leave(p, o, lane, b);
     }
-    if (bundle_add(b, message) != OK) {
+    if (bundle_add(p, to, b, message) != OK) {
         metric_inc(&metric_dropped);
     }
 }
@@ -174,6 +203,23 @@ void peers_send_read_frame(struct peers *p, struct node_id to, struct slice fram
 {
     if (links_of(p) != NULL) {
         links_send(p, to, RPC_LANE_CONTROL, frame);
+    }
+}
+
+/* The followers of a group exchange no bundles otherwise. */
+void peers_stamp(struct peers *p, uint64_t now_ms)
+{
+    uint64_t partners[DIR_NODES_ROWS_MAX];
+    if (links_of(p) == NULL || node_table_level(p->table) < LEVEL_STAMPS || now_ms < p->stamp_at_ms) {
+        return;
+    }
+    p->stamp_every_ms = u64_min(p->stamp_every_ms + STAMP_MS / 20, STAMP_MS);
+    p->stamp_at_ms = now_ms + p->stamp_every_ms;
+    rollback_save(p->rollback);
+    for (size_t i = node_table_partners(p->table, partners); i > 0; i--) {
+        const struct node_id to = {partners[i - 1]};
+        uint8_t head[STAMPED_HEAD_BYTES];
+        links_send(p, to, RPC_LANE_CONTROL, slice_make(head, frame_head_put(p, to, head)));
     }
 }
 
@@ -272,6 +318,7 @@ enum err peers_open(struct peers *p, const struct node_config *cfg, struct node_
     }
     p->table = table;
     p->to = *to;
+    TRY(rollback_new(n, &p->rollback));
     struct rpc_links_config lc = {.listen_url = cfg->peer_listen,
                                   .address = cfg->peer_address,
                                   .cluster = n->cluster,
@@ -291,6 +338,7 @@ void peers_stop(struct peers *p)
 {
     if (p != NULL && p->links != NULL) {
         rpc_links_stop(p->links);
+        rollback_save(p->rollback);
     }
 }
 
@@ -302,6 +350,7 @@ void peers_free(struct peers *p)
     if (p->links != NULL) {
         rpc_links_close(p->links);
     }
+    rollback_free(p->rollback);
     pthread_mutex_destroy(&p->follow);
     for (size_t i = 0; i < OUTGOING_MAX; i++) {
         for (size_t k = 0; k < RPC_LANES; k++) {

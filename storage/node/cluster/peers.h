@@ -37,6 +37,9 @@ void peers_free(struct peers *p);
 void peers_send(void *peers, struct node_id to, bool bulk, struct slice message);
 void peers_flush(void *peers);
 
+/* The cluster's thread, once a second. Now and then it saves a new stamp (stamps.h) and tells the peers. */
+void peers_stamp(struct peers *p, uint64_t now_ms);
+
 /* --- any thread --- */
 
 /* Sends a ping or its answer at once: copied or dropped, never waited for. */

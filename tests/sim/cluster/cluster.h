@@ -79,8 +79,9 @@ struct Options {
     unsigned damage = DAMAGE_ALL;
     const char *damage_letters = "BBBCLLMMPQSSSSSTR"; /* of the rows that are hit (replication/log/key.h) */
     int damage_leader_percent = 50;
-    uint64_t scrub_ms = 500; /* between two steps of a node's scrub, on average */
-    int stall_per_min = 0;   /* a disk stands still for a while: no turns run, but reads and pings go on */
+    int rollback_percent = 0; /* of the starts: on an older copy of the disk. It counts as damage of that node */
+    uint64_t scrub_ms = 500;  /* between two steps of a node's scrub, on average */
+    int stall_per_min = 0;    /* a disk stands still for a while: no turns run, but reads and pings go on */
     /* A leader's clock runs slow while nobody hears it, so that it believes in its lead for long. */
     int lag_per_min = 0;
     int change_per_min = 0; /* of the configuration */
@@ -113,7 +114,7 @@ struct Counts {
     uint64_t reads, reads_refused, reads_late, reads_stale, reads_leased;
     uint64_t plans;   /* rows that the planner has written */
     uint64_t resumed; /* copies that went on from the rows of another one */
-    uint64_t damaged, healed, found, repaired, rebuilt, scrubs, converted;
+    uint64_t damaged, healed, found, repaired, rebuilt, scrubs, converted, rollbacks;
 };
 
 class Disks;

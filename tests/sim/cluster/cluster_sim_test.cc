@@ -157,6 +157,22 @@ TEST(ClusterSim, DamagedDisksLoseNothingAndAreHealed)
     }
 }
 
+TEST(ClusterSim, NodesOnOlderCopiesOfTheirDisksLoseNothing)
+{
+    const uint64_t seeds = env("PB_SIM_SEEDS", SEEDS);
+    uint64_t rollbacks = 0;
+    for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
+        cluster::Options o = cluster::rollbacks(seed);
+        o.trace = env("PB_SIM_TRACE", 0) != 0;
+        cluster::Toy w(seed, o);
+        w.run();
+        rollbacks += w.counts.rollbacks;
+    }
+    std::cout << rollbacks << " rollbacks\n";
+    EXPECT_GT(rollbacks, 0u);
+}
+
 /* Three replicas of each shard. PB_SIM_NODES=300 PB_SIM_SHARDS=7000 is the size of ten million mailboxes. */
 TEST(ClusterSim, ManyNodesKeepThePromises)
 {

@@ -146,10 +146,19 @@ void Promises::sent(const World &w, const struct repl_message &m)
     }
 }
 
+void Promises::rolled_back(uint64_t node)
+{
+    for (auto &[who, r] : replicas_) {
+        if (who.first == node) {
+            r.term = r.vote = 0;
+        }
+    }
+}
+
 void Disks::sent(const std::string &message)
 {
     struct repl_message m;
-    if (world_->options.damage_per_min == 0) {
+    if (world_->options.damage_per_min == 0 && world_->options.rollback_percent == 0) {
         return;
     }
     ASSERT_EQ(repl_message_get(view(message), &m), OK);
@@ -189,8 +198,8 @@ void Disks::count(Node *n)
     struct volume_health &before = disk_of(n).health;
     struct volume_health h;
     volume_health(n->volume, &h);
-    if (world_->options.damage_per_min == 0) {
-        EXPECT_EQ(h.found, 0u) << "node " << n->id << " has found damage, and there is none";
+    if (world_->options.damage_per_min == 0 && !n->damaged) {
+        EXPECT_EQ(h.found, before.found) << "node " << n->id << " has found damage, and there is none";
     }
     if (!n->damaged) {
         EXPECT_EQ(h.rebuilt, before.rebuilt) << "node " << n->id << " has rebuilt a sound replica";
@@ -379,14 +388,59 @@ void Disks::hit(Node *n)
     }
 }
 
+void Disks::roll_back(Node *n)
+{
+    Disk &d = disk_of(n);
+    const Rows now = rows_under(n->disk, std::string(1, '\0'), false);
+    struct kv_txn *t;
+    ASSERT_EQ(kv_begin(n->disk, true, &t), OK);
+    for (const auto &row : now) {
+        ASSERT_EQ(kv_del(t, view(row.first)), OK);
+    }
+    for (const auto &[key, value] : d.copy) {
+        ASSERT_EQ(kv_put(t, view(key), view(value)), OK);
+    }
+    ASSERT_EQ(kv_commit(t), OK);
+    promises_.rolled_back(n->id);
+    n->damaged = d.is_rolled_back = true;
+    world_->counts.rollbacks++;
+}
+
 void Disks::starting(Node *n)
 {
-    for (const auto &[how, prefix] : std::exchange(disk_of(n).when_down, {})) {
+    Disk &d = disk_of(n);
+    const auto percent = static_cast<uint64_t>(world_->options.rollback_percent);
+    for (const auto &[how, prefix] : std::exchange(d.when_down, {})) {
         spoil(n, how, prefix);
+    }
+    if (percent == 0 || world_->quiet() || !may_be_damaged(n)) {
+        return;
+    }
+    if (!d.copy.empty() && below(100) < percent) {
+        roll_back(n);
+    } else {
+        d.copy = rows_under(n->disk, std::string(1, '\0'), true);
+    }
+}
+
+/* The first message of any peer would tell it. */
+void Disks::started(Node *n)
+{
+    if (disk_of(n).is_rolled_back) {
+        volume_abstain(n->volume);
     }
 }
 
 /* Until all rows have checksums, a wrong bit is not seen. */
+bool Disks::may_be_damaged(const Node *n) const
+{
+    const auto &nodes = world_->nodes;
+    const long damaged = std::count_if(nodes.begin(), nodes.end(), [](const auto &x) { return x->damaged; });
+    const bool checked = std::all_of(nodes.begin(), nodes.end(), [](const auto &x) { return x->checksums; });
+    return !n->damaged && 2 * static_cast<size_t>(damaged + 1) < nodes.size() && checked &&
+           kv_checked_is_complete(n->kv);
+}
+
 void Disks::choose()
 {
     auto &nodes = world_->nodes;
@@ -394,10 +448,7 @@ void Disks::choose()
     if (n == nullptr || below(100) >= static_cast<uint64_t>(world_->options.damage_leader_percent)) {
         n = nodes[below(nodes.size())].get();
     }
-    const long damaged = std::count_if(nodes.begin(), nodes.end(), [](const auto &x) { return x->damaged; });
-    const bool checked = std::all_of(nodes.begin(), nodes.end(), [](const auto &x) { return x->checksums; });
-    if (n->alive() && !n->damaged && 2 * static_cast<size_t>(damaged + 1) < nodes.size() && checked &&
-        kv_checked_is_complete(n->kv)) {
+    if (n->alive() && may_be_damaged(n)) {
         count(n);
         n->damaged = true;
         disk_of(n).hits_left = 1 + static_cast<int>(below(3));
@@ -427,6 +478,10 @@ bool Disks::has_healed(Node *n, std::string *why)
     struct volume_damage damage;
     *why = "it is down, or more damage is to come";
     if (!n->alive() || kv_mem_crashed(n->disk) || d.hits_left > 0 || d.lose_at != 0 || !d.when_down.empty()) {
+        return false;
+    }
+    if (volume_abstains(n->volume)) {
+        *why = "it abstains";
         return false;
     }
     if (volume_damage_get(n->volume, 0, &damage)) {
@@ -478,7 +533,7 @@ void Disks::look_at_damaged(Node *n)
         hit(n);
     } else if (world_->now() % LOOK_MS == 0 && has_healed(n, &why)) {
         count(n);
-        n->damaged = n->diverges = false;
+        n->damaged = n->diverges = d.is_rolled_back = false;
         d.hit.clear();
         d.scrubbing = false; /* it may have counted some of the damage */
         world_->counts.healed++;

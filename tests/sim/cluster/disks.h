@@ -19,6 +19,8 @@ class Promises
 {
   public:
     void sent(const World &w, const struct repl_message &m);
+    /* Its term may go back. What it has acknowledged still binds it. */
+    void rolled_back(uint64_t node);
 
   private:
     using Position = std::pair<uint64_t, uint64_t>; /* term and index */
@@ -38,8 +40,9 @@ class Disks
     Disks(World *w, uint64_t seed);
     /* Every millisecond. */
     void tick();
-    /* Before a node opens its store again, and before it closes its volume. */
+    /* Before a node opens its store again, after it has, and before it closes its volume. */
     void starting(Node *n);
+    void started(Node *n);
     void stopping(Node *n);
     void sent(const std::string &message);
     /* Whether all damage is healed. */
@@ -60,6 +63,8 @@ class Disks
         uint64_t lose_at = 0;                                  /* != 0: one write since `earlier` is lost then */
         std::string earlier_prefix;
         Rows earlier;
+        Rows copy; /* of all rows, at an earlier start */
+        bool is_rolled_back = false;
     };
     uint64_t below(uint64_t n);
     Disk &disk_of(const Node *n);
@@ -68,7 +73,9 @@ class Disks
     bool has_healed(Node *n, std::string *why);
     bool equals_a_sound_one(Node *n, uint32_t shard);
     void look_at_damaged(Node *n);
+    bool may_be_damaged(const Node *n) const;
     void choose();
+    void roll_back(Node *n);
     void hit(Node *n);
     void spoil(Node *n, Damage how, const std::string &prefix);
     void flip_key(Node *n, const std::string &key, const std::string &value);

@@ -200,7 +200,8 @@ void Node::power_on()
     }
     kv_mem_reopen(disk);
     world_->disks_->starting(this);
-    start();
+    ASSERT_NO_FATAL_FAILURE(start());
+    world_->disks_->started(this);
     if (world_->options.compare && !damaged && !testing::Test::HasFailure()) {
         check_rows(false);
     }

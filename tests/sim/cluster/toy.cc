@@ -256,6 +256,18 @@ Options bad_disks(uint64_t seed)
     return o;
 }
 
+Options rollbacks(uint64_t seed)
+{
+    Options o = bad_disks(seed);
+    o.damage_per_min = 0;
+    o.rollback_percent = 70;
+    o.crash_per_min = 6;
+    o.partition_per_min = 1 + static_cast<int>(seed % 3);
+    o.dead_ms = seed % 2 == 0 ? 500 : 5000;
+    o.body_max = 300;
+    return o;
+}
+
 Options uneven(uint64_t seed)
 {
     Options o;

@@ -108,6 +108,8 @@ Options broken_copies(uint64_t seed);
 Options uneven(uint64_t seed);
 /* Disks that damage rows, among the other faults. */
 Options bad_disks(uint64_t seed);
+/* Nodes often start on an older copy of their disk. */
+Options rollbacks(uint64_t seed);
 
 } // namespace cluster
 

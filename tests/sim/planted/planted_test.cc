@@ -394,6 +394,11 @@ TEST(PlantedInRepairs, ARebuiltReplicaThatForgetsAnEntryIsFound)
     });
 }
 
+TEST(PlantedInRepairs, AnOlderCopyOfADiskThatVotesIsFound)
+{
+    must_be_the_cause(PLANT_ROLLBACK_VOTES, cluster::rollbacks);
+}
+
 TEST(PlantedInQueue, ParcelsHandedOutWithoutALeaseAreFound)
 {
     must_be_found_in_queue(PLANT_QUEUE_UNLEASED, [](sending::Options *o) {
