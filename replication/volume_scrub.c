@@ -40,6 +40,9 @@ static enum err scrub_row(struct walk *w, struct slice key, struct slice row)
     bool sound = true;
     if (row_is_chunk(key)) { /* also of a dead body: a follower or a backup may still need its entry */
         sound = body_chunk_read(w->t, key, row, &data) == OK;
+        if (sound && !body_chunk_follows(w->before, key)) {
+            kv_checked_report(w->t, DAMAGE_ROW, key);
+        }
     } else if (key.p[4] == 'S' && s->state_row != NULL) {
         enum err e = s->state_row(s->ctx, w->t, w->prefix, key, row);
         TRY(e == ERR_CORRUPT ? OK : e);

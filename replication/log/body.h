@@ -92,6 +92,8 @@ MUST_CHECK enum err body_chunk_decode(struct slice key, struct slice row, struct
 
 /* The same for a row that was read in t. Damage is noted for the volume. */
 MUST_CHECK enum err body_chunk_read(struct kv_txn *t, struct slice key, struct slice row, struct slice *out_data);
+/* Whether the chunk is a body's first one, or the one behind the row `before`. */
+bool body_chunk_follows(struct slice before, struct slice key);
 
 /* What a body's own chunks are like. */
 enum body_condition {

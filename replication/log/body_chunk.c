@@ -76,6 +76,12 @@ enum err body_chunk_read(struct kv_txn *t, struct slice key, struct slice row, s
     return e;
 }
 
+bool body_chunk_follows(struct slice before, struct slice key)
+{
+    return chunk_of(key) % BODY_SHORT_FIRST == 0 ||
+           (row_same_body(before, key) && chunk_of(before) + 1 == chunk_of(key));
+}
+
 void repl_body_report(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint16_t ordinal)
 {
     const struct repl_key k = key_chunk(get_be32(prefix), index, ordinal, 0);

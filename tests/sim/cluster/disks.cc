@@ -245,7 +245,8 @@ void Disks::scrub(Node *n)
         << "the scrub of node " << n->id << " has found damage in shard " << d.scrub.shard.v << ", and there is none";
     d.scrubbing = e != ERR_NOTFOUND && !d.scrub.done;
     world_->counts.scrubs += d.scrub.done;
-    if (d.scrub.done && clean) {
+    struct volume_damage known; /* a scrub does not count it again */
+    if (d.scrub.done && clean && !volume_damage_get(n->volume, 0, &known)) {
         d.unscrubbed.erase(d.scrub.shard.v);
     }
 }

@@ -38,6 +38,18 @@ TEST_F(Repair, ABodyThatIsReportedMissingComesFromAPeer)
     EXPECT_EQ(health(2).rebuilt, 0u);
 }
 
+TEST_F(Repair, AScrubFindsAGapInABodyThatNoRowNames)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    for (uint32_t chunk = 0; chunk < 2; chunk++) {
+        to_disk(2, chunk_key(mail, chunk), "");
+        EXPECT_EQ(scrub(2).damaged, 1u);
+        ASSERT_TRUE(heals(2));
+        EXPECT_EQ(read_body(2, mail, MAIL), OK);
+    }
+}
+
 TEST_F(Repair, TwoReplicasThatAreDamagedInDifferentBodiesHealEachOther)
 {
     begin();
