@@ -52,11 +52,13 @@ static enum err pass_await(struct verb *v, uint64_t node, uint64_t started_ms, b
     return OK;
 }
 
-static bool is_repairing(struct verb *v, uint64_t node)
+/* A node that does not answer is not asked again. */
+static bool is_repairing(struct verb *v, uint64_t node, uint64_t *io_started_ms)
 {
     Pb__ReadScrubResult *r;
     bool repairs = false;
     if (status_poll(v, node, &r) != OK) {
+        *io_started_ms = 0;
         return false;
     }
     for (size_t i = 0; i < r->n_unsound; i++) {
@@ -65,13 +67,13 @@ static bool is_repairing(struct verb *v, uint64_t node)
     return repairs;
 }
 
-/* So that the status tells what came of the findings. started_ms 0: the node has failed. */
-static void repairs_await(struct verb *v, const struct verb_node_list *nodes, const uint64_t *started_ms)
+/* So that the status tells what came of the findings. io_started_ms 0: the node has failed. */
+static void repairs_await(struct verb *v, const struct verb_node_list *nodes, uint64_t *io_started_ms)
 {
     for (unsigned polls = 0, quiet = 0; polls < REPAIR_POLLS && quiet < QUIET_POLLS; polls++, quiet++) {
         backend_pause(POLL_MS);
         for (size_t i = 0; i < nodes->n; i++) {
-            if (started_ms[i] != 0 && is_repairing(v, nodes->at[i].id)) {
+            if (io_started_ms[i] != 0 && is_repairing(v, nodes->at[i].id, &io_started_ms[i])) {
                 quiet = 0;
             }
         }
