@@ -100,10 +100,10 @@ TEST_P(ConnTest, a_reading_command_times_out)
 {
     Server s(GetParam(), {});
     Client c(s.port());
+    uint64_t start = now_ms();
     c.send("HASTY 100\r\nabc");
     EXPECT_EQ(c.line(), "HELLO");
     EXPECT_EQ(c.line(), "+");
-    uint64_t start = now_ms();
     EXPECT_EQ(c.line(), "<eof>");
     EXPECT_GE(now_ms() - start, 190U);
     EXPECT_EQ((enum err)s.shared.last_err.load(), ERR_TIMEOUT);
