@@ -96,7 +96,7 @@ __attribute__((target("sse4.2"))) static uint64_t lanes_sum(uint64_t a, const ui
 __attribute__((target("sse4.2"))) static uint32_t short_sum(uint32_t crc, const uint8_t *at, size_t n)
 {
     uint64_t wide = (uint32_t)~crc;
-    for (const uint8_t *end = at + (n & ~(size_t)31); at != end; at += 32) {
+    for (size_t left = n / 32; left > 0; left--, at += 32) {
         wide = _mm_crc32_u64(_mm_crc32_u64(wide, get_le64(at)), get_le64(at + 8));
         wide = _mm_crc32_u64(_mm_crc32_u64(wide, get_le64(at + 16)), get_le64(at + 24));
     }
