@@ -8,14 +8,14 @@ set -euo pipefail
 want=${1:-build}
 build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev liblmdb-dev libnng-dev libprotobuf-c-dev
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
-  libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev ca-certificates openssl file)
+  libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 test_pkgs=(libgtest-dev mold clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
   neomutt libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
-  clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd
-  php-common php-cgi roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
+  clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved mpop slapd ldap-utils
+  php-common php-cgi php-curl roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
 desktop_pkgs=(chromium thunderbird xvfb imagemagick fonts-dejavu-core)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
@@ -115,7 +115,7 @@ done
 if [ ${#rest[@]} -gt 0 ]; then as_root apt-get install -y -q --no-install-recommends --no-remove "${rest[@]}"; fi
 for p in "${missing[@]}"; do # nor may the next boot
   case $p in
-    postfix | knot | unbound | rspamd | fail2ban | haproxy | prometheus) units=("$p") ;;
+    postfix | slapd | knot | unbound | rspamd | fail2ban | haproxy | prometheus) units=("$p") ;;
     clamav-daemon) units=(clamav-daemon clamav-daemon.socket clamav-freshclam) ;;
     clamav-milter) units=("$p") ;;
     amavisd-milter) units=(amavis "$p") ;;
