@@ -1,0 +1,149 @@
+/* One account's mail, wherever it lies: in Maildir files (maildir/), on a server (protocols/), or in the cluster
+ * (cluster_reader.h). A reader changes nothing, blocks, and belongs to one thread.
+ *
+ * A function that fails appends a sentence to `why`, and the reader is then only closed; `list` and `bodies` may still
+ * be tried for other folders. What cannot be read is an error, never an empty list. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_READER_H
+#define DEPLOY_PROGRAM_MIGRATION_READER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define READER_STAMP_BYTES_MAX 48
+
+struct reader_folder {
+    const char *name; /* as it is stored: UTF-8, with "/", without the prefix */
+    bool noselect;
+    uint32_t special_use; /* SPECIAL_USE_* */
+    /* It differs after every change of the folder's UIDVALIDITY, UIDNEXT, messages and flags. Empty: the reader cannot
+     * tell. It is taken before the messages are listed. */
+    struct slice stamp;
+    void *own; /* the reader's */
+};
+
+struct reader_script {
+    const char *name;
+    struct slice text;
+    bool active;
+};
+
+/* What an account has besides its messages. */
+struct reader_account {
+    const char *prefix; /* what clients see: "" or "INBOX." */
+    char separator;
+    struct reader_folder *folders; /* its own, each once and in any order; INBOX is among them */
+    size_t n_folders;
+    const char **subscriptions; /* stored names */
+    size_t n_subscriptions;
+    bool has_scripts; /* false: the reader was not told where they are */
+    struct reader_script *scripts;
+    size_t n_scripts;
+};
+
+struct reader_message {
+    uint32_t uid;
+    uint32_t size;        /* RFC822.SIZE. 0: known only when the body is read */
+    bool empty;           /* it has no bytes */
+    uint8_t flags;        /* FLAG_ANSWERED to FLAG_DRAFT */
+    int16_t zone_minutes; /* of internal_s, east of UTC */
+    uint32_t place;       /* POP3 lists messages with a place first, by place, then the others by UID. 0: none */
+    int64_t internal_s;
+    int64_t saved_s;      /* SAVEDATE. 0: not known */
+    const char *keywords; /* with one space between them, in any order. NULL: none */
+    const char *uidl;     /* NULL: not known */
+    void *own;            /* the reader's */
+};
+
+/* The messages of one folder. */
+struct reader_list {
+    uint32_t uidvalidity; /* 0: the source has not given the folder one yet */
+    uint32_t uidnext;
+    uint64_t highestmodseq;          /* 0: not known */
+    uint32_t unrecorded_uid;         /* the reader, not the source, has chosen this UID and all above. 0: none */
+    struct reader_message *messages; /* by rising UID; also those whose bodies will turn out to be unreadable */
+    size_t n;
+};
+
+/* One line of a folder's ACL, as GETACL gives it (RFC 4314). */
+struct reader_right {
+    const char *identifier;
+    const char *letters;
+};
+
+/* The answer for one message of `bodies`. It is valid during the call. */
+struct reader_body {
+    const struct reader_message *message;
+    enum err err;        /* ERR_EXPUNGED: it has surely left the folder since `list`. Others: it cannot be read */
+    const char *why;     /* for those others; it names the file or the server's answer */
+    struct slice octets; /* as IMAP gives them; at most STAGE_BODY_BYTES_MAX, and maybe none */
+};
+/* An error ends `bodies`, which returns it. */
+typedef enum err (*reader_body_fn)(void *user, const struct reader_body *body);
+
+enum reader_finding {
+    READER_NOTE,    /* the operator should know it */
+    READER_PROBLEM, /* something of the account is left out, so that it is switched only by force */
+};
+
+/* What all readers are opened with. It is copied; its texts outlast the reader. */
+struct reader_options {
+    const char *address;
+    const char *login; /* the user's name at the source */
+    /* Nobody else writes at the source any more: files that it has not recorded yet are listed with the next UIDs, in
+     * the order of their times and names. Otherwise they are left out. */
+    bool take_unrecorded;
+    /* The text is one sentence without the address. It may hold any bytes. */
+    void (*report)(void *user, enum reader_finding finding, const char *text);
+    void *user;
+};
+
+struct reader;
+
+/* Results lie in the arena that is given. That of `account` outlasts all other calls, and that of `list` outlasts
+ * `pop3` and `bodies` for that list. ERR_LIMIT or ERR_NOMEM if it is full. */
+struct reader_ops {
+    /* It is called first, and once. */
+    enum err (*account)(struct reader *r, struct arena *arena, struct reader_account *out, struct buf *why);
+    /* Not for a folder that is `noselect`. */
+    enum err (*list)(struct reader *r, const struct reader_folder *folder, struct arena *arena, struct reader_list *out,
+                     struct buf *why);
+    /* Sets `uidl` and `place` in the list of INBOX, right after `list`. The caller has put in the UIDLs that an earlier
+     * run has found; a reader for which they are dear keeps those that the source still has. NULL: `list` has set both,
+     * or there is no POP3. */
+    enum err (*pop3)(struct reader *r, struct reader_list *inbox, struct arena *arena, struct buf *why);
+    /* Calls `fn` once for each of these messages of the folder that was listed last, in any order. They are given by
+     * rising UID. */
+    enum err (*bodies)(struct reader *r, const struct reader_folder *folder, const struct reader_message *const *wanted,
+                       size_t n, reader_body_fn fn, void *user, struct buf *why);
+    /* The ACL without the owner's line. NULL, or ERR_UNSUPPORTED without a reason: the source tells no rights. */
+    enum err (*rights)(struct reader *r, const struct reader_folder *folder, struct arena *arena,
+                       struct reader_right **out_rights, size_t *out_n, struct buf *why);
+    void (*close)(struct reader *r);
+};
+
+/* The first member of each reader's own struct. */
+struct reader {
+    const struct reader_ops *ops;
+};
+
+/* For SCOPED; *r may be NULL. */
+static inline void reader_close(struct reader **r)
+{
+    if (*r != NULL) {
+        (*r)->ops->close(*r);
+    }
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_READER_H */
