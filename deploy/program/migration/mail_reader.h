@@ -3,8 +3,8 @@
  *
  * A function that fails appends a sentence to `why`, and the reader is then only closed; `list` and `bodies` may still
  * be tried for other folders. What cannot be read is an error, never an empty list. */
-#ifndef DEPLOY_PROGRAM_MIGRATION_READER_H
-#define DEPLOY_PROGRAM_MIGRATION_READER_H
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H
+#define DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -50,11 +50,10 @@ struct reader_account {
 
 struct reader_message {
     uint32_t uid;
-    uint32_t size;        /* RFC822.SIZE. 0: known only when the body is read */
-    bool empty;           /* it has no bytes */
-    uint8_t flags;        /* FLAG_ANSWERED to FLAG_DRAFT */
-    int16_t zone_minutes; /* of internal_s, east of UTC */
-    uint32_t place;       /* POP3 lists messages with a place first, by place, then the others by UID. 0: none */
+    uint32_t size;  /* RFC822.SIZE. 0: known only when the body is read */
+    bool empty;     /* it has no bytes */
+    uint8_t flags;  /* FLAG_ANSWERED to FLAG_DRAFT */
+    uint32_t place; /* POP3 lists messages with a place first, by place, then the others by UID. 0: none */
     int64_t internal_s;
     int64_t saved_s;      /* SAVEDATE. 0: not known */
     const char *keywords; /* with one space between them, in any order. NULL: none */
@@ -105,37 +104,38 @@ struct reader_options {
     void *user;
 };
 
-struct reader;
+struct mail_reader;
 
 /* Results lie in the arena that is given. That of `account` outlasts all other calls, and that of `list` outlasts
  * `pop3` and `bodies` for that list. ERR_LIMIT or ERR_NOMEM if it is full. */
 struct reader_ops {
     /* It is called first, and once. */
-    enum err (*account)(struct reader *r, struct arena *arena, struct reader_account *out, struct buf *why);
+    enum err (*account)(struct mail_reader *r, struct arena *arena, struct reader_account *out, struct buf *why);
     /* Not for a folder that is `noselect`. */
-    enum err (*list)(struct reader *r, const struct reader_folder *folder, struct arena *arena, struct reader_list *out,
-                     struct buf *why);
+    enum err (*list)(struct mail_reader *r, const struct reader_folder *folder, struct arena *arena,
+                     struct reader_list *out, struct buf *why);
     /* Sets `uidl` and `place` in the list of INBOX, right after `list`. The caller has put in the UIDLs that an earlier
      * run has found; a reader for which they are dear keeps those that the source still has. NULL: `list` has set both,
      * or there is no POP3. */
-    enum err (*pop3)(struct reader *r, struct reader_list *inbox, struct arena *arena, struct buf *why);
+    enum err (*pop3)(struct mail_reader *r, struct reader_list *inbox, struct arena *arena, struct buf *why);
     /* Calls `fn` once for each of these messages of the folder that was listed last, in any order. They are given by
      * rising UID. */
-    enum err (*bodies)(struct reader *r, const struct reader_folder *folder, const struct reader_message *const *wanted,
-                       size_t n, reader_body_fn fn, void *user, struct buf *why);
+    enum err (*bodies)(struct mail_reader *r, const struct reader_folder *folder,
+                       const struct reader_message *const *wanted, size_t n, reader_body_fn fn, void *user,
+                       struct buf *why);
     /* The ACL without the owner's line. NULL, or ERR_UNSUPPORTED without a reason: the source tells no rights. */
-    enum err (*rights)(struct reader *r, const struct reader_folder *folder, struct arena *arena,
+    enum err (*rights)(struct mail_reader *r, const struct reader_folder *folder, struct arena *arena,
                        struct reader_right **out_rights, size_t *out_n, struct buf *why);
-    void (*close)(struct reader *r);
+    void (*close)(struct mail_reader *r);
 };
 
 /* The first member of each reader's own struct. */
-struct reader {
+struct mail_reader {
     const struct reader_ops *ops;
 };
 
 /* For SCOPED; *r may be NULL. */
-static inline void reader_close(struct reader **r)
+static inline void mail_reader_close(struct mail_reader **r)
 {
     if (*r != NULL) {
         (*r)->ops->close(*r);
@@ -146,4 +146,4 @@ static inline void reader_close(struct reader **r)
 }
 #endif
 
-#endif /* DEPLOY_PROGRAM_MIGRATION_READER_H */
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAIL_READER_H */
