@@ -62,5 +62,6 @@
 #define LEVEL_CHECKSUMS 9    /* every row has a checksum, and replicas compare their states */
 #define LEVEL_STAMPS 9       /* bundles between nodes have a head of stamps */
 #define LEVEL_LOCAL_RELAYS 9 /* nodes know ReadQueueTake.local_only */
+#define LEVEL_SOURCES 9      /* the directory describes old servers from which accounts move in */
 
 #endif /* PROTO_RPC_LEVEL_H */
