@@ -23,6 +23,7 @@ struct reader_folder {
     const char *name; /* as it is stored: UTF-8, with "/", without the prefix */
     bool noselect;
     uint32_t special_use; /* SPECIAL_USE_* */
+    uint32_t messages;    /* about how many it has, for the progress; 0: not known */
     /* It differs after every change of the folder's UIDVALIDITY, UIDNEXT, messages and flags. Empty: the reader cannot
      * tell. It is taken before the messages are listed. */
     struct slice stamp;
