@@ -49,6 +49,7 @@
 #define LEVEL_RESTORE 9          /* a backup is restored into a running cluster */
 #define LEVEL_BACKUP_TIME 9      /* the directory keeps the time of the last scheduled backup */
 #define LEVEL_PREVIEW 9          /* nodes know FETCH_COL_PREVIEW */
+#define LEVEL_EXTERNAL_LOGINS 9  /* other servers check passwords, and issue OAuth tokens */
 #define LEVEL_PLANS 9            /* shards lie where the planner says, and not by hash */
 #define LEVEL_LOCATION 9         /* nodes report their zone and host */
 #define LEVEL_APPEND 9           /* OpAppend stores several messages at once, or replaces one */

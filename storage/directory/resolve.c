@@ -140,6 +140,7 @@ static enum err try_name(struct resolver *r, const struct work *w, const struct 
     }
     TRY(dir_setting_exists(r->store, PB__SETTING_KIND__SETTING_SENDERS, t.name, &t.has_senders));
     TRY(find_sieve(r->store, t.name, n->domain, &t.has_sieve));
+    TRY(dir_setting_exists(r->store, PB__SETTING_KIND__SETTING_LOGIN_URL, n->domain, &t.has_login_url));
     add_target(r, &t);
     return OK;
 }

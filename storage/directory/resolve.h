@@ -26,6 +26,7 @@ struct dir_target {
     struct slice alias;           /* the alias that names it, empty without */
     struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
     bool has_senders;             /* the account has lists of senders */
+    bool has_login_url;           /* another server checks its password */
     bool has_sieve;               /* the account has had a Sieve script, or there are global ones for it */
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
 };

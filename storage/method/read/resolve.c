@@ -37,6 +37,7 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->name = name;
         out->has_senders = t->has_senders;
         out->has_sieve = t->has_sieve;
+        out->has_login_url = t->has_login_url;
     } else {
         out->relayed = t->relayed;
         out->remote_address = name;
