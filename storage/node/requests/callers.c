@@ -59,9 +59,14 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     }
 }
 
+static bool is_certificate(Pb__SettingKind kind)
+{
+    return kind == PB__SETTING_KIND__SETTING_ACME_DOMAIN || kind == PB__SETTING_KIND__SETTING_ACME_HOST;
+}
+
 static bool is_of_acme(Pb__SettingKind kind)
 {
-    return dir_setting_followed(kind) || kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ||
+    return is_certificate(kind) || kind == PB__SETTING_KIND__SETTING_ACME_ACCOUNT ||
            kind == PB__SETTING_KIND__SETTING_ACME_CHALLENGES || kind == PB__SETTING_KIND__SETTING_ACME_LEASE;
 }
 
@@ -90,10 +95,13 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
 }
 
 /* Only routes are listed, and the certificates that each frontend serves. All else is asked for by name: one call must
- * not give away the DKIM keys of all domains. */
+ * not give away the DKIM keys of all domains. Issuers are counted, without their values. */
 static bool may_read_settings(const Pb__ReadSettings *req)
 {
-    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || dir_setting_followed(req->kind);
+    if (req->kind == PB__SETTING_KIND__SETTING_ISSUER && req->changes != NULL && req->changes->names_only) {
+        return true;
+    }
+    return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || is_certificate(req->kind);
 }
 
 static bool frontend_may(const struct rpc_request *r)
