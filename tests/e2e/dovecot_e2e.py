@@ -6,68 +6,22 @@ The comparison leaves out the order of a command's responses, and what comparabl
 import base64
 import os
 import re
-import shutil
-import subprocess
-import sys
-import tempfile
 from collections import Counter
 
 import case
+import dovecot
 import pillarbox
-import ports
 from queue_case import eventually
 from wire import Closed, Imap
 
 USERS = ("alice", "bob", "carol")
 QUOTA = 10240  # carol's
 CONFIG = """
-base_dir = {folder}/run
-state_dir = {folder}/run
-log_path = /dev/stderr
-protocols = imap
-listen = 127.0.0.1
-ssl = no
-first_valid_uid = 1
-mail_location = maildir:~/Maildir
-mail_fsync = never
-mail_plugins = acl quota
-mail_shared_explicit_inbox = yes
-passdb {{
-  driver = passwd-file
-  args = {folder}/users
-}}
-userdb {{
-  driver = passwd-file
-  args = {folder}/users
-}}
-namespace inbox {{
-  inbox = yes
-  separator = /
-}}
-namespace others {{
-  type = shared
-  separator = /
-  prefix = Other Users/%%u/
-  location = maildir:%%h/Maildir
-  subscriptions = no
-  list = children
-}}
-protocol imap {{
-  mail_plugins = acl quota imap_acl imap_quota imap_zlib
-}}
-plugin {{
-  acl = vfile
-  acl_anyone = allow
-  acl_shared_dict = file:{folder}/mail/shares
+plugin {
   quota = count:
   quota_vsizes = yes
   quota_grace = 0
-}}
-service imap-login {{
-  inet_listener imap {{
-    port = {port}
-  }}
-}}
+}
 """
 
 
@@ -390,22 +344,11 @@ class BesideDovecot(case.ServerCase):
     maxDiff = None
 
     def start_dovecot(self) -> int:
-        folder, port = tempfile.mkdtemp(prefix="pb-dovecot-"), ports.block()[0]
-        self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
-        os.chmod(folder, 0o755)
-        os.mkdir(f"{folder}/mail")
-        os.chown(f"{folder}/mail", 65534, 65534)
-        with open(f"{folder}/users", "w") as f:
-            for user in USERS:
-                quota = f"userdb_quota_rule=*:bytes={QUOTA}" if user == "carol" else ""
-                f.write(f"{self.address(user)}:{{PLAIN}}{self.password(user)}:65534:65534::{folder}/mail/{user}::{quota}\n")
-        with open(f"{folder}/dovecot.conf", "w") as f:
-            f.write(CONFIG.format(folder=folder, port=port))
-        dovecot = pillarbox.Process("dovecot", ["dovecot", "-F", "-c", f"{folder}/dovecot.conf"], folder)
-        self.addCleanup(dovecot.terminate)
-        eventually(lambda: not dovecot.alive() or ports.listens(port), "Dovecot")
-        self.assertTrue(dovecot.alive(), dovecot.log())
-        return port
+        theirs = dovecot.Dovecot(prefix="", separator="/", uses={}, sharing=True, plugins=("quota", "zlib"), config=CONFIG)
+        self.addCleanup(theirs.stop)
+        for user in USERS:
+            theirs.add_user(user, fields=f"userdb_quota_rule=*:bytes={QUOTA}" if user == "carol" else "")
+        return theirs.start().ports["imap"]
 
     def test_each_difference_is_explained(self):
         self.server.ctl("user", "quota", self.address("carol"), str(QUOTA))
@@ -430,7 +373,5 @@ class BesideDovecot(case.ServerCase):
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0 or not shutil.which("dovecot") or not subprocess.check_output(["dovecot", "--version"]).startswith(b"2.3."):
-        print("skipped: this needs root and Dovecot 2.3")
-        sys.exit(pillarbox.SKIP)
+    dovecot.skip_unless_available()
     case.main()
