@@ -61,6 +61,7 @@
 #define LEVEL_SRS_SENDERS 9  /* the directory keeps senders that do not fit into an SRS address */
 #define LEVEL_MANY_NODES 9   /* more than 16 nodes, and nodes without a replica of the directory */
 #define LEVEL_CHECKSUMS 9    /* every row has a checksum, and replicas compare their states */
+#define LEVEL_MIGRATION 9    /* accounts are remote or held, and their mail is imported */
 #define LEVEL_STAMPS 9       /* bundles between nodes have a head of stamps */
 #define LEVEL_LOCAL_RELAYS 9 /* nodes know ReadQueueTake.local_only */
 #define LEVEL_SOURCES 9      /* the directory describes old servers from which accounts move in */

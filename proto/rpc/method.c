@@ -8,6 +8,7 @@
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
+#include "proto/schema/migration.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/placement.pb-c.h"

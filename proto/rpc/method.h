@@ -45,6 +45,10 @@
     X(METADATA_SET, metadata_set, 37, OpMetadataSet, NONE)                                                             \
     X(RIGHTS_SET, rights_set, 38, OpRightsSet, RESULT(rights_set))                                                     \
     X(SHARE_POINTER_SET, share_pointer_set, 39, OpSharePointerSet, RESULT(share_pointer_set))                          \
+    X(REMOTE_SET, remote_set, 40, OpRemoteSet, RESULT(remote_set))                                                     \
+    X(IMPORT_FOLDER, import_folder, 41, OpImportFolder, RESULT(import_folder))                                         \
+    X(IMPORT_MESSAGE, import_message, 42, OpImportMessage, RESULT(import_message))                                     \
+    X(IMPORT_CHANGE, import_change, 43, OpImportChange, RESULT(import_change))                                         \
     X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver))                                                                \
     X(APPEND, append, 49, OpAppend, RESULT(append))                                                                    \
     X(STORE, store, 50, OpStore, RESULT(store))                                                                        \
@@ -100,6 +104,7 @@
     X(RIGHTS, rights, 138, ReadRights, ReadRightsResult)                                                               \
     X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult)                                 \
     X(LOCATE, locate, 140, ReadLocate, ReadLocateResult)                                                               \
+    X(IMPORT_FOLDERS, import_folders, 141, ReadImportFolders, ReadImportFoldersResult)                                 \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \

@@ -80,6 +80,9 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_SEND_COUNTS:
     case ACCOUNT_QUEUED:
     case ACCOUNT_PARCELS:
+    case ACCOUNT_REMOTE:
+    case ACCOUNT_POP3:
+    case ACCOUNT_IMPORTED:
         return true;
     }
     return false;

@@ -63,6 +63,7 @@ enum account_table {
     ACCOUNT_SEND_COUNTS = 'L',      /* one row */
     ACCOUNT_MAILBOXES = 'M',        /* mailbox(4) */
     ACCOUNT_NODES = 'N',            /* node(4) */
+    ACCOUNT_REMOTE = 'O',           /* one row */
     ACCOUNT_SHARE_POINTERS = 'P',   /* owner(8) */
     ACCOUNT_QUEUED = 'Q',           /* email(8) piece(2) */
     ACCOUNT_RIGHTS = 'R',           /* one row, and node(4) grantee(8) */
@@ -81,6 +82,7 @@ enum account_table {
     ACCOUNT_MESSAGES = 'm',         /* mailbox(4) uid(4) */
     ACCOUNT_ANNOTATIONS = 'n',      /* one row, and node(4) name 0 piece(2) */
     ACCOUNT_OVERFLOW = 'o',         /* mailbox(4) uid(4) */
+    ACCOUNT_POP3 = 'p',             /* mailbox(4) uid(4) */
     ACCOUNT_PARCELS = 'q',          /* email(8) parcel(4) */
     ACCOUNT_EMAIL_REFS = 'r',       /* email(8) */
     ACCOUNT_THREADS = 't',          /* message-id hash(8) subject hash(8) */
@@ -88,6 +90,7 @@ enum account_table {
     ACCOUNT_CHANGES = 'v',          /* mailbox(4) modseq(8) uid(4) */
     ACCOUNT_SUMMARIES = 'w',        /* mailbox(4) set(1) bound(4) */
     ACCOUNT_EXPUNGED = 'x',         /* mailbox(4) modseq(8) piece(1) */
+    ACCOUNT_IMPORTED = 'y',         /* uidvalidity(4) mailbox(4) piece(2) */
     ACCOUNT_KEPT_TOTAL = 'Z',       /* one row */
     ACCOUNT_KEPT = 'z',             /* ms(8) mailbox(4) uid(4) piece(2) */
 };

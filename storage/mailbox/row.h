@@ -73,7 +73,7 @@ struct mailbox_row {
     uint32_t counted; /* 1: it counts the messages of each keyword */
     /* The rest is stored only when it is not zero. */
     uint32_t summarized; /* its summary covers the UIDs below this one (summary.h) */
-    uint32_t zero;
+    uint32_t imported;   /* the account's Remote.period in which an import has made it; 0: none has */
 };
 
 #define MAILBOX_ROW_SHORT_BYTES offsetof(struct mailbox_row, summarized)

@@ -1,0 +1,20 @@
+/* The limits of proto/schema/migration.proto. */
+#ifndef PROTO_RPC_MIGRATION_H
+#define PROTO_RPC_MIGRATION_H
+
+#include <stdint.h>
+
+#define REMOTE_SOURCE_BYTES_MAX 255
+#define REMOTE_ERROR_BYTES_MAX 512
+#define REMOTE_HOLD_MS UINT64_C(300000)
+/* A hold is valid for its holder until this long before its end. So no leader, whatever its clock says, makes an
+ * account local after another one has let sessions reach the source again. */
+#define REMOTE_HOLD_MARGIN_MS UINT64_C(30000)
+#define REMOTE_HOLD_LASTS UINT64_MAX /* Remote.hold_end_ms */
+
+#define IMPORT_STAMP_BYTES_MAX 64
+#define IMPORT_BASE_MAX (UINT64_C(1) << 62)
+#define IMPORT_CHANGE_KEYWORDS_MAX 4096 /* of one OpImportChange */
+#define POP3_UIDL_BYTES_MAX 255
+
+#endif /* PROTO_RPC_MIGRATION_H */

@@ -1,0 +1,29 @@
+/* Where an account's mail is served: one row with a packed Remote (proto/schema/migration.proto). An account without
+ * the row is local and not held. */
+#ifndef STORAGE_MAILBOX_REMOTE_H
+#define STORAGE_MAILBOX_REMOTE_H
+
+#include "proto/base/arena.h"
+#include "proto/schema/migration.pb-c.h"
+#include "storage/mailbox/key.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* *out is in the arena, with `held` as it is at now_ms. It is NULL if the account has no row. */
+MUST_CHECK enum err remote_get(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena,
+                               Pb__Remote **out);
+MUST_CHECK enum err remote_put(const struct store *s, struct account_id a, const Pb__Remote *r);
+
+/* Whether this cluster serves the account: it is local and not held. r may be NULL. */
+static inline bool remote_served_here(const Pb__Remote *r)
+{
+    return r == NULL || (!r->remote && !r->held);
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_MAILBOX_REMOTE_H */
