@@ -16,10 +16,12 @@ extern "C" {
 
 struct auth;
 struct conn;
+struct sources;
 
 /* Texts outlive the struct auth. */
 struct auth_config {
     struct backend *backend;
+    struct sources *sources;           /* they check the passwords of remote accounts without a hash; may be NULL */
     uint32_t threads;                  /* hashing threads (19 MiB and tens of ms a hash); 0: one a CPU */
     uint32_t queue_max;                /* waiting hashes; 0: as many as the loops may hold */
     uint32_t loop_waiting_max;         /* of one event loop, since each holds a fiber; default 2,048 */

@@ -67,6 +67,8 @@ struct account_ref {
     struct shard_id shard;
     uint64_t version; /* of the credentials, when they were verified; 0: not said */
     char name[256];   /* canonical "alice@example.test" */
+    bool local;       /* at that version it was neither remote nor held; false: it may be (frontend/proxy) */
+    bool by_password; /* the login gave the user's own password */
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */
     const struct account_ref *actor;
 };

@@ -21,6 +21,7 @@ struct account_ref;
 struct auth;
 struct client_limits;
 struct backend;
+struct proxies;
 struct script_config;
 struct uidset;
 
@@ -45,6 +46,7 @@ struct imap_limits {
 struct imap_server_config {
     struct backend *backend;
     struct auth *auth;
+    struct proxies *proxies;             /* NULL: no account is remote */
     const struct script_config *scripts; /* NULL: no Sieve */
     bool managesieve;                    /* users can put their scripts at this host: IMAPSIEVE is announced */
     const char *hidden;                  /* capabilities that are not announced (imap_capability.h); may be NULL */

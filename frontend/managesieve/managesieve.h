@@ -12,6 +12,8 @@
 extern "C" {
 #endif
 
+struct proxies;
+
 extern const struct conn_proto managesieve_proto;
 
 /* For a connection that is over a limit. */
@@ -20,6 +22,7 @@ extern const struct conn_proto managesieve_proto;
 struct managesieve_config {
     struct backend *backend;
     struct auth *auth;
+    struct proxies *proxies;       /* NULL: no account is remote */
     struct client_limits *clients; /* NULL: none */
     uint32_t redirects_max;        /* of a run, for the capability MAXREDIRECTS */
     uint32_t errors_max;           /* wrong commands in a row, then the end */

@@ -125,6 +125,9 @@ bool conn_handle_alive(struct conn_handle *h);
  * gets a new handle. On the loop's thread. */
 void conn_handle_detach(struct conn *c);
 
+/* The connection was joined to a server (conn_splice.h): the running callback must consume no more input. */
+bool conn_spliced(const struct conn *c);
+
 /* Close after queued output is sent; takes effect when the callback returns. */
 void conn_close(struct conn *c);
 bool conn_draining(const struct conn *c);

@@ -87,6 +87,7 @@ struct conn {
     struct fiber *fiber;
     struct conn_handle *handle;
     struct tls_session *tls;
+    struct conn_splice *splice; /* NULL: the protocol has the connection */
     struct buf raw;  /* received, not yet decrypted or not yet fitting into in */
     struct buf in;   /* plain input, at most in_bytes_max */
     struct buf out;  /* plain output */
@@ -133,6 +134,10 @@ void conn_refuse(const struct conn_env *env, int fd);
  * limit, aborts the connection. */
 void conn_proxy_step(struct conn *c);
 void conn_proxy_expired(struct conn *c);
+
+/* conn_splice.c */
+/* Passes on what can be passed on now. False: the splice is over, and c->splice is NULL. */
+bool conn_splice_turn(struct conn *c);
 
 /* conn_wait.c */
 /* Parks the fiber; returns after a conn_wake, or without a reason. */

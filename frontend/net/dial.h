@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include "frontend/net/tls_client.h"
+#include "proto/base/buf.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
 
@@ -48,6 +49,20 @@ void dial_consume(struct dial *d, size_t n);
 MUST_CHECK enum err dial_read(struct dial *d, uint64_t timeout_ms);
 /* The connection is open and has no input: it can be used again after a pause. */
 bool dial_quiet(struct dial *d);
+
+/* --- without a fiber; none of these waits --- */
+/* From now on fn is called, on the loop's stack, when bytes have arrived or left or the connection has ended. */
+void dial_watch(struct dial *d, void (*fn)(void *user), void *user);
+/* The kernel does not have all of the last dial_send yet. */
+bool dial_sending(const struct dial *d);
+/* Copies the bytes and begins to send them. Not while dial_sending. */
+MUST_CHECK enum err dial_send(struct dial *d, struct slice bytes);
+/* Appends up to bytes_max of the input that has arrived, maybe none. ERR_CLOSED: all was taken, and no more comes. */
+MUST_CHECK enum err dial_take(struct dial *d, size_t bytes_max, struct buf *out);
+/* Tells the server that nothing more is sent. Not while dial_sending. */
+void dial_finish(struct dial *d);
+/* Lets dial_free reset the connection, so that the kernel drops what it has not delivered. */
+void dial_abandon(struct dial *d);
 
 /* Ends the wait of the fiber that is in it, and all later ones. From the loop's thread. */
 void dial_cancel(struct dial *d);

@@ -18,11 +18,14 @@
 extern "C" {
 #endif
 
+struct proxies;
+
 extern const struct conn_proto pop3_proto;
 
 struct pop3_server_config {
     struct backend *backend;
     struct auth *auth;
+    struct proxies *proxies;       /* NULL: no account is remote */
     struct client_limits *clients; /* NULL: none */
     const char *hostname;          /* in the banner */
     struct clock *clock;           /* NULL: the system's */

@@ -12,6 +12,7 @@
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/placement.pb-c.h"
+#include "proto/schema/proxy.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"

@@ -136,6 +136,8 @@
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult)                                         \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \
     X(SESSION_CHANGES, session_changes, 187, ReadSessionChanges, ReadSessionChangesResult)                             \
+    X(PROXY_LEASES, proxy_leases, 188, ReadProxyLeases, ReadProxyLeasesResult)                                         \
+    X(PROXY_BUSY, proxy_busy, 189, ReadProxyBusy, ReadProxyBusyResult)                                                 \
     X(STATUS, status, 192, ReadStatus, ReadStatusResult)                                                               \
     X(LOAD_REPORT, load_report, 194, ReadLoadReport, ReadLoadReportResult)                                             \
     X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult)                                                           \
@@ -199,6 +201,7 @@
     X(MARKS)                                                                                                           \
     X(SESSIONS)                                                                                                        \
     X(SESSION_CHANGES)                                                                                                 \
+    X(PROXY_LEASES)                                                                                                    \
     X(SETTINGS)                                                                                                        \
     X(SETTING_SET) /* only what storage/node/requests/callers.c allows */                                              \
     X(SEND)                                                                                                            \

@@ -18,6 +18,7 @@ struct abuse_sums;
 struct guest;
 struct node_info;
 struct pop3_locks;
+struct proxy_table;
 struct verified_table;
 struct session_table;
 struct text_use;
@@ -35,6 +36,7 @@ struct read_context {
     struct pop3_locks *pop3; /* the leader's leases; storage/method/pop3_locks.h */
     struct verified_table *logins;  /* logins that frontends have verified; storage/method/read/login.c */
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
+    struct proxy_table *proxies;    /* the leases of proxied sessions; storage/method/proxy_table.h */
     struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */

@@ -12,6 +12,8 @@
 extern "C" {
 #endif
 
+struct proxy_table;
+
 struct node_common {
     struct u128 cluster; /* its id */
     struct node_id self;
@@ -23,6 +25,7 @@ struct node_common {
     struct rng *rng;
     struct kv *kv;
     struct volume *volume;
+    struct proxy_table *proxies; /* storage/method/proxy_table.h */
     char *data_dir;
     uint64_t started_ms;            /* monotonic */
     uint64_t undelete_retention_ms; /* of expunged messages; 0: they are not kept */
