@@ -17,7 +17,8 @@ struct ctl {
     struct ctl_document document;
     bool has_terminal;    /* on stderr */
     uint64_t progress_ms; /* when it began, or was shown last; atomic */
-    bool progress_shown;  /* atomic */
+    uint64_t progress_began_ms;
+    bool progress_shown; /* atomic */
 
     const struct config_options *options;
     const char *data_dir;

@@ -1,3 +1,4 @@
+#include <inttypes.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -48,17 +49,38 @@ static void note_print(struct verb *v, const struct verb_note *note)
     }
 }
 
-static void progress_print(const struct verb_progress *p)
+static void time_left_print(uint64_t left_s)
 {
-    char total[32] = "";
-    if (p->total > 0) {
-        snprintf(total, sizeof(total), " of %zu", p->total);
-    }
-    if (ctl_of(p->verb)->has_terminal) {
-        fprintf(stderr, "\r%zu%s %s", p->done, total, p->what);
+    if (left_s < 120) {
+        fprintf(stderr, ", about %" PRIu64 " s left", left_s);
+    } else if (left_s < 7200) {
+        fprintf(stderr, ", about %" PRIu64 " min left", left_s / 60);
     } else {
-        fprintf(stderr, "pillarbox ctl: %zu%s %s\n", p->done, total, p->what);
+        fprintf(stderr, ", about %" PRIu64 " h left", left_s / 3600);
     }
+}
+
+static void progress_print(const struct verb_progress *p, uint64_t now_ms)
+{
+    const struct ctl *c = ctl_of(p->verb);
+    flockfile(stderr);
+    fprintf(stderr, "%s%zu", c->has_terminal ? "\r" : "pillarbox ctl: ", p->done);
+    if (p->total > 0) {
+        fprintf(stderr, " of %zu", p->total);
+    }
+    fprintf(stderr, " %s", p->what);
+    if (p->detail != NULL) {
+        fprintf(stderr, ", %s", p->detail);
+    }
+    if (p->share > 0 && p->share <= 1) {
+        time_left_print(1 + (uint64_t)((double)(now_ms - c->progress_began_ms) / 1000 * (1 - p->share) / p->share));
+    }
+    if (!c->has_terminal) {
+        fputc('\n', stderr);
+    } else if (p->detail != NULL) { /* the line may have been longer */
+        fputs("\x1b[K", stderr);
+    }
+    funlockfile(stderr);
 }
 
 /* A line that is rewritten on a terminal, and one every ten seconds elsewhere. Quick work prints nothing, and a
@@ -72,13 +94,14 @@ static void progress_show(const struct verb_progress *p)
         if (__atomic_exchange_n(&c->progress_shown, false, __ATOMIC_RELAXED) && c->has_terminal) {
             fputs("\r\x1b[K", stderr);
         }
-    } else if (p->done == 0) {
+    } else if (p->done == 0 && p->detail == NULL) {
+        c->progress_began_ms = now_ms;
         __atomic_store_n(&c->progress_ms, now_ms, __ATOMIC_RELAXED);
     } else if (!c->document.to_terminal && now_ms >= shown_ms + (c->has_terminal ? TERMINAL_PAUSE_MS : LOG_PAUSE_MS) &&
                __atomic_compare_exchange_n(&c->progress_ms, &shown_ms, now_ms, false, __ATOMIC_RELAXED,
                                            __ATOMIC_RELAXED)) {
         __atomic_store_n(&c->progress_shown, true, __ATOMIC_RELAXED);
-        progress_print(p);
+        progress_print(p, now_ms);
     }
 }
 

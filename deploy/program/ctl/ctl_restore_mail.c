@@ -6,15 +6,14 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/ctl/ctl_restore.h"
-#include "deploy/program/ctl/ctl_restore_upload.h"
+#include "deploy/program/verbs/users/fetch_rows.h"
+#include "deploy/program/verbs/users/upload.h"
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/uidset.h"
-#include "proto/rpc/fetch_columns.h"
 
-#define KEYWORDS_MAX 1024
 #define ATTACH_BYTES_MAX ((size_t)1 << 20)
 #define COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SIZE | FETCH_COL_CONTENT)
 
@@ -42,18 +41,7 @@ struct mail_run {
     struct buf *why;
 };
 
-/* A message of the backup, in a page. */
-struct message {
-    uint32_t uid;
-    uint64_t flags;
-    const uint8_t *overflow; /* NULL: it has none */
-    const uint8_t *overflow_more;
-    int64_t internal_s;
-    uint32_t size;
-    struct slice content; /* empty: the message is too large for a page */
-};
-
-static enum err restore_mail_explain(struct mail_run *r, enum err e, const struct message *m)
+static enum err restore_mail_explain(struct mail_run *r, enum err e, const struct fetch_row *m)
 {
     enum err ignored =
         buf_printf(r->why, "%s: the message of %u bytes with UID %u of the backup", r->to_name, m->size, m->uid);
@@ -160,14 +148,14 @@ static uint32_t piece(uint32_t size, uint32_t offset)
 }
 
 /* Reads a piece of a message of the backup into r->a. */
-static enum err saved_read(struct mail_run *r, const struct message *m, uint32_t offset)
+static enum err saved_read(struct mail_run *r, const struct fetch_row *m, uint32_t offset)
 {
     enum err e = body_read(r->from, r->from_mailbox, m->uid, offset, piece(m->size, offset), &r->a);
     r->lacking = e == ERR_CORRUPT;
     return e;
 }
 
-static enum err same_bytes(struct mail_run *r, const struct message *m, uint32_t uid, bool *out)
+static enum err same_bytes(struct mail_run *r, const struct fetch_row *m, uint32_t uid, bool *out)
 {
     bool same = true;
     for (uint32_t off = 0; same && off < m->size; off += STAGE_CHUNK_BYTES) {
@@ -179,7 +167,7 @@ static enum err same_bytes(struct mail_run *r, const struct message *m, uint32_t
     return OK;
 }
 
-static enum err same_body(struct mail_run *r, const struct message *m, uint32_t uid, bool *out)
+static enum err same_body(struct mail_run *r, const struct fetch_row *m, uint32_t uid, bool *out)
 {
     *out = false;
     enum err e = same_bytes(r, m, uid, out);
@@ -189,7 +177,7 @@ static enum err same_body(struct mail_run *r, const struct message *m, uint32_t 
     return e;
 }
 
-static enum err is_there(struct mail_run *r, const struct message *m, bool *out)
+static enum err is_there(struct mail_run *r, const struct fetch_row *m, bool *out)
 {
     const struct have want = {.internal_s = m->internal_s, .size = m->size};
     size_t low = 0;
@@ -218,61 +206,46 @@ static enum err is_there(struct mail_run *r, const struct message *m, bool *out)
 
 /* --- what is not --- */
 
-static enum err restore_mail_write(struct mail_run *r, const struct message *m, struct restore_upload *upload)
+static enum err restore_mail_write(struct mail_run *r, const struct fetch_row *m, struct verb_upload *upload)
 {
     _Static_assert(FETCH_CONTENT_MAX == BODY_INLINE_MAX, "a message that a page holds is attached, and no other");
     if (m->content.n == m->size) {
-        return restore_upload_write(upload, m->content);
+        return verb_upload_write(upload, m->content);
     }
     for (uint32_t off = 0; off < m->size; off += STAGE_CHUNK_BYTES) {
         TRY(saved_read(r, m, off));
-        TRY(restore_upload_write(upload, buf_slice(&r->a)));
+        TRY(verb_upload_write(upload, buf_slice(&r->a)));
     }
     return OK;
 }
 
-static bool has_keyword(const struct message *m, size_t i)
-{
-    if (i < FLAG_KEYWORDS_MAX) {
-        return (m->flags >> (FLAG_KEYWORD_SHIFT + i) & 1) != 0;
-    }
-    size_t bit = i - FLAG_KEYWORDS_MAX;
-    const uint8_t *bits = m->overflow;
-    if (bit >= 8 * FLAG_OVERFLOW_BYTES) {
-        bits = m->overflow_more;
-        bit -= 8 * FLAG_OVERFLOW_BYTES;
-    }
-    return bits != NULL && (bits[bit / 8] >> bit % 8 & 1) != 0;
-}
-
-static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+static enum err restore_mail_append(struct mail_run *r, const Pb__ReadFetchResult *page, const struct fetch_row *m)
 {
     Pb__OpAppend op = PB__OP_APPEND__INIT;
-    char *keywords[KEYWORDS_MAX];
-    SCOPED(restore_upload_fini) struct restore_upload upload = {0};
+    const struct verb_upload_target to = {r->to->verb, r->to->shard, r->to->account, r->to->encoder};
+    char *keywords[FETCH_ROW_KEYWORDS_MAX];
+    SCOPED(verb_upload_fini) struct verb_upload upload = {0};
     op.account = r->to->account.v;
     op.mailbox = (char *)(uintptr_t)r->to_name;
     op.flags = m->flags & FLAG_SYSTEM_MASK;
     op.internal_s = m->internal_s;
     op.has_internal_s = true;
     op.keywords = keywords;
-    for (size_t i = 0; i < page->n_keywords && i < KEYWORDS_MAX; i++) {
-        if (has_keyword(m, i)) {
-            keywords[op.n_keywords++] = page->keywords[i];
-        }
-    }
-    TRY(restore_upload_begin(&upload, r->to, m->size));
+    op.n_keywords = fetch_row_keywords(page, m, keywords);
+    arena_reset(&to.verb->arena);
+    TRY(verb_upload_begin(&upload, &to, m->size));
     TRY(restore_mail_write(r, m, &upload));
     if (r->counts->messages == 0) { /* one line a mailbox, with its first message */
         struct verb *v = r->to->verb;
         verb_audit(v, r->to->user, "", arena_printf(&v->arena, "mail_of=%s mailbox=%s", r->from->user, r->to_name));
     }
-    return restore_upload_append(&upload, op);
+    TRY(verb_upload_finish(&upload, &op));
+    return verb_upload_send(&upload, METHOD_APPEND, &op.base, NULL);
 }
 
 /* --- the backup's pages --- */
 
-static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page, const struct fetch_row *m)
 {
     bool there;
     TRY(is_there(r, m, &there));
@@ -286,7 +259,7 @@ static enum err add_missing(struct mail_run *r, const Pb__ReadFetchResult *page,
     return OK;
 }
 
-static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *page, const struct message *m)
+static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *page, const struct fetch_row *m)
 {
     r->lacking = false;
     enum err e = add_missing(r, page, m);
@@ -303,24 +276,11 @@ static enum err restore_message(struct mail_run *r, const Pb__ReadFetchResult *p
 
 static enum err restore_page(struct mail_run *r, const Pb__ReadFetchResult *page)
 {
-    struct reader texts = reader_make(buf_slice(&r->page));
-    size_t overflows = 0;
+    struct fetch_rows rows;
+    TRY(fetch_rows_begin(page, COLUMNS, buf_slice(&r->page), &rows));
     for (size_t i = 0; i < page->rows; i++) {
-        struct message m = {.uid = get_le32(fetch_column_value(page, FETCH_UID, i)),
-                            .flags = get_le64(fetch_column_value(page, FETCH_FLAGS, i)),
-                            .internal_s = (int64_t)get_le64(fetch_column_value(page, FETCH_INTERNAL, i)),
-                            .size = get_le32(fetch_column_value(page, FETCH_SIZE, i))};
-        if ((m.flags & FLAG_OVERFLOW) != 0) {
-            m.overflow = page->overflow.data + FLAG_OVERFLOW_BYTES * overflows;
-            if (page->overflow_more.len > 0) {
-                m.overflow_more = page->overflow_more.data + FLAG_OVERFLOW_MORE_BYTES * overflows;
-            }
-            overflows++;
-        }
-        m.content = reader_bytes(&texts, get_le32(fetch_column_value(page, FETCH_LENS, i)));
-        if (texts.failed) {
-            return ERR_CORRUPT;
-        }
+        struct fetch_row m;
+        TRY(fetch_rows_next(&rows, &m));
         TRY(restore_message(r, page, &m));
     }
     return OK;

@@ -60,6 +60,8 @@ struct verb_progress {
     size_t total;     /* 0: not known */
     size_t done;
     bool ended;
+    const char *detail; /* "1200 messages copied"; may be NULL */
+    double share;       /* of the work that is done, if the verb can tell; else 0 */
 };
 
 enum verb_shape { SHAPE_LIST, SHAPE_OBJECT };

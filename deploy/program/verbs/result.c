@@ -169,7 +169,14 @@ struct verb_progress verb_progress_begin(struct verb *v, const char *what, size_
 
 void verb_progress_add(struct verb_progress *p, size_t n)
 {
-    const struct verb_progress now = {p->verb, p->what, p->total, __atomic_add_fetch(&p->done, n, __ATOMIC_RELAXED)};
+    const struct verb_progress now = {
+        .verb = p->verb, .what = p->what, .total = p->total, .done = __atomic_add_fetch(&p->done, n, __ATOMIC_RELAXED)};
+    p->verb->caller->sink->progress(&now);
+}
+
+void verb_progress_set(const struct verb_progress *p, size_t done, const char *detail, double share)
+{
+    const struct verb_progress now = {p->verb, p->what, p->total, done, false, detail, share};
     p->verb->caller->sink->progress(&now);
 }
 

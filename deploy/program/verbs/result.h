@@ -44,6 +44,8 @@ MUST_CHECK enum err verb_output_close(struct verb *v);
 struct verb_progress verb_progress_begin(struct verb *v, const char *what, size_t total);
 /* Any thread. */
 void verb_progress_add(struct verb_progress *p, size_t n);
+/* In place of verb_progress_add, for steps of very different sizes. The share, up to 1, gives the time that is left. */
+void verb_progress_set(const struct verb_progress *p, size_t done, const char *detail, double share);
 void verb_progress_end(struct verb_progress *p);
 
 /* --- for sinks --- */
