@@ -44,6 +44,7 @@ struct reader_account {
     size_t n_folders;
     const char **subscriptions; /* stored names */
     size_t n_subscriptions;
+    bool partial;     /* a script or the subscriptions could not be read, which is reported as a problem */
     bool has_scripts; /* false: the reader was not told where they are */
     struct reader_script *scripts;
     size_t n_scripts;
