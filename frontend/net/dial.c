@@ -9,6 +9,7 @@
 #include "frontend/net/loop_internal.h"
 #include "frontend/net/tls_session.h"
 #include "proto/base/assert.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 
@@ -18,7 +19,8 @@
 
 struct dial {
     struct loop_timer timer; /* first */
-    struct loop *loop;
+    struct loop *loop;       /* NULL: it blocks its thread */
+    struct io *io;           /* the loop's, or else its own */
     struct io_sock sock;
     struct tls_session *tls;
     struct fiber *waiter;
@@ -78,7 +80,7 @@ static void dial_on_received(void *user, const uint8_t *p, int n)
         d->receive_errno = -n;
     }
     if (d->ended || d->raw.len >= RAW_BYTES_HIGH) {
-        io_recv_stop(d->loop->io, d->sock);
+        io_recv_stop(d->io, d->sock);
     }
     dial_wake(d);
 }
@@ -87,7 +89,7 @@ static void send_wire(struct dial *d)
 {
     d->sending = d->wire.len > 0 && d->send_errno == 0;
     if (d->sending) {
-        io_send(d->loop->io, d->sock, d->wire.base, buf_slice(&d->wire).p, d->wire.len);
+        io_send(d->io, d->sock, d->wire.base, buf_slice(&d->wire).p, d->wire.len);
     }
 }
 
@@ -107,6 +109,14 @@ static const struct io_sink dial_sink = {.received = dial_on_received, .sent = d
 
 /* --- waiting --- */
 
+static uint64_t dial_mono_ms(const struct dial *d)
+{
+    if (d->loop == NULL) {
+        return clock_mono_ms(clock_system());
+    }
+    return loop_mono_ms(d->loop);
+}
+
 static enum err check_cancelled(struct dial *d)
 {
     if (d->cancelled) {
@@ -115,14 +125,19 @@ static enum err check_cancelled(struct dial *d)
     return OK;
 }
 
-/* Parks the fiber once. The caller looks at its condition again. */
+/* Parks the fiber, or blocks the thread, once. The caller looks at its condition again. */
 static enum err dial_wait(struct dial *d, uint64_t until_ms)
 {
     ASSERT(d->waiter == NULL);
     TRY(check_cancelled(d));
-    uint64_t now_ms = loop_mono_ms(d->loop);
+    uint64_t now_ms = dial_mono_ms(d);
     if (now_ms >= until_ms) {
         return dial_fail(d, ERR_TIMEOUT, err_text(ERR_TIMEOUT));
+    }
+    if (d->loop == NULL) {
+        io_wait(d->io, until_ms - now_ms);
+        io_dispatch(d->io);
+        return OK;
     }
     d->waiter = fiber_self();
     loop_timer_arm(d->loop, &d->timer, until_ms - now_ms);
@@ -148,11 +163,24 @@ static enum err wait_received(struct dial *d, uint64_t until_ms)
     if (d->ended) {
         return dial_lost(d, d->receive_errno);
     }
-    io_recv_start(d->loop->io, d->sock);
+    io_recv_start(d->io, d->sock);
     return dial_wait(d, until_ms);
 }
 
 /* --- life --- */
+
+static enum err dial_take_io(struct dial *d)
+{
+    int error;
+    d->loop = fiber_loop();
+    if (d->loop != NULL) {
+        d->io = d->loop->io;
+        return OK;
+    }
+    TRY(io_new(IO_BACKEND_EPOLL, &d->io, &error));
+    io_start(d->io);
+    return OK;
+}
 
 enum err dial_new(struct dial **out)
 {
@@ -160,7 +188,11 @@ enum err dial_new(struct dial **out)
     if (d == NULL) {
         return ERR_NOMEM;
     }
-    d->loop = fiber_loop();
+    enum err err = dial_take_io(d);
+    if (err != OK) {
+        mem_free(d);
+        return err;
+    }
     d->failure = err_text(ERR_NOMEM); /* every other failure brings its words */
     d->ended = true;
     d->send_errno = d->receive_errno = ENOTCONN;
@@ -180,7 +212,11 @@ void dial_free(struct dial *d)
     }
     ASSERT(d->waiter == NULL);
     if (d->sock.generation != 0) {
-        io_close(d->loop->io, d->sock);
+        io_close(d->io, d->sock);
+    }
+    if (d->loop == NULL) {
+        io_finish(d->io);
+        io_free(d->io);
     }
     if (!d->sending) { /* else io frees it when the kernel is done with it */
         buf_fini(&d->wire);
@@ -222,16 +258,16 @@ enum err dial_connect(struct dial *d, const struct sockaddr_storage *to, const s
         (void)close(fd);
         return dial_lost(d, error);
     }
-    if (io_attach(d->loop->io, fd, &dial_sink, d, &d->sock) != OK) {
+    if (io_attach(d->io, fd, &dial_sink, d, &d->sock) != OK) {
         (void)close(fd);
         return ERR_NOMEM;
     }
     d->send_errno = 0;
     d->sending = true;
-    io_await_connect(d->loop->io, d->sock);
-    TRY(wait_sent(d, loop_mono_ms(d->loop) + timeout_ms));
+    io_await_connect(d->io, d->sock);
+    TRY(wait_sent(d, dial_mono_ms(d) + timeout_ms));
     d->ended = false;
-    io_recv_start(d->loop->io, d->sock);
+    io_recv_start(d->io, d->sock);
     return OK;
 }
 
@@ -267,7 +303,7 @@ static enum err send_buffer(struct dial *d, struct buf *ready, uint64_t until_ms
 
 enum err dial_flush(struct dial *d, uint64_t timeout_ms)
 {
-    uint64_t until_ms = loop_mono_ms(d->loop) + timeout_ms;
+    uint64_t until_ms = dial_mono_ms(d) + timeout_ms;
     if (d->tls == NULL) {
         return send_buffer(d, &d->out, until_ms);
     }
@@ -308,7 +344,7 @@ static enum err take_received(struct dial *d)
 
 enum err dial_read(struct dial *d, uint64_t timeout_ms)
 {
-    uint64_t until_ms = loop_mono_ms(d->loop) + timeout_ms;
+    uint64_t until_ms = dial_mono_ms(d) + timeout_ms;
     size_t had = d->in.len;
     TRY(take_received(d));
     while (d->in.len == had) {
@@ -361,7 +397,7 @@ enum err dial_start_tls(struct dial *d, struct tls_client *client, const struct 
     buf_reset(&d->in);
     buf_reset(&d->raw);
     TRY(tls_session_new_client(client, peer, out_verdict, &d->raw, &d->tls));
-    enum err err = tls_handshake(d, loop_mono_ms(d->loop) + timeout_ms);
+    enum err err = tls_handshake(d, dial_mono_ms(d) + timeout_ms);
     if (err == OK) {
         return OK;
     }

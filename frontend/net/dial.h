@@ -1,5 +1,6 @@
 /* A TCP connection that we open, with or without TLS. It belongs to the loop of the fiber that opened it, and one fiber
- * at a time may wait in it.
+ * at a time may wait in it. One that is opened by a thread without a loop blocks that thread, and receives only while a
+ * call waits.
  *
  * Calls that wait fail with ERR_TIMEOUT, with ERR_CLOSED (refused, reset, or ended by the server), ERR_TLS, ERR_NOMEM,
  * or ERR_SHUTDOWN after dial_cancel. dial_failure then has words for it. */
@@ -23,7 +24,7 @@ extern "C" {
 
 struct dial;
 
-/* On a fiber. ERR_NOMEM. */
+/* ERR_NOMEM. Without a loop also ERR_IO: the process has too many open files. */
 MUST_CHECK enum err dial_new(struct dial **out);
 /* Closes at once, and drops what was not flushed. No fiber may wait in it. NULL is fine. */
 void dial_free(struct dial *d);

@@ -230,6 +230,21 @@ TEST_P(DialTest, ComesFromItsSourceAndSendsMoreThanTheKernelTakesAtOnce)
     });
 }
 
+TEST_P(DialTest, BlocksAThreadThatHasNoLoop)
+{
+    Listener server([&](int c) { serve_tls(c, {&good, &middle}); });
+    const struct tls_peer peer = {TLS_CHECK_PKIX, false, "mx.far.test"};
+    enum tls_verdict v;
+    ASSERT_EQ(dial_new(&d), OK);
+    EXPECT_EQ(dial_connect(d, &server.address, nullptr, LONG_MS), OK);
+    EXPECT_EQ(dial_start_tls(d, client, &peer, LONG_MS, &v), OK);
+    EXPECT_EQ(dial_read(d, 20), ERR_TIMEOUT);
+    EXPECT_EQ(ask("?"), OK);
+    EXPECT_EQ(input(), "mx.far.test");
+    EXPECT_EQ(dial_read(d, LONG_MS), ERR_CLOSED);
+    dial_free(d);
+}
+
 TEST_P(DialTest, ARefusalHasWords)
 {
     Listener deaf;
