@@ -13,7 +13,7 @@ struct verb;
 
 /* --- parameters --- */
 
-#define VERB_PARAMS_MAX 16
+#define VERB_PARAMS_MAX 24
 
 /* Each type has its check. A bad name or size fails the verb; any other bad value refuses the request. */
 enum verb_param_type {
