@@ -43,6 +43,7 @@ struct route_hop {
     struct tls_peer peer;
     const char *user, *password; /* NULL: no AUTH. Never sent without TLS */
     bool smarthost;
+    bool lmtp;       /* the server speaks LMTP (RFC 2033), and is offered one recipient at a time */
     uint64_t reuse;  /* a connection serves all hops that have the same number */
     uint64_t server; /* the same for all addresses of a host that gets this mail from the same sources */
     enum route_policy policy;

@@ -51,6 +51,7 @@ struct script_recipient {
 struct script_decision {
     bool ran;   /* false: there is no script, and the recipient gets a plain copy */
     bool plain; /* the scripts ask for no more than that copy, so only the pending deliveries are needed */
+    bool unfiltered; /* no script has run, since the account is remote or held */
     ProtobufCBinaryData outcome;
     uint64_t pending_ids[SCRIPT_PENDING_MAX];
     size_t n_pending_ids;
@@ -69,6 +70,7 @@ MUST_CHECK enum err script_decide(const struct script_mail *m, const struct scri
 static inline void script_decision_fill(const struct script_decision *d, Pb__Recipient *row)
 {
     row->has_outcome = d->ran && !d->plain;
+    row->unfiltered = d->unfiltered;
     row->outcome = d->outcome;
     row->pending_ids = (uint64_t *)(uintptr_t)d->pending_ids;
     row->n_pending_ids = d->n_pending_ids;

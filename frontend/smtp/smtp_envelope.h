@@ -59,6 +59,7 @@ struct smtp_target {
     bool has_sieve;        /* it may have scripts */
     bool junk;             /* its copy goes to Junk */
     bool waits;            /* after delivery: storage keeps the copy */
+    bool queued;           /* after delivery: the account is remote or held, and the queue has the copy */
     bool full;             /* after delivery: the mailbox takes no more */
     bool given_up;         /* after delivery: it was refused, and a notice says so */
     bool logged;           /* the mail log has its line */

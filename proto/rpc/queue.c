@@ -12,12 +12,18 @@ uint64_t queue_site_of(struct slice name)
     return site;
 }
 
-/* Rendezvous hashing: each relay draws a number for the site, and the highest wins. */
-bool queue_site_is_local(uint64_t site)
+bool queue_site_is_remote_accounts(uint64_t site)
 {
-    return site == QUEUE_SITE_NOTICES || site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME));
+    return site == queue_site_of(slice_str(QUEUE_SITE_REMOTE_NAME));
 }
 
+bool queue_site_is_local(uint64_t site)
+{
+    return site == QUEUE_SITE_NOTICES || site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME)) ||
+           queue_site_is_remote_accounts(site);
+}
+
+/* Rendezvous hashing: each relay draws a number for the site, and the highest wins. */
 uint64_t queue_site_owner(uint64_t site, const uint64_t *relays, size_t n_relays)
 {
     uint64_t owner = 0;

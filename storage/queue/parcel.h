@@ -84,6 +84,12 @@ static inline bool parcel_is_leased(const struct parcel_row *row, const Pb__Queu
     return row->state == PARCEL_LEASED && row->attempt == ref->attempt;
 }
 
+/* Mail for a remote or held account (apply/source_mail.h). */
+static inline bool parcel_is_source_mail(const struct parcel_row *row)
+{
+    return queue_site_is_remote_accounts(row->site);
+}
+
 /* When the parcel next needs the result AGED: for the warning, or for its expiry. */
 uint64_t parcel_aged_ms(const struct parcel_row *row);
 
