@@ -9,6 +9,7 @@
 
 #include "frontend/backend/backend.h"
 #include "proto/base/rng.h"
+#include "proto/rpc/login.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -41,20 +42,27 @@ void auth_close(struct auth *a);
 /* Whether a password command may run on this connection now (TLS, or insecure_auth). */
 bool auth_allowed(const struct auth *a, const struct conn *c);
 
-/* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),
- * ERR_PERM (the right password of a disabled account), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure
- * out_account has no id; its name is who a log may name: "" when what was typed is no address, as it may be a password.
- */
-MUST_CHECK enum err auth_login(struct auth *a, struct conn *c, struct slice user, struct slice password,
-                               struct account_ref *out_account);
-/* The same for a client behind the connection's peer: origin is its address as the peer says it. It is believed when
- * the peer is in a trusted network, and ignored otherwise. */
-MUST_CHECK enum err auth_login_from(struct auth *a, struct conn *c, struct slice origin, struct slice user,
-                                    struct slice password, struct account_ref *out_account);
+/* What a client has sent. */
+struct auth_request {
+    enum login_protocol protocol;
+    struct slice user;     /* an address, a login name, a master, or "user*master" */
+    struct slice authzid;  /* the user that a master wants to be; empty, or the same as `user`: none */
+    struct slice password; /* the user's own, an application password, or the master's */
+    struct slice token;    /* of OAuth, in the place of a password */
+    /* The address of a client behind the connection's peer, as the peer says it. It is believed when the peer is in a
+     * trusted network, and ignored otherwise. */
+    struct slice origin;
+};
 
-/* SASL PLAIN (RFC 4616) message: authzid NUL authcid NUL password. An authzid other than empty or equal to authcid is
- * ERR_PERM. */
-MUST_CHECK enum err auth_sasl_plain(struct slice message, struct slice *out_user, struct slice *out_password);
+/* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),
+ * ERR_PERM (the right password of a disabled account), ERR_AUTHZ (an authzid without a master, or a user that the
+ * master may not be), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure out_account has no id; its name is who a
+ * log may name: "" when what was typed is no address, as it may be a password. */
+MUST_CHECK enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *request,
+                               struct account_ref *out_account);
+
+/* Takes authzid, user and password from a SASL PLAIN message (RFC 4616). ERR_INVAL. */
+MUST_CHECK enum err auth_sasl_plain(struct slice message, struct auth_request *io);
 
 /* Makes the verifier of a password (credentials.c; used by ctl and the hash upgrade). Blocking: tens of ms. */
 MUST_CHECK enum err credentials_make(struct slice password, struct rng *rng, struct arena *arena, Pb__Credentials *out);

@@ -1,11 +1,9 @@
 #include "frontend/auth/sasl.h"
 
-#include "frontend/auth/auth.h"
-
 #define USER_BYTES_MAX 1024
 
 /* RFC 4616, 2: message = [authzid] UTF8NUL authcid UTF8NUL passwd */
-enum err auth_sasl_plain(struct slice message, struct slice *out_user, struct slice *out_password)
+enum err auth_sasl_plain(struct slice message, struct auth_request *io)
 {
     size_t first = slice_find(message, '\0');
     struct slice rest = slice_sub(message, first + 1, message.n);
@@ -17,11 +15,9 @@ enum err auth_sasl_plain(struct slice message, struct slice *out_user, struct sl
         slice_find(password, '\0') != password.n) {
         return ERR_INVAL;
     }
-    if (authzid.n > 0 && !slice_eq(authzid, authcid)) {
-        return ERR_PERM;
-    }
-    *out_user = authcid;
-    *out_password = password;
+    io->authzid = authzid;
+    io->user = authcid;
+    io->password = password;
     return OK;
 }
 
@@ -67,10 +63,10 @@ enum err sasl_respond(struct sasl *s, struct slice response, struct sasl_login *
         s->step = SASL_LOGIN_PASSWORD;
         login.complete = false;
     } else if (s->step == SASL_LOGIN_PASSWORD) {
-        login.user = buf_slice(&s->user);
-        login.password = response;
+        login.request.user = buf_slice(&s->user);
+        login.request.password = response;
     } else {
-        TRY(auth_sasl_plain(response, &login.user, &login.password));
+        TRY(auth_sasl_plain(response, &login.request));
         login.mechanism = "PLAIN";
     }
     *out = login;

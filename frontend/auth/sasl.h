@@ -3,6 +3,7 @@
 #ifndef FRONTEND_AUTH_SASL_H
 #define FRONTEND_AUTH_SASL_H
 
+#include "frontend/auth/auth.h"
 #include "proto/base/buf.h"
 
 #ifdef __cplusplus
@@ -24,8 +25,7 @@ struct sasl { /* zeroed: no exchange runs */
 struct sasl_login {
     bool complete; /* false: the next challenge is due */
     const char *mechanism;
-    struct slice user;
-    struct slice password;
+    struct auth_request request; /* without protocol and origin */
 };
 
 /* SASL_NONE: there is no such mechanism. */
@@ -35,7 +35,7 @@ void sasl_init(struct sasl *s, enum sasl_step first);
 void sasl_fini(struct sasl *s);
 /* In base64. */
 const char *sasl_challenge(const struct sasl *s);
-/* Takes a decoded response. ERR_INVAL: it is no PLAIN message. ERR_PERM: it asks to act for somebody else. ERR_LIMIT:
+/* Takes a decoded response. ERR_INVAL: it is no PLAIN message. ERR_LIMIT:
  * the user's name is too long. ERR_NOMEM. */
 MUST_CHECK enum err sasl_respond(struct sasl *s, struct slice response, struct sasl_login *out);
 

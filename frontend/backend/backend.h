@@ -61,6 +61,14 @@ uint64_t backend_wall_ms(const struct backend *b);
 /* How far this machine's clock is ahead of it; 0 within a second. */
 int64_t backend_clock_ahead_ms(const struct backend *b);
 
+/* How a session got in, if not by the user's own password or a token. All zero otherwise. */
+struct login_grant {
+    uint64_t master;       /* Master.id */
+    uint64_t app_password; /* as app_password_id gives it */
+    int64_t expires_s;     /* when the session must end; 0: never */
+    char master_name[33];  /* LOGIN_LABEL_BYTES_MAX */
+};
+
 /* Where an account lives; filled by backend_resolve. */
 struct account_ref {
     struct account_id id;
@@ -69,6 +77,7 @@ struct account_ref {
     char name[256];   /* canonical "alice@example.test" */
     bool local;       /* at that version it was neither remote nor held; false: it may be (frontend/proxy) */
     bool by_password; /* the login gave the user's own password */
+    struct login_grant grant;
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */
     const struct account_ref *actor;
 };

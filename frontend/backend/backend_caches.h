@@ -22,6 +22,10 @@ enum resolve_mode {
 MUST_CHECK enum err backend_resolve_with(struct backend *b, struct slice address, enum resolve_mode mode,
                                          struct arena *arena, const Pb__ReadResolveResult **out);
 
+/* The same for the user who has this login name. Needs FEATURE_LOGIN_NAMES. */
+MUST_CHECK enum err backend_resolve_login_name(struct backend *b, struct slice name, enum resolve_mode mode,
+                                               struct arena *arena, const Pb__ReadResolveResult **out);
+
 /* For the programs of Sieve scripts (frontend/sieve_host). */
 struct reply_cache *backend_programs(const struct backend *b);
 

@@ -12,11 +12,19 @@
 #define ADDRESS_BYTES_MAX 512
 #define REPLY_BYTES_MAX 4096 /* larger answers (long alias lists) are not kept */
 
-static enum err resolve_query(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
+/* What is asked, and under which key the answer is kept. */
+struct question {
+    struct slice text;
+    bool login_name;
+    struct slice key;
+};
+
+static enum err resolve_query(struct backend *b, const struct question *q, enum resolve_mode mode, struct arena *arena,
                               const Pb__ReadResolveResult **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    req.address = arena_slice_str(arena, address);
+    req.address = arena_slice_str(arena, q->text);
+    req.login_name = q->login_name;
     if (req.address == NULL) {
         return ERR_LIMIT;
     }
@@ -32,10 +40,10 @@ static enum err resolve_query(struct backend *b, struct slice address, enum reso
     bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
     if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
         uint64_t until_ms = as_of_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
-        reply_cache_put(b->resolved, address, reply.raw.meta,
+        reply_cache_put(b->resolved, q->key, reply.raw.meta,
                         (uint32_t)u64_minus(until_ms, clock_mono_ms(clock_system())));
     } else {
-        reply_cache_forget(b->resolved, address);
+        reply_cache_forget(b->resolved, q->key);
     }
     *out = r;
     return OK;
@@ -53,18 +61,12 @@ static void lower(struct slice address, uint8_t *out)
     }
 }
 
-enum err backend_resolve_with(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
-                              const Pb__ReadResolveResult **out)
+static enum err resolve_answer(struct backend *b, const struct question *q, enum resolve_mode mode, struct arena *arena,
+                               const Pb__ReadResolveResult **out)
 {
-    uint8_t text[ADDRESS_BYTES_MAX];
     ProtobufCAllocator alloc = backend_allocator(arena);
-    if (address.n == 0 || address.n > sizeof(text)) {
-        return ERR_INVAL;
-    }
-    lower(address, text);
-    struct slice key = slice_make(text, address.n);
     struct slice hit;
-    if (mode != RESOLVE_FRESH && reply_cache_get(b->resolved, key, arena, &hit)) {
+    if (mode != RESOLVE_FRESH && reply_cache_get(b->resolved, q->key, arena, &hit)) {
         *out = pb__read_resolve_result__unpack(&alloc, hit.n, hit.p);
         if (*out == NULL) {
             return ERR_LIMIT;
@@ -73,7 +75,32 @@ enum err backend_resolve_with(struct backend *b, struct slice address, enum reso
             return OK;
         }
     }
-    return resolve_query(b, key, mode, arena, out);
+    return resolve_query(b, q, mode, arena, out);
+}
+
+enum err backend_resolve_with(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
+                              const Pb__ReadResolveResult **out)
+{
+    uint8_t text[ADDRESS_BYTES_MAX];
+    if (address.n == 0 || address.n > sizeof(text)) {
+        return ERR_INVAL;
+    }
+    lower(address, text);
+    const struct question q = {.text = slice_make(text, address.n), .key = slice_make(text, address.n)};
+    return resolve_answer(b, &q, mode, arena, out);
+}
+
+/* The key begins with a capital letter, which that of no address does. */
+enum err backend_resolve_login_name(struct backend *b, struct slice name, enum resolve_mode mode, struct arena *arena,
+                                    const Pb__ReadResolveResult **out)
+{
+    uint8_t key[1 + ADDRESS_BYTES_MAX] = {'L'};
+    if (name.n == 0 || name.n > ADDRESS_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    lower(name, key + 1);
+    const struct question q = {.text = name, .login_name = true, .key = slice_make(key, 1 + name.n)};
+    return resolve_answer(b, &q, mode, arena, out);
 }
 
 enum err backend_resolve(struct backend *b, struct slice address, struct arena *arena,

@@ -89,7 +89,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
 {
     struct session_registry *r = b->sessions;
     const char *tls = conn_tls_description(c);
-    size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + 3;
+    size_t bytes = strlen(a->name) + strlen(conn_peer_ip(c)) + strlen(tls) + strlen(a->grant.master_name) + 4;
     struct session *s = mem_zalloc(sizeof(*s) + bytes);
     if (s == NULL) {
         return ERR_NOMEM;
@@ -108,7 +108,12 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     s->address = at;
     at = text_put(at, conn_peer_ip(c));
     s->tls = at;
-    (void)text_put(at, tls);
+    at = text_put(at, tls);
+    s->master_name = at;
+    (void)text_put(at, a->grant.master_name);
+    s->master = a->grant.master;
+    s->app_password = a->grant.app_password;
+    s->expires_s = a->grant.expires_s;
     (void)pthread_mutex_lock(&r->lock);
     list_push_back(&r->fresh, &s->node);
     (void)pthread_mutex_unlock(&r->lock);
@@ -199,6 +204,7 @@ static void registry_update(struct session_registry *r)
             shard_free(r, shard);
         }
     }
+    sessions_check_grants(r);
 }
 
 static void reporter_main(void *arg)

@@ -1,28 +1,11 @@
 /* ReadSessions: all sessions of a shard, in pages. Its leader answers which of them are to end. A session that is to
  * end is drained: between commands its client hears why. A command that still runs at the next update is cut. */
 #include "frontend/backend/sessions_internal.h"
-#include "frontend/net/conn.h"
 #include "proto/base/bytes.h"
 #include "proto/base/clock.h"
-#include "proto/base/log.h"
-#include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 
 #define PAGE_SESSIONS 500
-
-METRIC_COUNTER(metric_ended, "pillarbox_sessions_ended_total",
-               "Sessions ended by a new password, a disabled or removed user, or an operator");
-
-static void session_end(struct session *s)
-{
-    if (!s->ending) {
-        s->ending = true;
-        metric_inc(&metric_ended);
-        log_info("session.ended", "the login is not good any more", LOG_STR("user", s->text),
-                 LOG_STR("protocol", s->protocol), LOG_STR("ip", s->address));
-    }
-    conn_end(s->conn);
-}
 
 /* Storage's answer for a session: the version of its credentials, 0 if it is to end; the account's shard, 0 if it is
  * still the same. */

@@ -27,6 +27,10 @@ struct session {
     const char *protocol;
     const char *address; /* in text, like the others below */
     const char *tls;
+    const char *master_name; /* "": none */
+    uint64_t master;         /* these three as in struct login_grant */
+    uint64_t app_password;
+    int64_t expires_s;
     bool ending;
     char text[]; /* the user's name first */
 };
@@ -64,9 +68,14 @@ void sessions_mark_unsent(struct shard_sessions *shard);
 /* Points into the session. */
 void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms);
 
+/* Drains the connection. Called again in a later round, it cuts a command that still runs. */
+void session_end(struct session *s);
+
 /* Counts a call that tells storage of sessions. */
 void sessions_count_update(void);
 
+/* Ends the sessions whose master was removed, or whose application password has expired. */
+void sessions_check_grants(struct session_registry *r);
 /* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
 void sessions_send_changes(struct session_registry *r);
 /* Tells the shard's leader of all sessions, and ends those that it names. */

@@ -1,8 +1,23 @@
 /* What both ways of sending a shard's sessions need. */
 #include "frontend/backend/sessions_internal.h"
+#include "frontend/net/conn.h"
+#include "proto/base/log.h"
 #include "proto/base/metrics.h"
 
 METRIC_COUNTER(metric_updates, "pillarbox_session_reports_total", "Calls that tell storage of sessions");
+METRIC_COUNTER(metric_ended, "pillarbox_sessions_ended_total",
+               "Sessions ended by a new password, a disabled or removed user, or an operator");
+
+void session_end(struct session *s)
+{
+    if (!s->ending) {
+        s->ending = true;
+        metric_inc(&metric_ended);
+        log_info("session.ended", "the login is not good any more", LOG_STR("user", s->text),
+                 LOG_STR("protocol", s->protocol), LOG_STR("ip", s->address));
+    }
+    conn_end(s->conn);
+}
 
 void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
 {
@@ -14,6 +29,8 @@ void session_row_fill(Pb__SessionRow *row, struct session *s, uint64_t now_ms)
     row->protocol = (char *)(uintptr_t)s->protocol;
     row->address = (char *)(uintptr_t)s->address;
     row->tls = (char *)(uintptr_t)s->tls;
+    row->master = (char *)(uintptr_t)s->master_name;
+    row->app_password = s->app_password;
 }
 
 void sessions_count_update(void)

@@ -62,6 +62,8 @@ struct imap_error imap_error_of(enum err e, enum imap_error_about about)
         return (struct imap_error){"CANNOT", "Not supported"};
     case ERR_AUTH:
         return (struct imap_error){"AUTHENTICATIONFAILED", "Authentication failed"};
+    case ERR_AUTHZ:
+        return (struct imap_error){"AUTHORIZATIONFAILED", "Acting for others is not allowed"};
     case ERR_TLS:
         return (struct imap_error){"PRIVACYREQUIRED", "TLS is required"};
     case ERR_CHARSET:

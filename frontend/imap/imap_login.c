@@ -26,8 +26,8 @@ static void login_refuse(struct imap_session *s, struct slice user, const char *
     }
 }
 
-void imap_login(struct imap_session *s, struct slice user, struct slice password, const char *mechanism,
-                struct arena *arena, struct imap_reply *out_reply)
+void imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
+                struct imap_reply *out_reply)
 {
     if (!imap_login_allowed(s)) {
         *out_reply = (struct imap_reply){
@@ -36,17 +36,19 @@ void imap_login(struct imap_session *s, struct slice user, struct slice password
     }
     uint64_t start_ms = loop_mono_ms(conn_loop(s->conn));
     struct account_ref account;
-    enum err e = auth_login_from(s->cfg->auth, s->conn, slice_str(s->origin), user, password, &account);
+    request.protocol = LOGIN_IMAP;
+    request.origin = slice_str(s->origin);
+    enum err e = auth_login(s->cfg->auth, s->conn, &request, &account);
     if (e == OK) {
         e = client_login(s->cfg->clients, &s->client, account.id);
     }
     if (e != OK) {
-        login_refuse(s, user, mechanism, e, out_reply);
+        login_refuse(s, request.user, mechanism, e, out_reply);
         return;
     }
     if (backend_session_begin(s->cfg->backend, &account, s->conn) != OK) {
         client_logout(s->cfg->clients, &s->client);
-        login_refuse(s, user, mechanism, ERR_OVERLOAD, out_reply);
+        login_refuse(s, request.user, mechanism, ERR_OVERLOAD, out_reply);
         return;
     }
     imap_session_login(s, &account);

@@ -10,8 +10,8 @@ extern "C" {
 
 /* Tries the password and makes the tagged reply: OK [CAPABILITY ...], or NO with the reason's code. On success the
  * session is authenticated. mechanism is for the log. Says BYE after too many failures. */
-void imap_login(struct imap_session *s, struct slice user, struct slice password, const char *mechanism,
-                struct arena *arena, struct imap_reply *out_reply);
+void imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
+                struct imap_reply *out_reply);
 
 /* Password commands may run on this connection. */
 bool imap_login_allowed(const struct imap_session *s);

@@ -44,13 +44,18 @@ static enum err login_deny(struct managesieve_session *s, const char *user, cons
     if ((why == ERR_AUTH || why == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return managesieve_reply_bye(s, NULL, "Too many failed logins");
     }
+    if (why == ERR_AUTHZ) {
+        return managesieve_reply_bad(s, "Acting for others is not allowed");
+    }
     struct managesieve_status status = status_of_login(why);
     return managesieve_reply_no(s, status.code, status.text);
 }
 
 static enum err login_admit(struct managesieve_session *s, const struct sasl_login *login, struct account_ref *out)
 {
-    TRY(auth_login(s->cfg->auth, s->conn, login->user, login->password, out));
+    struct auth_request request = login->request;
+    request.protocol = LOGIN_MANAGESIEVE;
+    TRY(auth_login(s->cfg->auth, s->conn, &request, out));
     TRY(client_login(s->cfg->clients, &s->client, out->id));
     if (backend_session_begin(s->cfg->backend, out, s->conn) != OK) {
         client_logout(s->cfg->clients, &s->client);
@@ -94,9 +99,6 @@ enum err managesieve_login_respond(struct managesieve_session *s, struct slice b
         return managesieve_reply_bad(s, "Invalid base64");
     }
     enum err e = sasl_respond(&s->sasl, buf_slice(&response), &login);
-    if (e == ERR_PERM) {
-        return managesieve_reply_bad(s, "Acting for others is not allowed");
-    }
     if (e != OK) {
         return managesieve_reply_bad(s, "The response does not fit the mechanism");
     }

@@ -29,6 +29,7 @@ struct managesieve_status managesieve_status_of(enum err e)
         return (struct managesieve_status){"TRYLATER", "The server is busy, try again later"};
     case ERR_PERM:
     case ERR_AUTH:
+    case ERR_AUTHZ:
         return (struct managesieve_status){NULL, "Not permitted"};
     case ERR_CORRUPT:
     case ERR_IO:

@@ -8,6 +8,7 @@ struct pop3_status pop3_status_of(enum err e)
     static const char permanent[] = "[SYS/PERM] ";
     switch (e) {
     case ERR_AUTH:
+    case ERR_AUTHZ:
         return (struct pop3_status){"[AUTH] ", "authentication failed"};
     case ERR_LOCKED:
         return (struct pop3_status){"[IN-USE] ", "maildrop is locked by another session"};

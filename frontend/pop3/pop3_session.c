@@ -80,15 +80,16 @@ static enum err refuse_login(struct pop3_session *s, enum err why)
     return pop3_reply_err(s, why);
 }
 
-static enum err log_in(struct pop3_session *s, struct slice user, struct slice password)
+static enum err log_in(struct pop3_session *s, struct auth_request request)
 {
-    TRY(auth_login(s->cfg->auth, s->conn, user, password, &s->account));
+    request.protocol = LOGIN_POP3;
+    TRY(auth_login(s->cfg->auth, s->conn, &request, &s->account));
     return open_drop(s);
 }
 
-enum err pop3_session_login(struct pop3_session *s, struct slice user, struct slice password)
+enum err pop3_session_login(struct pop3_session *s, struct auth_request request)
 {
-    enum err err = log_in(s, user, password);
+    enum err err = log_in(s, request);
     if (err != OK) {
         return refuse_login(s, err == ERR_NOTFOUND || err == ERR_STALE ? ERR_UNAVAILABLE : err);
     }

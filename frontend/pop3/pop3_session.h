@@ -79,7 +79,7 @@ MUST_CHECK enum err pop3_session_keep_lock(struct pop3_session *s);
 
 /* Logs in, locks, opens the maildrop, enters TRANSACTION and replies; or replies why not. The password is the caller's
  * to wipe. */
-MUST_CHECK enum err pop3_session_login(struct pop3_session *s, struct slice user, struct slice password);
+MUST_CHECK enum err pop3_session_login(struct pop3_session *s, struct auth_request request);
 
 /* The message with this number (RFC 1939, 3), if it exists and is not marked. Otherwise *out_found is false, the client
  * has had its -ERR, and the command returns what this function did. */

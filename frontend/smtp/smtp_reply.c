@@ -33,6 +33,7 @@ struct smtp_status smtp_status_of(enum err e, bool quota_permanent)
     case ERR_PERM:
         return status_make(550, "5.7.1", "not permitted");
     case ERR_AUTH:
+    case ERR_AUTHZ:
         return status_make(535, "5.7.8", "authentication failed");
     case ERR_THROTTLED:
         return status_make(454, "4.7.0", "too many failed logins, try again in a minute");
@@ -83,7 +84,7 @@ struct smtp_status smtp_status_of_auth(enum err e)
     if (e == OK) {
         return status_make(235, "2.7.0", "authentication succeeded");
     }
-    if (e == ERR_AUTH) {
+    if (e == ERR_AUTH || e == ERR_AUTHZ) {
         return status_make(535, "5.7.8", "authentication failed");
     }
     if (e == ERR_PERM) {

@@ -34,7 +34,8 @@
     X(ERR_NONEMPTY, 26, "not empty")                                                                                   \
     X(ERR_CHARSET, 27, "unsupported character set")                                                                    \
     X(ERR_MOVED, 28, "the account lives in another shard")                                                             \
-    X(ERR_THROTTLED, 29, "too many failed logins, try again later")
+    X(ERR_THROTTLED, 29, "too many failed logins, try again later")                                                    \
+    X(ERR_AUTHZ, 30, "acting for that user is not allowed")
 
 enum err {
 #define ERR_ENUM(name, number, text) name = number,
@@ -42,7 +43,7 @@ enum err {
 #undef ERR_ENUM
 };
 
-#define ERR_MAX 29
+#define ERR_MAX 30
 
 #define MUST_CHECK __attribute__((warn_unused_result))
 

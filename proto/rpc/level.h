@@ -55,15 +55,19 @@
 #define LEVEL_APPEND 9           /* OpAppend stores several messages at once, or replaces one */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */
 #define LEVEL_NOTIFY 9           /* an account keeps a log of what happens to its folders */
-#define LEVEL_NOTICES 9      /* mail that is given up is reported to its sender, or to the account that it was for */
-#define LEVEL_PUBLIC 9       /* the directory keeps the public host name, ports and SPF terms */
-#define LEVEL_CROSS_COPY 9   /* COPY and MOVE between accounts; scripts file into shares */
-#define LEVEL_SRS_SENDERS 9  /* the directory keeps senders that do not fit into an SRS address */
-#define LEVEL_MANY_NODES 9   /* more than 16 nodes, and nodes without a replica of the directory */
-#define LEVEL_CHECKSUMS 9    /* every row has a checksum, and replicas compare their states */
-#define LEVEL_MIGRATION 9    /* accounts are remote or held, and their mail is imported */
-#define LEVEL_STAMPS 9       /* bundles between nodes have a head of stamps */
-#define LEVEL_LOCAL_RELAYS 9 /* nodes know ReadQueueTake.local_only */
-#define LEVEL_SOURCES 9      /* the directory describes old servers from which accounts move in */
+#define LEVEL_NOTICES 9       /* mail that is given up is reported to its sender, or to the account that it was for */
+#define LEVEL_MASTERS 9       /* master users, and their sessions */
+#define LEVEL_LOGIN_NAMES 9   /* users have further names for logging in */
+#define LEVEL_APP_PASSWORDS 9 /* application passwords, and users who have only those */
+#define LEVEL_IMPORT_DIGEST 9 /* credentials keep a digest of the text that they were imported from */
+#define LEVEL_PUBLIC 9        /* the directory keeps the public host name, ports and SPF terms */
+#define LEVEL_CROSS_COPY 9    /* COPY and MOVE between accounts; scripts file into shares */
+#define LEVEL_SRS_SENDERS 9   /* the directory keeps senders that do not fit into an SRS address */
+#define LEVEL_MANY_NODES 9    /* more than 16 nodes, and nodes without a replica of the directory */
+#define LEVEL_CHECKSUMS 9     /* every row has a checksum, and replicas compare their states */
+#define LEVEL_MIGRATION 9     /* accounts are remote or held, and their mail is imported */
+#define LEVEL_STAMPS 9        /* bundles between nodes have a head of stamps */
+#define LEVEL_LOCAL_RELAYS 9  /* nodes know ReadQueueTake.local_only */
+#define LEVEL_SOURCES 9       /* the directory describes old servers from which accounts move in */
 
 #endif /* PROTO_RPC_LEVEL_H */

@@ -21,7 +21,11 @@ static const struct {
 
 enum err account_op_check_credentials(const Pb__Credentials *c)
 {
-    if (c != NULL && protobuf_c_message_get_packed_size(&c->base) > SECRET_BYTES_MAX) {
+    if (c == NULL) {
+        return OK;
+    }
+    size_t bytes = protobuf_c_message_get_packed_size(&c->base);
+    if (bytes > SECRET_BYTES_MAX || (bytes > SECRET_PLAIN_BYTES_MAX && c->n_app_passwords == 0)) {
         return ERR_LIMIT;
     }
     return OK;
@@ -189,6 +193,7 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
     if (given != NULL && ox->head.level >= LEVEL_LOGINS) { /* from a backup: versions begin again */
         first = *given;
         first.since = 0;
+        first.password_since = 0;
         given = &first;
     }
     memset(&row, 0, sizeof(row));

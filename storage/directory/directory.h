@@ -23,6 +23,7 @@ enum directory_table {
     DIRECTORY_BY_COUNT = 'O',
     DIRECTORY_DOMAINS = 'd',
     DIRECTORY_ALIASES = 'l',
+    DIRECTORY_LOGIN_NAMES = 'L',
     DIRECTORY_NAMES = 'n',
     DIRECTORY_NODES = 'o',
     DIRECTORY_PINS = 'p',

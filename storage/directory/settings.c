@@ -3,7 +3,9 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/level.h"
+#include "proto/rpc/login.h"
 #include "proto/rpc/script.h"
+#include "storage/directory/login_names.h"
 #include "storage/mailbox/pb.h"
 
 #define NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
@@ -38,6 +40,9 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_BACKUP, LEVEL_BACKUP_TIME, DIR_SETTING_CLUSTER, 1024, 1},
     {PB__SETTING_KIND__SETTING_PUBLIC, LEVEL_PUBLIC, DIR_SETTING_WORD, 8 * 1024, 2},
     {PB__SETTING_KIND__SETTING_SRS_SENDER, LEVEL_SRS_SENDERS, DIR_SETTING_WORD, 1024, 500000},
+    {PB__SETTING_KIND__SETTING_LOGIN_NAMES, LEVEL_LOGIN_NAMES, DIR_SETTING_USER, 2048, ONE_FOR_EACH_OWNER},
+    {PB__SETTING_KIND__SETTING_MASTER, LEVEL_MASTERS, DIR_SETTING_WORD, 16 * 1024, MASTERS_MAX},
+    {PB__SETTING_KIND__SETTING_DOMAIN_MASTERS, LEVEL_MASTERS, DIR_SETTING_DOMAIN, 4096, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SHARING, LEVEL_SHARES, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN, 1024,
      ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_ANYONE_OWNERS, LEVEL_SHARES, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX,
@@ -316,6 +321,14 @@ static enum err written_del(const struct store *s, Pb__SettingKind kind, struct 
     return store_del_must(s, &k);
 }
 
+static enum err login_names_del(const struct store *s, struct slice user)
+{
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(store_required(setting_load(s, PB__SETTING_KIND__SETTING_LOGIN_NAMES, user, &arena, &setting)));
+    return dir_login_names_del(s, setting);
+}
+
 enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
 {
     struct key k;
@@ -331,6 +344,9 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     }
     if (dir_setting_followed(kind)) {
         TRY(written_del(s, kind, name));
+    }
+    if (kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+        TRY(login_names_del(s, name));
     }
     setting_key(&k, s, kind, name);
     TRY(store_del_long(s, &k));
@@ -349,6 +365,9 @@ enum err dir_setting_put(const struct store *s, const Pb__Setting *setting)
     if (dir_setting_followed(setting->kind)) {
         written_key(&k, s, setting);
         TRY(store_put(s, &k, slice_str("")));
+    }
+    if (setting->kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+        TRY(dir_login_names_put(s, setting));
     }
     TRY(dir_setting_count(s, setting->kind, &count));
     return count_put(s, setting->kind, count + 1);

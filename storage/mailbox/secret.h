@@ -10,7 +10,8 @@ extern "C" {
 #endif
 
 #define SECRET_NAME_BYTES_MAX 320
-#define SECRET_BYTES_MAX 2048
+#define SECRET_PLAIN_BYTES_MAX 2048 /* of credentials without application passwords */
+#define SECRET_BYTES_MAX 3700       /* of any; the row fits into KV_CHUNK_BYTES */
 
 struct secret {
     uint64_t version;

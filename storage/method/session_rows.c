@@ -51,8 +51,8 @@ size_t session_rows_find(const struct session_rows *rows, uint64_t number)
 
 static enum err row_fill(struct session_row *row, const Pb__SessionRow *s, uint64_t now_ms)
 {
-    const char *const parts[] = {s->user, s->protocol, s->address, s->tls};
-    size_t bytes = strlen(s->user) + strlen(s->protocol) + strlen(s->address) + strlen(s->tls) + 4;
+    const char *const parts[] = {s->user, s->protocol, s->address, s->tls, s->master};
+    size_t bytes = strlen(s->user) + strlen(s->protocol) + strlen(s->address) + strlen(s->tls) + strlen(s->master) + 5;
     char *at = mem_alloc(bytes);
     if (at == NULL) {
         return ERR_NOMEM;
@@ -139,5 +139,6 @@ Pb__SessionRow session_row_show(const struct session_row *row, uint64_t now_ms)
     shown.protocol = text_next(shown.user);
     shown.address = text_next(shown.protocol);
     shown.tls = text_next(shown.address);
+    shown.master = text_next(shown.tls);
     return shown;
 }

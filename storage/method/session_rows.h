@@ -17,7 +17,7 @@ struct session_row {
     uint64_t version;
     uint64_t began_ms; /* wraps below 0 if the session is older than this machine's clock */
     uint64_t checked;  /* the shard's applied index at which it was good; 0: none */
-    char *text;        /* user, protocol, address and TLS, each with its NUL */
+    char *text;        /* user, protocol, address, TLS and master, each with its NUL */
 };
 
 /* All zero: empty. */

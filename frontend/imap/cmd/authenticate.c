@@ -50,15 +50,12 @@ static bool authenticate_step(struct imap_session *s, struct slice text, struct 
 {
     struct sasl_login login;
     enum err e = sasl_respond(&s->pending->sasl, text, &login);
-    if (e == ERR_PERM) {
-        *out = (struct imap_reply){
-            .status = IMAP_STATUS_NO, .code = "AUTHORIZATIONFAILED", .text = "Acting for others is not allowed"};
-    } else if (e == ERR_INVAL) {
+    if (e == ERR_INVAL) {
         authenticate_bad(out, "Invalid PLAIN message");
     } else if (e != OK) {
         authenticate_bad(out, "User name is too long");
     } else if (login.complete) {
-        imap_login(s, login.user, login.password, login.mechanism, &s->arena, out);
+        imap_login(s, login.request, login.mechanism, &s->arena, out);
     } else {
         imap_wait_line(s, sasl_challenge(&s->pending->sasl), login_line);
         return true;

@@ -25,7 +25,7 @@ static bool login_disabled(const struct imap_session *s)
 static enum err login_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct login_args *a = cmd->args;
-    imap_login(s, a->user, a->password, "LOGIN", cmd->arena, &cmd->reply);
+    imap_login(s, (struct auth_request){.user = a->user, .password = a->password}, "LOGIN", cmd->arena, &cmd->reply);
     return OK;
 }
 

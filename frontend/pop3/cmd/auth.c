@@ -2,30 +2,25 @@
 #include "proto/base/b64.h"
 #include "proto/base/scope.h"
 
-static enum err plain_parse(struct slice text, struct buf *message, struct slice *out_user, struct slice *out_password)
+static enum err plain_parse(struct slice text, struct buf *message, struct auth_request *io)
 {
     TRY(b64_decode(message, text));
-    return auth_sasl_plain(buf_slice(message), out_user, out_password);
+    return auth_sasl_plain(buf_slice(message), io);
 }
 
 /* The PLAIN message in base64. */
 static enum err auth_plain(struct pop3_session *s, struct slice text)
 {
-    struct slice user;
-    struct slice password;
+    struct auth_request request = {.protocol = LOGIN_POP3};
     SCOPED(buf_wipe) struct buf message;
     buf_init(&message, POP3_AUTH_LINE_BYTES_MAX);
     if (slice_eq_str(text, "*")) {
         return pop3_reply_bad(s, "cancelled");
     }
-    enum err err = plain_parse(text, &message, &user, &password);
-    if (err == ERR_PERM) {
-        return pop3_reply_err(s, ERR_AUTH);
-    }
-    if (err != OK) {
+    if (plain_parse(text, &message, &request) != OK) {
         return pop3_reply_bad(s, "cannot decode the credentials");
     }
-    return pop3_session_login(s, user, password);
+    return pop3_session_login(s, request);
 }
 
 /* RFC 5034 */

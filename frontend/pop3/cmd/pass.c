@@ -9,7 +9,7 @@ static enum err pass_run(struct pop3_session *s, struct slice args)
     char name[sizeof(s->user)];
     memcpy(name, s->user, sizeof(name));
     s->user[0] = '\0';
-    return pop3_session_login(s, slice_str(name), args);
+    return pop3_session_login(s, (struct auth_request){.user = slice_str(name), .password = args});
 }
 
 POP3_CMD(pass) = {

@@ -43,16 +43,16 @@ static enum err auth_refuse(struct smtp_session *s, enum err err)
     return smtp_reply_status(s, st);
 }
 
-static enum err session_begin(struct smtp_session *s, struct slice user, struct slice password)
+static enum err session_begin(struct smtp_session *s, const struct auth_request *request)
 {
-    TRY(auth_login(s->cfg->auth, s->conn, user, password, &s->account));
+    TRY(auth_login(s->cfg->auth, s->conn, request, &s->account));
     TRY(smtp_abuse_login(s));
     return backend_session_begin(s->cfg->backend, &s->account, s->conn);
 }
 
-static enum err sasl_login(struct smtp_session *s, struct slice user, struct slice password)
+static enum err sasl_login(struct smtp_session *s, const struct auth_request *request)
 {
-    enum err err = session_begin(s, user, password);
+    enum err err = session_begin(s, request);
     if (err != OK) {
         return auth_refuse(s, err);
     }
@@ -75,22 +75,18 @@ static enum err auth_challenge(struct smtp_session *s, enum smtp_sasl step, cons
 /* decoded: why the response could not be decoded, or OK. */
 static enum err auth_respond(struct smtp_session *s, enum err decoded, struct slice response)
 {
-    struct slice user;
-    struct slice password;
+    struct auth_request request = {.protocol = LOGIN_SUBMISSION};
     enum err err = decoded;
     if (err != OK) {
         return auth_refuse(s, err);
     }
     switch (s->sasl) {
     case SMTP_SASL_PLAIN:
-        err = auth_sasl_plain(response, &user, &password);
-        if (err == ERR_PERM) { /* for somebody else */
-            err = ERR_AUTH;
-        }
+        err = auth_sasl_plain(response, &request);
         if (err != OK) {
             return auth_refuse(s, err);
         }
-        return sasl_login(s, user, password);
+        return sasl_login(s, &request);
     case SMTP_SASL_LOGIN_USER:
         err = buf_append_slice(&s->sasl_user, response);
         if (err != OK) {
@@ -98,7 +94,9 @@ static enum err auth_respond(struct smtp_session *s, enum err decoded, struct sl
         }
         return auth_challenge(s, SMTP_SASL_LOGIN_PASSWORD, "UGFzc3dvcmQ6");
     case SMTP_SASL_LOGIN_PASSWORD:
-        return sasl_login(s, buf_slice(&s->sasl_user), response);
+        request.user = buf_slice(&s->sasl_user);
+        request.password = response;
+        return sasl_login(s, &request);
     }
     UNREACHABLE();
 }

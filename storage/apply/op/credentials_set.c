@@ -22,6 +22,15 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
     }
     p->made.disabled = old->disabled;
     p->made.since = req->if_version != 0 ? old->since : p->account->row.secret_version + 1;
+    if (ox->head.level >= LEVEL_APP_PASSWORDS) {
+        p->made.app_passwords = old->app_passwords;
+        p->made.n_app_passwords = old->n_app_passwords;
+        p->made.password_since = req->if_version != 0 ? old->password_since : p->made.since;
+        p->made.since = old->since;
+    }
+    if (ox->head.level >= LEVEL_IMPORT_DIGEST && req->if_version != 0 && p->made.imported == NULL) {
+        p->made.imported = old->imported;
+    }
     p->secret.credentials = &p->made;
 }
 

@@ -1,7 +1,9 @@
 /* OpSettingSet: makes, replaces or removes a setting. Its version is the entry's index. ERR_INVAL, ERR_NOTFOUND (its
- * domain or user; or the setting, to remove), ERR_STALE, ERR_LIMIT (size, or number of the kind). */
+ * domain or user; or the setting, to remove), ERR_STALE, ERR_LIMIT (size, or number of the kind), ERR_EXISTS
+ * (a login name). */
 #include "proto/base/scope.h"
 #include "storage/apply/op.h"
+#include "storage/directory/login_names.h"
 #include "storage/directory/settings.h"
 
 #define EXPIRY_LOOKS 8
@@ -68,6 +70,9 @@ static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req,
     }
     if (pb__setting__get_packed_size(req->setting) > kind->bytes_max) {
         return ERR_LIMIT;
+    }
+    if (kind->id == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+        TRY(dir_login_names_check(&ox->store, &p->setting));
     }
     if (version == 0) {
         return check_room(ox, kind, p);

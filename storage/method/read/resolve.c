@@ -3,6 +3,7 @@
  * Only the confirmed leader gives an answer that rests on the absence of a name: a refusal is permanent, and a
  * catch-all, a relayed domain or the user before a "+" would get the mail of somebody who has just been added. */
 #include "proto/base/plant.h"
+#include "storage/directory/login_names.h"
 #include "storage/directory/resolve.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
@@ -105,6 +106,18 @@ static enum err absence_check(const struct read_context *rc, const struct dir_re
     return OK;
 }
 
+/* A login name that nobody has stands for the empty address, which is not ours. */
+static enum err address_asked(struct read_context *rc, const Pb__ReadResolve *req, struct slice *out)
+{
+    struct store s = method_store(rc);
+    if (!req->login_name) {
+        *out = slice_str(req->address);
+        return OK;
+    }
+    *out = slice_str("");
+    return store_optional(dir_login_name_get(&s, slice_str(req->address), out));
+}
+
 static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -113,16 +126,18 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     struct dir_resolved *found = arena_alloc(rc->arena, sizeof(*found));
     Pb__ReadResolveResult answer = PB__READ_RESOLVE_RESULT__INIT;
     Pb__ReadResolveResult forwarded = PB__READ_RESOLVE_RESULT__INIT;
+    struct slice address;
     (void)attach;
     if (found == NULL) {
         return ERR_NOMEM;
     }
-    TRY(dir_resolve(&s, rc->arena, slice_str(req->address), found));
+    TRY(address_asked(rc, req, &address));
+    TRY(dir_resolve(&s, rc->arena, address, found));
     TRY(absence_check(rc, found));
     TRY(fill_answer(rc->arena, found, &answer));
     answer.refusals_wait = answer.no_domains && is_self_started(rc);
     if (found->forwards) {
-        TRY(dir_resolve_forwarded(&s, rc->arena, slice_str(req->address), found));
+        TRY(dir_resolve_forwarded(&s, rc->arena, address, found));
         TRY(absence_check(rc, found));
         TRY(fill_answer(rc->arena, found, &forwarded));
         answer.forwarded = &forwarded;

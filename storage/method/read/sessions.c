@@ -1,26 +1,51 @@
 /* ReadSessions: a frontend sends its sessions, and the answer says which of them are to end: those of removed or
  * disabled accounts, those from before a change of password, and kicked ones. The rest is kept for ReadSessionList. */
+#include "proto/rpc/login.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"
 
-/* The version of an account's credentials, or 0 when the session is to end. logged_in_with: the version at login; 0
- * when the frontend does not say it, which counts as today's version. */
-static enum err version_now(struct read_context *rc, struct account_id a, const struct account_row *row,
-                            uint64_t logged_in_with, uint64_t *out)
+static bool has_app_password(const Pb__Credentials *c, uint64_t id)
+{
+    for (size_t i = 0; i < c->n_app_passwords; i++) {
+        if (app_password_id(c->app_passwords[i]) == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A version of 0 is one that the frontend does not say, and counts as today's. A new password ends only the sessions of
+ * the old one. */
+static bool session_goes_on(const Pb__SessionRow *session, const Pb__Credentials *c)
+{
+    bool by_master = session->master[0] != '\0';
+    bool by_own = !by_master && session->app_password == 0;
+    if (session->version != 0 && (session->version < c->since || (by_own && session->version < c->password_since))) {
+        return false;
+    }
+    if (session->app_password != 0 && !has_app_password(c, session->app_password)) {
+        return false;
+    }
+    return !c->disabled || (by_master && strcmp(session->protocol, login_protocol_name(LOGIN_SUBMISSION)) != 0);
+}
+
+/* The version of an account's credentials, or 0 when the session is to end. */
+static enum err version_now(struct read_context *rc, const Pb__SessionRow *session, const struct account_row *row,
+                            uint64_t *out)
 {
     struct store s = method_store(rc);
     struct secret secret;
     ProtobufCMessage *message;
     *out = row->secret_version;
-    if (row->secret_version == logged_in_with) {
+    if (row->secret_version == session->version) {
         return OK;
     }
-    TRY(secret_get(&s, a, &secret));
+    TRY(secret_get(&s, (struct account_id){session->account}, &secret));
     TRY(pb_unpack(&pb__credentials__descriptor, secret.credentials, rc->arena, &message));
-    const Pb__Credentials *c = (const Pb__Credentials *)(const void *)message;
-    bool outdated = logged_in_with != 0 && logged_in_with < c->since;
-    *out = c->disabled || outdated ? 0 : row->secret_version;
+    if (!session_goes_on(session, (const Pb__Credentials *)(const void *)message)) {
+        *out = 0;
+    }
     return OK;
 }
 
@@ -40,7 +65,7 @@ static enum err session_check(struct read_context *rc, const Pb__SessionRow *ses
     enum err e = account_get_live(&s, a, &row);
     switch ((int)e) {
     case OK:
-        return version_now(rc, a, &row, session->version, out_version);
+        return version_now(rc, session, &row, out_version);
     case ERR_NOTFOUND:
         *out_version = 0;
         return OK;

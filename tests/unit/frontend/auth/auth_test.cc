@@ -7,6 +7,15 @@
 namespace
 {
 
+enum err password_login(struct auth *auth, struct conn *c, slice user, slice password, struct account_ref *out)
+{
+    auth_request request = {};
+    request.protocol = LOGIN_IMAP;
+    request.user = user;
+    request.password = password;
+    return auth_login(auth, c, &request, out);
+}
+
 class AuthTest : public SessionTest
 {
   protected:
@@ -67,8 +76,12 @@ class AuthTest : public SessionTest
         enum err e = ERR_CORRUPT;
         s.run([&](struct conn *c) {
             struct account_ref ref = {};
-            e = auth_login_from(auth, c, slice_make(origin.data(), origin.size()), slice_make(name.data(), name.size()),
-                                slice_make(pw.data(), pw.size()), &ref);
+            auth_request request = {};
+            request.protocol = LOGIN_IMAP;
+            request.user = slice_make(name.data(), name.size());
+            request.password = slice_make(pw.data(), pw.size());
+            request.origin = slice_make(origin.data(), origin.size());
+            e = auth_login(auth, c, &request, &ref);
             if (out != nullptr) {
                 *out = ref;
             }
@@ -214,7 +227,7 @@ TEST_F(AuthTest, FailuresThatWereSentTogetherDoNotPassTheThrottleTogether)
     for (auto &s : sessions) {
         s->start([&](struct conn *c) {
             struct account_ref ref;
-            enum err e = auth_login(auth, c, slice_str("alice@example.test"), slice_str("wrong"), &ref);
+            enum err e = password_login(auth, c, slice_str("alice@example.test"), slice_str("wrong"), &ref);
             EXPECT_TRUE(e == ERR_AUTH || e == ERR_THROTTLED) << e;
         });
     }
@@ -252,11 +265,11 @@ class OneLoopAuthTest : public AuthTest
                 struct account_ref ref;
                 int n = begun++;
                 if (i < guesses - 1) {
-                    EXPECT_NE(OK, auth_login(auth, c, slice_str(name.c_str()), slice_str("wrong"), &ref));
+                    EXPECT_NE(OK, password_login(auth, c, slice_str(name.c_str()), slice_str("wrong"), &ref));
                     return;
                 }
                 place = n;
-                in = auth_login(auth, c, slice_str(name.c_str()), slice_str("s3cret"), &ref) == OK;
+                in = password_login(auth, c, slice_str(name.c_str()), slice_str("s3cret"), &ref) == OK;
             });
         }
         for (auto &s : sessions) {
@@ -380,7 +393,7 @@ TEST_F(AuthTest, AFullQueueIsATemporaryFailureAndCountsAgainstNobody)
     for (auto &s : sessions) {
         s->start([&](struct conn *c) {
             struct account_ref ref;
-            enum err e = auth_login(auth, c, slice_str("alice@example.test"), slice_str("s3cret"), &ref);
+            enum err e = password_login(auth, c, slice_str("alice@example.test"), slice_str("s3cret"), &ref);
             (e == OK ? good : e == ERR_OVERLOAD ? busy : other)++;
         });
     }
@@ -467,7 +480,7 @@ TEST_F(AuthTest, ConnectionsThatAClientOpensTogetherNeedOneHash)
     for (auto &s : sessions) {
         s->start([&](struct conn *c) {
             struct account_ref ref;
-            EXPECT_EQ(OK, auth_login(auth, c, slice_str("alice@example.test"), slice_str("s3cret"), &ref));
+            EXPECT_EQ(OK, password_login(auth, c, slice_str("alice@example.test"), slice_str("s3cret"), &ref));
         });
     }
     for (auto &s : sessions) {
@@ -616,7 +629,7 @@ TEST_F(SharedAuthTest, AWrongDigestCountsAlsoWhenNoHashCanBeMade)
         for (auto &s : sessions) {
             s->start([&](struct conn *c) {
                 struct account_ref ref;
-                busy += auth_login(auth, c, slice_str(a.name.c_str()), slice_str("wrong"), &ref) == ERR_OVERLOAD;
+                busy += password_login(auth, c, slice_str(a.name.c_str()), slice_str("wrong"), &ref) == ERR_OVERLOAD;
             });
         }
         for (auto &s : sessions) {

@@ -6,13 +6,16 @@
 
 namespace
 {
-enum err plain(const std::string &m, std::string *user, std::string *password)
+enum err plain(const std::string &m, std::string *user, std::string *password, std::string *authzid = nullptr)
 {
-    struct slice u = slice_str("");
-    struct slice p = slice_str("");
-    enum err e = auth_sasl_plain(slice_make(m.data(), m.size()), &u, &p);
-    user->assign(reinterpret_cast<const char *>(u.p), u.n);
-    password->assign(reinterpret_cast<const char *>(p.p), p.n);
+    auth_request r = {};
+    auto text = [](slice s) { return std::string(s.p, s.p + s.n); };
+    enum err e = auth_sasl_plain(slice_make(m.data(), m.size()), &r);
+    *user = text(r.user);
+    *password = text(r.password);
+    if (authzid != nullptr) {
+        *authzid = text(r.authzid);
+    }
     return e;
 }
 } // namespace
@@ -26,10 +29,12 @@ TEST(SaslPlain, TakesUserAndPassword)
     EXPECT_EQ(plain(std::string("tim\0tim\0pw", 10), &u, &p), OK);
 }
 
-TEST(SaslPlain, ActingForSomebodyElseIsRefused)
+TEST(SaslPlain, TakesTheAuthzid)
 {
-    std::string u, p;
-    EXPECT_EQ(plain(std::string("Ursel\0Kurt\0xipj3plmq", 20), &u, &p), ERR_PERM);
+    std::string u, p, z;
+    EXPECT_EQ(plain(std::string("Ursel\0Kurt\0xipj3plmq", 20), &u, &p, &z), OK);
+    EXPECT_EQ(z, "Ursel");
+    EXPECT_EQ(u, "Kurt");
 }
 
 TEST(SaslPlain, MalformedMessagesAreRefused)

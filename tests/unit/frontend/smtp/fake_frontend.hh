@@ -203,8 +203,9 @@ bool auth_allowed(const auth *, const conn *)
 {
     return fake().auth_allowed;
 }
-err auth_login(auth *, conn *, slice user, slice password, account_ref *out)
+err auth_login(auth *, conn *, const auth_request *request, account_ref *out)
 {
+    slice user = request->user, password = request->password;
     std::string name(reinterpret_cast<const char *>(user.p), user.n);
     auto at = fake().directory.find(name);
     if (fake().auth_error != OK) {
@@ -219,7 +220,7 @@ err auth_login(auth *, conn *, slice user, slice password, account_ref *out)
     snprintf(out->name, sizeof(out->name), "%s", name.c_str());
     return OK;
 }
-err auth_sasl_plain(slice m, slice *out_user, slice *out_password)
+err auth_sasl_plain(slice m, auth_request *io)
 {
     size_t a = slice_find(m, 0);
     slice rest = slice_sub(m, a + 1, m.n);
@@ -227,8 +228,8 @@ err auth_sasl_plain(slice m, slice *out_user, slice *out_password)
     if (a == m.n || b == rest.n) {
         return ERR_INVAL;
     }
-    *out_user = slice_sub(rest, 0, b);
-    *out_password = slice_sub(rest, b + 1, rest.n);
+    io->user = slice_sub(rest, 0, b);
+    io->password = slice_sub(rest, b + 1, rest.n);
     return OK;
 }
 

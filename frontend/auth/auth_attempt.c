@@ -1,0 +1,155 @@
+#include "frontend/auth/auth_attempt.h"
+
+#include "proto/base/clock.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+enum err attempt_name(struct attempt *t, struct slice user)
+{
+    const char *domain = t->auth->cfg.default_domain;
+    char *text;
+    if (user.n == 0 || user.n > AUTH_USER_BYTES_MAX || slice_find(user, '\0') < user.n) {
+        return ERR_AUTH;
+    }
+    if (mail_address_has_at(user) || domain == NULL || domain[0] == '\0') {
+        text = arena_slice_str(&t->arena, user);
+    } else {
+        text = arena_printf(&t->arena, "%.*s@%s", (int)user.n, (const char *)user.p, domain);
+    }
+    if (text == NULL) {
+        return ERR_OVERLOAD;
+    }
+    if (strlen(text) > AUTH_USER_BYTES_MAX) {
+        return ERR_AUTH;
+    }
+    for (char *p = text; *p != '\0'; p++) {
+        *p = (char)ascii_lower((uint8_t)*p);
+    }
+    t->name = slice_make(text, user.n);
+    t->address = slice_str(text);
+    return OK;
+}
+
+bool attempt_throttled(const struct attempt *t)
+{
+    return auth_limits_closed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
+}
+
+void attempt_count_failure(struct attempt *t)
+{
+    auth_limits_failed(t->auth->limits, &t->who, clock_mono_ms(clock_system()));
+}
+
+/* --- the account --- */
+
+/* ERR_NOTFOUND: the answer is not one account. */
+static enum err answer_check(const struct attempt *t, const Pb__ReadResolveResult *r)
+{
+    if (r->refusals_wait) { /* a device that hears "wrong password" may forget the right one */
+        return ERR_UNAVAILABLE;
+    }
+    if (r->kind != PB__READ_RESOLVE_RESULT__KIND__LOCAL || r->n_targets != 1 || r->targets[0]->account == 0 ||
+        strlen(r->targets[0]->name) >= sizeof(t->account.name)) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err find_by_address(struct attempt *t)
+{
+    const Pb__ReadResolveResult *r;
+    TRY(backend_resolve_with(t->auth->cfg.backend, t->address, t->mode, &t->arena, &r));
+    enum err e = answer_check(t, r);
+    if (e == OK && !mail_address_same(&t->arena, slice_str(r->targets[0]->name), t->address)) {
+        e = ERR_NOTFOUND;
+    }
+    if (e == ERR_NOTFOUND && r->n_targets > 0 && t->mode != RESOLVE_FRESH) {
+        return ERR_STALE;
+    }
+    TRY(e);
+    t->target = r->targets[0];
+    return OK;
+}
+
+static enum err find_by_login_name(struct attempt *t)
+{
+    const Pb__ReadResolveResult *r;
+    TRY(backend_resolve_login_name(t->auth->cfg.backend, t->name, t->mode, &t->arena, &r));
+    TRY(answer_check(t, r));
+    t->target = r->targets[0];
+    t->address = slice_str(t->target->name);
+    return OK;
+}
+
+enum err attempt_find(struct attempt *t)
+{
+    bool may_be_name = login_name_valid(t->name) && backend_has(t->auth->cfg.backend, FEATURE_LOGIN_NAMES);
+    enum err e = ERR_NOTFOUND;
+    if (!may_be_name || mail_address_has_at(t->address)) {
+        e = find_by_address(t);
+    }
+    if (e == ERR_NOTFOUND && may_be_name) {
+        e = find_by_login_name(t);
+    }
+    TRY(e);
+    t->account = (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}};
+    memcpy(t->account.name, t->target->name, strlen(t->target->name) + 1);
+    return OK;
+}
+
+enum err attempt_read(struct attempt *t, uint64_t have_version)
+{
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    SCOPED_REPLY(reply);
+    req.account = t->account.id.v;
+    req.have_version = have_version;
+    TRY(backend_account_call(t->auth->cfg.backend, &t->account, METHOD_ACCOUNT, &req.base, slice_str(""), &t->arena,
+                             &reply));
+    const Pb__ReadAccountResult *r = (const Pb__ReadAccountResult *)(const void *)reply.message;
+    if (t->mode != RESOLVE_FRESH && !mail_address_same(&t->arena, slice_str(r->name), t->address)) {
+        return ERR_STALE;
+    }
+    t->state = r;
+    t->login.version = r->version;
+    return OK;
+}
+
+enum err attempt_admit(const struct attempt *t)
+{
+    if (t->state->disabled) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
+/* --- hashes --- */
+
+/* Runs on a hashing thread when the job's turn comes. Guesses that were sent together passed the limits before the
+ * first one failed, so the limits are checked again. If a client opens several connections at once, only the first
+ * login needs a hash. */
+static bool shortcut_answered(void *user, enum err *out_result)
+{
+    const struct attempt *t = user;
+    if (attempt_throttled(t)) {
+        *out_result = ERR_THROTTLED;
+        return true;
+    }
+    *out_result = OK;
+    return t->login.version != 0 && verified_has(t->verified, &t->login, clock_mono_ms(clock_system()));
+}
+
+enum err attempt_hash(struct attempt *t, const Pb__Credentials *c)
+{
+    static const Pb__Credentials nobody = PB__CREDENTIALS__INIT;
+    const struct auth_pool_shortcut shortcut = {shortcut_answered, t};
+    return auth_pool_verify(t->auth->pool, c == NULL ? &nobody : c, t->password, &shortcut);
+}
+
+enum err attempt_recall(struct attempt *t)
+{
+    if (attempt_throttled(t)) {
+        return attempt_hash(t, NULL);
+    }
+    t->recalled = true;
+    return OK;
+}

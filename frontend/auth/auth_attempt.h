@@ -1,0 +1,93 @@
+/* One login attempt, and the steps that its ways have in common. Only for the files of this folder. On a fiber. */
+#ifndef FRONTEND_AUTH_AUTH_ATTEMPT_H
+#define FRONTEND_AUTH_AUTH_ATTEMPT_H
+
+#include "frontend/auth/auth_limits.h"
+#include "frontend/auth/auth_pool.h"
+#include "frontend/auth/auth_share.h"
+#include "frontend/backend/backend_caches.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define AUTH_USER_BYTES_MAX 255
+#define AUTH_PASSWORD_BYTES_MAX 1024
+
+struct auth {
+    struct auth_config cfg;
+    struct auth_limits *limits;
+    struct counters_share *failures_share;
+    struct verified_table *verified;
+    struct verified_table *verified_masters; /* apart from the users', and never shared */
+    struct auth_resend *resend; /* NULL: the key is this process's own, and nobody else knows its digests */
+    struct auth_pool *pool;
+    uint8_t key[CREDENTIALS_KEY_BYTES];
+    uint64_t key_id;
+};
+
+/* The slices point into the attempt's own copies: the connection's buffers move while the fiber waits. */
+struct attempt {
+    struct auth *auth;
+    struct conn *conn;
+    enum login_protocol protocol;
+    struct slice password;
+    struct slice name;    /* of the user to log in, in lower case */
+    struct slice address; /* the same with the default domain; after attempt_find, the account's address */
+    struct auth_who who;  /* against whom a wrong password counts */
+    enum resolve_mode mode;
+    const Pb__ResolvedTarget *target;   /* from attempt_find */
+    struct account_ref account;         /* likewise; the caller gets it */
+    const Pb__ReadAccountResult *state; /* from attempt_read */
+    struct verified_table *verified;    /* where `login` is remembered */
+    struct verified login; /* the password's digest; version: of the credentials it was compared with, 0 before */
+    bool recalled;         /* the password was right without a hash */
+    struct arena arena;
+    uint8_t password_text[AUTH_PASSWORD_BYTES_MAX];
+};
+
+/* --- auth_attempt.c --- */
+
+/* Sets name and address. ERR_AUTH: no user can be called so. */
+MUST_CHECK enum err attempt_name(struct attempt *t, struct slice user);
+bool attempt_throttled(const struct attempt *t);
+/* Counts a failure as soon as it is certain, so that attempts that are sent together do not all pass the limits. */
+void attempt_count_failure(struct attempt *t);
+/* Finds the account that has exactly this address, or else this login name: a login is not an alias and has no detail.
+ * ERR_NOTFOUND. ERR_STALE: the name leads to others, by an answer that may be out of date. */
+MUST_CHECK enum err attempt_find(struct attempt *t);
+/* Reads the account, and its credentials unless they have this version. ERR_NOTFOUND. ERR_STALE: the account has
+ * another name than the cache says. */
+MUST_CHECK enum err attempt_read(struct attempt *t, uint64_t have_version);
+/* Compares the password with a hash. c NULL: there is none; a hash is made for the time that it takes. */
+MUST_CHECK enum err attempt_hash(struct attempt *t, const Pb__Credentials *c);
+/* The password is right, and no hash was needed. If wrong passwords have reached the limit meanwhile, this login is
+ * refused as well, so that the refusal does not tell which password was right. */
+MUST_CHECK enum err attempt_recall(struct attempt *t);
+/* The last step, after attempt_read and a right password. ERR_PERM: the user is disabled. */
+MUST_CHECK enum err attempt_admit(const struct attempt *t);
+
+/* --- auth_password.c --- */
+
+/* Checks the user's own password. */
+MUST_CHECK enum err auth_password_check(struct attempt *t);
+/* Stores the password's Argon2id hash in place of the credentials that attempt_read has seen. ERR_STALE. */
+MUST_CHECK enum err auth_password_store(struct attempt *t);
+
+/* --- auth_app_password.c --- */
+
+/* *out_found is false, and the result OK, if the password is none of the account's application passwords. */
+MUST_CHECK enum err auth_app_password_check(struct attempt *t, bool *out_found);
+
+/* --- auth_master.c --- */
+
+/* Finds the master that the request names, and then makes `name` that of the user. *out is NULL in a user's own login.
+ * ERR_AUTHZ: there is an authzid, and no master. */
+MUST_CHECK enum err auth_master_find(struct attempt *t, struct slice authzid, const Pb__Setting **out);
+MUST_CHECK enum err auth_master_login(struct attempt *t, const Pb__Setting *master);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_AUTH_AUTH_ATTEMPT_H */

@@ -1,0 +1,27 @@
+/* Application passwords. They have 130 random bits, so nobody can guess one from its SHA-256. Their form tells them
+ * from other passwords: 26 of the letters a-z and the digits 2-7, with a "-" after each of the first four groups of
+ * five. */
+#ifndef FRONTEND_AUTH_CREDENTIALS_APP_H
+#define FRONTEND_AUTH_CREDENTIALS_APP_H
+
+#include "proto/base/rng.h"
+#include "proto/rpc/login.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define APP_PASSWORD_BYTES 30
+
+/* With a NUL. */
+void app_password_make(struct rng *rng, char out[APP_PASSWORD_BYTES + 1]);
+bool app_password_has_form(struct slice password);
+void app_password_digest(struct slice password, uint8_t out[APP_PASSWORD_DIGEST_BYTES]);
+/* NULL: it is none of these. */
+const Pb__AppPassword *app_password_find(Pb__AppPassword *const *list, size_t n, struct slice password);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_AUTH_CREDENTIALS_APP_H */

@@ -1,0 +1,49 @@
+#include "proto/rpc/login.h"
+
+#include "proto/base/assert.h"
+#include "proto/base/bytes.h"
+
+const char *login_protocol_name(enum login_protocol protocol)
+{
+    switch (protocol) {
+    case LOGIN_IMAP:
+        return "imap";
+    case LOGIN_POP3:
+        return "pop3";
+    case LOGIN_MANAGESIEVE:
+        return "managesieve";
+    case LOGIN_SUBMISSION:
+        return "submission";
+    }
+    UNREACHABLE();
+}
+
+bool login_name_valid(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++) {
+        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || name.p[i] == '*' || name.p[i] == ',') {
+            return false;
+        }
+    }
+    return name.n > 0 && name.n <= LOGIN_NAME_BYTES_MAX;
+}
+
+bool login_label_valid(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++) {
+        uint8_t c = name.p[i];
+        bool joins = (c == '-' || c == '_' || c == '.') && i > 0 && i + 1 < name.n;
+        if (!joins && !(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9')) {
+            return false;
+        }
+    }
+    return name.n > 0 && name.n <= LOGIN_LABEL_BYTES_MAX;
+}
+
+uint64_t app_password_id(const Pb__AppPassword *p)
+{
+    if (p->digest.len != APP_PASSWORD_DIGEST_BYTES) {
+        return 1;
+    }
+    return get_le64(p->digest.data) | 1;
+}

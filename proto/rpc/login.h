@@ -1,0 +1,42 @@
+/* What frontends, storage and ctl agree on about the ways to log in of proto/schema/login.proto. Apply refuses by these
+ * bounds, so changing one takes a new level. */
+#ifndef PROTO_RPC_LOGIN_H
+#define PROTO_RPC_LOGIN_H
+
+#include "proto/base/slice.h"
+#include "proto/schema/login.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define LOGIN_NAMES_MAX 10
+#define LOGIN_NAME_BYTES_MAX 128
+#define LOGIN_LABEL_BYTES_MAX 32 /* of the name of a master or an application password */
+#define MASTERS_MAX 100
+#define APP_PASSWORDS_MAX 20
+#define APP_PASSWORD_DIGEST_BYTES 32
+
+enum login_protocol {
+    LOGIN_IMAP = 1 << 0,
+    LOGIN_POP3 = 1 << 1,
+    LOGIN_MANAGESIEVE = 1 << 2,
+    LOGIN_SUBMISSION = 1 << 3,
+};
+#define LOGIN_PROTOCOLS_ALL 15U
+
+/* "imap", "pop3", "managesieve", "submission". */
+const char *login_protocol_name(enum login_protocol protocol);
+/* A login name is printable ASCII without spaces. It has no "*", which would name a master, and no ",", which separates
+ * the names in an imported file. */
+bool login_name_valid(struct slice name);
+/* The name of a master or an application password has small letters, digits, and "-", "_" or "." between them. */
+bool login_label_valid(struct slice name);
+/* How a session names its application password: by the first bytes of the digest. Never 0. */
+uint64_t app_password_id(const Pb__AppPassword *p);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_RPC_LOGIN_H */
