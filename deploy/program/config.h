@@ -201,6 +201,7 @@ struct config {
     uint64_t imap_errors_max;
     uint64_t pop3_login_ms;
     uint64_t pop3_idle_ms;
+    bool pop3_mark_seen;
     uint64_t managesieve_login_ms;
     uint64_t managesieve_idle_ms;
     /* Sieve */

@@ -406,6 +406,8 @@ const struct config_key config_keys[] = {
     MS("pop3.login_timeout", pop3_login_ms, "1 min", 1 * SECOND, HOUR, "Time for a POP3 client to log in."),
     MS("pop3.idle_timeout", pop3_idle_ms, "10 min", 10 * SECOND, DAY,
        "A POP3 client that is silent for this long is disconnected."),
+    BOOL("pop3.mark_seen", pop3_mark_seen, "false",
+         "Whether messages that a POP3 client has retrieved get the flag \\Seen when it quits."),
     MS("managesieve.login_timeout", managesieve_login_ms, "1 min", 1 * SECOND, HOUR,
        "Time for a ManageSieve client to log in."),
     MS("managesieve.idle_timeout", managesieve_idle_ms, "30 min", 1 * SECOND, DAY,

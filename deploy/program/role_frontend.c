@@ -289,6 +289,7 @@ static void protocols_make(struct frontend *f)
     f->pop3.hostname = c->hostname;
     f->pop3.login_ms = c->pop3_login_ms;
     f->pop3.idle_ms = c->pop3_idle_ms;
+    f->pop3.mark_seen = c->pop3_mark_seen;
     managesieve_config_init(&f->managesieve);
     f->managesieve.backend = f->backend;
     f->managesieve.auth = f->auth;

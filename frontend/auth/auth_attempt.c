@@ -110,6 +110,7 @@ enum err attempt_read(struct attempt *t, uint64_t have_version)
         return ERR_STALE;
     }
     t->state = r;
+    t->account.names = namespace_of(r->folder_namespace);
     t->login.version = r->version;
     return OK;
 }

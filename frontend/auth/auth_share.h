@@ -46,7 +46,8 @@ struct auth_shared {
 };
 
 /* On a fiber. If v->version is 0, asks the leader whether it knows v's digest. Otherwise tells the leader that v was
- * verified, and learns the credentials' version. ERR_UNSUPPORTED: the node's program is older. */
+ * verified, and learns the credentials' version. Both set the account's namespace. ERR_UNSUPPORTED: the node's program
+ * is older. */
 MUST_CHECK enum err auth_share_lookup(struct backend *b, struct account_ref *account, const struct verified *v,
                                       struct arena *arena, struct auth_shared *out);
 /* Only tells the leader of v. False: it did not answer within a second, and has to be told another time. */

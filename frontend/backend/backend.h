@@ -20,6 +20,7 @@
 #include "proto/base/id.h"
 #include "proto/rpc/client.h"
 #include "proto/rpc/method.h"
+#include "proto/rpc/namespace.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/rights.pb-c.h"
@@ -78,6 +79,7 @@ struct account_ref {
     bool local;       /* at that version it was neither remote nor held; false: it may be (frontend/proxy) */
     bool by_password; /* the login gave the user's own password */
     struct login_grant grant;
+    struct folder_namespace names; /* known after a login, and after one of the account's scripts was loaded */
     /* The guest on whose behalf calls are made, with only its rights; NULL: the owner. It outlives this reference. */
     const struct account_ref *actor;
 };

@@ -36,6 +36,7 @@ struct pop3_server_config {
     uint32_t lock_renew_ms;        /* how often the lease is renewed, also while idle or in the middle of RETR */
     uint64_t login_ms;             /* from the banner to a login */
     uint64_t idle_ms;              /* autologout (RFC 1939, 3: 10 minutes at least) */
+    bool mark_seen;                /* QUIT sets \Seen on the messages that RETR has sent */
 };
 
 /* The defaults; backend, auth and hostname are the caller's to set. */

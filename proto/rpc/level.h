@@ -62,6 +62,7 @@
 #define LEVEL_IMPORT_DIGEST 9 /* credentials keep a digest of the text that they were imported from */
 #define LEVEL_PUBLIC 9        /* the directory keeps the public host name, ports and SPF terms */
 #define LEVEL_CROSS_COPY 9    /* COPY and MOVE between accounts; scripts file into shares */
+#define LEVEL_NAMESPACES 9    /* an account has a prefix and a separator for its folders' names */
 #define LEVEL_SRS_SENDERS 9   /* the directory keeps senders that do not fit into an SRS address */
 #define LEVEL_MANY_NODES 9    /* more than 16 nodes, and nodes without a replica of the directory */
 #define LEVEL_CHECKSUMS 9     /* every row has a checksum, and replicas compare their states */

@@ -9,6 +9,7 @@
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/migration.pb-c.h"
+#include "proto/schema/namespace.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/placement.pb-c.h"

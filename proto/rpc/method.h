@@ -49,6 +49,7 @@
     X(IMPORT_FOLDER, import_folder, 41, OpImportFolder, RESULT(import_folder))                                         \
     X(IMPORT_MESSAGE, import_message, 42, OpImportMessage, RESULT(import_message))                                     \
     X(IMPORT_CHANGE, import_change, 43, OpImportChange, RESULT(import_change))                                         \
+    X(NAMESPACE_SET, namespace_set, 44, OpNamespaceSet, NONE)                                                          \
     X(APP_PASSWORD_SET, app_password_set, 45, OpAppPasswordSet, NONE)                                                  \
     X(DELIVER, deliver, 48, OpDeliver, RESULT(deliver))                                                                \
     X(APPEND, append, 49, OpAppend, RESULT(append))                                                                    \

@@ -42,13 +42,28 @@ static enum err check_name(const char *name)
     return OK;
 }
 
+/* The credentials of a new account: those of the request, which may come from a backup, with its namespace. */
+static const Pb__Credentials *first_credentials(const Pb__OpAccountCreate *req, Pb__Credentials *space)
+{
+    if (req->folder_namespace == NULL) {
+        return req->credentials;
+    }
+    pb__credentials__init(space);
+    if (req->credentials != NULL) {
+        *space = *req->credentials;
+    }
+    space->folder_namespace = req->folder_namespace;
+    return space;
+}
+
 enum err account_op_check(const Pb__OpAccountCreate *req)
 {
+    Pb__Credentials first;
     if (req->account == 0) {
         return ERR_INVAL;
     }
     TRY(check_name(req->name));
-    return account_op_check_credentials(req->credentials);
+    return account_op_check_credentials(first_credentials(req, &first));
 }
 
 /* Packs the credentials (arena memory). */
@@ -190,6 +205,10 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
     struct secret secret = {.version = 1, .name = slice_str(req->name)};
     const Pb__Credentials *given = req->credentials;
     Pb__Credentials first = PB__CREDENTIALS__INIT;
+    Pb__Credentials with_namespace;
+    if (ox->head.level >= LEVEL_NAMESPACES) {
+        given = first_credentials(req, &with_namespace);
+    }
     if (given != NULL && ox->head.level >= LEVEL_LOGINS) { /* from a backup: versions begin again */
         first = *given;
         first.since = 0;

@@ -1,6 +1,11 @@
 #include "storage/mailbox/secret.h"
 
+#include "proto/base/scope.h"
+#include "proto/schema/op.pb-c.h"
+#include "storage/mailbox/pb.h"
+
 #define HEAD_BYTES 10
+#define UNPACKED_BYTES_MAX (1024 * 1024)
 
 enum err secret_get(const struct store *s, struct account_id a, struct secret *out)
 {
@@ -34,5 +39,16 @@ enum err secret_put(const struct store *s, struct account_id a, const struct sec
     if (v->credentials.n > 0) {
         memcpy(p + HEAD_BYTES + v->name.n, v->credentials.p, v->credentials.n);
     }
+    return OK;
+}
+
+enum err secret_namespace(const struct store *s, struct account_id a, struct folder_namespace *out)
+{
+    struct secret row;
+    ProtobufCMessage *credentials;
+    SCOPED_ARENA(arena, UNPACKED_BYTES_MAX);
+    TRY(secret_get(s, a, &row));
+    TRY(pb_unpack_stored(&pb__credentials__descriptor, row.credentials, &arena, &credentials));
+    *out = namespace_of(((const Pb__Credentials *)(const void *)credentials)->folder_namespace);
     return OK;
 }

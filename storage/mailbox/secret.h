@@ -3,6 +3,7 @@
 #ifndef STORAGE_MAILBOX_SECRET_H
 #define STORAGE_MAILBOX_SECRET_H
 
+#include "proto/rpc/namespace.h"
 #include "storage/mailbox/key.h"
 
 #ifdef __cplusplus
@@ -23,6 +24,8 @@ struct secret {
 MUST_CHECK enum err secret_get(const struct store *s, struct account_id a, struct secret *out);
 /* name and credentials must not lie in the store. */
 MUST_CHECK enum err secret_put(const struct store *s, struct account_id a, const struct secret *v);
+/* ERR_NOTFOUND: there is no such account. */
+MUST_CHECK enum err secret_namespace(const struct store *s, struct account_id a, struct folder_namespace *out);
 
 #ifdef __cplusplus
 }

@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
+#include "storage/mailbox/secret.h"
 
 /* NFD takes at most three times the bytes of NFC. */
 #define SPELLING_BYTES_MAX (3 * NAME_BYTES_MAX)
@@ -76,9 +77,22 @@ static enum err spell_components(struct descent *d, struct slice rest, struct bu
     return buf_append_slice(out, rest);
 }
 
+/* Global scripts, operators and guests use stored names. A folder that they made below INBOX would have the client's
+ * name of another one. */
+static enum err drop_prefix(const struct store *s, struct account_id a, struct slice *io_name)
+{
+    struct folder_namespace names = {false, false};
+    if (namespace_prefix_bytes((struct folder_namespace){.inbox_prefix = true}, *io_name) > 0) {
+        TRY(store_optional(secret_namespace(s, a, &names)));
+        *io_name = slice_sub(*io_name, namespace_prefix_bytes(names, *io_name), io_name->n);
+    }
+    return OK;
+}
+
 enum err spelling_find(const struct store *s, struct account_id a, struct slice name, struct arena *arena,
                        struct slice *out)
 {
+    TRY(drop_prefix(s, a, &name));
     if (!has_other_forms(name)) {
         *out = name;
         return OK;

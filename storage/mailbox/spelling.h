@@ -10,8 +10,8 @@ extern "C" {
 #endif
 
 /* Looks each component up by its octets, then in NFC, then in NFD, and gives the name with the components that exist
- * as they are stored. The others stay, and so does what is no name. *out is `name` itself, or lies in the arena. Every
- * replica gives the same answer. */
+ * as they are stored. The others stay, and so does what is no name. In an account with a prefix "INBOX/A" is a
+ * spelling of "A". *out is a view of `name`, or lies in the arena. Every replica gives the same answer. */
 MUST_CHECK enum err spelling_find(const struct store *s, struct account_id a, struct slice name, struct arena *arena,
                                   struct slice *out);
 /* A form that all spellings of a name share, for comparing. *out is `name` itself, or lies in the arena. */

@@ -14,6 +14,7 @@ static enum err fill_secret(struct read_context *rc, const struct secret *secret
     TRY(pb_unpack_stored(&pb__credentials__descriptor, secret->credentials, rc->arena, &message));
     Pb__Credentials *credentials = (Pb__Credentials *)message;
     answer->disabled = credentials->disabled;
+    answer->folder_namespace = credentials->folder_namespace;
     /* Older programs made verifiers for SCRAM, too. No frontend needs them, and they are quick to guess against. */
     credentials->scram_salt = credentials->scram_sha256_stored = credentials->scram_sha256_server =
         credentials->scram_sha1_stored = credentials->scram_sha1_server = pb_bytes(slice_make(NULL, 0));

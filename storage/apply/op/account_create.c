@@ -27,6 +27,8 @@ static enum err account_create_commit(struct op_context *ox, const void *request
 
 STORAGE_OP(account_create) = {
     .method = METHOD_ACCOUNT_CREATE,
+    .level = LEVEL_NAMESPACES,
+    .level_field = 6, /* folder_namespace */
     .grows = true,
     .prepare = account_create_prepare,
     .commit = account_create_commit,

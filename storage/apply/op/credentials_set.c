@@ -21,6 +21,7 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
         p->made = *req->credentials;
     }
     p->made.disabled = old->disabled;
+    p->made.folder_namespace = old->folder_namespace;
     p->made.since = req->if_version != 0 ? old->since : p->account->row.secret_version + 1;
     if (ox->head.level >= LEVEL_APP_PASSWORDS) {
         p->made.app_passwords = old->app_passwords;

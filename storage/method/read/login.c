@@ -6,6 +6,7 @@
  * frontend/auth/auth_share.h says what an attacker could learn from it. An answer says only whether a digest equals the
  * published one. A digest is valid only for the version of the credentials with which it was published. */
 #include "proto/base/verified.h"
+#include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 
 static enum err login_read(const struct read_context *rc, const Pb__Login *l, struct verified *out)
@@ -38,7 +39,11 @@ static enum err login_keep(const struct read_context *rc, const struct verified 
 static enum err login_query(const struct read_context *rc, const struct verified *v, Pb__ReadLoginResult *answer)
 {
     struct verified known;
+    struct folder_namespace names;
+    const struct store store = method_store(rc);
     TRY(login_keep(rc, v, &answer->version));
+    TRY(secret_namespace(&store, v->account, &names));
+    answer->folder_namespace = namespace_message(names);
     if (v->version != 0) {
         return OK;
     }

@@ -1,6 +1,7 @@
 /* ReadMailboxes: the folder list in pages, or one mailbox (STATUS). A guest is told of the one if it has a right
  * that MYRIGHTS or Sieve's fileinto needs. ERR_NOTFOUND, ERR_INVAL. */
 #include "storage/mailbox/guest_info.h"
+#include "storage/mailbox/secret.h"
 #include "storage/mailbox/share_pointer.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/method/read.h"
@@ -44,13 +45,14 @@ static enum err list_one(struct read_context *rc, const struct store *s, const P
     struct mailbox_row *row = arena_alloc(rc->arena, sizeof(*row));
     Pb__MailboxInfo *info = arena_alloc(rc->arena, sizeof(*info));
     answer->mailboxes = arena_alloc(rc->arena, sizeof(*answer->mailboxes));
-    if (row == NULL || info == NULL || answer->mailboxes == NULL) {
+    const char *stored_name = namespace_stored_name(namespace_of(answer->folder_namespace), req->name, rc->arena);
+    if (stored_name == NULL || row == NULL || info == NULL || answer->mailboxes == NULL) {
         return ERR_NOMEM;
     }
     pb__mailbox_info__init(info);
     answer->mailboxes[0] = info;
     answer->n_mailboxes = 1;
-    TRY(spelling_find(s, a, slice_str(req->name), rc->arena, &name));
+    TRY(spelling_find(s, a, slice_str(stored_name), rc->arena, &name));
     TRY(name_split(name, &path));
     TRY(tree_find(s, a, &path, &entry, &parent));
     TRY(guest_rights(s, rc->guest, entry.node, &rights));
@@ -83,6 +85,11 @@ static enum err mailboxes_run(struct read_context *rc, const ProtobufCMessage *r
     Pb__ReadMailboxesResult answer = PB__READ_MAILBOXES_RESULT__INIT;
     (void)attach;
     TRY(account_get_live(&s, a, &row));
+    if (req->client_names) {
+        struct folder_namespace names;
+        TRY(secret_namespace(&s, a, &names));
+        answer.folder_namespace = namespace_message(names);
+    }
     if (req->name[0] != '\0') {
         TRY(list_one(rc, &s, req, &answer));
     } else {

@@ -1,8 +1,9 @@
 /* ReadScript: a piece of a Sieve script's program or text. Each delivery to an account with scripts asks for the
- * active one, mostly only to hear that its version is the same. That reads three rows. */
+ * active one, mostly only to hear that its version is the same. That reads four rows. */
 #include "storage/mailbox/script.h"
 
 #include "proto/base/minmax.h"
+#include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 
 static enum err describe_active(const struct store *s, struct account_id a, struct arena *arena, Pb__ScriptInfo *out)
@@ -50,6 +51,7 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
     struct account_id a = {req->account};
     struct store s = method_store(rc);
     struct account_row row;
+    struct folder_namespace names;
     Pb__ScriptInfo info;
     Pb__ReadScriptResult answer = PB__READ_SCRIPT_RESULT__INIT;
     TRY(account_get_live(&s, a, &row));
@@ -61,7 +63,9 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
     if (info.version != req->have_version) {
         TRY(attach_script_piece(&s, req, &info, attach));
     }
+    TRY(secret_namespace(&s, a, &names));
     answer.script = &info;
+    answer.folder_namespace = namespace_message(names);
     return pb_pack(&answer.base, meta);
 }
 

@@ -37,6 +37,7 @@ struct SettingOp {
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
         setting.public_profile = kind == PB__SETTING_KIND__SETTING_PUBLIC ? &profile : nullptr;
         setting.sharing = kind == PB__SETTING_KIND__SETTING_SHARING ? &sharing : nullptr;
+        setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
         setting.source = kind == PB__SETTING_KIND__SETTING_SOURCE ? &source : nullptr;
         op.setting = &setting;
     }
@@ -62,6 +63,7 @@ struct SettingOp {
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
     Pb__Sharing sharing = PB__SHARING__INIT;
+    Pb__FolderNamespace new_namespace = PB__FOLDER_NAMESPACE__INIT;
     Pb__Source source = PB__SOURCE__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
