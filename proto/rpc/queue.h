@@ -69,7 +69,7 @@ extern "C" {
 #define QUEUE_DUE_NEVER UINT64_MAX
 
 /* Leases of such mail are no longer than this, since a switch has to outwait that of a relay that has died. */
-#define QUEUE_REMOTE_LEASE_MS_MAX 30000
+#define QUEUE_REMOTE_LEASE_MS_MAX 60000
 
 /* A notice up to this size is stored in a full mailbox too (Recipient.notice). */
 #define QUEUE_SHORT_NOTICE_BYTES_MAX (16u * 1024)

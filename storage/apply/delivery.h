@@ -26,6 +26,7 @@ struct delivery {
     Pb__Handoff **handoffs;       /* from delivery_plan_handoffs on */
     size_t n_handoffs;
     const Pb__Outcome **outcomes; /* for each recipient; NULL unless the request has `outcomes` */
+    const Pb__QueueMessage *told; /* set by the caller: how senders are told of this message; NULL: by `origin` */
     size_t activated;             /* pending deliveries, from delivery_activate_pending on */
 };
 
