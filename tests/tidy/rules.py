@@ -54,6 +54,7 @@ EDGES = {
                              "frontend/sieve_host/"],
     "frontend/managesieve/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/client_limits.h", "frontend/auth/",
                               "frontend/sieve_host/", "frontend/managesieve/"],
+    "frontend/source/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/source/"],
     "frontend/dns/": ["proto/", "frontend/net/", "frontend/dns/"],
     "frontend/verify/": ["proto/", "frontend/net/fiber.h", "frontend/dns/", "frontend/verify/"],
     "frontend/sign/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/verify/", "frontend/sign/"],

@@ -1,0 +1,1 @@
+pb_library(pb_source DIRS frontend/source LINK pb_dns pb_backend pb_net)

@@ -1,0 +1,228 @@
+#include "frontend/source/source_dialogue.h"
+
+#include <arpa/inet.h>
+
+#include "frontend/source/source_steps.h"
+#include "proto/base/b64.h"
+#include "proto/base/explain.h"
+#include "proto/base/scope.h"
+
+#define COMMANDS_BYTES_MAX (16 * 1024)
+#define QUOTED_BYTES_MAX 200 /* of a response in `why` */
+
+void source_dialogue_init(struct source_dialogue *d, const Pb__Source *source, const struct source_login *login,
+                          bool secure, struct buf *answer, struct buf *why)
+{
+    *d = (struct source_dialogue){.source = source,
+                                  .login = login,
+                                  .answer = answer,
+                                  .why = why,
+                                  .step = login->protocol->greeted,
+                                  .secure = secure};
+    buf_init(&d->commands, COMMANDS_BYTES_MAX);
+    buf_init(&d->capabilities, SOURCE_RESPONSE_BYTES_MAX);
+}
+
+void source_dialogue_fini(struct source_dialogue *d)
+{
+    buf_wipe(&d->commands);
+    buf_fini(&d->capabilities);
+}
+
+/* --- responses --- */
+
+static struct slice without_line_end(struct slice line)
+{
+    line.n--;
+    line.n -= line.n > 0 && line.p[line.n - 1] == '\r';
+    return line;
+}
+
+/* literal = "{" number ["+"] "}" CRLF *OCTET */
+static bool announces_literal(struct slice line, uint64_t *out_bytes)
+{
+    if (line.n == 0 || line.p[line.n - 1] != '}') {
+        return false;
+    }
+    size_t end = line.n - 1;
+    end -= end > 0 && line.p[end - 1] == '+';
+    size_t start = end;
+    while (start > 0 && line.p[start - 1] != '{') {
+        start--;
+    }
+    return start > 0 && slice_u64(slice_sub(line, start, end), out_bytes) == OK;
+}
+
+/* The length of the first response with its line end. 0: it does not end within `in`. */
+static size_t response_bytes(const struct source_protocol *protocol, struct slice in)
+{
+    for (size_t at = 0; at < in.n;) {
+        struct slice rest = slice_sub(in, at, in.n);
+        size_t line_bytes = slice_find(rest, '\n') + 1;
+        uint64_t literal_bytes = 0;
+        if (line_bytes > rest.n) {
+            return 0;
+        }
+        at += line_bytes;
+        if (protocol->has_literals == NULL || !protocol->has_literals(slice_sub(in, 0, at)) ||
+            !announces_literal(without_line_end(slice_sub(rest, 0, line_bytes)), &literal_bytes)) {
+            return at;
+        }
+        if (literal_bytes > in.n - at) {
+            return 0;
+        }
+        at += (size_t)literal_bytes;
+    }
+    return 0;
+}
+
+enum err source_dialogue_feed(struct source_dialogue *d, struct slice in, size_t *out_consumed)
+{
+    size_t at = 0;
+    while (d->next == SOURCE_READ) {
+        struct slice rest = slice_sub(in, at, at + SOURCE_RESPONSE_BYTES_MAX);
+        size_t n = response_bytes(d->login->protocol, rest);
+        if (n == 0 && rest.n == SOURCE_RESPONSE_BYTES_MAX) {
+            return EXPLAIN(d->why, ERR_LIMIT, "a response of the server is too long");
+        }
+        if (n == 0) {
+            break;
+        }
+        TRY(d->step(d, without_line_end(slice_sub(rest, 0, n))));
+        at += n;
+    }
+    *out_consumed = at;
+    return OK;
+}
+
+/* What was offered in the clear does not count any more (RFC 2595, 3.1). */
+enum err source_dialogue_secured(struct source_dialogue *d)
+{
+    d->next = SOURCE_READ;
+    d->secure = true;
+    d->offers_tls = d->offers_plain = false;
+    return d->login->protocol->secured(d);
+}
+
+/* --- steps --- */
+
+enum err source_send(struct source_dialogue *d, const char *text, source_step then)
+{
+    d->step = then;
+    return buf_printf(&d->commands, "%s\r\n", text);
+}
+
+enum err source_fail(struct source_dialogue *d, enum err e, const char *what, struct slice response)
+{
+    char text[QUOTED_BYTES_MAX + 1] = "";
+    for (size_t i = 0; i < response.n && i < QUOTED_BYTES_MAX; i++) {
+        text[i] = '?';
+        if (response.p[i] >= ' ' && response.p[i] <= '~') {
+            text[i] = (char)response.p[i];
+        }
+    }
+    return EXPLAIN(d->why, e, "the server %s: %s", what, text);
+}
+
+enum err source_succeed(struct source_dialogue *d, struct slice line)
+{
+    TRY(buf_append_slice(d->answer, line));
+    TRY(buf_append_str(d->answer, "\r\n"));
+    d->next = SOURCE_LOGGED_IN;
+    return OK;
+}
+
+enum err source_wants_tls(struct source_dialogue *d, bool *out)
+{
+    bool wanted = !d->secure && d->source->tls != PB__SOURCE__TLS__OFF;
+    if (wanted && !d->offers_tls && d->source->tls != PB__SOURCE__TLS__MAY) {
+        return EXPLAIN(d->why, ERR_TLS, "the server does not offer STARTTLS");
+    }
+    *out = wanted && d->offers_tls;
+    return OK;
+}
+
+/* message = [authzid] NUL authcid NUL passwd (RFC 4616) */
+enum err source_plain_write(struct source_dialogue *d, struct buf *out)
+{
+    const struct source_login *login = d->login;
+    SCOPED(buf_wipe) struct buf message;
+    buf_init(&message, COMMANDS_BYTES_MAX);
+    if (login->password.n == 0) {
+        TRY(buf_printf(&message, "%s%c%s%c%s", login->user, 0, d->source->user, 0, d->source->password));
+        return b64_encode(out, buf_slice(&message));
+    }
+    if (slice_find(login->password, '\0') < login->password.n) {
+        return EXPLAIN(d->why, ERR_AUTH, "the password has a NUL");
+    }
+    TRY(buf_printf(&message, "%c%s%c", 0, login->user, 0));
+    TRY(buf_append_slice(&message, login->password));
+    return b64_encode(out, buf_slice(&message));
+}
+
+static bool fits_line(struct slice text)
+{
+    return slice_find(text, '\r') == text.n && slice_find(text, '\n') == text.n && slice_find(text, '\0') == text.n;
+}
+
+bool source_needs_no_sasl(const struct source_dialogue *d)
+{
+    return !d->offers_plain && d->login->password.n > 0 && fits_line(d->login->password) &&
+           fits_line(slice_str(d->login->user));
+}
+
+bool source_client_of(const struct source_dialogue *d, struct source_client *out)
+{
+    const struct sockaddr_storage *client = d->login->client;
+    if (client == NULL || !d->offers_client) {
+        return false;
+    }
+    if (client->ss_family == AF_INET) {
+        const struct sockaddr_in *v4 = (const struct sockaddr_in *)(const void *)client;
+        out->port = ntohs(v4->sin_port);
+        return inet_ntop(AF_INET, &v4->sin_addr, out->ip, sizeof(out->ip)) != NULL;
+    }
+    const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)(const void *)client;
+    out->port = ntohs(v6->sin6_port);
+    return client->ss_family == AF_INET6 && inet_ntop(AF_INET6, &v6->sin6_addr, out->ip, sizeof(out->ip)) != NULL;
+}
+
+enum err source_xclient_send(struct source_dialogue *d, const struct source_client *client, source_step then)
+{
+    TRY(buf_printf(&d->commands, "XCLIENT ADDR=%s", client->ip));
+    if (client->port != 0) {
+        TRY(buf_printf(&d->commands, " PORT=%u", client->port));
+    }
+    return source_send(d, "", then);
+}
+
+/* --- words --- */
+
+struct slice source_word(struct slice *io_text)
+{
+    size_t end = slice_find(*io_text, ' ');
+    struct slice word = slice_sub(*io_text, 0, end);
+    *io_text = slice_sub(*io_text, end + 1, io_text->n);
+    return word;
+}
+
+bool source_has_word(struct slice text, const char *word)
+{
+    while (text.n > 0) {
+        if (slice_ieq_str(source_word(&text), word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct slice source_code(struct slice *io_text)
+{
+    size_t end = slice_find(*io_text, ']');
+    if (end == io_text->n || io_text->p[0] != '[') {
+        return slice_str("");
+    }
+    struct slice code = slice_sub(*io_text, 1, end);
+    *io_text = slice_trim(slice_sub(*io_text, end + 1, io_text->n));
+    return code;
+}

@@ -1,0 +1,76 @@
+/* Runs the dialogue of a login over a connection. */
+#include "frontend/source/source_internal.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+#define DIALOGUE_MS 20000 /* Dovecot delays the answer to an address with wrong passwords by up to 15 s */
+
+static enum err dialogue_send(struct source_dialogue *d, struct dial *dial, uint64_t timeout_ms)
+{
+    TRY(dial_write(dial, buf_slice(&d->commands)));
+    buf_reset(&d->commands);
+    TRY(dial_flush(dial, timeout_ms));
+    return dial_read(dial, timeout_ms);
+}
+
+static enum err dialogue_advance(struct source_dialogue *d, struct dial *dial, uint64_t until_ms)
+{
+    size_t n = 0;
+    uint64_t left_ms = u64_minus(until_ms, clock_mono_ms(clock_system()));
+    if (left_ms == 0) {
+        return EXPLAIN(d->why, ERR_TIMEOUT, "the login takes too long");
+    }
+    enum err e = dialogue_send(d, dial, left_ms);
+    if (e != OK) {
+        return EXPLAIN(d->why, e, "the login got no answer: %s", dial_failure(dial));
+    }
+    TRY(source_dialogue_feed(d, dial_peek(dial), &n));
+    dial_consume(dial, n);
+    return OK;
+}
+
+static enum err dialogue_run(struct sources *s, struct source_dialogue *d, const Pb__SourceServer *server,
+                             struct dial **io_dial)
+{
+    TRY(source_connect(s, d->source, server, io_dial, d->why));
+    uint64_t until_ms = clock_mono_ms(clock_system()) + DIALOGUE_MS;
+    while (d->next != SOURCE_LOGGED_IN) {
+        TRY(dialogue_advance(d, *io_dial, until_ms));
+        if (d->next == SOURCE_START_TLS) {
+            TRY(source_start_tls(s, d->source, server, *io_dial, d->why));
+            TRY(source_dialogue_secured(d));
+        }
+    }
+    return OK;
+}
+
+enum err source_log_in(struct sources *s, const Pb__Source *source, const struct source_login *login,
+                       struct dial **io_dial, struct buf *answer, struct buf *why)
+{
+    static _Thread_local uint32_t waiting;
+    const Pb__SourceServer *server = login->protocol->server(source);
+    if (server == NULL) {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s", login->protocol->name);
+    }
+    if (login->password.n == 0 && source->user[0] == '\0') {
+        return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no master user, and the user's password is not at hand");
+    }
+    if (s->cfg.logins_max != 0 && waiting >= s->cfg.logins_max) {
+        return EXPLAIN(why, ERR_OVERLOAD, "too many logins wait for sources");
+    }
+    SCOPED_BUF(unused, SOURCE_ANSWER_BYTES_MAX);
+    SCOPED(source_dialogue_fini) struct source_dialogue d;
+    if (answer == NULL) {
+        answer = &unused;
+    }
+    source_dialogue_init(&d, source, login, server->implicit_tls, answer, why);
+    waiting++;
+    enum err e = dialogue_run(s, &d, server, io_dial);
+    waiting--;
+    if (e != OK && why->len == 0) {
+        return EXPLAIN(why, e, "%s", err_text(e));
+    }
+    return e;
+}
