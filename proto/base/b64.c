@@ -1,5 +1,7 @@
 #include "proto/base/b64.h"
 
+#include "proto/base/scope.h"
+
 /* 64 for what is not in the alphabet. */
 static uint32_t value(uint8_t c)
 {
@@ -74,6 +76,34 @@ enum err b64_decode(struct buf *out, struct slice in)
     }
     buf_commit(out, n);
     return OK;
+}
+
+/* The digit of base64 for one of base64url, and a blank for those that only base64 has. */
+static uint8_t digit_of_url(uint8_t c)
+{
+    if (c == '-') {
+        return '+';
+    }
+    if (c == '_') {
+        return '/';
+    }
+    if (c == '+' || c == '/' || c == '=') {
+        return ' ';
+    }
+    return c;
+}
+
+enum err b64url_decode(struct buf *out, struct slice in)
+{
+    uint8_t *to;
+    const size_t n = (in.n + 3) / 4 * 4;
+    SCOPED_BUF(text, n + 1);
+    TRY(buf_reserve(&text, n + 1, &to));
+    memset(to, '=', n);
+    for (size_t i = 0; i < in.n; i++) {
+        to[i] = digit_of_url(in.p[i]);
+    }
+    return b64_decode(out, slice_make(to, n));
 }
 
 enum err b64_encode(struct buf *out, struct slice in)
