@@ -10,6 +10,7 @@
 #include "frontend/pop3/pop3.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
+#include "frontend/external/external.h"
 #include "frontend/limits/networks.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "frontend/smtp/smtp.h"
@@ -20,6 +21,7 @@
 #include "deploy/program/public_profile.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/routing.h"
 #include "frontend/abuse/srs_rate.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
@@ -39,6 +41,7 @@ struct frontend {
     const struct rpc_tls *storage_tls; /* NULL: plain */
     const struct node *node;           /* of this process; NULL: none */
     struct backend *backend;
+    struct external *external;
     struct auth *auth;
     struct abuse *abuse; /* NULL: nothing needs it */
     struct srs_rate *srs_rate;
@@ -302,7 +305,7 @@ static void protocols_make(struct frontend *f)
 bool frontend_ready(void *user)
 {
     struct frontend *f = user;
-    return backend_ready(f->backend) && certificates_ready(f->certificates);
+    return backend_ready(f->backend) && external_ready(f->external) && certificates_ready(f->certificates);
 }
 
 static bool role_frontend_ready(void *user, struct buf *why)
@@ -328,6 +331,15 @@ static void role_frontend_notes(void *user, struct buf *out)
     }
 }
 
+static enum err external_logins_open(struct frontend *f)
+{
+    struct external_config cfg = {.backend = f->backend, .authorities = ROUTING_SYSTEM_AUTHORITIES};
+    if (f->config->auth_cache_entries > 0) {
+        cfg.remember_ms = (uint32_t)f->config->auth_cache_ms;
+    }
+    return external_open(&cfg, &f->external);
+}
+
 static enum err backend_start(struct frontend *f, const char *rpc_urls, const char *pub_url, struct buf *why)
 {
     const struct config *c = f->config;
@@ -338,7 +350,9 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
                                 .upload_bytes_max = (uint32_t)c->message_bytes_max,
                                 .tls = f->storage_tls};
     TRY(backend_open(&bc, &f->backend, why));
+    TRY(external_logins_open(f));
     struct auth_config ac = {.backend = f->backend,
+                             .external = f->external,
                              .threads = (uint32_t)c->auth_threads,
                              .queue_max = (uint32_t)c->auth_queue_max,
                              .loop_waiting_max = (uint32_t)c->fibers_max / 2,
@@ -416,6 +430,7 @@ static void frontend_free(struct frontend *f)
     if (f->auth != NULL) {
         auth_close(f->auth);
     }
+    external_close(f->external);
     if (f->backend != NULL) {
         backend_close(f->backend);
     }

@@ -152,9 +152,15 @@ static bool address_recalled(struct attempt *t)
 static enum err proof_check(struct attempt *t)
 {
     bool found;
+    if (t->token.n > 0) {
+        return auth_token_check(t);
+    }
     TRY(auth_app_password_check(t, &found));
     if (found) {
         return OK;
+    }
+    if (t->target->has_login_url) {
+        return auth_external_password_check(t);
     }
     return auth_password_check(t);
 }
@@ -171,6 +177,9 @@ static enum err limits_check(struct attempt *t)
 static enum err user_check(struct attempt *t)
 {
     enum err e = attempt_find(t);
+    if (e == ERR_NOTFOUND && t->token.n > 0) {
+        return ERR_AUTH;
+    }
     if (e == ERR_NOTFOUND) {
         return attempt_hash(t, NULL);
     }
@@ -216,17 +225,23 @@ static bool is_address(struct slice user)
 
 static enum err attempt_run(struct attempt *t, const struct auth_request *r)
 {
-    const Pb__Setting *master;
+    const Pb__Setting *master = NULL;
+    struct slice user = r->user;
     struct slice authzid = r->authzid;
     if (slice_eq(authzid, r->user)) {
         authzid.n = 0;
     }
-    TRY(attempt_name(t, r->user));
+    if (r->token.n > 0) {
+        TRY(auth_token_take(t, r->token, &user));
+    }
+    TRY(attempt_name(t, user));
     t->who.user = t->address;
     if (is_address(t->name)) {
         memcpy(t->account.name, t->name.p, t->name.n);
     }
-    TRY(auth_master_find(t, authzid, &master));
+    if (t->token.n == 0) {
+        TRY(auth_master_find(t, authzid, &master));
+    }
     if (master != NULL) {
         return auth_master_login(t, master);
     }
@@ -264,12 +279,27 @@ static struct network_address client_address(const struct auth *a, const struct 
     return peer;
 }
 
+static void attempt_free(struct attempt *t)
+{
+    if (t->token_text != NULL) {
+        explicit_bzero(t->token_text, t->token.n);
+    }
+    arena_fini(&t->arena);
+    explicit_bzero(t, sizeof(*t));
+    mem_free(t);
+}
+
+static bool has_secret(const struct auth_request *r)
+{
+    return r->token.n > 0 || (r->user.n > 0 && r->password.n > 0 && r->password.n <= AUTH_PASSWORD_BYTES_MAX);
+}
+
 enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *request, struct account_ref *out_account)
 {
     uint64_t start_ms = clock_mono_ms(clock_system());
     memset(out_account, 0, sizeof(*out_account));
-    if (request->user.n == 0 || request->user.n > AUTH_USER_BYTES_MAX || request->password.n == 0 ||
-        request->password.n > AUTH_PASSWORD_BYTES_MAX || slice_find(request->user, '\0') < request->user.n) {
+    if (!has_secret(request) || request->user.n > AUTH_USER_BYTES_MAX ||
+        slice_find(request->user, '\0') < request->user.n) {
         return ERR_AUTH;
     }
     struct attempt *t = mem_zalloc(sizeof(*t));
@@ -282,8 +312,10 @@ enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *r
     t->mode = RESOLVE_KNOWN;
     t->verified = a->verified;
     t->who.address = client_address(a, c, request->origin);
-    memcpy(t->password_text, request->password.p, request->password.n);
-    t->password = slice_make(t->password_text, request->password.n);
+    if (request->token.n == 0) {
+        memcpy(t->password_text, request->password.p, request->password.n);
+        t->password = slice_make(t->password_text, request->password.n);
+    }
     arena_init(&t->arena, ARENA_BYTES);
     enum err e = attempt_run(t, request);
     attempt_finish(t, e, start_ms);
@@ -293,8 +325,6 @@ enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *r
     } else {
         memcpy(out_account->name, t->account.name, sizeof(out_account->name));
     }
-    arena_fini(&t->arena);
-    explicit_bzero(t, sizeof(*t));
-    mem_free(t);
+    attempt_free(t);
     return e;
 }

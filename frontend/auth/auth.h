@@ -17,12 +17,14 @@ extern "C" {
 
 struct auth;
 struct conn;
+struct external;
 struct sources;
 
 /* Texts outlive the struct auth. */
 struct auth_config {
     struct backend *backend;
     struct sources *sources;           /* they check the passwords of remote accounts without a hash; may be NULL */
+    struct external *external;         /* checks tokens, and passwords by a URL; may be NULL */
     uint32_t threads;                  /* hashing threads (19 MiB and tens of ms a hash); 0: one a CPU */
     uint32_t queue_max;                /* waiting hashes; 0: as many as the loops may hold */
     uint32_t loop_waiting_max;         /* of one event loop, since each holds a fiber; default 2,048 */
@@ -41,6 +43,8 @@ MUST_CHECK enum err auth_open(const struct auth_config *cfg, struct auth **out, 
 void auth_close(struct auth *a);
 /* Whether a password command may run on this connection now (TLS, or insecure_auth). */
 bool auth_allowed(const struct auth *a, const struct conn *c);
+/* Whether the mechanisms with an OAuth token are offered: an issuer exists. a may be NULL. */
+bool auth_takes_tokens(const struct auth *a);
 
 /* What a client has sent. */
 struct auth_request {

@@ -32,6 +32,7 @@ struct attempt {
     struct conn *conn;
     enum login_protocol protocol;
     struct slice password;
+    struct slice token;   /* in the place of the password; it lies in token_text */
     struct slice name;    /* of the user to log in, in lower case */
     struct slice address; /* the same with the default domain; after attempt_find, the account's address */
     struct auth_who who;  /* against whom a wrong password counts */
@@ -43,6 +44,7 @@ struct attempt {
     struct verified login; /* the password's digest; version: of the credentials it was compared with, 0 before */
     bool recalled;         /* the password was right without a hash */
     struct arena arena;
+    uint8_t *token_text; /* in the arena */
     uint8_t password_text[AUTH_PASSWORD_BYTES_MAX];
 };
 
@@ -78,6 +80,14 @@ MUST_CHECK enum err auth_password_store(struct attempt *t);
 
 /* *out_found is false, and the result OK, if the password is none of the account's application passwords. */
 MUST_CHECK enum err auth_app_password_check(struct attempt *t, bool *out_found);
+
+/* --- auth_external.c --- */
+
+/* Checks the user's own password at the login URL of the account's domain. */
+MUST_CHECK enum err auth_external_password_check(struct attempt *t);
+/* Copies the token. If the client has named no user, *io_user becomes the one that the token claims. ERR_AUTH. */
+MUST_CHECK enum err auth_token_take(struct attempt *t, struct slice token, struct slice *io_user);
+MUST_CHECK enum err auth_token_check(struct attempt *t);
 
 /* --- auth_master.c --- */
 

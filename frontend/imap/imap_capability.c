@@ -1,6 +1,7 @@
 #include "frontend/imap/imap_capability.h"
 
 #include "frontend/imap/imap_fetch_item.h"
+#include "frontend/imap/imap_login.h"
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -168,6 +169,11 @@ static bool imapsieve_capable(const struct imap_session *s)
     return s->cfg->managesieve && imap_sieve_capable(s);
 }
 
+static bool tokens_capable(const struct imap_session *s)
+{
+    return s->state == IMAP_STATE_NOT_AUTHENTICATED && auth_takes_tokens(s->cfg->auth) && imap_login_allowed(s);
+}
+
 static enum err walk_all(const struct walk *w)
 {
     for (size_t i = 0; imap_cmd_table[i] != NULL; i++) {
@@ -179,6 +185,7 @@ static enum err walk_all(const struct walk *w)
     for (size_t i = 0; imap_status_table[i] != NULL; i++) {
         TRY(walk_list(w, imap_status_table[i]->capability, NULL));
     }
+    TRY(walk_list(w, "AUTH=OAUTHBEARER AUTH=XOAUTH2", tokens_capable));
     return walk_list(w, IMAPSIEVE, imapsieve_capable);
 }
 

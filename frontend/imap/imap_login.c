@@ -9,11 +9,16 @@ bool imap_login_allowed(const struct imap_session *s)
     return auth_allowed(s->cfg->auth, s->conn);
 }
 
-static void login_refuse(struct imap_session *s, struct slice user, const char *mechanism, enum err e,
-                         struct imap_reply *out)
+struct imap_reply imap_login_refusal(enum err why)
 {
-    struct imap_error text = imap_error_of(e, IMAP_ABOUT_LOGIN);
-    *out = (struct imap_reply){.status = IMAP_STATUS_NO, .code = text.code, .text = text.text};
+    struct imap_error text = imap_error_of(why, IMAP_ABOUT_LOGIN);
+    return (struct imap_reply){.status = IMAP_STATUS_NO, .code = text.code, .text = text.text};
+}
+
+static enum err login_refuse(struct imap_session *s, struct slice user, const char *mechanism, enum err e,
+                             struct imap_reply *out)
+{
+    *out = imap_login_refusal(e);
     imap_metrics_login(false);
     log_info("imap.login_failed", "login refused", LOG_SLICE("user", user), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_STR("origin", s->origin), LOG_STR("mechanism", mechanism), LOG_U64("conn", conn_id(s->conn)),
@@ -24,15 +29,16 @@ static void login_refuse(struct imap_session *s, struct slice user, const char *
     if (s->auth_failures >= s->cfg->limits.auth_failures_max) {
         imap_bye(s, "Too many failed logins", "failed logins");
     }
+    return e;
 }
 
-void imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
-                struct imap_reply *out_reply)
+enum err imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
+                    struct imap_reply *out_reply)
 {
     if (!imap_login_allowed(s)) {
         *out_reply = (struct imap_reply){
             .status = IMAP_STATUS_NO, .code = "PRIVACYREQUIRED", .text = "Passwords are accepted over TLS only"};
-        return;
+        return ERR_PERM;
     }
     uint64_t start_ms = loop_mono_ms(conn_loop(s->conn));
     struct account_ref account;
@@ -43,13 +49,11 @@ void imap_login(struct imap_session *s, struct auth_request request, const char 
         e = client_login(s->cfg->clients, &s->client, account.id);
     }
     if (e != OK) {
-        login_refuse(s, request.user, mechanism, e, out_reply);
-        return;
+        return login_refuse(s, request.user, mechanism, e, out_reply);
     }
     if (backend_session_begin(s->cfg->backend, &account, s->conn) != OK) {
         client_logout(s->cfg->clients, &s->client);
-        login_refuse(s, request.user, mechanism, ERR_OVERLOAD, out_reply);
-        return;
+        return login_refuse(s, request.user, mechanism, ERR_OVERLOAD, out_reply);
     }
     imap_session_login(s, &account);
     imap_metrics_login(true);
@@ -59,4 +63,5 @@ void imap_login(struct imap_session *s, struct auth_request request, const char 
              LOG_U64("conn", conn_id(s->conn)));
     *out_reply =
         (struct imap_reply){.status = IMAP_STATUS_OK, .code = imap_capabilities(s, arena), .text = "Logged in"};
+    return OK;
 }

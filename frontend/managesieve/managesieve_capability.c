@@ -11,11 +11,19 @@ static enum err capability_line(struct managesieve_session *s, const char *name,
     return conn_write_str(s->conn, "\r\n");
 }
 
+static const char *mechanisms_offered(const struct managesieve_session *s)
+{
+    if (auth_takes_tokens(s->cfg->auth)) {
+        return SASL_MECHANISMS " " SASL_TOKEN_MECHANISMS;
+    }
+    return SASL_MECHANISMS;
+}
+
 /* An empty list of mechanisms tells the client to start TLS, so the RFC allows it only beside STARTTLS. */
 static enum err capabilities_of_login(struct managesieve_session *s)
 {
     if (auth_allowed(s->cfg->auth, s->conn)) {
-        TRY(capability_line(s, "SASL", slice_str(SASL_MECHANISMS)));
+        TRY(capability_line(s, "SASL", slice_str(mechanisms_offered(s))));
     } else if (conn_can_starttls(s->conn)) {
         TRY(capability_line(s, "SASL", slice_str("")));
     }

@@ -4,7 +4,8 @@
 
 void managesieve_frame_init(struct managesieve_frame *f)
 {
-    *f = (struct managesieve_frame){.state = MANAGESIEVE_LITERAL_STATE_NONE};
+    *f = (struct managesieve_frame){.state = MANAGESIEVE_LITERAL_STATE_NONE,
+                                    .line_bytes_max = MANAGESIEVE_LINE_BYTES_MAX};
     buf_init(&f->text, MANAGESIEVE_LINE_BYTES_MAX);
 }
 
@@ -12,6 +13,12 @@ void managesieve_frame_reset(struct managesieve_frame *f)
 {
     buf_wipe(&f->text);
     managesieve_frame_init(f);
+}
+
+void managesieve_frame_widen(struct managesieve_frame *f, size_t line_bytes_max)
+{
+    f->line_bytes_max = line_bytes_max;
+    f->text.limit_bytes = line_bytes_max + f->literal_bytes;
 }
 
 void managesieve_frame_refuse(struct managesieve_frame *f)
@@ -60,7 +67,7 @@ static enum managesieve_frame_status frame_line_ends(struct managesieve_frame *f
     f->state = MANAGESIEVE_LITERAL_STATE_NONE;
     f->literal_left = f->number;
     f->literal_bytes += f->number;
-    f->text.limit_bytes = MANAGESIEVE_LINE_BYTES_MAX + f->literal_bytes;
+    f->text.limit_bytes = f->line_bytes_max + f->literal_bytes;
     return MANAGESIEVE_FRAME_LITERAL;
 }
 
@@ -77,7 +84,7 @@ static enum err frame_take_line(struct managesieve_frame *f, struct slice in, si
 {
     size_t end = slice_find(in, '\n');
     struct slice piece = slice_sub(in, 0, end + 1);
-    if (!f->refused && f->line_bytes + piece.n > MANAGESIEVE_LINE_BYTES_MAX) {
+    if (!f->refused && f->line_bytes + piece.n > f->line_bytes_max) {
         managesieve_frame_refuse(f);
         *out_consumed = 0;
         *out_status = MANAGESIEVE_FRAME_LONG;

@@ -35,7 +35,8 @@ struct managesieve_frame {
     struct buf text; /* as it was sent, with its line end; nothing of a refused command */
     bool refused;
     uint64_t line_bytes;
-    uint64_t literal_bytes; /* announced by this command so far */
+    uint64_t line_bytes_max; /* MANAGESIEVE_LINE_BYTES_MAX, unless managesieve_frame_widen was called */
+    uint64_t literal_bytes;  /* announced by this command so far */
     uint64_t literal_left;
     enum managesieve_literal_state state;
     uint64_t number; /* in the literal's header */
@@ -45,6 +46,8 @@ struct managesieve_frame {
 void managesieve_frame_init(struct managesieve_frame *f);
 /* Wipes and frees the text. The frame is ready for the next command, and needs no other end. */
 void managesieve_frame_reset(struct managesieve_frame *f);
+/* Allows this command a longer line. */
+void managesieve_frame_widen(struct managesieve_frame *f, size_t line_bytes_max);
 /* Drops what the command has brought, and skips its rest. */
 void managesieve_frame_refuse(struct managesieve_frame *f);
 /* Takes some bytes from the front of `in`, which is not empty. ERR_NOMEM. */

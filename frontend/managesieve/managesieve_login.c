@@ -44,6 +44,9 @@ static enum err login_deny(struct managesieve_session *s, const char *user, cons
     if ((why == ERR_AUTH || why == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return managesieve_reply_bye(s, NULL, "Too many failed logins");
     }
+    if (sasl_is_refused(&s->sasl)) {
+        return managesieve_login_challenge(s);
+    }
     if (why == ERR_AUTHZ) {
         return managesieve_reply_bad(s, "Acting for others is not allowed");
     }
@@ -68,7 +71,9 @@ static enum err login_conclude(struct managesieve_session *s, const struct sasl_
 {
     struct account_ref account = {.version = 0};
     enum err e = login_admit(s, login, &account);
-    sasl_fini(&s->sasl);
+    if (!sasl_refuse(&s->sasl, e)) {
+        sasl_fini(&s->sasl);
+    }
     if (e != OK) {
         return login_deny(s, account.name, login->mechanism, e);
     }
@@ -91,9 +96,13 @@ enum err managesieve_login_respond(struct managesieve_session *s, struct slice b
 {
     struct sasl_login login;
     SCOPED(buf_wipe) struct buf response;
-    buf_init(&response, SASL_RESPONSE_BYTES_MAX);
+    buf_init(&response, sasl_response_bytes_max(&s->sasl));
     if (slice_eq_str(base64, "*")) {
         return managesieve_reply_bad(s, "Authentication was cancelled");
+    }
+    if (sasl_is_refused(&s->sasl)) {
+        sasl_fini(&s->sasl);
+        return managesieve_reply_no(s, NULL, status_of_login(ERR_AUTH).text);
     }
     if (b64_decode(&response, base64) != OK) {
         return managesieve_reply_bad(s, "Invalid base64");

@@ -6,8 +6,8 @@
 
 #define IN_BYTES_MAX (32 * 1024)
 
-/* Of the literals of one command. Up to the second limit a refused command is skipped, and the session goes on. */
-#define ANONYMOUS_BYTES_MAX (8 * 1024)
+/* Of the literals of one command; before the login they may be as long as a line. Up to the limits with SKIP a refused
+ * command is skipped, and the session goes on. */
 #define ANONYMOUS_SKIP_BYTES_MAX SIEVE_SCRIPT_BYTES_MAX
 #define LOGGED_IN_BYTES_MAX (SIEVE_SCRIPT_BYTES_MAX + SIEVE_NAME_BYTES_MAX)
 #define LOGGED_IN_SKIP_BYTES_MAX (64 * SIEVE_SCRIPT_BYTES_MAX)
@@ -78,7 +78,7 @@ static enum err literal_before_login(struct managesieve_session *s)
     if (s->frame.literal_bytes > ANONYMOUS_SKIP_BYTES_MAX) {
         return managesieve_reply_bye(s, NULL, "The literal is too large before the login");
     }
-    if (s->frame.refused || s->frame.literal_bytes <= ANONYMOUS_BYTES_MAX) {
+    if (s->frame.refused || s->frame.literal_bytes <= s->frame.line_bytes_max) {
         return OK;
     }
     command_drop(s);
@@ -121,6 +121,9 @@ static enum err input_advance(struct managesieve_session *s)
 {
     size_t consumed;
     enum managesieve_frame_status status;
+    if (s->state == MANAGESIEVE_ANONYMOUS && auth_takes_tokens(s->cfg->auth)) {
+        managesieve_frame_widen(&s->frame, SASL_TOKEN_LINE_BYTES_MAX);
+    }
     TRY(managesieve_frame_feed(&s->frame, conn_peek(s->conn), &consumed, &status));
     conn_consume(s->conn, consumed);
     switch (status) {

@@ -16,6 +16,7 @@ enum err pop3_dispatch_long(struct pop3_session *s)
 {
     if (s->take_line != NULL) {
         s->take_line = NULL;
+        sasl_fini(&s->sasl);
         return pop3_reply_bad(s, "cannot decode the credentials");
     }
     return pop3_reply_bad(s, "line too long");

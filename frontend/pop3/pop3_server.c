@@ -5,6 +5,7 @@
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 
 #define LINE_BYTES_CAP 4096
 #define IN_BYTES_MAX (32 * 1024)
@@ -55,13 +56,10 @@ static enum err server_open(struct conn *c, void *session)
 
 /* One command, or *out_more = false when there is no complete line. Its end may be CRLF or LF. The line is copied (a
  * view of the input does not survive the command's first conn call) and wiped: it may have held a password. */
-static enum err one_line(struct pop3_session *s, bool *out_more)
+static enum err line_run(struct pop3_session *s, uint8_t *copy, size_t max, bool *out_more)
 {
-    char copy[LINE_BYTES_CAP];
     struct slice line = slice_make(NULL, 0);
     size_t used = 0;
-    size_t max = s->take_line != NULL ? POP3_AUTH_LINE_BYTES_MAX : s->cfg->line_bytes_max;
-    max = size_min(max, sizeof(copy));
     enum line_result r = line_next(&s->line, conn_peek(s->conn), max, &line, &used);
     if (line.n > 0) {
         memcpy(copy, line.p, line.n);
@@ -77,6 +75,25 @@ static enum err one_line(struct pop3_session *s, bool *out_more)
     enum err err = pop3_dispatch(s, slice_make(copy, line.n));
     explicit_bzero(copy, line.n);
     return err;
+}
+
+/* It is too long for a fiber's stack. */
+static enum err token_line_run(struct pop3_session *s, bool *out_more)
+{
+    uint8_t *copy;
+    SCOPED_BUF(memory, SASL_TOKEN_LINE_BYTES_MAX);
+    TRY(buf_reserve(&memory, SASL_TOKEN_LINE_BYTES_MAX, &copy));
+    return line_run(s, copy, SASL_TOKEN_LINE_BYTES_MAX, out_more);
+}
+
+static enum err one_line(struct pop3_session *s, bool *out_more)
+{
+    uint8_t copy[LINE_BYTES_CAP];
+    if (sasl_step_has_token(s->sasl.step) || sasl_line_has_token(s->cfg->auth, conn_peek(s->conn))) {
+        return token_line_run(s, out_more);
+    }
+    size_t max = s->take_line != NULL ? POP3_AUTH_LINE_BYTES_MAX : s->cfg->line_bytes_max;
+    return line_run(s, copy, size_min(max, sizeof(copy)), out_more);
 }
 
 /* The idle timer restarts with each byte. This limits how long a client may take for a command or the login. */
@@ -150,6 +167,7 @@ static void server_close(struct conn *c, void *session)
         pop3_lock_release_later(&s->lock, s->cfg->backend, &s->account, conn_loop(c));
         client_leave(s->cfg->clients, &s->client);
     }
+    sasl_fini(&s->sasl);
     pop3_readahead_drop(s);
     pop3_drop_fini(&s->drop);
 }

@@ -74,6 +74,9 @@ static enum err refuse_login(struct pop3_session *s, enum err why)
     if ((why == ERR_AUTH || why == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return pop3_reply_close(s, why);
     }
+    if (sasl_refuse(&s->sasl, why)) {
+        return OK;
+    }
     if (why == ERR_PERM) {
         return conn_write_str(s->conn, "-ERR [AUTH] this account is disabled\r\n");
     }

@@ -2,6 +2,7 @@
 #ifndef FRONTEND_POP3_POP3_SESSION_H
 #define FRONTEND_POP3_POP3_SESSION_H
 
+#include "frontend/auth/sasl.h"
 #include "frontend/net/line.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/pop3/pop3_drop.h"
@@ -30,6 +31,7 @@ struct pop3_session {
     struct line_reader line;
     /* Takes the next line in place of a command: AUTH's response. The session holds no fiber meanwhile. */
     enum err (*take_line)(struct pop3_session *s, struct slice line);
+    struct sasl sasl;
     uint32_t errors;
     uint32_t auth_failures;
     struct client client;
@@ -50,6 +52,7 @@ struct pop3_command {
     const char *syntax;                            /* of required arguments, for the reply when they are missing */
     const char *capability;                        /* line of CAPA; NULL: none */
     bool (*offered)(const struct pop3_session *s); /* whether CAPA shows it now; NULL: always */
+    const char *(*capability_more)(const struct pop3_session *s); /* appended to that line; may be NULL */
     /* args: everything behind one space. An error ends the session. */
     enum err (*run)(struct pop3_session *s, struct slice args);
 };
@@ -77,8 +80,8 @@ bool pop3_session_auth_allowed(const struct pop3_session *s);
 /* Renews the lock when it is due. ERR_LOCKED: lost. */
 MUST_CHECK enum err pop3_session_keep_lock(struct pop3_session *s);
 
-/* Logs in, locks, opens the maildrop, enters TRANSACTION and replies; or replies why not. The password is the caller's
- * to wipe. */
+/* Logs in, locks, opens the maildrop, enters TRANSACTION and replies; or replies why not, unless sasl_is_refused
+ * afterwards. The password is the caller's to wipe. */
 MUST_CHECK enum err pop3_session_login(struct pop3_session *s, struct auth_request request);
 
 /* The message with this number (RFC 1939, 3), if it exists and is not marked. Otherwise *out_found is false, the client

@@ -21,7 +21,7 @@ static enum err offer_commands(struct smtp_session *s)
     for (size_t i = 0; smtp_command_table[i] != NULL; i++) {
         const struct smtp_command *c = smtp_command_table[i];
         if (c->keyword != NULL && smtp_session_is(s, c->roles) && (c->offered == NULL || c->offered(s))) {
-            TRY(conn_printf(s->conn, "250-%s\r\n", c->keyword));
+            TRY(conn_printf(s->conn, "250-%s%s\r\n", c->keyword, c->keyword_more != NULL ? c->keyword_more(s) : ""));
         }
     }
     return OK;

@@ -8,6 +8,7 @@
 #include "frontend/smtp/smtp_verdict.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 
 /* Longest command line we ever read, whatever is configured; AUTH's own lines have their limit in cmd/auth.c. */
 #define LINE_BYTES_CAP 8192
@@ -145,13 +146,11 @@ static enum err run_line(struct smtp_session *s, enum line_result r, struct slic
 
 /* One command, or *out_more = false when there is no complete line. The line is copied: a view of the input does not
  * survive the command's first conn call. */
-static enum err one_line(struct smtp_session *s, bool *out_more)
+static enum err line_take(struct smtp_session *s, uint8_t *copy, size_t max, bool *out_more)
 {
-    char copy[LINE_BYTES_CAP];
     struct slice in = conn_peek(s->conn);
     struct slice line = slice_make(NULL, 0);
     size_t used = 0;
-    size_t max = size_min(s->cfg->line_bytes_max, sizeof(copy));
     if (!s->line.skipping && is_foreign(in)) {
         return smtp_reply_close(s, 221, "2.7.0", "this is no mail command");
     }
@@ -165,6 +164,26 @@ static enum err one_line(struct smtp_session *s, bool *out_more)
         return run_line(s, r, slice_make(copy, line.n));
     }
     return OK;
+}
+
+/* RFC 4954, 4 sends a long response on a line of its own, but many clients put a token into the command. It is too long
+ * for a fiber's stack. */
+static enum err token_line_take(struct smtp_session *s, bool *out_more)
+{
+    uint8_t *copy;
+    SCOPED(buf_wipe) struct buf memory;
+    buf_init(&memory, SASL_TOKEN_LINE_BYTES_MAX);
+    TRY(buf_reserve(&memory, SASL_TOKEN_LINE_BYTES_MAX, &copy));
+    return line_take(s, copy, SASL_TOKEN_LINE_BYTES_MAX, out_more);
+}
+
+static enum err one_line(struct smtp_session *s, bool *out_more)
+{
+    uint8_t copy[LINE_BYTES_CAP];
+    if (smtp_session_is(s, SMTP_ROLE_SUBMISSION) && sasl_line_has_token(s->cfg->auth, conn_peek(s->conn))) {
+        return token_line_take(s, out_more);
+    }
+    return line_take(s, copy, size_min(s->cfg->line_bytes_max, sizeof(copy)), out_more);
 }
 
 /* The idle timer starts again with every byte; a client that sends one a minute meets this. */

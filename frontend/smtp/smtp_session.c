@@ -26,7 +26,7 @@ const char *smtp_session_authserv_id(const struct smtp_session *s)
 
 void smtp_session_fini(struct smtp_session *s)
 {
-    buf_wipe(&s->sasl_user);
+    sasl_fini(&s->sasl);
     arena_fini(&s->arena);
 }
 

@@ -2,6 +2,7 @@
 #ifndef FRONTEND_SMTP_SMTP_SESSION_H
 #define FRONTEND_SMTP_SMTP_SESSION_H
 
+#include "frontend/auth/sasl.h"
 #include "frontend/net/line.h"
 #include "frontend/smtp/smtp.h"
 #include "frontend/smtp/smtp_abuse.h"
@@ -33,9 +34,6 @@ enum smtp_args { SMTP_ARGS_NONE, SMTP_ARGS_OPTIONAL, SMTP_ARGS_REQUIRED };
 
 #define SMTP_HELO_BYTES_MAX 255
 
-/* What AUTH waits for. */
-enum smtp_sasl { SMTP_SASL_PLAIN, SMTP_SASL_LOGIN_USER, SMTP_SASL_LOGIN_PASSWORD };
-
 /* What XCLIENT has said besides the address. It holds until the session ends. */
 struct smtp_xclient_values {
     char name[SMTP_XCLIENT_VALUE_BYTES_MAX + 1]; /* the client's host name; "": not known */
@@ -55,8 +53,7 @@ struct smtp_session {
     /* Takes the input in place of commands, while a command waits for it: AUTH, DATA, BDAT. The session holds no fiber
      * meanwhile. *out_more: false when it needs more than there is. */
     enum err (*take_input)(struct smtp_session *s, bool *out_more);
-    enum smtp_sasl sasl;
-    struct buf sasl_user;   /* of AUTH LOGIN, until the password comes; wiped */
+    struct sasl sasl;
     struct smtp_data *data; /* the message under way */
     uint64_t discard_bytes; /* left of a chunk that is refused */
     bool extended;          /* EHLO or LHLO: pipelining and parameters are in force */
@@ -87,7 +84,8 @@ struct smtp_command {
     const char *order;   /* for 503, if there are states where it may not run: what is missing */
     bool last;           /* must end a pipelined group (RFC 2920, 3.1) */
     const char *keyword; /* in the reply to EHLO; NULL: none */
-    bool (*offered)(const struct smtp_session *s); /* whether the keyword is shown now; NULL: always */
+    bool (*offered)(const struct smtp_session *s);             /* whether the keyword is shown now; NULL: always */
+    const char *(*keyword_more)(const struct smtp_session *s); /* appended to the keyword; may be NULL */
     /* args: without surrounding spaces. An error ends the session. */
     enum err (*run)(struct smtp_session *s, struct slice args);
 };

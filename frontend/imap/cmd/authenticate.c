@@ -3,7 +3,7 @@
 #include "proto/base/scope.h"
 
 struct authenticate_args {
-    enum sasl_step first;
+    struct slice mechanism;
     bool has_initial;
     struct slice initial; /* base64; RFC 4959: "=" is the empty response */
 };
@@ -12,17 +12,12 @@ struct authenticate_args {
 static bool authenticate_parse(struct imap_cursor *c, struct imap_command *cmd)
 {
     struct authenticate_args *a = arena_zalloc(c->arena, sizeof(*a));
-    struct slice mechanism;
     if (a == NULL) {
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    if (!imap_parse_sp(c) || !imap_parse_atom(c, &mechanism)) {
+    if (!imap_parse_sp(c) || !imap_parse_atom(c, &a->mechanism)) {
         return false;
-    }
-    a->first = sasl_first_step(mechanism);
-    if (a->first == SASL_NONE) {
-        cmd->args = NULL; /* well-formed: NO, not BAD */
     }
     if (imap_take(c, ' ')) {
         a->has_initial = true;
@@ -51,25 +46,32 @@ static bool authenticate_step(struct imap_session *s, struct slice text, struct 
     struct sasl_login login;
     enum err e = sasl_respond(&s->pending->sasl, text, &login);
     if (e == ERR_INVAL) {
-        authenticate_bad(out, "Invalid PLAIN message");
-    } else if (e != OK) {
-        authenticate_bad(out, "User name is too long");
-    } else if (login.complete) {
-        imap_login(s, login.request, login.mechanism, &s->arena, out);
-    } else {
-        imap_wait_line(s, sasl_challenge(&s->pending->sasl), login_line);
-        return true;
+        authenticate_bad(out, s->pending->sasl.step == SASL_PLAIN ? "Invalid PLAIN message" : "Invalid OAuth message");
+        return false;
     }
-    return false;
+    if (e != OK) {
+        authenticate_bad(out, "User name is too long");
+        return false;
+    }
+    if (login.complete) {
+        e = imap_login(s, login.request, login.mechanism, &s->arena, out);
+    }
+    if (login.complete && (s->ended || !sasl_refuse(&s->pending->sasl, e))) {
+        return false;
+    }
+    imap_wait_line(s, sasl_challenge(&s->pending->sasl), login_line);
+    return true;
 }
 
 static void authenticate_respond(struct imap_session *s, struct slice base64)
 {
     struct imap_reply reply = {.status = IMAP_STATUS_BAD, .text = "Invalid base64"};
     bool goes_on = false;
-    SCOPED_BUF(text, SASL_RESPONSE_BYTES_MAX);
+    SCOPED_BUF(text, sasl_response_bytes_max(&s->pending->sasl));
     if (slice_eq_str(base64, "*")) {
         authenticate_bad(&reply, "Authentication was cancelled");
+    } else if (sasl_is_refused(&s->pending->sasl)) {
+        reply = imap_login_refusal(ERR_AUTH);
     } else if (b64_decode(&text, base64) == OK) {
         goes_on = authenticate_step(s, buf_slice(&text), &reply);
     }
@@ -90,7 +92,8 @@ static enum err login_line(struct imap_session *s, struct slice line)
 static enum err authenticate_run(struct imap_session *s, struct imap_command *cmd)
 {
     const struct authenticate_args *a = cmd->args;
-    if (a == NULL) {
+    const enum sasl_step first = sasl_first_step_offered(s->cfg->auth, a->mechanism);
+    if (first == SASL_NONE) {
         return imap_no(cmd, "CANNOT", "Unknown mechanism");
     }
     if (!imap_login_allowed(s)) {
@@ -98,7 +101,7 @@ static enum err authenticate_run(struct imap_session *s, struct imap_command *cm
     }
     TRY(imap_wait_begin(s, cmd));
     cmd->reply.silent = true;
-    sasl_init(&s->pending->sasl, a->first);
+    sasl_init(&s->pending->sasl, first);
     if (a->has_initial) {
         authenticate_respond(s, slice_eq_str(a->initial, "=") ? slice_make(NULL, 0) : a->initial);
         return OK;

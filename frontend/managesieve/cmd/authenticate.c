@@ -3,7 +3,7 @@
 /* RFC 5804, 2.1 */
 static enum err managesieve_authenticate(struct managesieve_session *s, const struct managesieve_value *args)
 {
-    enum sasl_step first = sasl_first_step(args[0].text);
+    enum sasl_step first = sasl_first_step_offered(s->cfg->auth, args[0].text);
     if (first == SASL_NONE) {
         return managesieve_reply_no(s, NULL, "Unknown mechanism");
     }

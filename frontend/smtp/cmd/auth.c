@@ -26,6 +26,15 @@ static enum err auth_decode(struct slice text, struct buf *out)
     return b64_decode(out, text);
 }
 
+static enum err take_response(struct smtp_session *s, bool *out_more);
+
+/* The client's next line answers the challenge. */
+static enum err auth_challenge(struct smtp_session *s)
+{
+    s->take_input = take_response;
+    return conn_printf(s->conn, "334 %s\r\n", sasl_challenge(&s->sasl));
+}
+
 /* The account names who it was, if a log may. */
 static enum err auth_refuse(struct smtp_session *s, enum err err)
 {
@@ -39,6 +48,9 @@ static enum err auth_refuse(struct smtp_session *s, enum err err)
     memset(&s->account, 0, sizeof(s->account));
     if ((st.code == 535 || err == ERR_THROTTLED) && ++s->auth_failures >= s->cfg->auth_failures_max) {
         return smtp_reply_close(s, 421, "4.7.0", "too many failed logins");
+    }
+    if (sasl_refuse(&s->sasl, err)) {
+        return auth_challenge(s);
     }
     return smtp_reply_status(s, st);
 }
@@ -62,43 +74,36 @@ static enum err sasl_login(struct smtp_session *s, const struct auth_request *re
     return smtp_reply_status(s, smtp_status_of_auth(OK));
 }
 
-static enum err take_response(struct smtp_session *s, bool *out_more);
-
-/* The client's next line answers the challenge. */
-static enum err auth_challenge(struct smtp_session *s, enum smtp_sasl step, const char *challenge)
-{
-    s->sasl = step;
-    s->take_input = take_response;
-    return conn_printf(s->conn, "334 %s\r\n", challenge);
-}
-
 /* decoded: why the response could not be decoded, or OK. */
 static enum err auth_respond(struct smtp_session *s, enum err decoded, struct slice response)
 {
-    struct auth_request request = {.protocol = LOGIN_SUBMISSION};
-    enum err err = decoded;
+    struct sasl_login login;
+    if (sasl_is_refused(&s->sasl) && decoded != ERR_PROTOCOL) {
+        return smtp_reply_status(s, smtp_status_of_auth(ERR_AUTH));
+    }
+    if (decoded != OK) {
+        return auth_refuse(s, decoded);
+    }
+    enum err err = sasl_respond(&s->sasl, response, &login);
+    if (err == ERR_LIMIT) { /* no user has such a name */
+        err = ERR_AUTH;
+    }
     if (err != OK) {
         return auth_refuse(s, err);
     }
-    switch (s->sasl) {
-    case SMTP_SASL_PLAIN:
-        err = auth_sasl_plain(response, &request);
-        if (err != OK) {
-            return auth_refuse(s, err);
-        }
-        return sasl_login(s, &request);
-    case SMTP_SASL_LOGIN_USER:
-        err = buf_append_slice(&s->sasl_user, response);
-        if (err != OK) {
-            return auth_refuse(s, err);
-        }
-        return auth_challenge(s, SMTP_SASL_LOGIN_PASSWORD, "UGFzc3dvcmQ6");
-    case SMTP_SASL_LOGIN_PASSWORD:
-        request.user = buf_slice(&s->sasl_user);
-        request.password = response;
-        return sasl_login(s, &request);
+    if (!login.complete) {
+        return auth_challenge(s);
     }
-    UNREACHABLE();
+    login.request.protocol = LOGIN_SUBMISSION;
+    return sasl_login(s, &login.request);
+}
+
+static size_t auth_line_bytes_max(const struct smtp_session *s)
+{
+    if (sasl_step_has_token(s->sasl.step)) {
+        return SASL_TOKEN_LINE_BYTES_MAX;
+    }
+    return AUTH_LINE_BYTES_MAX;
 }
 
 /* Ends the exchange unless auth_respond has sent another challenge. */
@@ -107,7 +112,7 @@ static enum err go_on(struct smtp_session *s, enum err decoded, struct slice res
     s->take_input = NULL;
     enum err err = auth_respond(s, decoded, response);
     if (s->take_input == NULL) {
-        buf_wipe(&s->sasl_user);
+        sasl_fini(&s->sasl);
     }
     return err;
 }
@@ -116,10 +121,10 @@ static enum err take_response(struct smtp_session *s, bool *out_more)
 {
     struct slice line;
     size_t used = 0;
-    enum line_result r = line_next(&s->line, conn_peek(s->conn), AUTH_LINE_BYTES_MAX, &line, &used);
+    enum line_result r = line_next(&s->line, conn_peek(s->conn), auth_line_bytes_max(s), &line, &used);
     *out_more = r != LINE_MORE;
     SCOPED(buf_wipe) struct buf response;
-    buf_init(&response, AUTH_LINE_BYTES_MAX);
+    buf_init(&response, auth_line_bytes_max(s));
     enum err err = ERR_INVAL;
     if (r == LINE_OK) {
         err = auth_decode(line, &response);
@@ -141,20 +146,27 @@ static enum err auth_run(struct smtp_session *s, struct slice args)
     if (!auth_offered(s)) {
         return smtp_reply(s, 538, "5.7.11", "encryption required: STARTTLS first");
     }
-    /* LOGIN is no standard, but Outlook knows no other mechanism: first the user, then the password. */
-    bool is_plain = slice_ieq_str(mechanism, "PLAIN");
-    if (!is_plain && !slice_ieq_str(mechanism, "LOGIN")) {
+    /* LOGIN is no standard, but Outlook knows no other mechanism. */
+    const enum sasl_step first = sasl_first_step_offered(s->cfg->auth, mechanism);
+    if (first == SASL_NONE) {
         return smtp_reply(s, 504, "5.5.4", "unknown mechanism");
     }
-    s->sasl = is_plain ? SMTP_SASL_PLAIN : SMTP_SASL_LOGIN_USER;
-    buf_init(&s->sasl_user, AUTH_LINE_BYTES_MAX);
+    sasl_init(&s->sasl, first);
     if (initial.n == 0) {
-        return auth_challenge(s, s->sasl, is_plain ? "" : "VXNlcm5hbWU6");
+        return auth_challenge(s);
     }
     SCOPED(buf_wipe) struct buf response;
-    buf_init(&response, AUTH_LINE_BYTES_MAX);
+    buf_init(&response, auth_line_bytes_max(s));
     enum err err = auth_decode(initial, &response);
     return go_on(s, err, buf_slice(&response));
+}
+
+static const char *auth_keyword_more(const struct smtp_session *s)
+{
+    if (auth_takes_tokens(s->cfg->auth)) {
+        return " " SASL_TOKEN_MECHANISMS;
+    }
+    return "";
 }
 
 /* RFC 4954 */
@@ -166,7 +178,8 @@ SMTP_CMD(auth) = {
     .syntax = "mechanism",
     .order = "EHLO first, and no transaction",
     .last = true,
-    .keyword = "AUTH PLAIN LOGIN",
+    .keyword = "AUTH " SASL_MECHANISMS,
     .offered = auth_offered,
+    .keyword_more = auth_keyword_more,
     .run = auth_run,
 };

@@ -205,7 +205,7 @@ bool auth_allowed(const auth *, const conn *)
 }
 err auth_login(auth *, conn *, const auth_request *request, account_ref *out)
 {
-    slice user = request->user, password = request->password;
+    slice user = request->user, password = request->token.n > 0 ? request->token : request->password;
     std::string name(reinterpret_cast<const char *>(user.p), user.n);
     auto at = fake().directory.find(name);
     if (fake().auth_error != OK) {
@@ -220,17 +220,9 @@ err auth_login(auth *, conn *, const auth_request *request, account_ref *out)
     snprintf(out->name, sizeof(out->name), "%s", name.c_str());
     return OK;
 }
-err auth_sasl_plain(slice m, auth_request *io)
+bool auth_takes_tokens(const auth *)
 {
-    size_t a = slice_find(m, 0);
-    slice rest = slice_sub(m, a + 1, m.n);
-    size_t b = slice_find(rest, 0);
-    if (a == m.n || b == rest.n) {
-        return ERR_INVAL;
-    }
-    io->user = slice_sub(rest, 0, b);
-    io->password = slice_sub(rest, b + 1, rest.n);
-    return OK;
+    return fake().takes_tokens;
 }
 
 err settings_get(backend *, Pb__SettingKind kind, const char *, arena *, const Pb__Setting **out)

@@ -87,6 +87,7 @@ struct fake_backend {
     std::vector<loop_timer *> timers; /* armed; at_ms is the delay */
     std::string password = "secret";
     bool auth_allowed = true;
+    bool takes_tokens = false; /* a user's token is the password */
     err auth_error = OK;
 };
 
