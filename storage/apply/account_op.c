@@ -4,6 +4,7 @@
 #include "proto/message/mail_address.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/purge_queue.h"
+#include "storage/apply/remote_op.h"
 #include "storage/mailbox/restorable.h"
 #include "storage/mailbox/rights.h"
 #include "storage/mailbox/secret.h"
@@ -63,6 +64,9 @@ enum err account_op_check(const Pb__OpAccountCreate *req)
         return ERR_INVAL;
     }
     TRY(check_name(req->name));
+    if (req->source[0] != '\0') {
+        TRY(remote_op_check_source(req->source));
+    }
     return account_op_check_credentials(first_credentials(req, &first));
 }
 
@@ -142,11 +146,9 @@ enum err account_op_secret_put(struct op_context *ox, struct op_account *a, cons
     return secret_put(&ox->store, a->id, &row);
 }
 
-enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
-                                   struct account_secret *out)
+enum err account_op_secret_renewed(struct op_context *ox, const struct op_account *a, struct account_secret *out)
 {
     struct account_secret old;
-    TRY(check_name(name));
     TRY(account_op_secret(ox, a, &old));
     Pb__Credentials *made = arena_dup(ox->arena, old.credentials, sizeof(*made));
     if (made == NULL) {
@@ -154,7 +156,16 @@ enum err account_op_secret_renamed(struct op_context *ox, const struct op_accoun
     }
     made->since = a->row.secret_version + 1;
     TRY(account_op_check_credentials(made));
-    *out = (struct account_secret){slice_str(name), made};
+    *out = (struct account_secret){old.name, made};
+    return OK;
+}
+
+enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
+                                   struct account_secret *out)
+{
+    TRY(check_name(name));
+    TRY(account_op_secret_renewed(ox, a, out));
+    out->name = slice_str(name);
     return OK;
 }
 
@@ -198,6 +209,18 @@ static enum err make_folders(struct op_context *ox, struct op_account *a)
     return OK;
 }
 
+static enum err make_remote(struct op_context *ox, const struct op_account *a, char *source)
+{
+    Pb__Remote remote = PB__REMOTE__INIT;
+    if (source[0] == '\0' || ox->head.level < LEVEL_MIGRATION) {
+        return OK;
+    }
+    remote.source = source;
+    remote.remote = true;
+    remote.period = 1;
+    return remote_put(&ox->store, a->id, &remote);
+}
+
 enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
 {
     struct account_row row;
@@ -227,5 +250,6 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
     TRY(op_account_add(ox, req->account, &row, &a));
     TRY(pack_credentials(ox, given, &secret.credentials));
     TRY(secret_put(&ox->store, a->id, &secret));
+    TRY(make_remote(ox, a, req->source));
     return make_folders(ox, a);
 }

@@ -25,7 +25,10 @@ MUST_CHECK enum err account_op_secret(struct op_context *ox, const struct op_acc
 /* Stores others under a new version. The caller has checked their size. */
 MUST_CHECK enum err account_op_secret_put(struct op_context *ox, struct op_account *a,
                                           const struct account_secret *secret);
-/* What to store for a new name: the same password, and no session goes on. ERR_INVAL, ERR_LIMIT. */
+/* What to store so that no session goes on: the same name and password. ERR_LIMIT. */
+MUST_CHECK enum err account_op_secret_renewed(struct op_context *ox, const struct op_account *a,
+                                              struct account_secret *out);
+/* The same with a new name. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
                                               struct account_secret *out);
 

@@ -3,6 +3,7 @@
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
+#include "storage/apply/remote_op.h"
 
 /* --- rows --- */
 
@@ -128,6 +129,7 @@ enum err receipt_destination(struct op_context *ox, const struct receipt_work *w
                              uint32_t *out_rights)
 {
     TRY(account_writable(w->account->row.state));
+    TRY(remote_op_guard_mail(ox, w->account));
     TRY(op_mailbox(ox, w->account, w->row->mailbox, out));
     TRY(guest_unpack(&ox->store, w->name.account, pb_slice(w->row->actor), ox->arena, &ox->guest));
     TRY(guest_rights(&ox->store, ox->guest, (*out)->row.node, out_rights));

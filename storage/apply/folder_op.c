@@ -1,18 +1,28 @@
 #include "storage/apply/folder_op.h"
 
 #include "storage/apply/folder_event.h"
+#include "storage/apply/purge_queue.h"
+#include "storage/mailbox/imported.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/rights.h"
 
+/* A value of the store holds 4,080 bytes. A longer name loses its last components. */
+#define KEEP_AS_BYTES_MAX 4000
+
 /* Never reused, also across DELETE and CREATE: RFC 3501, 2.3.1.1. */
-static uint32_t next_uidvalidity(const struct op_context *ox, struct account_row *acct)
+enum err folder_next_uidvalidity(const struct op_context *ox, struct op_account *a, uint32_t *out)
 {
     uint64_t now_s = ox->head.entry_ms / 1000;
-    uint64_t next = (uint64_t)acct->uidvalidity + 1;
+    uint64_t next = (uint64_t)a->row.uidvalidity + 1;
     if (now_s > next && now_s < UINT32_MAX) {
         next = now_s;
     }
-    acct->uidvalidity = (uint32_t)next;
-    return acct->uidvalidity;
+    for (bool taken = true; taken && next >= IMPORTED_UIDVALIDITY_HIGH && next < UINT32_MAX; next += taken) {
+        TRY(imported_has(&ox->store, a->id, (uint32_t)next, &taken));
+    }
+    a->row.uidvalidity = (uint32_t)next;
+    *out = a->row.uidvalidity;
+    return OK;
 }
 
 enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n)
@@ -82,7 +92,7 @@ static enum err folder_add(struct op_context *ox, struct op_account *a, struct n
     row.node = f.node;
     row.special_use = f.special_use;
     memcpy(row.objectid, objectid.b, sizeof(row.objectid));
-    row.uidvalidity = next_uidvalidity(ox, &a->row);
+    TRY(folder_next_uidvalidity(ox, a, &row.uidvalidity));
     row.uidnext = 1;
     row.recent_uid = 1;
     row.modseq = modseq;
@@ -159,4 +169,41 @@ enum err folder_make_at(struct op_context *ox, struct op_account *a, const struc
     f.name = place->path.part[place->path.n - 1];
     f.special_use = special_use;
     return folder_add(ox, a, f, out);
+}
+
+static enum err name_to_keep(struct op_context *ox, struct slice name, struct slice *out)
+{
+    struct slice full;
+    TRY(name_canonical(ox->arena, name, &full));
+    while (full.n > KEEP_AS_BYTES_MAX) {
+        full.n--;
+        while (full.p[full.n] != '/') {
+            full.n--;
+        }
+    }
+    *out = full;
+    return OK;
+}
+
+enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice name)
+{
+    struct op_account *a = m->account;
+    struct purge_queued q = {.entry_ms = ox->head.entry_ms};
+    Pb__Remote *remote = NULL;
+    if (m->row.imported != 0) {
+        TRY(remote_get(&ox->store, a->id, ox->head.entry_ms, ox->arena, &remote));
+    }
+    if (remote != NULL && remote->remote) {
+        TRY(imported_del(&ox->store, a->id, (struct imported_id){m->row.uidvalidity, m->id}));
+    }
+    if (ox->head.keep && !remote_has_copy(remote, &m->row)) {
+        TRY(name_to_keep(ox, name, &q.keep_as));
+    }
+    m->row.state = MAILBOX_DELETED;
+    m->row.node = 0;
+    m->row.modseq = op_modseq(ox, a);
+    m->dirty = true;
+    a->row.used_messages -= m->row.messages;
+    a->row.used_bytes -= m->row.size_bytes;
+    return purge_queue_put(&ox->store, a->id, m->id, &q);
 }

@@ -1,4 +1,4 @@
-/* Shared by the operations that make folders. */
+/* Shared by the operations that make or delete folders. */
 #ifndef STORAGE_APPLY_FOLDER_OP_H
 #define STORAGE_APPLY_FOLDER_OP_H
 
@@ -10,6 +10,8 @@ extern "C" {
 
 /* ERR_LIMIT: may the account have n more nodes? */
 MUST_CHECK enum err folder_room(const struct op_context *ox, const struct op_account *a, size_t n);
+/* A UIDVALIDITY that no mailbox of the account has had. The caller has asked folder_room. */
+MUST_CHECK enum err folder_next_uidvalidity(const struct op_context *ox, struct op_account *a, uint32_t *out);
 /* The node whose rights count for new folders on a path: the nearest mailbox above its last component, or the root
  * (RFC 4314, 4). depth: the components that exist. */
 MUST_CHECK enum err folder_nearest(struct op_context *ox, const struct op_account *a, const struct name_path *path,
@@ -42,6 +44,9 @@ bool folder_place_has_mailbox(const struct folder_place *place);
 /* Makes a mailbox at a place that has none, with the parents that are missing. The caller has asked folder_room. */
 MUST_CHECK enum err folder_make_at(struct op_context *ox, struct op_account *a, const struct folder_place *place,
                                    uint32_t special_use, struct op_mailbox **out);
+/* Hides a mailbox with this name, frees its quota and hands it to OpPurge. The tree is the caller's. Its messages are
+ * kept if the entry says so, unless they are copies of a source's. */
+MUST_CHECK enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice name);
 
 #ifdef __cplusplus
 }

@@ -157,7 +157,7 @@ static void plan_one_if_possible(struct planning *pl, struct slice name, struct 
 }
 
 enum err op_keywords_add_some(struct op_context *ox, struct op_mailbox *m, const struct slice *names, size_t n,
-                              struct flagset *io_flags)
+                              struct flagset *io_flags, size_t *out_added)
 {
     struct keyword_table table;
     struct planning pl = {.mailbox = m, .table = &table, .max = op_keywords_max(ox), .next = m->row.keywords};
@@ -177,6 +177,9 @@ enum err op_keywords_add_some(struct op_context *ox, struct op_mailbox *m, const
     }
     for (size_t i = 0; i < plan.n; i++) {
         flagset_add_keyword(io_flags, plan.numbers[i]);
+    }
+    if (out_added != NULL) {
+        *out_added = plan.n;
     }
     return op_keywords_commit(ox, m, &plan);
 }

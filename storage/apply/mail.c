@@ -143,6 +143,19 @@ enum err op_body_use(struct op_context *ox, struct op_body *b)
     return OK;
 }
 
+enum err op_body_decline(struct op_context *ox, uint64_t account, const Pb__BodySource *body)
+{
+    struct stage_row row;
+    if (body == NULL || body->staged_index == 0) {
+        return OK;
+    }
+    enum err e = stage_get(&ox->store, body->staged_index, &row);
+    if (e != OK || row.account != account) {
+        return store_optional(e);
+    }
+    return stage_kill(ox, body->staged_index, &row);
+}
+
 enum err op_mail_put(struct op_context *ox, struct op_mail *mail, struct account_id a, uint64_t email,
                      struct email_row row)
 {

@@ -248,6 +248,9 @@ MUST_CHECK enum err op_mail_queued_email(struct op_context *ox, struct op_mail *
                                          uint64_t *out_email);
 /* Takes a reference to the body. For what is no email (handoffs). */
 MUST_CHECK enum err op_body_use(struct op_context *ox, struct op_body *b);
+/* For a request that succeeds without storing its body: ends the account's reservation, which the sender will not give
+ * back. body may be NULL. */
+MUST_CHECK enum err op_body_decline(struct op_context *ox, uint64_t account, const Pb__BodySource *body);
 
 /* --- keywords (keywords.c) --- */
 
@@ -269,9 +272,9 @@ MUST_CHECK enum err op_keywords_plan(struct op_context *ox, const struct op_mail
                                      size_t n, bool make, struct op_keywords *out);
 MUST_CHECK enum err op_keywords_commit(struct op_context *ox, struct op_mailbox *m, const struct op_keywords *plan);
 /* For commit: adds the keywords to the flags of a new message, and leaves out those that are bad or find no room. n is
- * at most KEYWORDS_MAX. */
+ * at most KEYWORDS_MAX. out_added may be NULL, and is set only if n is not 0. */
 MUST_CHECK enum err op_keywords_add_some(struct op_context *ox, struct op_mailbox *m, const struct slice *names,
-                                         size_t n, struct flagset *io_flags);
+                                         size_t n, struct flagset *io_flags, size_t *out_added);
 /* How many keywords a mailbox can have after this entry: its level decides. */
 size_t op_keywords_max(const struct op_context *ox);
 /* The repeated string field of a request as slices. */

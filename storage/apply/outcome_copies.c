@@ -4,6 +4,7 @@
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
 #include "storage/apply/quota.h"
+#include "storage/apply/remote_op.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/subscription.h"
@@ -100,6 +101,7 @@ static const Pb__OutcomeCopy *copy_that_creates(const Pb__Outcome *o, const char
 /* A guest gets no other mailbox in the place of the one that it has named. */
 static enum err plan_shared_target(struct copies_plan *p, const char *name, struct copy_target *out)
 {
+    TRY(remote_op_guard_mail(p->ox, p->account));
     TRY(op_mailbox_named(p->ox, p->account, name, &out->mailbox));
     TRY(guest_rights(&p->ox->store, p->guest, out->mailbox->row.node, &out->rights));
     if ((out->rights & RIGHT_POST) == 0) {
@@ -215,7 +217,7 @@ static enum err target_flags(const struct copies_plan *p, size_t target, struct 
     if ((p->targets[target].rights & RIGHT_WRITE) == 0) {
         return OK;
     }
-    return op_keywords_add_some(p->ox, p->targets[target].mailbox, names, n, out);
+    return op_keywords_add_some(p->ox, p->targets[target].mailbox, names, n, out, NULL);
 }
 
 static enum err target_store(struct copies_plan *p, size_t target, const struct message_row *row, uint32_t *out_uid)

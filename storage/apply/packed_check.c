@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/pack/blob.h"
 #include "proto/pack/record.h"
+#include "proto/schema/migration.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/precheck.h"
@@ -61,7 +62,8 @@ static enum err check_chunk(const Pb__OpStageChunk *chunk, struct slice attachme
 /* OpArriveEmail is not among them: what a shard has stored moves as it is, even if it is damaged. */
 static bool brings_new_mail(unsigned method)
 {
-    return method == METHOD_DELIVER || method == METHOD_APPEND || method == METHOD_SEND || method == METHOD_STAGE_CHUNK;
+    return method == METHOD_DELIVER || method == METHOD_APPEND || method == METHOD_SEND ||
+           method == METHOD_IMPORT_MESSAGE || method == METHOD_STAGE_CHUNK;
 }
 
 enum err storage_packed_check(unsigned method, struct slice request, struct slice attachment)
@@ -78,6 +80,8 @@ enum err storage_packed_check(unsigned method, struct slice request, struct slic
         return check_mail(OP_MAIL_REQUEST((const Pb__OpDeliver *)op), attachment);
     case METHOD_APPEND:
         return check_mail(OP_MAIL_REQUEST((const Pb__OpAppend *)op), attachment);
+    case METHOD_IMPORT_MESSAGE:
+        return check_mail(OP_MAIL_REQUEST((const Pb__OpImportMessage *)op), attachment);
     case METHOD_SEND:
         return check_mail(OP_MAIL_REQUEST((const Pb__OpSend *)op), attachment);
     default:

@@ -3,6 +3,7 @@
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/quota.h"
 #include "storage/mailbox/dup_records.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 
 #define ID_DIGITS 16 /* as in the ids that frontends give */
@@ -99,10 +100,13 @@ static enum err warning_update(struct op_context *ox, const struct op_account *a
     const struct entry_warnings *at = &ox->head.warnings;
     uint32_t percent = quota_percent(&a->row);
     uint32_t warned;
+    Pb__Remote *remote;
     bool reached = a->addressed && (percent == 100 || warning_between(at, 0, percent) != PB__QUEUE_ACTION__ACTION_NONE);
     if (!reached && percent >= a->percent_before) {
         return OK;
     }
+    TRY(remote_get(&ox->store, a->id, ox->head.entry_ms, ox->arena, &remote));
+    reached = reached && remote_served_here(remote);
     TRY(warning_percent_get(&ox->store, a->id, &warned));
     Pb__QueueAction action = warning_between(at, warned, percent);
     if (reached && action != PB__QUEUE_ACTION__ACTION_NONE) {

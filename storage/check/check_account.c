@@ -124,6 +124,7 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
         TRY(check_annotations(a));
         TRY(check_folder_log(a));
         TRY(check_rights(a));
+        TRY(check_remote(a));
         TRY(check_subscriptions(a, row_key));
         TRY(check_scripts(a));
         TRY(check_secret(a, row_key));

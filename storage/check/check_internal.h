@@ -92,6 +92,7 @@ MUST_CHECK enum err check_tree(struct check_account *a);
 MUST_CHECK enum err check_annotations(struct check_account *a);
 MUST_CHECK enum err check_folder_log(struct check_account *a);
 MUST_CHECK enum err check_rights(struct check_account *a);
+MUST_CHECK enum err check_remote(struct check_account *a);
 MUST_CHECK enum err check_scripts(struct check_account *a);
 /* Before check_emails. */
 MUST_CHECK enum err check_kept(struct check_account *a);

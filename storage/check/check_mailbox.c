@@ -1,6 +1,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
+#include "storage/mailbox/imported.h"
 #include "storage/mailbox/keyword.h"
 #include "storage/mailbox/message.h"
 
@@ -369,7 +370,8 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
         return OK;
     }
     m.a->run->totals.mailboxes++;
-    if (m.id >= m.a->row.next_mailbox || m.row.uidvalidity > m.a->row.uidvalidity || m.row.modseq > m.a->row.modseq) {
+    const bool high = m.row.imported != 0 && m.row.uidvalidity >= IMPORTED_UIDVALIDITY_HIGH;
+    if (m.id >= m.a->row.next_mailbox || (m.row.uidvalidity > m.a->row.uidvalidity && !high) || m.row.modseq > m.a->row.modseq) {
         check_problem_row(m.a->run, prefix, rest, "a mailbox beyond the account's counters");
     }
     TRY(walk_tables(&m));

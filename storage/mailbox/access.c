@@ -3,6 +3,7 @@
 #include "proto/message/mail_address.h"
 #include "proto/rpc/actor.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/rights.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
@@ -22,6 +23,7 @@ static enum err guest_fill(const struct store *s, struct guest *g)
 {
     struct account_row row;
     struct secret secret;
+    bool remote;
     enum err e = account_get_live(s, g->owner, &row);
     if (e != OK) {
         return store_optional(e);
@@ -29,6 +31,10 @@ static enum err guest_fill(const struct store *s, struct guest *g)
     TRY(store_required(secret_get(s, g->owner, &secret)));
     if (g->actor->account == 0 || g->actor->account == GRANTEE_ANYONE ||
         !slice_ieq_str(mail_address_split(secret.name).domain, g->actor->domain)) {
+        return OK;
+    }
+    TRY(remote_is_remote(s, g->owner, &remote));
+    if (remote) { /* the source serves its folders, and those here are a copy */
         return OK;
     }
     if (g->actor->anyone) {

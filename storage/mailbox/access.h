@@ -49,7 +49,7 @@ MUST_CHECK enum err access_check(const struct store *s, const struct access_rule
                                  struct arena *arena, const struct guest **out);
 
 /* For an actor that a row or a field carries. *out is NULL if that is the owner. An actor of another domain, and any
- * actor in an account that does not exist, is a guest without rights. */
+ * actor in an account that is remote or does not exist, is a guest without rights. */
 MUST_CHECK enum err guest_new(const struct store *s, struct account_id owner, const Pb__Actor *actor,
                               struct arena *arena, const struct guest **out);
 /* The same for a packed Actor. An empty one is the owner. */

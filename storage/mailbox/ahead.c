@@ -1,6 +1,7 @@
 #include "storage/mailbox/ahead.h"
 
 #include "proto/base/scope.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/summary.h"
 
 /* The next number under a prefix of 4 or 8 bytes big-endian, from `from` on. */
@@ -62,6 +63,7 @@ static enum err skip_uids(const struct store *s, struct account_id a, uint32_t m
 static enum err mailbox_advance(const struct store *s, struct account_id a, uint32_t mailbox, uint64_t modseq)
 {
     struct mailbox_row row;
+    bool remote = false;
     TRY(mailbox_get(s, a, mailbox, &row));
     if (row.state != MAILBOX_LIVE) {
         return OK;
@@ -70,7 +72,11 @@ static enum err mailbox_advance(const struct store *s, struct account_id a, uint
     row.history_rows = 0;
     row.expunge_floor = modseq;
     row.modseq = modseq;
-    if (row.uidnext < UINT32_MAX - 2 * AHEAD_UIDS) { /* else its UIDs are nearly used up, and it stays as it is */
+    if (row.imported != 0) {
+        TRY(remote_is_remote(s, a, &remote));
+    }
+    /* UIDNEXT stays if a source gives the UIDs, or if they are nearly used up. */
+    if (!remote && row.uidnext < UINT32_MAX - 2 * AHEAD_UIDS) {
         TRY(skip_uids(s, a, mailbox, &row));
     }
     return mailbox_put(s, a, mailbox, &row);

@@ -1,13 +1,21 @@
 #include "storage/mailbox/message.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
+#include "storage/mailbox/pop3_entry.h"
 
 static void change_key(struct key *k, const struct mailbox_work *w, uint64_t modseq, uint32_t uid)
 {
     key_mailbox(k, w->store, w->account, ACCOUNT_CHANGES, w->mailbox);
     key_u64(k, modseq);
     key_u32(k, uid);
+}
+
+/* An import works under the mailbox's first MODSEQ, which may be below that of its last change. */
+static void mailbox_changed(struct mailbox_work *w)
+{
+    w->row->modseq = u64_max(w->row->modseq, w->modseq);
 }
 
 /* Adds a message with these flags to the counters (sign 1), or takes it away (UINT32_MAX, which is -1). */
@@ -49,29 +57,56 @@ static uint32_t plant_uid(const struct mailbox_work *w)
     return c->next++;
 }
 
-enum err message_add(struct mailbox_work *w, const struct message_row *row, const struct flagset *flags,
-                     uint32_t *out_uid)
+/* before: the sets of the summary that the UID was in. */
+static enum err message_store(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
+                              const struct flagset *flags, unsigned before)
 {
-    uint32_t uid = planted(PLANT_UID_UNROLLED) ? plant_uid(w) : w->row->uidnext;
     struct message_row full = *row;
-    ASSERT(uid != 0 && uid < UINT32_MAX);
     full.flags = flags->bits;
     full.modseq = w->modseq;
     full.created_modseq = w->modseq;
     TRY(message_put(w->store, w->account, w->mailbox, uid, &full));
     TRY(count_keywords(w, uid, 0, flags));
     TRY(flagset_put(w->store, w->account, w->mailbox, uid, 0, flags));
-    TRY(summary_edit_change(w->summary, w->row, uid, uid, 0, summary_of_flags(full.flags)));
-    w->row->uidnext = uid + 1;
+    TRY(summary_edit_change(w->summary, w->row, uid, uid, before, summary_of_flags(full.flags)));
     w->row->messages++;
-    w->row->recent++;
+    w->row->recent += uid >= w->row->recent_uid;
     w->row->size_bytes += full.size;
-    w->row->modseq = w->modseq;
+    mailbox_changed(w);
     count_flags(w->row, full.flags, 1);
     w->acct->used_messages++;
     w->acct->used_bytes += full.size;
+    return OK;
+}
+
+enum err message_add(struct mailbox_work *w, const struct message_row *row, const struct flagset *flags,
+                     uint32_t *out_uid)
+{
+    uint32_t uid = planted(PLANT_UID_UNROLLED) ? plant_uid(w) : w->row->uidnext;
+    ASSERT(uid != 0 && uid < UINT32_MAX);
+    TRY(message_store(w, uid, row, flags, 0));
+    w->row->uidnext = uid + 1;
     *out_uid = uid;
     return OK;
+}
+
+enum err message_skip_uids(struct mailbox_work *w, uint32_t uidnext)
+{
+    if (uidnext <= w->row->uidnext) {
+        return OK;
+    }
+    TRY(summary_edit_change(w->summary, w->row, w->row->uidnext, uidnext - 1, 0, SUMMARY_OF_GONE));
+    w->row->uidnext = uidnext;
+    w->row->recent_uid = uidnext;
+    w->row->recent = 0;
+    return OK;
+}
+
+enum err message_insert(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
+                        const struct flagset *flags)
+{
+    ASSERT(uid != 0 && uid < w->row->uidnext);
+    return message_store(w, uid, row, flags, SUMMARY_OF_GONE);
 }
 
 /* A row that changed after it was made is in the change index, under its MODSEQ. */
@@ -108,7 +143,7 @@ enum err message_set_flags(struct mailbox_work *w, uint32_t uid, struct message_
     TRY(summary_edit_change(w->summary, w->row, uid, uid, summary_of_flags(had), summary_of_flags(row->flags)));
     count_flags(w->row, had, UINT32_MAX);
     count_flags(w->row, row->flags, 1);
-    w->row->modseq = w->modseq;
+    mailbox_changed(w);
     return OK;
 }
 
@@ -122,6 +157,9 @@ enum err message_remove(struct mailbox_work *w, uint32_t uid, const struct messa
     TRY(count_keywords(w, uid, row->flags, &none));
     TRY(flagset_put(w->store, w->account, w->mailbox, uid, row->flags, &none));
     TRY(summary_edit_change(w->summary, w->row, uid, uid, summary_of_flags(row->flags), SUMMARY_OF_GONE));
+    if (w->row->imported != 0) {
+        TRY(pop3_entry_put(w->store, w->account, w->mailbox, uid, (struct pop3_entry){.place = 0}));
+    }
     if (!keep_email) {
         TRY(email_ref_drop(w->store, w->account, row->email, w->entry_ms));
     }
@@ -135,6 +173,6 @@ enum err message_remove(struct mailbox_work *w, uint32_t uid, const struct messa
         w->acct->used_messages--;
         w->acct->used_bytes -= row->size;
     }
-    w->row->modseq = w->modseq;
+    mailbox_changed(w);
     return OK;
 }

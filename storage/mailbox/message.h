@@ -1,5 +1,5 @@
 /* All changes of message rows go through these functions, so that counters, quota, change index, summary, expunge
- * history, email references and overflow rows stay in step. The account's and the mailbox's rows are the caller's
+ * history, email references, overflow rows and POP3 entries stay in step. The account's and the mailbox's rows are the caller's
  * copies: it puts them once, and flushes the summary, when the operation is through. Only store errors come back;
  * whether a change is allowed is checked before. */
 #ifndef STORAGE_MAILBOX_MESSAGE_H
@@ -32,6 +32,11 @@ struct mailbox_work {
 /* row: email, internal_s, save_s, size and line_end_bytes are set. Takes over one reference to the email. */
 MUST_CHECK enum err message_add(struct mailbox_work *w, const struct message_row *row, const struct flagset *flags,
                                 uint32_t *out_uid);
+/* For an import: raises UIDNEXT to this one. The UIDs below it count as gone, and none of them is \Recent. */
+MUST_CHECK enum err message_skip_uids(struct mailbox_work *w, uint32_t uidnext);
+/* For an import: as message_add, under a UID below UIDNEXT that no message has. */
+MUST_CHECK enum err message_insert(struct mailbox_work *w, uint32_t uid, const struct message_row *row,
+                                   const struct flagset *flags);
 /* Replaces the flags; the row gets the modseq. */
 MUST_CHECK enum err message_set_flags(struct mailbox_work *w, uint32_t uid, struct message_row *row,
                                       const struct flagset *flags);

@@ -7,8 +7,10 @@
 #include "proto/rpc/queue.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/folder_log.h"
+#include "storage/mailbox/imported.h"
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/name.h"
+#include "storage/mailbox/pop3_entry.h"
 #include "storage/mailbox/rights.h"
 #include "storage/mailbox/script.h"
 #include "storage/mailbox/secret.h"
@@ -213,6 +215,9 @@ static const struct {
     {ACCOUNT_SUMMARIES, 9, 9, SUMMARY_RUN_BYTES, (SUMMARY_ROW_RUNS_MAX * SUMMARY_RUN_BYTES)},
     {ACCOUNT_EXPUNGED, 13, 13, 0, KV_CHUNK_BYTES},
     {ACCOUNT_KEPT, 18, 18, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_REMOTE, 0, 0, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_IMPORTED, IMPORTED_KEY_BYTES, IMPORTED_KEY_BYTES, 1, KV_CHUNK_BYTES},
+    {ACCOUNT_POP3, 8, 8, POP3_ENTRY_HEAD_BYTES, POP3_ENTRY_HEAD_BYTES + POP3_UIDL_BYTES_MAX},
     {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
     {ACCOUNT_INDEX_OFF, 0, 0, 0, 0},

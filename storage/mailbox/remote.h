@@ -5,7 +5,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/schema/migration.pb-c.h"
-#include "storage/mailbox/key.h"
+#include "storage/mailbox/row.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -15,11 +15,19 @@ extern "C" {
 MUST_CHECK enum err remote_get(const struct store *s, struct account_id a, uint64_t now_ms, struct arena *arena,
                                Pb__Remote **out);
 MUST_CHECK enum err remote_put(const struct store *s, struct account_id a, const Pb__Remote *r);
+/* For callers that need no more than Remote.remote. */
+MUST_CHECK enum err remote_is_remote(const struct store *s, struct account_id a, bool *out);
 
 /* Whether this cluster serves the account: it is local and not held. r may be NULL. */
 static inline bool remote_served_here(const Pb__Remote *r)
 {
     return r == NULL || (!r->remote && !r->held);
+}
+
+/* Whether the account is remote, and the import has made this mailbox since it became so. r may be NULL. */
+static inline bool remote_has_copy(const Pb__Remote *r, const struct mailbox_row *mailbox)
+{
+    return r != NULL && r->remote && mailbox->imported == r->period;
 }
 
 #ifdef __cplusplus

@@ -104,7 +104,7 @@ enum err mailbox_put(const struct store *s, struct account_id a, uint32_t mailbo
 {
     struct key k;
     key_mailbox(&k, s, a, ACCOUNT_MAILBOXES, mailbox);
-    return store_put_row(s, &k, row, row->summarized == 0 ? MAILBOX_ROW_SHORT_BYTES : sizeof(*row));
+    return store_put_row(s, &k, row, (row->summarized | row->imported) == 0 ? MAILBOX_ROW_SHORT_BYTES : sizeof(*row));
 }
 
 enum err message_get(const struct store *s, struct account_id a, uint32_t mailbox, uint32_t uid,

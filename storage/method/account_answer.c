@@ -4,6 +4,7 @@
 #include "storage/apply/warning.h"
 #include "storage/mailbox/index_switch.h"
 #include "storage/mailbox/kept.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 
 /* known: the frontend has these credentials already, so they are left out. */
@@ -37,7 +38,8 @@ enum err account_answer(struct read_context *rc, struct account_id a, uint64_t h
     TRY(store_required(secret_get(&s, a, &secret)));
     TRY(kept_totals_get(&s, a, &kept));
     TRY(index_switch_get(&s, a, &index_off));
-    if (quota_is_full(&row)) {
+    TRY(remote_get(&s, a, rc->wall_ms, rc->arena, &answer.remote));
+    if (quota_is_full(&row) && remote_served_here(answer.remote)) {
         TRY(warning_percent_get(&s, a, &warned));
     }
     answer.name = arena_slice_str(rc->arena, secret.name);

@@ -3,6 +3,7 @@
  * (the replaced message), ERR_QUOTA, ERR_INVAL, ERR_LIMIT. */
 #include "proto/base/scope.h"
 #include "storage/apply/quota.h"
+#include "storage/apply/remote_op.h"
 #include "storage/apply/rows.h"
 #include "storage/apply/script_event.h"
 
@@ -193,6 +194,7 @@ static enum err append_prepare(struct op_context *ox, const void *request, void 
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     TRY(op_mailbox_named(ox, a, req->mailbox, &p->mailbox));
     TRY(plan_messages(ox, req, n_staged, p));
     if (replaces) {

@@ -4,6 +4,7 @@
  * ERR_LIMIT, ERR_INVAL. */
 #include "storage/apply/copy_record.h"
 #include "storage/apply/copying.h"
+#include "storage/apply/remote_op.h"
 
 struct plan {
     struct op_account *account;
@@ -20,6 +21,7 @@ static enum err copy_prepare(struct op_context *ox, const void *request, void *p
     if (req->undo) {
         return p->step.id == NULL ? ERR_INVAL : OK;
     }
+    TRY(remote_op_guard_mail(ox, p->account));
     TRY(op_copying_plan(ox, p->account, req->mailbox, req->uids, req->to, &p->copying));
     return copy_step_check(&p->step, p->copying.to);
 }

@@ -59,27 +59,14 @@ static enum err email_store(struct op_context *ox, const Pb__OpCrossCopyAdd *req
     return receipt_put(ox, &p->work.name, row);
 }
 
-/* Its sender will not give the reservation back. */
-static enum err staged_drop(struct op_context *ox, const Pb__OpCrossCopyAdd *req)
-{
-    struct stage_row row;
-    if (req->body == NULL || req->body->staged_index == 0) {
-        return OK;
-    }
-    enum err e = stage_get(&ox->store, req->body->staged_index, &row);
-    if (e != OK || row.account != req->account) {
-        return store_optional(e);
-    }
-    return stage_kill(ox, req->body->staged_index, &row);
-}
-
 static enum err cross_copy_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpCrossCopyAdd *req = request;
     struct plan *p = plan;
     if (p->stores) {
-        TRY(email_store(ox, request, p));
+        TRY(email_store(ox, req, p));
     } else {
-        TRY(staged_drop(ox, request));
+        TRY(op_body_decline(ox, req->account, req->body));
     }
     return receipt_work_end(ox, &p->work, result);
 }

@@ -1,6 +1,7 @@
 /* OpCrossCopyOpen: makes the target's receipt of a cross copy (cross_receipt.h). ERR_NOTFOUND (destination),
  * ERR_EXISTS, ERR_INVAL, ERR_UNAVAILABLE (too many are under way). */
 #include "storage/apply/cross_receipt.h"
+#include "storage/apply/remote_op.h"
 
 struct plan {
     struct cross_key name;
@@ -17,6 +18,7 @@ static enum err cross_copy_open_prepare(struct op_context *ox, const void *reque
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     TRY(op_mailbox_named(ox, a, req->to, &p->to));
     return cross_key_check_new(ox, ACCOUNT_RECEIPTS, &p->name);
 }

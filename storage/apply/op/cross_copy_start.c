@@ -2,6 +2,7 @@
  * (source), ERR_PERM, ERR_EXISTS, ERR_INVAL, ERR_LIMIT, ERR_UNAVAILABLE (a message is claimed, or too many are under
  * way). */
 #include "storage/apply/cross_copy.h"
+#include "storage/apply/remote_op.h"
 
 struct plan {
     struct cross_key name;
@@ -13,6 +14,7 @@ static enum err source_find(struct op_context *ox, const Pb__OpCrossCopyStart *r
     const uint32_t needed = cross_copy_source_rights(req);
     struct op_account *a;
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     if ((op_rights(ox, 0) & needed) != needed) {
         return ERR_PERM;
     }

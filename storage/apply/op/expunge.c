@@ -1,5 +1,6 @@
 /* OpExpunge: removes messages, for good unless the leader keeps what is expunged. pop3_term: the QUIT of a POP3 session
  * counts only under the leadership, and in the shard, that gave the session its lock (else ERR_STALE). */
+#include "storage/apply/remote_op.h"
 #include "storage/apply/rows.h"
 
 struct plan {
@@ -21,6 +22,7 @@ static enum err expunge_prepare(struct op_context *ox, const void *request, void
         return ERR_PERM;
     }
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     TRY(op_mailbox(ox, a, req->mailbox, &p->mailbox));
     TRY(op_uids(ox, req->uids, &uids));
     TRY(op_rows_collect(ox, p->mailbox, uids, &p->rows));

@@ -1,6 +1,7 @@
 /* OpMailboxCreate: also for a \NoSelect name, which gets a mailbox again. Missing parents become mailboxes. ERR_EXISTS,
  * ERR_INVAL, ERR_LIMIT. */
 #include "storage/apply/folder_op.h"
+#include "storage/apply/remote_op.h"
 
 struct plan {
     struct op_account *account;
@@ -38,6 +39,7 @@ static enum err mailbox_create_prepare(struct op_context *ox, const void *reques
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &p->account));
+    TRY(remote_op_guard_folders(ox, p->account));
     TRY(op_name(ox, p->account, req->name, &p->place.path));
     TRY(folder_place_find(ox, p->account, &p->place));
     p->place.is_private = ox->head.level >= LEVEL_SHARES && req->no_rights;

@@ -1,40 +1,20 @@
 /* OpMailboxDelete: hides the mailbox and frees its quota at once; OpPurge deletes its rows in steps. With children the
  * name stays as \NoSelect. ERR_PERM (INBOX), ERR_NOTFOUND, ERR_NONEMPTY (\NoSelect with children: RFC 3501, 6.3.4). */
 #include "storage/apply/folder_event.h"
-#include "storage/apply/op.h"
-#include "storage/apply/purge_queue.h"
+#include "storage/apply/folder_op.h"
+#include "storage/apply/remote_op.h"
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/rights.h"
 
 struct plan {
     struct op_account *account;
+    struct slice name;
     struct name_path path;
     struct tree_entry at;
     uint32_t parent;
     bool has_children;
     struct op_mailbox *mailbox; /* NULL: \NoSelect */
-    struct slice keep_as;       /* empty: its messages are not kept */
 };
-
-/* A value of the store holds 4,080 bytes. A longer name loses its last components. */
-#define KEEP_AS_BYTES_MAX 4000
-
-static enum err keep_as(struct op_context *ox, struct slice name, struct slice *out)
-{
-    struct slice full;
-    if (!ox->head.keep) {
-        return OK;
-    }
-    TRY(name_canonical(ox->arena, name, &full));
-    while (full.n > KEEP_AS_BYTES_MAX) {
-        full.n--;
-        while (full.p[full.n] != '/') {
-            full.n--;
-        }
-    }
-    *out = full;
-    return OK;
-}
 
 static enum err mailbox_delete_check(struct op_context *ox, struct plan *p)
 {
@@ -56,26 +36,11 @@ static enum err mailbox_delete_prepare(struct op_context *ox, const void *reques
 {
     const Pb__OpMailboxDelete *req = request;
     struct plan *p = plan;
-    struct slice name;
     TRY(op_own_account(ox, req->account, &p->account));
-    TRY(op_name_spell(ox, p->account, slice_str(req->name), &name));
-    TRY(name_split(name, &p->path));
-    TRY(keep_as(ox, name, &p->keep_as));
+    TRY(remote_op_guard_folders(ox, p->account));
+    TRY(op_name_spell(ox, p->account, slice_str(req->name), &p->name));
+    TRY(name_split(p->name, &p->path));
     return mailbox_delete_check(ox, p);
-}
-
-static enum err hide_mailbox(struct op_context *ox, struct plan *p)
-{
-    struct account_row *acct = &p->account->row;
-    struct mailbox_row *row = &p->mailbox->row;
-    row->state = MAILBOX_DELETED;
-    row->node = 0;
-    row->modseq = p->account->modseq;
-    p->mailbox->dirty = true;
-    acct->used_messages -= row->messages;
-    acct->used_bytes -= row->size_bytes;
-    struct purge_queued q = {.entry_ms = ox->head.entry_ms, .keep_as = p->keep_as};
-    return purge_queue_put(&ox->store, p->account->id, p->mailbox->id, &q);
 }
 
 static enum err mailbox_delete_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -99,7 +64,7 @@ static enum err mailbox_delete_commit(struct op_context *ox, const void *request
     if (p->mailbox == NULL) {
         return OK;
     }
-    return hide_mailbox(ox, p);
+    return folder_hide(ox, p->mailbox, p->name);
 }
 
 STORAGE_OP(mailbox_delete) = {

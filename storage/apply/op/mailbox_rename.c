@@ -1,11 +1,13 @@
-/* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays. Missing parents of the new
+/* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays unless an import has brought it twice. Missing parents of the new
  * name become mailboxes. RENAME INBOX (RFC 3501, 6.3.5): its mailbox takes the new name, a fresh one becomes INBOX,
  * INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and its rights. ERR_NOTFOUND,
  * ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
 #include "proto/base/scope.h"
 #include "storage/apply/folder_event.h"
 #include "storage/apply/folder_op.h"
+#include "storage/apply/remote_op.h"
 #include "storage/mailbox/annotation.h"
+#include "storage/mailbox/imported.h"
 #include "storage/mailbox/rights.h"
 
 struct plan {
@@ -98,6 +100,7 @@ static enum err mailbox_rename_prepare(struct op_context *ox, const void *reques
     const Pb__OpMailboxRename *req = request;
     struct plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
+    TRY(remote_op_guard_folders(ox, p->account));
     TRY(op_name(ox, p->account, req->from, &p->from));
     TRY(find_new_name(ox, req->to, p));
     return mailbox_rename_check(ox, p);
@@ -125,6 +128,55 @@ static enum err rename_inbox(struct op_context *ox, struct plan *p, uint32_t par
     return annotation_copy_all((struct annotation_place){&ox->store, a->id, p->node.node}, moved.node);
 }
 
+/* --- imported mailboxes that share a UIDVALIDITY --- */
+
+static enum err renew_if_renamed(struct op_context *ox, const struct plan *p, struct imported_id id)
+{
+    struct op_account *a = p->account;
+    struct mailbox_row row;
+    struct op_mailbox *m;
+    bool below;
+    enum err e = mailbox_get_live(&ox->store, a->id, id.mailbox, &row);
+    if (e != OK || row.uidvalidity != id.uidvalidity) {
+        return store_optional(e);
+    }
+    TRY(tree_is_below(&ox->store, a->id, row.node, p->node.node, &below));
+    if (!below || (p->inbox != NULL && p->inbox->id != id.mailbox)) {
+        return OK;
+    }
+    TRY(op_mailbox(ox, a, id.mailbox, &m));
+    m->row.modseq = a->modseq;
+    m->dirty = true;
+    return folder_next_uidvalidity(ox, a, &m->row.uidvalidity);
+}
+
+/* One of them could get a name that another has had, and clients would take its UIDs for the other's. So each gets a
+ * UIDVALIDITY of its own when its name changes. Those of a remote account have to keep the source's. */
+static enum err renew_shared(struct op_context *ox, const struct plan *p)
+{
+    struct op_account *a = p->account;
+    struct imported_id before = {.uidvalidity = 0};
+    struct imported_id at = before;
+    Pb__Remote *remote;
+    enum err e;
+    TRY(remote_get(&ox->store, a->id, ox->head.entry_ms, ox->arena, &remote));
+    if (remote == NULL || remote->remote) {
+        return OK;
+    }
+    for (uint32_t sharing = 0; (e = imported_next(&ox->store, a->id, &at)) == OK; before = at) {
+        sharing = (sharing + 1) * (at.uidvalidity == before.uidvalidity);
+        if (sharing == 1) {
+            TRY(renew_if_renamed(ox, p, before));
+        }
+        if (sharing > 0) {
+            TRY(renew_if_renamed(ox, p, at));
+        }
+    }
+    return store_optional(e);
+}
+
+/* --- the commit --- */
+
 static enum err mailbox_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     struct plan *p = plan;
@@ -132,6 +184,7 @@ static enum err mailbox_rename_commit(struct op_context *ox, const void *request
     (void)request;
     (void)result;
     (void)op_modseq(ox, p->account);
+    TRY(renew_shared(ox, p));
     TRY(folder_make_parents(ox, p->account, &p->to, p->to_depth, &parent));
     if (p->inbox != NULL) {
         TRY(rename_inbox(ox, p, parent));

@@ -2,6 +2,7 @@
  * (destination), ERR_STALE (source), ERR_UNAVAILABLE (a cross copy is moving one of the messages). */
 #include "storage/apply/copying.h"
 #include "storage/apply/cross_copy.h"
+#include "storage/apply/remote_op.h"
 
 static enum err move_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -10,6 +11,7 @@ static enum err move_prepare(struct op_context *ox, const void *request, void *p
     struct op_copying *c = plan;
     c->moving = true;
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     TRY(op_copying_plan(ox, a, req->mailbox, req->uids, req->to, c));
     return cross_copy_check_claims(ox, c->from, &c->rows);
 }

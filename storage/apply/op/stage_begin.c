@@ -3,6 +3,7 @@
 #include "storage/apply/quota.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/staging.h"
+#include "storage/mailbox/remote.h"
 
 struct plan {
     struct op_account *account;
@@ -19,6 +20,7 @@ static bool has_own_quota_check(const struct op_context *ox, const Pb__OpStageBe
 
 static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStageBegin *req, const struct plan *p)
 {
+    bool remote;
     if (req->size == 0) {
         return ERR_INVAL;
     }
@@ -35,6 +37,10 @@ static enum err stage_begin_check(const struct op_context *ox, const Pb__OpStage
     }
     /* The size is only an upper bound. The operation that uses the body checks what was staged. */
     if (has_own_quota_check(ox, req)) {
+        return OK;
+    }
+    TRY(remote_is_remote(&ox->store, p->account->id, &remote));
+    if (remote) { /* no quota applies to an import */
         return OK;
     }
     return quota_check(p->account, 1, 0);

@@ -1,5 +1,6 @@
 /* OpStore: flags and keywords of up to 1,000 messages, with CONDSTORE's UNCHANGEDSINCE (RFC 7162, 3.1.3). Rows that
  * would not change keep their MODSEQ. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT. */
+#include "storage/apply/remote_op.h"
 #include "storage/apply/rows.h"
 #include "storage/apply/script_event.h"
 
@@ -36,6 +37,7 @@ static enum err store_check(struct op_context *ox, const Pb__OpStore *req, struc
         return ERR_INVAL;
     }
     TRY(op_own_account(ox, req->account, &a));
+    TRY(remote_op_guard_mail(ox, a));
     TRY(op_mailbox(ox, a, req->mailbox, &p->mailbox));
     TRY(op_uids(ox, req->uids, &uids));
     TRY(op_rows_collect(ox, p->mailbox, uids, &p->rows));

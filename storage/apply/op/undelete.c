@@ -6,6 +6,7 @@
 #include "storage/apply/quota.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/lazy_expunge.h"
+#include "storage/apply/remote_op.h"
 
 #define ROW_BYTES 12 /* le64 ms, le32 UID */
 
@@ -173,6 +174,7 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
     const Pb__OpUndelete *req = request;
     struct plan *p = plan;
     TRY(op_own_account(ox, req->account, &p->account));
+    TRY(remote_op_guard_mail(ox, p->account));
     TRY(take_rows(ox, req, p));
     if (p->n == 0) {
         return OK;

@@ -8,10 +8,12 @@
 #include "storage/mailbox/changes.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
+#include "storage/mailbox/pop3_entry.h"
 #include "storage/method/read.h"
 
 #define TEXT_BYTES_LIKELY 48
 #define RECORD_TEXTS 5 /* FETCH_COL_TEXT_MASK without the content and the preview */
+#define POP3_NUMBERS_BYTES 20 /* at least what a Pop3Entry takes beside its UIDL */
 
 struct fetch {
     const struct read_context *rc;
@@ -32,6 +34,8 @@ struct fetch {
     uint32_t next_uid;
     struct column columns[FETCH_N_COLUMNS]; /* p is NULL where the column was not asked for */
     struct overflow_columns overflow;
+    Pb__Pop3Entry **pop3; /* NULL: they were not asked for, or the mailbox has none */
+    size_t n_pop3;
     struct msg_preview preview; /* of the row that is being added */
     struct buf *attach;
 };
@@ -253,6 +257,26 @@ static void add_fixed(struct fetch *f, uint32_t uid, const struct message_row *r
     fetch_le32(f, FETCH_SIZE, lines ? row->size + row->line_end_bytes : row->size);
 }
 
+static enum err add_pop3(struct fetch *f, uint32_t uid)
+{
+    struct pop3_entry stored;
+    Pb__Pop3Entry entry = PB__POP3_ENTRY__INIT;
+    TRY(pop3_entry_get(f->store, f->account, f->mailbox, uid, &stored));
+    if (pop3_entry_is_empty(stored)) {
+        return OK;
+    }
+    entry.uid = uid;
+    entry.place = stored.place;
+    entry.uidl = pb_bytes(slice_make(arena_slice_str(f->rc->arena, stored.uidl), stored.uidl.n));
+    f->pop3[f->n_pop3] = arena_dup(f->rc->arena, &entry, sizeof(entry));
+    if (entry.uidl.data == NULL || f->pop3[f->n_pop3] == NULL) {
+        return ERR_NOMEM;
+    }
+    f->n_pop3++;
+    page_spend(f, POP3_NUMBERS_BYTES + stored.uidl.n);
+    return OK;
+}
+
 /* ERR_LIMIT: the page is full. */
 static enum err add_row(struct fetch *f, uint32_t uid, const struct message_row *row)
 {
@@ -264,6 +288,9 @@ static enum err add_row(struct fetch *f, uint32_t uid, const struct message_row 
     if (f->columns[FETCH_FLAGS].p != NULL && (row->flags & FLAG_OVERFLOW) != 0) {
         page_spend(f, overflow_bytes(f->keywords));
         TRY(overflow_add(&f->overflow, f->store, f->account, f->mailbox, uid, row->flags));
+    }
+    if (f->pop3 != NULL) {
+        TRY(add_pop3(f, uid));
     }
     add_fixed(f, uid, row);
     f->rows++;
@@ -311,6 +338,12 @@ static enum err narrow_to_changed(struct fetch *f, const struct mailbox_row *row
 static enum err read_page(struct read_context *rc, struct fetch *f, const struct mailbox_row *row, struct uidset *uids)
 {
     TRY(columns_alloc(rc, f));
+    if ((f->req->columns & FETCH_COL_POP3) != 0 && row->imported != 0) {
+        f->pop3 = arena_alloc(rc->arena, f->rows_max * sizeof(Pb__Pop3Entry *));
+        if (f->pop3 == NULL) {
+            return ERR_NOMEM;
+        }
+    }
     if (f->changed_since != 0) {
         TRY(narrow_to_changed(f, row, uids));
     }
@@ -331,6 +364,8 @@ static enum err answer_pack(const struct fetch *f, const struct keyword_table *t
     answer.rows = f->rows;
     answer.overflow = column_data(&f->overflow.low);
     answer.overflow_more = column_data(&f->overflow.more);
+    answer.pop3 = f->pop3;
+    answer.n_pop3 = f->n_pop3;
     answer.keywords = table->names;
     answer.n_keywords = table->n;
     return pb_pack(&answer.base, meta);

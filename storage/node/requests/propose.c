@@ -105,7 +105,7 @@ static bool keeps_expunged(const struct proposer *p, unsigned method, struct sli
 {
     struct volume_stats v;
     bool expunges = method == METHOD_EXPUNGE || method == METHOD_MAILBOX_DELETE || method == METHOD_PURGE ||
-                    method == METHOD_ACCOUNT_REMOVE ||
+                    method == METHOD_ACCOUNT_REMOVE || method == METHOD_IMPORT_FOLDER ||
                     (method == METHOD_APPEND && has_field(op, APPEND_FIELD_REPLACE_UID));
     if (!expunges || p->node->undelete_retention_ms == 0 || node_table_level(p->cluster->table) < LEVEL_KEEP) {
         return false;

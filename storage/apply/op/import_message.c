@@ -1,0 +1,178 @@
+/* OpImportMessage: stores a message of a remote account under the UID that it has at the source, or appends late mail to
+ * a switched account. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account, mailbox, reservation), and the errors of
+ * import_op_account or of Late. */
+#include "proto/base/scope.h"
+#include "storage/apply/folder_op.h"
+#include "storage/apply/import_op.h"
+
+struct plan {
+    struct import_target target;
+    bool exists;
+    struct op_mail mail;
+    struct pop3_entry pop3;
+    struct imported_folder late; /* its mailbox is 0 if it has no row yet */
+};
+
+static enum err plan_imported(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
+{
+    struct message_row row;
+    TRY(import_op_account(ox, req->account, req->hold_id, &p->target));
+    TRY(import_op_mailbox(ox, req->mailbox, &p->target));
+    TRY(import_op_pop3(req->pop3, &p->pop3));
+    if (req->uid >= p->target.mailbox->row.uidnext) {
+        return ERR_INVAL;
+    }
+    enum err e = message_get(&ox->store, p->target.account->id, p->target.mailbox->id, req->uid, &row);
+    p->exists = e == OK;
+    return store_optional(e);
+}
+
+/* --- late mail --- */
+
+static enum err late_account(struct op_context *ox, uint64_t account, struct import_target *out)
+{
+    if (ox->head.level < LEVEL_MIGRATION) {
+        return ERR_UNSUPPORTED;
+    }
+    TRY(op_own_account(ox, account, &out->account));
+    TRY(remote_op_get(ox, out->account, &out->remote));
+    if (out->remote->remote || out->remote->switched_ms == 0) {
+        return ERR_PERM;
+    }
+    return remote_op_guard_mail(ox, out->account);
+}
+
+static enum err late_folder(struct op_context *ox, const Pb__Late *late, struct plan *p)
+{
+    struct imported_folder f = {.id = {.uidvalidity = late->uidvalidity}, .mark = 1};
+    struct slice name;
+    SCOPED_BUF(row, IMPORTED_ROW_BYTES_MAX);
+    TRY(name_canonical(ox->arena, slice_str(late->name), &name));
+    TRY(store_optional(imported_find(&ox->store, p->target.account->id, late->uidvalidity, name, &row, &f)));
+    p->late = (struct imported_folder){.id = f.id, .mark = f.mark, .name = name};
+    return OK;
+}
+
+static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct plan *p)
+{
+    struct import_target *t = &p->target;
+    enum err e = op_mailbox(ox, t->account, p->late.id.mailbox, &t->mailbox);
+    if (e == ERR_NOTFOUND) {
+        e = op_mailbox_named(ox, t->account, late->name, &t->mailbox);
+    }
+    if (e == ERR_NOTFOUND) {
+        e = store_required(op_mailbox(ox, t->account, t->account->row.inbox, &t->mailbox));
+    }
+    TRY(e);
+    return op_uid_room(t->mailbox, 1);
+}
+
+static enum err plan_late(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p)
+{
+    TRY(late_account(ox, req->account, &p->target));
+    if (req->late->uidvalidity == 0 || req->uid == UINT32_MAX) {
+        return ERR_INVAL;
+    }
+    TRY(late_folder(ox, req->late, p));
+    p->exists = req->uid < p->late.mark;
+    if (p->exists) {
+        return OK;
+    }
+    if (req->late->mark != p->late.mark) {
+        return ERR_STALE;
+    }
+    if (p->late.id.mailbox == 0) {
+        TRY(folder_room(ox, p->target.account, 0));
+    }
+    return late_mailbox(ox, req->late, p);
+}
+
+static enum err add_late(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p,
+                         const struct message_row *row, const struct flagset *flags)
+{
+    struct op_account *a = p->target.account;
+    struct mailbox_work w = op_work(ox, p->target.mailbox);
+    uint32_t uid;
+    TRY(message_add(&w, row, flags, &uid));
+    if (p->late.id.mailbox == 0) {
+        p->late.id.mailbox = a->row.next_mailbox++;
+    }
+    p->late.mark = req->uid + 1;
+    return imported_put(&ox->store, a->id, &p->late);
+}
+
+/* --- the operation --- */
+
+static enum err import_message_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpImportMessage *req = request;
+    struct plan *p = plan;
+    if (req->uid == 0 || req->line_end_bytes > 2) {
+        return ERR_INVAL;
+    }
+    if (req->late != NULL) {
+        TRY(plan_late(ox, req, p));
+    } else {
+        TRY(plan_imported(ox, req, p));
+    }
+    if (p->exists) {
+        return OK;
+    }
+    return op_mail_check(ox, OP_MAIL_REQUEST(req), &req->account, 1, &p->mail);
+}
+
+static enum err add_imported(struct op_context *ox, uint32_t uid, const struct plan *p, const struct message_row *row,
+                             const struct flagset *flags)
+{
+    struct op_mailbox *m = p->target.mailbox;
+    struct mailbox_work w = import_op_work(ox, m);
+    TRY(message_insert(&w, uid, row, flags));
+    if (!pop3_entry_is_empty(p->pop3)) {
+        TRY(pop3_entry_put(&ox->store, m->account->id, m->id, uid, p->pop3));
+    }
+    return import_op_stamp(ox, m, slice_str(""));
+}
+
+static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *req, struct plan *p,
+                              uint32_t *io_left_out)
+{
+    struct flagset flags;
+    uint8_t emailid[16];
+    struct message_row row = {.internal_s = req->internal_s,
+                              .save_s = req->save_s,
+                              .size = p->mail.body.ref.bytes,
+                              .line_end_bytes = req->line_end_bytes};
+    if (row.save_s == 0) {
+        row.save_s = op_wall_s(ox);
+    }
+    TRY(import_op_flags(ox, p->target.mailbox, req->flags, req->keywords, req->n_keywords, &flags, io_left_out));
+    TRY(op_mail_email(ox, &p->mail, p->target.account, &row.email, emailid));
+    if (req->late != NULL) {
+        return add_late(ox, req, p, &row, &flags);
+    }
+    return add_imported(ox, req->uid, p, &row, &flags);
+}
+
+static enum err import_message_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpImportMessage *req = request;
+    struct plan *p = plan;
+    Pb__OpImportMessageResult answer = PB__OP_IMPORT_MESSAGE_RESULT__INIT;
+    answer.existed = p->exists;
+    if (p->exists) {
+        TRY(op_body_decline(ox, req->account, req->body));
+    } else {
+        TRY(store_message(ox, req, p, &answer.keywords_left_out));
+    }
+    return pb_pack(&answer.base, result);
+}
+
+STORAGE_OP(import_message) = {
+    .method = METHOD_IMPORT_MESSAGE,
+    .grows = true,
+    .takes_body = true,
+    .level = LEVEL_MIGRATION,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = import_message_prepare,
+    .commit = import_message_commit,
+};
