@@ -22,6 +22,7 @@
 #include "storage/method/pop3_locks.h"
 #include "tests/fuzz/proto_build.hh"
 #include "tests/fuzz/shard_build.hh"
+#include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/outcome_requests.h"
 
 namespace
@@ -34,6 +35,8 @@ constexpr unsigned kRequestsMax = 24;
 constexpr uint8_t kScriptedFrom = 240; /* no method has such a number: these choose a delivery with outcomes */
 
 constexpr uint8_t kOfGuestFrom = 232; /* nor these: a guest gets some rights, and makes the request that follows */
+constexpr uint8_t kImport = 231;      /* nor this: the first steps of an import make a further account */
+constexpr uint64_t kImported = 13;
 
 const method kMethods[] = {
 #define METHOD_NUMBER(NAME, name, number, req, rep) METHOD_##NAME,
@@ -129,14 +132,16 @@ bool compress(method m, uint32_t bits, std::string *op, std::string *body)
     }
     return (m == METHOD_DELIVER && compress_mail<Pb__OpDeliver>(PB__OP_DELIVER__INIT, bits, op, body)) ||
            (m == METHOD_APPEND && compress_mail<Pb__OpAppend>(PB__OP_APPEND__INIT, bits, op, body)) ||
-           (m == METHOD_SEND && compress_mail<Pb__OpSend>(PB__OP_SEND__INIT, bits, op, body));
+           (m == METHOD_SEND && compress_mail<Pb__OpSend>(PB__OP_SEND__INIT, bits, op, body)) ||
+           (m == METHOD_IMPORT_MESSAGE &&
+            compress_mail<Pb__OpImportMessage>(PB__OP_IMPORT_MESSAGE__INIT, bits, op, body));
 }
 
 /* Whether a request says that its bytes are compressed. */
 bool claims_packed(method m, const std::string &op)
 {
     bool brings_mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND || m == METHOD_STAGE_CHUNK ||
-                       m == METHOD_ARRIVE_EMAIL;
+                       m == METHOD_ARRIVE_EMAIL || m == METHOD_IMPORT_MESSAGE;
     return brings_mail && storage_op_level(m, packed_mail::view(op)) >= LEVEL_PACKED;
 }
 
@@ -267,10 +272,24 @@ std::string some_guest(Shard *s, Input *in)
     return packed(&front.base);
 }
 
+void some_import(Shard *s, Input *in)
+{
+    static const auto story = import_requests::import_story(kImported, mails()[0].raw, mails()[0].record);
+    for (size_t i = 0, steps = 1 + in->u8() % story.size(); i < steps && !s->stopped; i++) {
+        entry_head h = s->head(story[i].method, kImported);
+        h.level = LEVEL_NOW;
+        s->apply(h, story[i].op, story[i].body);
+    }
+}
+
 void request(Shard *s, Input *in)
 {
     uint8_t number = in->u8();
     std::string front;
+    if (number == kImport) {
+        some_import(s, in);
+        return;
+    }
     if (number >= kOfGuestFrom && number < kScriptedFrom) {
         front = some_guest(s, in);
         number = in->u8();

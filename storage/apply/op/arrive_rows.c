@@ -31,6 +31,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
         row->key.p[0] == ACCOUNT_RECEIPT_EMAILS) {
         return ox->head.level < LEVEL_CROSS_COPY;
     }
+    if (row->key.p[0] == ACCOUNT_REMOTE || row->key.p[0] == ACCOUNT_IMPORTED || row->key.p[0] == ACCOUNT_POP3) {
+        return ox->head.level < LEVEL_MIGRATION;
+    }
     if (row->key.p[0] == ACCOUNT_FOLDER_LOG) {
         return ox->head.level < LEVEL_NOTIFY;
     }

@@ -2,6 +2,7 @@
 #include "proto/schema/outcome.pb-c.h"
 #include "storage/apply/copy_record.h"
 #include "tests/unit/storage/apply/cross_copy_rig.h"
+#include "tests/unit/storage/apply/import_requests.h"
 
 using namespace cross_copy_test;
 using Uids = std::vector<uint32_t>;
@@ -468,6 +469,20 @@ TEST_F(Posts, one_needs_p_and_room_or_goes_to_the_inbox_of_the_scripts_owner)
               column<uint64_t>(UNPACK(Pb__ReadFetchResult, pb__read_fetch_result, r)->flags));
     EXPECT_EQ((Uids{1, 2}), uids_in(two, kCarol, "INBOX"));
     EXPECT_EQ(Uids{}, uids_in(two, kBob, "INBOX"));
+}
+
+TEST_F(Posts, one_to_an_owner_who_is_held_or_remote_goes_to_the_inbox_of_the_scripts_owner)
+{
+    constexpr uint64_t kCarol = 13;
+    const import_requests::Run bob(kBob, 5);
+    ASSERT_EQ(OK, two.create_account(kCarol));
+    share(two, kBob, "Archive", kCarol, "p");
+    for (const auto &r : {bob.hold(), bob.back("old")}) {
+        ASSERT_EQ(OK, two.apply_head(two.head_of(r.method, kBob, {}), r.op).status);
+        post(kCarol, 2);
+    }
+    EXPECT_EQ((Uids{1, 2}), uids_in(two, kCarol, "INBOX"));
+    EXPECT_EQ(Uids{}, uids_in(two, kBob, "Archive"));
 }
 
 TEST_F(Posts, one_that_is_refused_is_handed_back_to_another_shard)

@@ -5,6 +5,7 @@
 
 #include "tests/unit/storage/apply/failure_cases.hh"
 #include "tests/unit/storage/apply/failure_cases_cross_copy.hh"
+#include "tests/unit/storage/apply/import_requests.h"
 
 using namespace failure_cases;
 
@@ -13,7 +14,7 @@ namespace
 
 struct Case : Entry {
     std::vector<cross_copy_test::Sent> crossed = {}; /* these requests of a cross copy are applied first */
-    std::vector<Entry> staging = {};                 /* these steps of a MULTIAPPEND are */
+    std::vector<Entry> staging = {};                 /* these steps of a MULTIAPPEND or an import are */
 };
 
 void prepare(Shard &s, const Case &c)
@@ -77,11 +78,29 @@ std::vector<Case> append_cases()
             {append_entry(0, replace)}};
 }
 
+std::vector<Case> import_cases()
+{
+    constexpr uint64_t kRemote = 31;
+    std::vector<Case> all;
+    std::vector<Entry> before;
+    for (const auto &r : import_requests::import_story(kRemote, simple_mail(9).raw, simple_mail(9).record)) {
+        Entry e = {r.method, r.op, kRemote, r.body};
+        e.level = LEVEL_MIGRATION;
+        e.keep = true;
+        all.push_back({e, {}, before});
+        before.push_back(e);
+    }
+    return all;
+}
+
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
     each_entry([&](uint32_t shard, const Entry &e) { loop(shard, {e}); });
     for (const Case &c : append_cases()) {
+        loop(1, c);
+    }
+    for (const Case &c : import_cases()) {
         loop(1, c);
     }
     for (const auto &[before, r, later_ms] : crossings) {

@@ -15,6 +15,7 @@
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
+#include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/rights_requests.h"
 #include "tests/unit/storage/apply/script_requests.h"
@@ -32,6 +33,7 @@ constexpr uint64_t kAlice = 11;
 constexpr uint64_t kLogFirst = 1000000;
 constexpr uint64_t kLeaving = 61;
 constexpr uint64_t kArriving = 62;
+constexpr uint64_t kRemote = 63;
 
 struct Case {
     enum method method;
@@ -101,6 +103,10 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, tell_sessions(1).status);
         s.level = LEVEL_NOTIFY;
         ASSERT_EQ(OK, s.rename(kAlice, "Junk", "Spam").status);
+        const auto story = import_requests::import_story(kRemote, simple_mail(1).raw, simple_mail(1).record);
+        for (size_t i = 0; i < import_requests::kStoryRemoteSteps; i++) {
+            ASSERT_EQ(OK, s.apply_head(s.head_of(story[i].method, kRemote, {}), story[i].op, story[i].body).status);
+        }
     }
 
     Result tell_sessions(uint64_t frontend)
@@ -258,6 +264,7 @@ class MethodFailure : public ::testing::Test
         add_account(add);
         add_logins(add);
         add_shares(add);
+        add_import(add);
         add_mailbox(add);
         add_search(add);
         add_sort_keys(add);
@@ -436,6 +443,19 @@ class MethodFailure : public ::testing::Test
         locate.n_accounts = 1;
         locate.domain = const_cast<char *>("example.test");
         add(METHOD_LOCATE, ask(&directory, METHOD_LOCATE, locate));
+    }
+
+    void add_import(Add add)
+    {
+        Pb__ReadImportFolders folders = PB__READ_IMPORT_FOLDERS__INIT;
+        Pb__ReadAccount account = PB__READ_ACCOUNT__INIT;
+        folders.account = account.account = kRemote;
+        add(METHOD_IMPORT_FOLDERS, ask(&s, METHOD_IMPORT_FOLDERS, folders));
+        folders.late = true;
+        add(METHOD_IMPORT_FOLDERS, ask(&s, METHOD_IMPORT_FOLDERS, folders));
+        add(METHOD_ACCOUNT, ask(&s, METHOD_ACCOUNT, account));
+        add(METHOD_FETCH,
+            [this] { return s.fetch(kRemote, import_requests::kStoryInbox, uid_range(1, 99), FETCH_COL_POP3); });
     }
 
     void add_logins(Add add)

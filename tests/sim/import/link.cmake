@@ -1,0 +1,2 @@
+set(LINK pb_sim_mail)
+set(LABEL "sim;full")
