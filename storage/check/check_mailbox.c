@@ -371,7 +371,8 @@ static enum err mailbox_row(void *ctx, const struct key *prefix, struct slice re
     }
     m.a->run->totals.mailboxes++;
     const bool high = m.row.imported != 0 && m.row.uidvalidity >= IMPORTED_UIDVALIDITY_HIGH;
-    if (m.id >= m.a->row.next_mailbox || (m.row.uidvalidity > m.a->row.uidvalidity && !high) || m.row.modseq > m.a->row.modseq) {
+    if (m.id >= m.a->row.next_mailbox || (m.row.uidvalidity > m.a->row.uidvalidity && !high) ||
+        m.row.modseq > m.a->row.modseq) {
         check_problem_row(m.a->run, prefix, rest, "a mailbox beyond the account's counters");
     }
     TRY(walk_tables(&m));

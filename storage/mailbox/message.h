@@ -1,7 +1,7 @@
 /* All changes of message rows go through these functions, so that counters, quota, change index, summary, expunge
- * history, email references, overflow rows and POP3 entries stay in step. The account's and the mailbox's rows are the caller's
- * copies: it puts them once, and flushes the summary, when the operation is through. Only store errors come back;
- * whether a change is allowed is checked before. */
+ * history, email references, overflow rows and POP3 entries stay in step. The account's and the mailbox's rows are the
+ * caller's copies: it puts them once, and flushes the summary, when the operation is through. Only store errors come
+ * back; whether a change is allowed is checked before. */
 #ifndef STORAGE_MAILBOX_MESSAGE_H
 #define STORAGE_MAILBOX_MESSAGE_H
 

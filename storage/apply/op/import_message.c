@@ -1,5 +1,5 @@
-/* OpImportMessage: stores a message of a remote account under the UID that it has at the source, or appends late mail to
- * a switched account. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account, mailbox, reservation), and the errors of
+/* OpImportMessage: stores a message of a remote account under the UID that it has at the source, or appends late mail
+ * to a switched account. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account, mailbox, reservation), and the errors of
  * import_op_account or of Late. */
 #include "proto/base/scope.h"
 #include "storage/apply/folder_op.h"

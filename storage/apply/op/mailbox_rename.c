@@ -1,7 +1,7 @@
-/* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays unless an import has brought it twice. Missing parents of the new
- * name become mailboxes. RENAME INBOX (RFC 3501, 6.3.5): its mailbox takes the new name, a fresh one becomes INBOX,
- * INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and its rights. ERR_NOTFOUND,
- * ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
+/* OpMailboxRename: moves one node of the tree; its children come along, UIDVALIDITY stays unless an import has brought
+ * it twice. Missing parents of the new name become mailboxes. RENAME INBOX (RFC 3501, 6.3.5): its mailbox takes the new
+ * name, a fresh one becomes INBOX, INBOX's children stay, and both mailboxes have its annotations (RFC 5464, 4.1) and
+ * its rights. ERR_NOTFOUND, ERR_EXISTS, ERR_INVAL (below itself), ERR_LIMIT (too deep, too many). */
 #include "proto/base/scope.h"
 #include "storage/apply/folder_event.h"
 #include "storage/apply/folder_op.h"

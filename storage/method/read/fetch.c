@@ -12,7 +12,7 @@
 #include "storage/method/read.h"
 
 #define TEXT_BYTES_LIKELY 48
-#define RECORD_TEXTS 5 /* FETCH_COL_TEXT_MASK without the content and the preview */
+#define RECORD_TEXTS 5        /* FETCH_COL_TEXT_MASK without the content and the preview */
 #define POP3_NUMBERS_BYTES 20 /* at least what a Pop3Entry takes beside its UIDL */
 
 struct fetch {

@@ -29,15 +29,15 @@ constexpr uint64_t SEEDS = 10;
 
 constexpr size_t SOURCE_MESSAGES_MAX = 12;
 
-struct Message {
+struct Stored {
     uint64_t marker; /* it is also the message's date */
     uint64_t flags;
-    bool operator==(const Message &other) const
+    bool operator==(const Stored &other) const
     {
         return marker == other.marker && flags == other.flags;
     }
 };
-using Listing = std::map<uint32_t, Message>;
+using Listing = std::map<uint32_t, Stored>;
 
 /* The INBOX of one account at the source. */
 struct Source {
@@ -46,7 +46,7 @@ struct Source {
     unsigned switches = 0; /* under way. One whose result is unknown stays, since the source may be closed */
     bool may_be_local = false;
     bool is_local = false;
-    std::map<uint32_t, uint64_t> late;   /* markers by UID */
+    std::map<uint32_t, uint64_t> late;  /* markers by UID */
     std::set<uint64_t> appended, taken; /* acknowledged markers */
 };
 
@@ -123,11 +123,18 @@ class Importing : public post::Post
         d->next_at = now() + below(post.pause_ms + 1);
     }
 
-    import_requests::Letter letter(uint32_t uid, const Message &m)
+    import_requests::Letter letter(uint32_t uid, const Stored &m)
     {
         const post::Mail &content = ledger.mail(m.marker, 200 + m.marker * 37 % 900);
-        return {uid, content.body, content.record, m.flags, {}, Pop3{uid, uidl_of(m.marker)}, 0,
-                static_cast<uint32_t>(below(PACKED_ALL + 1)), static_cast<int64_t>(m.marker)};
+        return {uid,
+                content.body,
+                content.record,
+                m.flags,
+                {},
+                Pop3{uid, uidl_of(m.marker)},
+                0,
+                static_cast<uint32_t>(below(PACKED_ALL + 1)),
+                static_cast<int64_t>(m.marker)};
     }
 
     void prepare() override
@@ -162,7 +169,8 @@ class Importing : public post::Post
     void step(const JobRef &j, const Request &r, std::function<void(const Answer &)> then)
     {
         ask(j->device, r, [this, j, then = std::move(then)](const Answer &a) {
-            happened["steps that were fenced"] += a.status == ERR_PERM || a.status == ERR_STALE || a.status == ERR_LOCKED;
+            happened["steps that were fenced"] +=
+                a.status == ERR_PERM || a.status == ERR_STALE || a.status == ERR_LOCKED;
             a.status == OK ? then(a) : give_up(j);
         });
     }
@@ -175,7 +183,8 @@ class Importing : public post::Post
         }
         ask(j->device, j->run.release(), [this, j](const Answer &a) {
             if (a.status == OK) {
-                j->source->is_local |= !answer<Pb__OpRemoteSetResult>(pb__op_remote_set_result__descriptor, a)->remote->remote;
+                j->source->is_local |=
+                    !answer<Pb__OpRemoteSetResult>(pb__op_remote_set_result__descriptor, a)->remote->remote;
                 j->source->switches--;
             }
             rest(j->device);
@@ -188,7 +197,8 @@ class Importing : public post::Post
         step(j, j->run.put(j->seen.folder), [this, j](const Answer &made) {
             j->mailbox = answer<Pb__OpImportFolderResult>(pb__op_import_folder_result__descriptor, made)->mailbox;
             step(j, fetch_request(j->run.account, j->mailbox), [this, j](const Answer &a) {
-                later(j->run.hold_id == 0 ? below(3000) : 0, [this, j, here = listing_of(a)] { send_difference(j, here); });
+                later(j->run.hold_id == 0 ? below(3000) : 0,
+                      [this, j, here = listing_of(a)] { send_difference(j, here); });
             });
         });
     }
@@ -199,7 +209,8 @@ class Importing : public post::Post
         std::vector<Change> changes;
         for (const auto &[uid, m] : here) {
             const auto there = j->seen.messages.find(uid);
-            changes.push_back(there == j->seen.messages.end() ? Change{uid, true} : Change{uid, false, there->second.flags});
+            changes.push_back(there == j->seen.messages.end() ? Change{uid, true}
+                                                              : Change{uid, false, there->second.flags});
         }
         requests.push_back(j->run.change(j->mailbox, changes));
         for (const auto &[uid, m] : j->seen.messages) {
@@ -331,7 +342,8 @@ class Importing : public post::Post
             SCOPED_TRACE("account " + std::to_string(id));
             Pb__ReadAccount op = PB__READ_ACCOUNT__INIT;
             op.account = id;
-            auto r = mail::unpack<Pb__ReadAccountResult>(read_now(a.get(), {METHOD_ACCOUNT, mail::pack(&op.base)}).meta);
+            auto r =
+                mail::unpack<Pb__ReadAccountResult>(read_now(a.get(), {METHOD_ACCOUNT, mail::pack(&op.base)}).meta);
             ASSERT_NE(r->remote, nullptr);
             if (r->remote->remote) {
                 EXPECT_FALSE(sources_[id].is_local);

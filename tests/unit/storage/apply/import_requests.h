@@ -250,7 +250,7 @@ class Run
     }
 };
 
-constexpr uint64_t kStoryInbox = 7; /* the first mailbox after those of a new account */
+constexpr uint64_t kStoryInbox = 7;     /* the first mailbox after those of a new account */
 constexpr size_t kStoryRemoteSteps = 6; /* then the account is remote, with two folders and two messages */
 
 /* An account is made remote, imported, switched, used and sent back. Every step succeeds. */

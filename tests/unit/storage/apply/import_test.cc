@@ -102,8 +102,8 @@ class Import : public testing::Test
         auto a = UNPACK(Pb__ReadAccountResult, pb__read_account_result, r);
         const Pb__Remote none = PB__REMOTE__INIT;
         const Pb__Remote &m = a->remote != nullptr ? *a->remote : none;
-        return {m.source,   m.run_error,           m.remote != 0,    m.held != 0, a->version,
-                a->credentials->since, a->used_messages, m.run_bytes, m.switched_ms};
+        return {m.source,         m.run_error, m.remote != 0, m.held != 0, a->version, a->credentials->since,
+                a->used_messages, m.run_bytes, m.switched_ms};
     }
     std::map<std::string, Listed> folders(bool late = false, int *out_pages = nullptr)
     {
@@ -207,9 +207,9 @@ TEST_F(Import, each_change_of_state_ends_the_sessions_and_nothing_else_does)
 {
     const import_requests::Run other(kAlice, 78);
     const std::pair<Request, bool> steps[] = {
-        {last.hold(), true},   {last.hold(), false},    {last.renew(), false},     {run.note(5, "no"), false},
-        {other.release(), false}, {last.release(), true}, {last.release(), false}, {other.hold(), true},
-        {other.make_local(), true}, {run.back(), true},   {run.back(), false}};
+        {last.hold(), true},        {last.hold(), false},   {last.renew(), false},   {run.note(5, "no"), false},
+        {other.release(), false},   {last.release(), true}, {last.release(), false}, {other.hold(), true},
+        {other.make_local(), true}, {run.back(), true},     {run.back(), false}};
     for (const auto &[request, ends] : steps) {
         const uint64_t before = state().version;
         ASSERT_EQ(OK, status(request));
