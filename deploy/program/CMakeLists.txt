@@ -10,12 +10,14 @@ pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
 
 pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfig::JANSSON)
 
+pb_library(pb_protocols DIRS deploy/program/migration/protocols LINK pb_source pb_imap)
+
 # What both the roles and the verbs make of the configuration.
 pb_library(pb_config_parts SOURCES public_profile.c reports.c routing.c LINK pb_config pb_zone pb_report pb_route pb_backend)
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
-pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
+pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_protocols pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/program/verbs/cmd verb_def verbs)
 
 pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)

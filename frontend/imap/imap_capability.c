@@ -229,20 +229,26 @@ static enum err stop_at_named(const struct walk *w, struct slice word)
     return is_named(word, w->wanted) ? ERR_EXISTS : OK;
 }
 
+bool imap_capability_exists(struct slice word)
+{
+    const struct walk w = {.visit = stop_at_named, .wanted = word};
+    return walk_all(&w) == ERR_EXISTS;
+}
+
 enum err imap_hidden_check(const char *hidden, struct buf *why)
 {
-    struct walk w = {.visit = stop_at_named};
-    for (struct slice list = list_of(hidden); word_next(&list, &w.wanted);) {
+    struct slice word;
+    for (struct slice list = list_of(hidden); word_next(&list, &word);) {
         const char *fault = NULL;
         /* Without LOGINDISABLED clients would send passwords before TLS. */
-        if (slice_ieq_str(w.wanted, "IMAP4rev1") || slice_ieq_str(w.wanted, "LOGINDISABLED")) {
+        if (slice_ieq_str(word, "IMAP4rev1") || slice_ieq_str(word, "LOGINDISABLED")) {
             fault = "cannot be hidden";
-        } else if (walk_all(&w) != ERR_EXISTS) {
+        } else if (!imap_capability_exists(word)) {
             fault = "is no capability of this program";
         }
         if (fault != NULL) {
-            return EXPLAIN(why, ERR_INVAL, "imap.hide_capabilities: '%.*s' %s", (int)w.wanted.n,
-                           (const char *)w.wanted.p, fault);
+            return EXPLAIN(why, ERR_INVAL, "imap.hide_capabilities: '%.*s' %s", (int)word.n,
+                           (const char *)word.p, fault);
         }
     }
     return OK;

@@ -21,6 +21,9 @@ const char *imap_capabilities(const struct imap_session *s, struct arena *arena)
 /* Whether that text has the word, in any case. */
 bool imap_offers(const struct imap_session *s, const char *word);
 
+/* Whether this program has the capability, whatever a session is offered. */
+bool imap_capability_exists(struct slice word);
+
 /* Checks a value for imap_server_config.hidden. ERR_INVAL, explained in `why`. */
 MUST_CHECK enum err imap_hidden_check(const char *hidden, struct buf *why);
 

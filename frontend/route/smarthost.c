@@ -8,7 +8,6 @@
 
 #define USER_BYTES_MAX 255
 #define PASSWORD_BYTES_MAX 1024
-#define PASSWORD_FILE_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
 #define IMPLICIT_TLS_SCHEME "smtps://"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf" /* editors on Windows begin a file with it */
 
@@ -41,11 +40,8 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
     return OK;
 }
 
-/* Leaves the password in `text`, without the end of its line. */
-static enum err password_read(const struct smarthost_options *o, struct buf *text, struct buf *why)
+enum err password_file_trim(const char *path, struct buf *text, struct buf *why)
 {
-    const char *path = o->password_file;
-    TRY(o->read != NULL ? o->read(o->reader, text, why) : file_read(path, text, why));
     if (slice_istarts_with(buf_slice(text), BYTE_ORDER_MARK)) {
         buf_consume(text, strlen(BYTE_ORDER_MARK));
     }
@@ -68,7 +64,8 @@ static enum err common_make(const struct smarthost_options *o, struct arena *are
     SCOPED(buf_wipe) struct buf password = {.limit_bytes = PASSWORD_FILE_BYTES_MAX};
     TRY(options_check(o, why));
     if (o->password_file[0] != '\0') {
-        TRY(password_read(o, &password, why));
+        TRY(o->read != NULL ? o->read(o->reader, &password, why) : file_read(o->password_file, &password, why));
+        TRY(password_file_trim(o->password_file, &password, why));
     }
     common->tls = arena_strdup(arena, o->tls);
     common->user = arena_strdup(arena, o->user);

@@ -31,6 +31,10 @@ MUST_CHECK enum err smarthosts_parse(const struct smarthost_options *options, st
 /* The same checks, but the password file is not opened. */
 MUST_CHECK enum err smarthosts_check(const struct smarthost_options *options, struct buf *why);
 
+#define PASSWORD_FILE_BYTES_MAX 8192 /* file_read needs room for a block more than the file has */
+/* Of the bytes of a file with the password for another server, leaves only the password in `text`. ERR_INVAL. */
+MUST_CHECK enum err password_file_trim(const char *path, struct buf *text, struct buf *why);
+
 #ifdef __cplusplus
 }
 #endif

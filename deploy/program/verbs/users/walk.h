@@ -7,12 +7,15 @@
 #include "frontend/auth/credentials_hash.h"
 #include "storage/directory/directory.h"
 
+#define VERB_SOURCE_NAME_BYTES_MAX 63
+
 struct verb_user {
     char name[DIR_ADDRESS_BYTES_MAX + 1];
     char hash[2 * HASH_TEXT_BYTES_MAX]; /* "{SCHEME}text"; empty: there is no password */
     struct credentials_scheme scheme;
     struct verb_quota quota;
     bool disabled;
+    char needed_source[VERB_SOURCE_NAME_BYTES_MAX + 1]; /* of an account that is remote or held; else empty */
 };
 
 /* In the order of `user list`; domain: "" for all. A name without an account is passed over. Resets the arena. */

@@ -1,0 +1,19 @@
+/* The UIDLs and the order of INBOX, from a source's POP3 server. It uses TOP and never RETR, which sets \Seen. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H
+#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H
+
+#include "deploy/program/migration/protocols/imap_client.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* As reader_ops.pop3. INBOX is the open folder of the IMAP client. */
+MUST_CHECK enum err pop3_client_uidls(struct imap_client *imap, struct reader_list *inbox, struct arena *arena,
+                                      struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_POP3_CLIENT_H */

@@ -1,0 +1,22 @@
+/* The reader of an account on a source's servers: IMAP, with POP3 and ManageSieve beside it (README.md). */
+#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H
+#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H
+
+#include "deploy/program/migration/mail_reader.h"
+#include "frontend/source/source.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* It connects at its first call. The sources and the source outlast it. ERR_INVAL: the source has no IMAP server or no
+ * master user. */
+MUST_CHECK enum err protocols_reader_open(struct sources *sources, const Pb__Source *source,
+                                          const struct reader_options *options, struct mail_reader **out,
+                                          struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_PROTOCOLS_READER_H */

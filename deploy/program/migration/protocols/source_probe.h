@@ -1,0 +1,32 @@
+/* Looks at a source's servers for `source add`: whether they answer, their TLS, and what they offer that we lack. It
+ * blocks its thread, for some seconds at most for each step. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H
+#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H
+
+#include "frontend/source/source.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+enum probe_finding {
+    PROBE_FAULT,   /* the server cannot be used as the source describes it */
+    PROBE_LACKING, /* customers may miss something after the switch */
+};
+
+struct source_probe {
+    struct sources *sources;
+    const Pb__Source *source;
+    const char *login; /* a user for whom the master user logs in. NULL: no password is sent */
+    /* The text is a sentence of printable ASCII that begins with the protocol's name. */
+    void (*report)(void *user, enum probe_finding finding, const char *text);
+    void *user;
+};
+
+void source_probe_run(const struct source_probe *probe);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_SOURCE_PROBE_H */
