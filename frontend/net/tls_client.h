@@ -19,6 +19,8 @@ struct tls_client;
 
 /* authorities_pem: path of the certificates that TLS_CHECK_PKIX trusts; NULL: none. ERR_TLS with the reason in why. */
 MUST_CHECK enum err tls_client_new(const char *authorities_pem, struct tls_client **out, struct buf *why);
+/* The same with the certificates themselves. */
+MUST_CHECK enum err tls_client_new_trusting(struct slice pem, struct tls_client **out, struct buf *why);
 void tls_client_free(struct tls_client *c);
 
 /* A TLSA record (RFC 6698, 2.1). */
