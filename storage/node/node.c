@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
+#include "storage/method/proxy_table.h"
 #include "storage/node/jobs/account_moves.h"
 #include "storage/node/jobs/balancer.h"
 #include "storage/node/jobs/housekeeper.h"
@@ -68,6 +69,16 @@ static enum err peers_make(struct node *n)
 static void peers_unmake(struct node *n)
 {
     peers_free(n->cluster.peers);
+}
+
+static enum err proxies_make(struct node *n)
+{
+    return proxy_table_new(&n->common.proxies);
+}
+
+static void proxies_unmake(struct node *n)
+{
+    proxy_table_free(n->common.proxies);
 }
 
 static enum err store_open(struct node *n)
@@ -512,6 +523,7 @@ static const struct component {
     void (*stop)(struct node *n); /* also when it was not started */
 } components[] = {
     {peers_make, peers_unmake}, /* the volume lets go of received frames when it is closed */
+    {proxies_make, proxies_unmake},
     {store_open, store_close},
     {replicas_open, replicas_close},
     {indexer_make, indexer_unmake},

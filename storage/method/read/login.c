@@ -6,6 +6,7 @@
  * frontend/auth/auth_share.h says what an attacker could learn from it. An answer says only whether a digest equals the
  * published one. A digest is valid only for the version of the credentials with which it was published. */
 #include "proto/base/verified.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 #include "storage/method/read.h"
 
@@ -40,10 +41,13 @@ static enum err login_query(const struct read_context *rc, const struct verified
 {
     struct verified known;
     struct folder_namespace names;
+    Pb__Remote *remote;
     const struct store store = method_store(rc);
     TRY(login_keep(rc, v, &answer->version));
     TRY(secret_namespace(&store, v->account, &names));
     answer->folder_namespace = namespace_message(names);
+    TRY(remote_get(&store, v->account, rc->wall_ms, rc->arena, &remote));
+    answer->remote = !remote_served_here(remote);
     if (v->version != 0) {
         return OK;
     }

@@ -9,6 +9,7 @@
 #include "proto/schema/read.pb-c.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
 
@@ -164,7 +165,12 @@ static enum err upgrade_check(const struct store *s, struct slice request, struc
     TRY(secret_get(s, a, &secret));
     TRY(pb_unpack(&pb__credentials__descriptor, secret.credentials, arena, &message));
     const Pb__Credentials *stored = (const Pb__Credentials *)(const void *)message;
-    if (stored->crypt.len == 0 || stored->argon2id.len > 0) {
+    if (stored->argon2id.len > 0 || stored->password_off) {
+        return ERR_PERM;
+    }
+    Pb__Remote *remote;
+    TRY(remote_get(s, a, 0, arena, &remote));
+    if (stored->crypt.len == 0 && (remote == NULL || !remote->remote)) { /* else the source has verified it */
         return ERR_PERM;
     }
     return OK;

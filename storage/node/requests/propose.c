@@ -9,6 +9,7 @@
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/mailbox/row.h"
+#include "storage/method/proxy_table.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/requests/damage.h"
@@ -199,6 +200,9 @@ static void reply_after_handoffs(struct node_write *w, enum err status, struct s
 static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_t shard, unsigned method)
 {
     struct node_write *w = mem_zalloc(sizeof(*w) + ENTRY_HEAD_BYTES + op_bytes);
+    if (method == METHOD_ARRIVE_END) { /* before any read can find the account here */
+        proxy_table_arrival(p->node->proxies, (struct shard_id){shard}, clock_mono_ms(p->node->clock));
+    }
     if (w != NULL) {
         w->proposer = p;
         w->p.shard = shard;

@@ -104,6 +104,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .pop3 = all->pop3,
         .logins = all->logins,
         .sessions = all->sessions,
+        .proxies = n->proxies,
         .sums = all->sums,
         .node = &all->info,
         .arena = &rd->arena,

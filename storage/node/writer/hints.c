@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "storage/method/proxy_table.h"
 
 #define HEARTBEAT_MS 1000
 /* Hints within a gap leave together, so that a watcher is woken, and reads, once for all of them. The first hint after
@@ -91,6 +92,9 @@ static void leadership_check(struct hints *h)
     for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
         uint64_t term;
         bool leads = volume_leads(h->node->volume, (struct shard_id){i}, &term);
+        if (leads) {
+            proxy_table_lead(h->node->proxies, (struct shard_id){i}, term, clock_mono_ms(h->node->clock));
+        }
         if (leads && !h->at[i].led) {
             more = true;
             h->leads(h->ctx, (struct shard_id){i});
