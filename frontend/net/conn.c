@@ -195,7 +195,7 @@ static enum err run_input(struct conn *c)
     enum err e = c->env->proto->input(c, c->session);
     c->in_input = false;
     c->active_ms = c->loop->now_ms;
-    if (e == OK && !c->fresh && c->in.len >= c->in.limit_bytes) {
+    if (e == OK && !c->fresh && c->splice == NULL && c->in.len >= c->in.limit_bytes) {
         return ERR_LIMIT; /* full of what the protocol cannot use: it would never be called again */
     }
     return e;
@@ -213,7 +213,7 @@ static void call_gone(struct conn *c)
 /* The next callback to run; false when there is none. */
 static bool session_step(struct conn *c, enum err *out_err)
 {
-    if (c->close_wanted || c->dead) {
+    if (c->close_wanted || c->dead || c->splice != NULL) {
         return false;
     }
     conn_in_refill(c);
@@ -335,6 +335,9 @@ static bool turn_closing(struct conn *c)
 
 static bool turn_open(struct conn *c)
 {
+    if (c->splice != NULL && conn_splice_turn(c)) {
+        return true;
+    }
     if (!c->dead && !c->close_wanted) {
         conn_in_refill(c);
         if (has_work(c)) {

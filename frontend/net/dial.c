@@ -24,6 +24,9 @@ struct dial {
     struct io_sock sock;
     struct tls_session *tls;
     struct fiber *waiter;
+    void (*watcher)(void *user);
+    void *watcher_user;
+    int fd; /* the socket's, which io owns */
     struct buf raw;  /* as it was received */
     struct buf in;   /* for dial_peek */
     struct buf out;  /* written, and not flushed */
@@ -57,6 +60,9 @@ static void dial_wake(struct dial *d)
 {
     if (d->waiter != NULL) {
         fiber_wake(d->waiter);
+    }
+    if (d->watcher != NULL) {
+        d->watcher(d->watcher_user);
     }
 }
 
@@ -262,6 +268,7 @@ enum err dial_connect(struct dial *d, const struct sockaddr_storage *to, const s
         (void)close(fd);
         return ERR_NOMEM;
     }
+    d->fd = fd;
     d->send_errno = 0;
     d->sending = true;
     io_await_connect(d->io, d->sock);
@@ -367,6 +374,79 @@ void dial_consume(struct dial *d, size_t n)
 bool dial_quiet(struct dial *d)
 {
     return !d->ended && !d->cancelled && d->send_errno == 0 && take_received(d) == OK && d->in.len == 0;
+}
+
+/* --- without a fiber --- */
+
+void dial_watch(struct dial *d, void (*fn)(void *user), void *user)
+{
+    d->watcher = fn;
+    d->watcher_user = user;
+}
+
+bool dial_sending(const struct dial *d)
+{
+    return d->sending;
+}
+
+/* After a failed send the bytes are dropped: what the server has said before its end can still be taken. */
+enum err dial_send(struct dial *d, struct slice bytes)
+{
+    ASSERT(!d->sending);
+    buf_reset(&d->wire);
+    if (d->tls == NULL) {
+        TRY(buf_append_slice(&d->wire, bytes));
+    } else {
+        TRY(tls_session_write(d->tls, bytes));
+        struct buf empty = d->wire;
+        d->wire = *tls_session_out(d->tls);
+        *tls_session_out(d->tls) = empty;
+    }
+    send_wire(d);
+    return OK;
+}
+
+enum err dial_take(struct dial *d, size_t bytes_max, struct buf *out)
+{
+    while (bytes_max > 0) {
+        if (d->in.len == 0) {
+            TRY(take_received(d));
+        }
+        struct slice some = slice_sub(dial_peek(d), 0, bytes_max);
+        if (some.n == 0 && d->ended) {
+            return dial_lost(d, d->receive_errno);
+        }
+        if (some.n == 0) {
+            io_recv_start(d->io, d->sock);
+            return OK;
+        }
+        TRY(buf_append_slice(out, some));
+        dial_consume(d, some.n);
+        bytes_max -= some.n;
+    }
+    return OK;
+}
+
+void dial_finish(struct dial *d)
+{
+    (void)shutdown(d->fd, SHUT_WR); /* if it fails, the server has gone, which the next receive tells */
+}
+
+void dial_shrink(struct dial *d)
+{
+    buf_shrink(&d->raw);
+    buf_shrink(&d->in);
+    buf_shrink(&d->out);
+    buf_shrink(&d->wire);
+    if (d->tls != NULL) {
+        buf_shrink(tls_session_out(d->tls));
+    }
+}
+
+void dial_abandon(struct dial *d)
+{
+    const struct linger now = {.l_onoff = 1, .l_linger = 0};
+    (void)setsockopt(d->fd, SOL_SOCKET, SO_LINGER, &now, sizeof(now));
 }
 
 /* --- TLS --- */

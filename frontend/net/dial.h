@@ -62,6 +62,8 @@ MUST_CHECK enum err dial_send(struct dial *d, struct slice bytes);
 MUST_CHECK enum err dial_take(struct dial *d, size_t bytes_max, struct buf *out);
 /* Tells the server that nothing more is sent. Not while dial_sending. */
 void dial_finish(struct dial *d);
+/* Gives back the blocks of empty buffers. Not while dial_sending. */
+void dial_shrink(struct dial *d);
 /* Lets dial_free reset the connection, so that the kernel drops what it has not delivered. */
 void dial_abandon(struct dial *d);
 
