@@ -8,6 +8,8 @@
 #include "frontend/managesieve/managesieve.h"
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
+#include "frontend/proxy/proxy.h"
+#include "frontend/source/source.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
 #include "frontend/external/external.h"
@@ -42,7 +44,9 @@ struct frontend {
     const struct node *node;           /* of this process; NULL: none */
     struct backend *backend;
     struct external *external;
+    struct sources *sources;
     struct auth *auth;
+    struct proxies *proxies;
     struct abuse *abuse; /* NULL: nothing needs it */
     struct srs_rate *srs_rate;
     struct dkim_signer *signer;
@@ -275,6 +279,7 @@ static void protocols_make(struct frontend *f)
     smtp_make(f);
     f->imap = (struct imap_server_config){
         .backend = f->backend, .auth = f->auth, .login_ms = c->imap_login_ms, .idle_ms = c->imap_idle_ms};
+    f->imap.proxies = f->proxies;
     f->imap.scripts = &f->scripts;
     f->imap.hidden = c->imap_hidden;
     f->imap.shared_prefix = c->imap_shared_prefix;
@@ -288,6 +293,7 @@ static void protocols_make(struct frontend *f)
     pop3_server_config_init(&f->pop3);
     f->pop3.backend = f->backend;
     f->pop3.auth = f->auth;
+    f->pop3.proxies = f->proxies;
     f->pop3.clients = abuse_limits(f->abuse);
     f->pop3.hostname = c->hostname;
     f->pop3.login_ms = c->pop3_login_ms;
@@ -296,6 +302,7 @@ static void protocols_make(struct frontend *f)
     managesieve_config_init(&f->managesieve);
     f->managesieve.backend = f->backend;
     f->managesieve.auth = f->auth;
+    f->managesieve.proxies = f->proxies;
     f->managesieve.clients = abuse_limits(f->abuse);
     f->managesieve.redirects_max = f->scripts.limits.redirects;
     f->managesieve.login_ms = c->managesieve_login_ms;
@@ -351,7 +358,12 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
                                 .tls = f->storage_tls};
     TRY(backend_open(&bc, &f->backend, why));
     TRY(external_logins_open(f));
+    const struct sources_config sc = {.authorities = ROUTING_SYSTEM_AUTHORITIES,
+                                      .logins_max = (uint32_t)c->fibers_max / 4 + 1};
+    TRY(sources_open(&sc, &f->sources));
+    TRY(proxies_open(f->backend, f->sources, &f->proxies));
     struct auth_config ac = {.backend = f->backend,
+                             .sources = f->sources,
                              .external = f->external,
                              .threads = (uint32_t)c->auth_threads,
                              .queue_max = (uint32_t)c->auth_queue_max,
@@ -431,6 +443,8 @@ static void frontend_free(struct frontend *f)
         auth_close(f->auth);
     }
     external_close(f->external);
+    proxies_close(f->proxies);
+    sources_close(f->sources);
     if (f->backend != NULL) {
         backend_close(f->backend);
     }

@@ -13,6 +13,7 @@ extern "C" {
 
 #define AUTH_USER_BYTES_MAX 255
 #define AUTH_PASSWORD_BYTES_MAX 1024
+#define AUTH_SOURCE_TURNS 1021
 
 struct auth {
     struct auth_config cfg;
@@ -24,6 +25,7 @@ struct auth {
     struct auth_pool *pool;
     uint8_t key[CREDENTIALS_KEY_BYTES];
     uint64_t key_id;
+    bool source_turns[AUTH_SOURCE_TURNS]; /* atomic, by account: a source is being asked about a password */
 };
 
 /* The slices point into the attempt's own copies: the connection's buffers move while the fiber waits. */
@@ -75,6 +77,13 @@ MUST_CHECK enum err attempt_admit(const struct attempt *t);
 MUST_CHECK enum err auth_password_check(struct attempt *t);
 /* Stores the password's Argon2id hash in place of the credentials that attempt_read has seen. ERR_STALE. */
 MUST_CHECK enum err auth_password_store(struct attempt *t);
+
+/* --- auth_source.c --- */
+
+/* After attempt_read: the account is remote and has no hash, so only its source knows the password. */
+bool auth_source_knows(const struct attempt *t);
+/* ERR_AUTH, ERR_THROTTLED, ERR_UNAVAILABLE. */
+MUST_CHECK enum err auth_source_check(struct attempt *t);
 
 /* --- auth_app_password.c --- */
 

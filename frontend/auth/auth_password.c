@@ -62,7 +62,11 @@ static enum err password_compare(struct attempt *t, enum verified_match match, c
         }
         attempt_count_failure(t);
     }
-    TRY(attempt_hash(t, r->credentials));
+    if (auth_source_knows(t)) {
+        TRY(auth_source_check(t));
+    } else {
+        TRY(attempt_hash(t, r->credentials));
+    }
     TRY(attempt_admit(t)); /* a disabled user is not remembered, because enabling the user changes the version */
     if (r->credentials->argon2id.len == 0) {
         hash_upgrade(t);
@@ -103,6 +107,7 @@ enum err auth_password_check(struct attempt *t)
     struct auth *a = t->auth;
     struct verified own = {.version = 0};
     bool known = false;
+    t->account.by_password = true;
     t->login.account = t->account.id;
     t->login.shard = t->account.shard;
     t->login.key = a->key_id;

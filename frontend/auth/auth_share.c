@@ -80,6 +80,7 @@ enum err auth_share_lookup(struct backend *b, struct account_ref *account, const
     TRY(backend_account_call(b, account, METHOD_LOGIN, &req.base, slice_make(NULL, 0), arena, &reply));
     const Pb__ReadLoginResult *r = (const Pb__ReadLoginResult *)(const void *)reply.message;
     account->names = namespace_of(r->folder_namespace);
+    account->local = !r->remote;
     *out =
         (struct auth_shared){.version = r->version, .match = match_of(r->match), .since_ms = u64_minus(now, r->age_ms)};
     return OK;

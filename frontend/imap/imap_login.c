@@ -2,7 +2,9 @@
 
 #include "frontend/imap/imap_metrics.h"
 #include "frontend/net/loop.h"
+#include "frontend/proxy/proxy.h"
 #include "proto/base/log.h"
+#include "proto/base/scope.h"
 
 bool imap_login_allowed(const struct imap_session *s)
 {
@@ -32,6 +34,21 @@ static enum err login_refuse(struct imap_session *s, struct slice user, const ch
     return e;
 }
 
+/* The session stays unauthenticated here, and reads no further command. Some clients take the new capabilities only
+ * from the untagged response, and others only from the code. */
+static void login_pass_on(struct imap_session *s, struct proxy **io_proxy, struct arena *arena, struct imap_reply *out)
+{
+    struct slice answer = proxy_answer(*io_proxy);
+    size_t last = answer.n - 1;
+    while (last > 0 && answer.p[last - 1] != '\n') {
+        last--;
+    }
+    struct slice code = slice_trim(slice_sub(answer, last + strlen("* "), answer.n));
+    *out = (struct imap_reply){.status = IMAP_STATUS_OK, .code = arena_slice_str(arena, code), .text = "Logged in"};
+    imap_out_slice(&s->out, answer);
+    proxy_start(io_proxy);
+}
+
 enum err imap_login(struct imap_session *s, struct auth_request request, const char *mechanism, struct arena *arena,
                     struct imap_reply *out_reply)
 {
@@ -44,7 +61,8 @@ enum err imap_login(struct imap_session *s, struct auth_request request, const c
     struct account_ref account;
     request.protocol = LOGIN_IMAP;
     request.origin = slice_str(s->origin);
-    enum err e = auth_login(s->cfg->auth, s->conn, &request, &account);
+    SCOPED(proxy_drop) struct proxy *proxy = NULL;
+    enum err e = proxy_login(s->cfg->proxies, s->cfg->auth, s->conn, &request, &account, &proxy);
     if (e == OK) {
         e = client_login(s->cfg->clients, &s->client, account.id);
     }
@@ -55,12 +73,16 @@ enum err imap_login(struct imap_session *s, struct auth_request request, const c
         client_logout(s->cfg->clients, &s->client);
         return login_refuse(s, request.user, mechanism, ERR_OVERLOAD, out_reply);
     }
-    imap_session_login(s, &account);
     imap_metrics_login(true);
     log_info("imap.login", "logged in", LOG_STR("user", account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_STR("origin", s->origin), LOG_STR("mechanism", mechanism),
              LOG_STR("tls", conn_tls_description(s->conn)), LOG_U64("ms", loop_mono_ms(conn_loop(s->conn)) - start_ms),
              LOG_U64("conn", conn_id(s->conn)));
+    if (proxy != NULL) {
+        login_pass_on(s, &proxy, arena, out_reply);
+        return OK;
+    }
+    imap_session_login(s, &account);
     *out_reply =
         (struct imap_reply){.status = IMAP_STATUS_OK, .code = imap_capabilities(s, arena), .text = "Logged in"};
     return OK;

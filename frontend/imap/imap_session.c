@@ -276,6 +276,9 @@ static enum err on_input(struct conn *c, void *session)
         TRY(imap_frame_feed(&s->frame, in, &n, &status));
         imap_in_consume(s, n);
         TRY(on_frame(s, status));
+        if (conn_spliced(s->conn)) {
+            break;
+        }
         check_ends(s);
     }
     return session_finish(s);
@@ -304,7 +307,7 @@ static void log_end(const struct imap_session *s)
 {
     uint64_t ms = loop_mono_ms(conn_loop(s->conn)) - s->opened_ms;
     if (s->account.id.v == 0) {
-        log_debug("imap.end", "closed before login", LOG_STR("ip", conn_peer_ip(s->conn)),
+        log_debug("imap.end", "closed without a local login", LOG_STR("ip", conn_peer_ip(s->conn)),
                   LOG_STR("reason", s->end_reason), LOG_U64("conn", conn_id(s->conn)));
         return;
     }

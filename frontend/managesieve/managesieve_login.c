@@ -1,6 +1,7 @@
 /* The SASL exchange and the login (RFC 5804, 2.1). */
 #include "frontend/managesieve/managesieve_session.h"
 #include "frontend/net/loop.h"
+#include "frontend/proxy/proxy.h"
 #include "proto/base/b64.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -54,11 +55,12 @@ static enum err login_deny(struct managesieve_session *s, const char *user, cons
     return managesieve_reply_no(s, status.code, status.text);
 }
 
-static enum err login_admit(struct managesieve_session *s, const struct sasl_login *login, struct account_ref *out)
+static enum err login_admit(struct managesieve_session *s, const struct sasl_login *login, struct account_ref *out,
+                            struct proxy **out_proxy)
 {
     struct auth_request request = login->request;
     request.protocol = LOGIN_MANAGESIEVE;
-    TRY(auth_login(s->cfg->auth, s->conn, &request, out));
+    TRY(proxy_login(s->cfg->proxies, s->cfg->auth, s->conn, &request, out, out_proxy));
     TRY(client_login(s->cfg->clients, &s->client, out->id));
     if (backend_session_begin(s->cfg->backend, out, s->conn) != OK) {
         client_logout(s->cfg->clients, &s->client);
@@ -70,19 +72,25 @@ static enum err login_admit(struct managesieve_session *s, const struct sasl_log
 static enum err login_conclude(struct managesieve_session *s, const struct sasl_login *login)
 {
     struct account_ref account = {.version = 0};
-    enum err e = login_admit(s, login, &account);
+    SCOPED(proxy_drop) struct proxy *proxy = NULL;
+    enum err e = login_admit(s, login, &account, &proxy);
     if (!sasl_refuse(&s->sasl, e)) {
         sasl_fini(&s->sasl);
     }
     if (e != OK) {
         return login_deny(s, account.name, login->mechanism, e);
     }
-    s->account = account;
-    s->state = MANAGESIEVE_LOGGED_IN;
     metric_inc(&metric_logins);
     log_info("managesieve.login", "logged in", LOG_STR("user", account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_STR("mechanism", login->mechanism), LOG_STR("tls", conn_tls_description(s->conn)),
              LOG_U64("conn", conn_id(s->conn)));
+    if (proxy != NULL) {
+        TRY(conn_write_slice(s->conn, proxy_answer(proxy)));
+        proxy_start(&proxy);
+        return OK;
+    }
+    s->account = account;
+    s->state = MANAGESIEVE_LOGGED_IN;
     /* No capabilities follow, as our mechanisms have no security layer (response-authenticate in RFC 5804, 4). */
     return managesieve_reply_ok(s, "Logged in");
 }

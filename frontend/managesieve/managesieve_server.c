@@ -169,6 +169,9 @@ static enum err managesieve_on_input(struct conn *c, void *session)
     struct managesieve_session *s = session;
     while (conn_peek(c).n > 0 && !conn_draining(c)) {
         TRY(input_advance(s));
+        if (conn_spliced(c)) {
+            return OK;
+        }
         TRY(deadline_keep(s));
     }
     if (conn_draining(c)) {

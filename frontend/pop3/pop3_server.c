@@ -112,6 +112,9 @@ static enum err server_input(struct conn *c, void *session)
     }
     while (more && conn_peek(c).n > 0) {
         TRY(one_line(s, &more));
+        if (conn_spliced(c)) {
+            return OK;
+        }
         if (conn_draining(c)) {
             return pop3_server_drained(s);
         }

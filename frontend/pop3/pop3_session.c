@@ -1,7 +1,9 @@
 #include "frontend/pop3/pop3_session.h"
 
+#include "frontend/proxy/proxy.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/scope.h"
 
 METRIC_COUNTER(metric_logins, "pillarbox_pop3_logins_total", "POP3 logins");
 METRIC_COUNTER(metric_login_failures, "pillarbox_pop3_login_failures_total", "POP3 logins that failed");
@@ -83,18 +85,35 @@ static enum err refuse_login(struct pop3_session *s, enum err why)
     return pop3_reply_err(s, why);
 }
 
-static enum err log_in(struct pop3_session *s, struct auth_request request)
+static enum err log_in(struct pop3_session *s, struct auth_request request, struct proxy **out_proxy)
 {
     request.protocol = LOGIN_POP3;
-    TRY(auth_login(s->cfg->auth, s->conn, &request, &s->account));
+    TRY(proxy_login(s->cfg->proxies, s->cfg->auth, s->conn, &request, &s->account, out_proxy));
+    if (*out_proxy != NULL) {
+        return backend_session_begin(s->cfg->backend, &s->account, s->conn);
+    }
     return open_drop(s);
+}
+
+static enum err pop3_pass_on(struct pop3_session *s, struct proxy **io_proxy)
+{
+    metric_inc(&metric_logins);
+    log_info("pop3.login", "logged in at the source", LOG_STR("user", s->account.name),
+             LOG_STR("ip", conn_peer_ip(s->conn)));
+    TRY(conn_write_slice(s->conn, proxy_answer(*io_proxy)));
+    proxy_start(io_proxy);
+    return OK;
 }
 
 enum err pop3_session_login(struct pop3_session *s, struct auth_request request)
 {
-    enum err err = log_in(s, request);
+    SCOPED(proxy_drop) struct proxy *proxy = NULL;
+    enum err err = log_in(s, request, &proxy);
     if (err != OK) {
         return refuse_login(s, err == ERR_NOTFOUND || err == ERR_STALE ? ERR_UNAVAILABLE : err);
+    }
+    if (proxy != NULL) {
+        return pop3_pass_on(s, &proxy);
     }
     TRY(pop3_session_enter(s, POP3_STATE_TRANSACTION));
     metric_inc(&metric_logins);
