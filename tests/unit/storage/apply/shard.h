@@ -34,6 +34,7 @@
 #include "storage/mailbox/row.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
+#include "storage/method/proxy_table.h"
 #include "storage/method/session_table.h"
 #include "tests/support/packed_mail.hh"
 
@@ -249,6 +250,7 @@ class Shard
         EXPECT_EQ(OK, pop3_locks_new(&pop3));
         EXPECT_EQ(OK, verified_open(100, 1000000, &logins));
         EXPECT_EQ(OK, session_table_new(&sessions));
+        EXPECT_EQ(OK, proxy_table_new(&proxies));
         EXPECT_EQ(OK, abuse_sums_new(1, &sums));
         rng_seeded_init(&rng, 42);
     }
@@ -257,6 +259,7 @@ class Shard
         pop3_locks_free(pop3);
         verified_close(logins);
         session_table_free(sessions);
+        proxy_table_free(proxies);
         abuse_sums_free(sums);
         storage_fsm_free(fsm);
         if (owned) {
@@ -373,6 +376,7 @@ class Shard
         rc.pop3 = pop3;
         rc.logins = logins;
         rc.sessions = sessions;
+        rc.proxies = proxies;
         rc.sums = sums;
         rc.node = node;
         rc.text = text;
@@ -824,6 +828,7 @@ class Shard
     struct repl_fsm bound;
     struct pop3_locks *pop3 = nullptr;
     struct verified_table *logins = nullptr;
+    struct proxy_table *proxies = nullptr;
     struct session_table *sessions = nullptr;
     struct abuse_sums *sums = nullptr;
     const struct node_info *node = nullptr;

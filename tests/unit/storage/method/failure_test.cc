@@ -6,6 +6,7 @@
 #include "log_rows.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/sort_row.h"
+#include "proto/schema/proxy.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -468,6 +469,16 @@ class MethodFailure : public ::testing::Test
         Pb__ReadSessionKick kick = PB__READ_SESSION_KICK__INIT;
         kick.account = kAlice;
         add(METHOD_SESSION_KICK, ask(&s, METHOD_SESSION_KICK, kick));
+        static Pb__ProxyLease lease = PB__PROXY_LEASE__INIT, *leases = &lease;
+        Pb__ReadProxyLeases wanted = PB__READ_PROXY_LEASES__INIT;
+        lease.account = kAlice;
+        lease.id = wanted.n_wanted = 1;
+        wanted.wanted = &leases;
+        add(METHOD_PROXY_LEASES, ask(&s, METHOD_PROXY_LEASES, wanted));
+        Pb__ReadProxyBusy busy = PB__READ_PROXY_BUSY__INIT;
+        busy.accounts = &lease.account;
+        busy.n_accounts = 1;
+        add(METHOD_PROXY_BUSY, ask(&s, METHOD_PROXY_BUSY, busy));
         add(METHOD_LOGIN, [this] {
             static std::string digest(VERIFIED_DIGEST_BYTES, 'd');
             Pb__Login login = PB__LOGIN__INIT;
