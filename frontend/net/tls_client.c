@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
 
 /* Certificates of a server's chain that may be DANE's trust anchor. */
 #define CHAIN_DEPTH_MAX 10
@@ -70,6 +71,27 @@ enum err tls_client_new(const char *authorities_pem, struct tls_client **out, st
         return ERR_NOMEM;
     }
     enum err err = contexts_make(c, authorities_pem, why);
+    ERR_clear_error();
+    if (err != OK) {
+        tls_client_free(c);
+        return err;
+    }
+    *out = c;
+    return OK;
+}
+
+static bool authority_add(void *store, X509 *x, size_t index)
+{
+    (void)index;
+    return X509_STORE_add_cert(store, x) == 1;
+}
+
+enum err tls_client_new_trusting(struct slice pem, struct tls_client **out, struct buf *why)
+{
+    struct tls_client *c;
+    TRY(tls_client_new(NULL, &c, why));
+    enum err err =
+        tls_pem_parse_certificates("the CA file", pem, authority_add, SSL_CTX_get_cert_store(c->ssl_ctx), why);
     ERR_clear_error();
     if (err != OK) {
         tls_client_free(c);
