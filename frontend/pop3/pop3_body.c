@@ -112,6 +112,7 @@ static enum err send_retr(struct sender *t, uint32_t index)
 {
     enum err err = send_found(t, index);
     pop3_readahead_pause(t->s);
+    t->s->drop.retrieved[index] |= err == OK;
     return err;
 }
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "proto/base/bytes.h"
 #include "proto/base/mem.h"
@@ -9,15 +10,30 @@
 #include "proto/base/scope.h"
 #include "proto/base/uidset.h"
 #include "proto/rpc/fetch_columns.h"
+#include "proto/rpc/migration.h"
 
 #define CALL_BYTES_MAX (2 * 1024 * 1024)
 #define PAGE_BYTES_MAX (96 * 1024)
-#define PAGE_COLUMNS (FETCH_COL_SIZE | FETCH_COL_LINES)
+#define PAGE_COLUMNS (FETCH_COL_SIZE | FETCH_COL_LINES | FETCH_COL_POP3)
 /* How often one operation renews a lease that a leader change took away. */
 #define LEASE_TRIES_MAX 5
 
+/* What a message was imported with. It has the UID and the size too, so that all can be sorted together. */
+struct pop3_origin {
+    uint32_t place; /* 0: none */
+    uint32_t uid;
+    uint32_t size;
+    uint32_t uidl_at; /* in the drop's `uidls` */
+    uint32_t uidl_bytes;
+};
+
 void pop3_drop_fini(struct pop3_drop *d)
 {
+    if (d->origins != NULL) {
+        buf_fini(&d->uidls);
+    }
+    mem_free(d->origins);
+    mem_free(d->retrieved);
     mem_free(d->uids);
     mem_free(d->sizes);
     mem_free(d->deleted);
@@ -29,8 +45,9 @@ static enum err drop_reserve(struct pop3_drop *d, uint32_t n)
     d->uids = mem_calloc(n, sizeof(*d->uids));
     d->sizes = mem_calloc(n, sizeof(*d->sizes));
     d->deleted = mem_calloc(n, sizeof(*d->deleted));
+    d->retrieved = mem_calloc(n, sizeof(*d->retrieved));
     d->cap = n;
-    if (d->uids == NULL || d->sizes == NULL || d->deleted == NULL) {
+    if (d->uids == NULL || d->sizes == NULL || d->deleted == NULL || d->retrieved == NULL) {
         return ERR_NOMEM;
     }
     return OK;
@@ -57,15 +74,56 @@ static enum err select_inbox(struct pop3_drop *d, struct backend *b, struct acco
     return drop_reserve(d, u32_min(r->info->messages, messages_max));
 }
 
+/* For the message that is being added. */
+static enum err origin_take(struct pop3_drop *d, const Pb__Pop3Entry *entry)
+{
+    if (d->origins == NULL) {
+        d->origins = mem_calloc(d->cap, sizeof(*d->origins));
+        buf_init(&d->uidls, size_min((size_t)d->cap * POP3_UIDL_BYTES_MAX, UINT32_MAX));
+    }
+    if (d->origins == NULL) {
+        return ERR_NOMEM;
+    }
+    d->origins[d->n] = (struct pop3_origin){
+        .place = entry->place, .uidl_at = (uint32_t)d->uidls.len, .uidl_bytes = (uint32_t)entry->uidl.len};
+    return buf_append_slice(&d->uidls, slice_make(entry->uidl.data, entry->uidl.len));
+}
+
+/* Place 0 wraps around, and so comes last. */
+static int origin_order(const void *a, const void *b)
+{
+    const struct pop3_origin *x = a;
+    const struct pop3_origin *y = b;
+    const uint64_t first = (uint64_t)(x->place - 1) << 32 | x->uid;
+    const uint64_t second = (uint64_t)(y->place - 1) << 32 | y->uid;
+    return (first > second) - (first < second);
+}
+
+static void drop_sort(struct pop3_drop *d)
+{
+    for (uint32_t i = 0; i < d->n; i++) {
+        d->origins[i].uid = d->uids[i];
+        d->origins[i].size = d->sizes[i];
+    }
+    qsort(d->origins, d->n, sizeof(*d->origins), origin_order);
+    for (uint32_t i = 0; i < d->n; i++) {
+        d->uids[i] = d->origins[i].uid;
+        d->sizes[i] = d->origins[i].size;
+    }
+}
+
 /* Rows of one page. There is room for the messages that SELECT counted: later ones are not of this session. */
 static enum err take_page(struct pop3_drop *d, const Pb__ReadFetchResult *r)
 {
     if (r == NULL || !fetch_columns_complete(r, PAGE_COLUMNS)) {
         return ERR_CORRUPT;
     }
-    for (uint32_t i = 0; i < r->rows && d->n < d->cap; i++) {
+    for (uint32_t i = 0, entry = 0; i < r->rows && d->n < d->cap; i++) {
         d->uids[d->n] = get_le32(fetch_column_value(r, FETCH_UID, i));
         d->sizes[d->n] = get_le32(fetch_column_value(r, FETCH_SIZE, i));
+        if (entry < r->n_pop3 && r->pop3[entry]->uid == d->uids[d->n]) {
+            TRY(origin_take(d, r->pop3[entry++]));
+        }
         d->octets += d->sizes[d->n];
         d->n++;
     }
@@ -115,6 +173,9 @@ static enum err drop_load(struct pop3_drop *d, struct backend *b, struct account
     for (uint32_t from = 1; from != 0 && d->n < d->cap;) {
         TRY(fetch_page(d, b, a, buf_slice(&range), &from));
     }
+    if (d->origins != NULL) {
+        drop_sort(d);
+    }
     return OK;
 }
 
@@ -143,7 +204,8 @@ static void unmark(struct pop3_drop *d, uint32_t index)
 
 void pop3_drop_unmark_all(struct pop3_drop *d)
 {
-    for (uint32_t i = 0; i < d->n && d->n_deleted > 0; i++) {
+    for (uint32_t i = 0; i < d->n; i++) {
+        d->retrieved[i] = 0;
         if (d->deleted[i] != 0) {
             unmark(d, i);
         }
@@ -226,7 +288,50 @@ enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account
     return OK;
 }
 
-void pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char out[17])
+/* One operation: the retrieved messages from *io_index on. */
+static enum err set_some_seen(const struct pop3_drop *d, struct backend *b, struct account_ref *a, uint32_t *io_index)
 {
-    (void)snprintf(out, 17, "%08" PRIx32 "%08" PRIx32, d->uidvalidity, d->uids[index]);
+    Pb__OpStore req = PB__OP_STORE__INIT;
+    SCOPED_UIDSET(uids);
+    SCOPED_BUF(encoded, 64 * 1024);
+    SCOPED_ARENA(arena, CALL_BYTES_MAX);
+    SCOPED_REPLY(reply);
+    for (uint32_t n = 0; *io_index < d->n && n < OP_UIDS_MAX; (*io_index)++) {
+        if (d->retrieved[*io_index] != 0 && d->deleted[*io_index] == 0) {
+            TRY(uidset_add(&uids, d->uids[*io_index]));
+            n++;
+        }
+    }
+    if (uids.n == 0) {
+        return OK;
+    }
+    TRY(uidset_encode(&uids, &encoded));
+    req.account = a->id.v;
+    req.mailbox = d->mailbox;
+    req.uids = (ProtobufCBinaryData){.len = encoded.len, .data = (uint8_t *)buf_slice(&encoded).p};
+    req.mode = PB__OP_STORE__MODE__ADD;
+    req.flags = FLAG_SEEN;
+    return backend_account_call(b, a, METHOD_STORE, &req.base, slice_make(NULL, 0), &arena, &reply);
+}
+
+enum err pop3_drop_set_seen(const struct pop3_drop *d, struct backend *b, struct account_ref *a)
+{
+    for (uint32_t next = 0; next < d->n;) {
+        TRY(set_some_seen(d, b, a, &next));
+    }
+    return OK;
+}
+
+void pop3_uidl_own(uint32_t uidvalidity, uint32_t uid, char out[POP3_OWN_UIDL_BYTES + 1])
+{
+    (void)snprintf(out, POP3_OWN_UIDL_BYTES + 1, "%08" PRIx32 "%08" PRIx32, uidvalidity, uid);
+}
+
+struct slice pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char space[POP3_OWN_UIDL_BYTES + 1])
+{
+    if (d->origins != NULL && d->origins[index].uidl_bytes > 0) {
+        return slice_make(buf_slice(&d->uidls).p + d->origins[index].uidl_at, d->origins[index].uidl_bytes);
+    }
+    pop3_uidl_own(d->uidvalidity, d->uids[index], space);
+    return slice_str(space);
 }

@@ -1,4 +1,5 @@
-/* The maildrop as it was at login: UIDs and sizes of INBOX in UID order, and the marks of DELE. */
+/* The maildrop as it was at login: UIDs and sizes of INBOX, and the marks of DELE and RETR. Imported messages that
+ * have a place come first, in its order. The others follow in UID order. */
 #ifndef FRONTEND_POP3_POP3_DROP_H
 #define FRONTEND_POP3_POP3_DROP_H
 
@@ -13,6 +14,10 @@
 extern "C" {
 #endif
 
+#define POP3_OWN_UIDL_BYTES 16
+
+struct pop3_origin;
+
 struct pop3_drop { /* zeroed = empty */
     uint64_t mailbox;
     uint32_t uidvalidity;
@@ -22,7 +27,10 @@ struct pop3_drop { /* zeroed = empty */
     uint32_t *sizes;  /* octets as stored */
     uint8_t *deleted; /* one byte a message */
     uint32_t n_deleted;
-    uint64_t octets; /* of those not marked */
+    uint64_t octets;             /* of those not marked */
+    uint8_t *retrieved;          /* one byte a message */
+    struct pop3_origin *origins; /* one a message; NULL: none is imported */
+    struct buf uidls;            /* with `origins`: the imported unique-ids */
 };
 
 /* Fills an empty drop (fiber) with the messages_max oldest messages. On an error it is empty again. */
@@ -32,15 +40,22 @@ void pop3_drop_fini(struct pop3_drop *d);
 
 /* index < n. */
 void pop3_drop_mark(struct pop3_drop *d, uint32_t index);
+/* Forgets the marks of both DELE and RETR. */
 void pop3_drop_unmark_all(struct pop3_drop *d);
+
+/* Sets \Seen on the messages that were retrieved and are not to be deleted (fiber). */
+MUST_CHECK enum err pop3_drop_set_seen(const struct pop3_drop *d, struct backend *b, struct account_ref *a);
 
 /* Removes the marked messages, at most 1,000 an operation, each under a lease renewed just before (fiber). Those done
  * are unmarked; an error leaves the rest. */
 MUST_CHECK enum err pop3_drop_commit(struct pop3_drop *d, struct backend *b, struct account_ref *a,
                                      struct pop3_lock *lock, struct clock *clock);
 
-/* Unique-id (RFC 1939, 7): 16 hex digits of UIDVALIDITY and UID, which are never used again for another message. */
-void pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char out[17]);
+/* Our own unique-id (RFC 1939, 7): hex digits of UIDVALIDITY and UID, which are never used again for another message.
+ */
+void pop3_uidl_own(uint32_t uidvalidity, uint32_t uid, char out[POP3_OWN_UIDL_BYTES + 1]);
+/* The unique-id that the message was imported with, which lies in the drop. Otherwise our own, in `space`. */
+struct slice pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char space[POP3_OWN_UIDL_BYTES + 1]);
 
 #ifdef __cplusplus
 }

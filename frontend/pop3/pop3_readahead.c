@@ -59,7 +59,8 @@ void pop3_readahead_pause(struct pop3_session *s)
 
 /* --- a page --- */
 
-/* The unmarked messages from index on that fit: their UIDs. */
+/* The unmarked messages from index on that fit: their UIDs. A page is in UID order, so they end where the order of
+ * imported messages goes back. */
 static enum err ahead_choose(const struct pop3_drop *d, uint32_t index, struct uidset *out, uint32_t *out_n)
 {
     uint32_t n = 0;
@@ -69,7 +70,7 @@ static enum err ahead_choose(const struct pop3_drop *d, uint32_t index, struct u
             continue;
         }
         bytes += d->sizes[i];
-        if (bytes > PAGE_BYTES_MAX) {
+        if (bytes > PAGE_BYTES_MAX || d->uids[i] < uidset_max(out)) {
             break;
         }
         TRY(uidset_add(out, d->uids[i]));

@@ -4,11 +4,24 @@
 
 METRIC_COUNTER(metric_deleted, "pillarbox_pop3_deleted_total", "Messages deleted by QUIT");
 
+/* The client has its messages, so a failure is only logged. */
+static void quit_set_seen(struct pop3_session *s)
+{
+    enum err err = pop3_drop_set_seen(&s->drop, s->cfg->backend, &s->account);
+    if (err != OK) {
+        log_warn("pop3.mark_seen", "retrieved messages stay unseen", LOG_STR("user", s->account.name),
+                 LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(err));
+    }
+}
+
 /* RFC 1939, 6: the update state. +OK says that every marked message is gone, durably. */
 static enum err quit_update(struct pop3_session *s)
 {
     uint32_t marked = s->drop.n_deleted;
     TRY(pop3_session_enter(s, POP3_STATE_UPDATE));
+    if (s->cfg->mark_seen) {
+        quit_set_seen(s);
+    }
     enum err err = pop3_drop_commit(&s->drop, s->cfg->backend, &s->account, &s->lock, pop3_session_clock(s));
     pop3_lock_release(&s->lock, s->cfg->backend, &s->account);
     metric_add(&metric_deleted, (int64_t)(marked - s->drop.n_deleted));

@@ -4,9 +4,9 @@
 
 static enum err uidl_line(struct pop3_session *s, const char *before, uint32_t i)
 {
-    char id[17];
-    pop3_drop_uidl(&s->drop, i, id);
-    return conn_printf(s->conn, "%s%" PRIu32 " %s\r\n", before, i + 1, id);
+    char space[POP3_OWN_UIDL_BYTES + 1];
+    const struct slice id = pop3_drop_uidl(&s->drop, i, space);
+    return conn_printf(s->conn, "%s%" PRIu32 " %.*s\r\n", before, i + 1, (int)id.n, (const char *)id.p);
 }
 
 static enum err uidl_one(struct pop3_session *s, struct slice number)

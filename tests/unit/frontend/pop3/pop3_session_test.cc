@@ -122,6 +122,7 @@ class Pop3Session : public testing::Test
             return page_error;
         }
         Pb__ReadFetchResult out = PB__READ_FETCH_RESULT__INIT;
+        std::vector<Pb__Pop3Entry *> entries;
         for (const auto &m : inbox) {
             if (m.first < r->from_uid || !uidset_has(&set, m.first)) {
                 continue;
@@ -140,7 +141,12 @@ class Pop3Session : public testing::Test
             lens.append(reinterpret_cast<char *>(n), content ? 4 : 0);
             attach->append(text);
             out.rows++;
+            if ((r->columns & FETCH_COL_POP3) != 0 && imported.count(m.first) != 0) {
+                entries.push_back(&imported[m.first]);
+            }
         }
+        out.pop3 = entries.data();
+        out.n_pop3 = entries.size();
         uidset_fini(&set);
         out.uid.data = reinterpret_cast<uint8_t *>(&uids[0]);
         out.uid.len = uids.size();
@@ -194,6 +200,14 @@ class Pop3Session : public testing::Test
         expunges++;
         return OK;
     }
+    void import(uint32_t uid, uint32_t place, const char *uidl)
+    {
+        Pb__Pop3Entry entry = PB__POP3_ENTRY__INIT;
+        entry.uid = uid;
+        entry.place = place;
+        entry.uidl = {strlen(uidl), reinterpret_cast<uint8_t *>(const_cast<char *>(uidl))};
+        imported[uid] = entry;
+    }
     void login(Session *s)
     {
         s->open();
@@ -204,6 +218,7 @@ class Pop3Session : public testing::Test
     pop3_server_config cfg;
     test_clock time;
     std::map<uint32_t, std::string> inbox;
+    std::map<uint32_t, Pb__Pop3Entry> imported;
     std::map<int, err> errors;
     std::string holder, thief; /* thief: who has the lock after the term moved */
     uint64_t term = 4;
@@ -755,6 +770,41 @@ TEST_F(Pop3Ahead, MessagesInSequenceComeFromOnePage)
     EXPECT_EQ(pages, 1);
     EXPECT_FALSE(holds(&s)) << "the last message was sent";
     EXPECT_TRUE(fake().timers.empty());
+}
+
+TEST_F(Pop3Ahead, ImportedMessagesKeepTheirPlacesAndUidls)
+{
+    const std::string longest(255, '%');
+    fill(6, 1000);
+    import(6, 0, "no-place");
+    import(9, 4000000000, "");
+    import(12, 7, longest.c_str());
+    import(15, 2, "first");
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    EXPECT_EQ(s.talk({"UIDL\r\n"}), "+OK unique-ids follow\r\n1 first\r\n2 " + longest +
+                                        "\r\n3 00000abc00000009\r\n4 00000abc00000003\r\n5 no-place\r\n"
+                                        "6 00000abc00000012\r\n.\r\n");
+    size_t number = 0;
+    for (size_t by_uid : {5, 4, 3, 1, 2, 6}) {
+        ASSERT_EQ(retr(&s, ++number), want(by_uid));
+    }
+    EXPECT_EQ(pages, 1) << "only the last three ascend";
+    s.talk({"DELE 1\r\nDELE 4\r\nQUIT\r\n"});
+    EXPECT_EQ(inbox.size(), 4u);
+    EXPECT_EQ(inbox.count(15) + inbox.count(3), 0u);
+}
+
+TEST_F(Pop3Ahead, AFailureToMarkMessagesSeenStopsNoDeletion)
+{
+    fill(2, 1000);
+    cfg.mark_seen = true;
+    errors[METHOD_STORE] = ERR_UNAVAILABLE;
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    ASSERT_EQ(retr(&s, 1), want(1));
+    EXPECT_NE(s.talk({"DELE 2\r\nQUIT\r\n"}).find("+OK bye"), std::string::npos);
+    EXPECT_EQ(inbox.size(), 1u);
 }
 
 TEST_F(Pop3Ahead, APageHasWhatFitsAndNoMore)
