@@ -11,8 +11,32 @@ static enum err note_located(struct imap_session *s, enum err e, const struct im
     return e;
 }
 
+const char *imap_personal_prefix(const struct imap_session *s)
+{
+    return namespace_prefix((struct folder_namespace){.inbox_prefix = s->account.names.inbox_prefix});
+}
+
+const char *imap_without_prefix(const struct imap_session *s, const char *client_name)
+{
+    return client_name + namespace_prefix_bytes(s->account.names, slice_str(client_name));
+}
+
+/* A name with the personal prefix is the user's own, whatever follows it. */
+static bool locate_prefixed(struct imap_session *s, const char *client_name, struct imap_location *out)
+{
+    const char *name = imap_without_prefix(s, client_name);
+    if (name == client_name) {
+        return false;
+    }
+    *out = (struct imap_location){&s->account, name};
+    return true;
+}
+
 enum err imap_locate(struct imap_session *s, const char *client_name, struct arena *arena, struct imap_location *out)
 {
+    if (locate_prefixed(s, client_name, out)) {
+        return OK;
+    }
     enum err e = share_name_locate(s->cfg->backend, &s->account, s->cfg->shared_prefix, client_name, arena,
                                    &out->account, &out->name);
     return note_located(s, e, out);
@@ -21,6 +45,9 @@ enum err imap_locate(struct imap_session *s, const char *client_name, struct are
 enum err imap_locate_new(struct imap_session *s, const char *client_name, struct arena *arena,
                          struct imap_location *out)
 {
+    if (locate_prefixed(s, client_name, out)) {
+        return OK;
+    }
     enum err e = share_name_locate_new(s->cfg->backend, &s->account, s->cfg->shared_prefix, client_name, arena,
                                        &out->account, &out->name);
     return note_located(s, e, out);
@@ -29,10 +56,38 @@ enum err imap_locate_new(struct imap_session *s, const char *client_name, struct
 const char *imap_client_name(const struct imap_session *s, const struct account_ref *account, const char *name,
                              struct arena *arena)
 {
-    if (!imap_is_shared(s, account)) {
+    if (imap_is_shared(s, account)) {
+        return arena_printf(arena, "%s/%s/%s", s->cfg->shared_prefix, account->name, name);
+    }
+    const char *prefix = namespace_prefix_for(s->account.names, slice_str(name));
+    if (prefix[0] == '\0' || name[0] == '\0') {
         return name;
     }
-    return arena_printf(arena, "%s/%s/%s", s->cfg->shared_prefix, account->name, name);
+    return arena_printf(arena, "%s%s", prefix, name);
+}
+
+enum err imap_client_info(const struct imap_session *s, const struct account_ref *account, Pb__MailboxInfo *io,
+                          struct arena *arena)
+{
+    const char *name = imap_client_name(s, account, io->name, arena);
+    if (name == NULL) {
+        return ERR_LIMIT;
+    }
+    io->name = (char *)(uintptr_t)name;
+    io->has_children = io->has_children || (s->account.names.inbox_prefix && strcmp(name, "INBOX") == 0);
+    return OK;
+}
+
+enum err imap_client_entry(const struct imap_session *s, const struct account_ref *account, Pb__MailboxInfo *io,
+                           struct arena *arena)
+{
+    const char *others = s->cfg->shared_prefix;
+    struct share_name parts;
+    if (io->nonexistent && !imap_is_shared(s, account) &&
+        (strcmp(io->name, others) == 0 || share_name_split(others, io->name, &parts))) {
+        return OK;
+    }
+    return imap_client_info(s, account, io, arena);
 }
 
 enum err imap_mailbox_info(struct imap_session *s, const struct imap_location *at, uint32_t rights, struct arena *arena,

@@ -26,9 +26,20 @@ MUST_CHECK enum err imap_locate(struct imap_session *s, const char *client_name,
 /* The same for a mailbox that is to be made. */
 MUST_CHECK enum err imap_locate_new(struct imap_session *s, const char *client_name, struct arena *arena,
                                     struct imap_location *out);
-/* The other way. For the session's own account it is `name` itself. NULL: the arena is full. */
+/* The other way. It may be `name` itself, as it is for the "" of the server's annotations. NULL: the arena is full. */
 const char *imap_client_name(const struct imap_session *s, const struct account_ref *account, const char *name,
                              struct arena *arena);
+/* Gives a mailbox that name. With a personal prefix INBOX counts as the parent of the others. ERR_LIMIT. */
+MUST_CHECK enum err imap_client_info(const struct imap_session *s, const struct account_ref *account,
+                                     Pb__MailboxInfo *io, struct arena *arena);
+/* The same for an entry that may be only a subscription. One to another user's mailbox has its name already. */
+MUST_CHECK enum err imap_client_entry(const struct imap_session *s, const struct account_ref *account,
+                                      Pb__MailboxInfo *io, struct arena *arena);
+
+/* "INBOX/" or "". */
+const char *imap_personal_prefix(const struct imap_session *s);
+/* The rest of a client's name after that prefix. Subscriptions are stored so. */
+const char *imap_without_prefix(const struct imap_session *s, const char *client_name);
 
 /* Reads a mailbox, or a name that is only a parent, into the arena. The session needs one of `rights` on it. If it has
  * none of them: ERR_PERM, or ERR_NOTFOUND if it may not see the mailbox. */

@@ -150,8 +150,7 @@ static void out_line(struct lister *ls, const struct entry *e, bool is_selected)
     } else if (!is_selected || e->info->noselect || e->info->nonexistent) {
         imap_out_str(o, "\\Noselect");
     }
-    imap_out_str(o, ") \"/\" ");
-    imap_out_mailbox(o, e->info->name);
+    imap_out_listed(o, e->info->name);
     if (ls->l->recursive_match && e->child_selected) {
         out_childinfo(ls);
     }
@@ -170,8 +169,7 @@ void imap_list_write_one(struct imap_out *o, const Pb__MailboxInfo *m, const cha
     struct lister ls = {.l = &extended, .out = o, .children_unknown = m->rights != 0};
     imap_out_str(o, "* LIST (");
     attributes(&ls, m);
-    imap_out_str(o, ") \"/\" ");
-    imap_out_mailbox(o, m->name);
+    imap_out_listed(o, m->name);
     if (oldname != NULL) {
         imap_out_str(o, " (\"OLDNAME\" (");
         imap_out_mailbox(o, oldname);

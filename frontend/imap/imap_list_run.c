@@ -77,6 +77,21 @@ static enum err page_read(struct pages *p, bool keep)
 
 /* --- the session's own account --- */
 
+/* `whole`: the page has all of the account's folders, so it shows whether INBOX is the only one. */
+static enum err own_page_prefix(struct pages *p, bool whole)
+{
+    size_t existing = 0;
+    for (size_t i = 0; i < p->page->n_mailboxes; i++) {
+        existing += !p->page->mailboxes[i]->nonexistent;
+    }
+    for (size_t i = 0; i < p->page->n_mailboxes; i++) {
+        Pb__MailboxInfo *m = p->page->mailboxes[i];
+        TRY(imap_client_entry(p->run->session, p->account, m, &p->arena));
+        m->has_children = m->has_children && (!whole || existing > 1);
+    }
+    return OK;
+}
+
 /* The first page says whether the account has pointers to owners. */
 static enum err own_page_read(struct pages *p, bool keep)
 {
@@ -84,6 +99,9 @@ static enum err own_page_read(struct pages *p, bool keep)
     struct imap_session *s = run->session;
     bool first = p->page == NULL;
     TRY(page_read(p, keep));
+    if (s->account.names.inbox_prefix) {
+        TRY(own_page_prefix(p, first && p->req.after.len == 0 && p->page->next == 0));
+    }
     if (first && imap_list_may_match(run->answer.list, run->shared.prefix, IMAP_LIST_SUBTREE)) {
         TRY(shares_owners(s->cfg->backend, &s->account, p->page->has_pointers, &s->arena, &run->owners,
                           &run->n_owners));
@@ -198,12 +216,23 @@ static enum err owners_list(struct list_run *run, size_t *io_next)
     return e;
 }
 
+/* An empty pattern asks for the separator, and for the root of the reference (RFC 3501, 6.3.8). */
+static void out_root(struct imap_session *s, const struct imap_list *l)
+{
+    const char *root = imap_personal_prefix(s);
+    if (!slice_istarts_with(slice_str(l->reference), root)) {
+        root = "";
+    }
+    imap_out_str(&s->out, l->lsub ? "* LSUB" : "* LIST");
+    imap_out_str(&s->out, " (\\Noselect");
+    imap_out_listed(&s->out, root);
+    imap_out_str(&s->out, "\r\n");
+}
+
 enum err imap_list_run(struct imap_session *s, const struct imap_list *l)
 {
-    /* An empty pattern asks for the separator (RFC 3501, 6.3.8). */
     if (!l->extended && l->patterns[0][0] == '\0') {
-        imap_out_str(&s->out, l->lsub ? "* LSUB" : "* LIST");
-        imap_out_str(&s->out, " (\\Noselect) \"/\" \"\"\r\n");
+        out_root(s, l);
         return OK;
     }
     if (l->return_myrights && !backend_has(s->cfg->backend, FEATURE_SHARES)) {

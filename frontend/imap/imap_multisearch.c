@@ -167,10 +167,9 @@ static bool is_wanted(const struct imap_multisearch *a, const char *name, bool o
 static enum err search_listed(struct multisearch *ms, struct account_ref *account, const Pb__MailboxInfo *info,
                               struct arena *arena)
 {
-    const char *name = imap_client_name(ms->s, account, info->name, arena);
-    if (name == NULL) {
-        return ERR_NOMEM;
-    }
+    Pb__MailboxInfo entry = *info;
+    TRY(imap_client_entry(ms->s, account, &entry, arena));
+    const char *name = entry.name;
     bool own = !imap_is_shared(ms->s, account) && !info->nonexistent;
     if (!is_wanted(ms->args, name, own, info->subscribed)) {
         return OK;

@@ -39,9 +39,8 @@ static enum err describe(struct imap_session *s, const char *name, struct arena 
     Pb__MailboxInfo *info;
     TRY(imap_mailbox_info(s, &at, RIGHTS_MYRIGHTS, arena, &info));
     *out = *info;
-    out->name = (char *)(uintptr_t)imap_client_name(s, at.account, out->name, arena);
     out->has_children = out->has_children || out->noselect;
-    return OK;
+    return imap_client_info(s, at.account, out, arena);
 }
 
 void imap_oldname_announce(struct imap_session *s, const char *oldname, const char *name)
@@ -62,7 +61,7 @@ void imap_oldname_announce(struct imap_session *s, const char *oldname, const ch
     } else if (e != OK) {
         return;
     }
-    if (info.name != NULL && strcmp(info.name, oldname) != 0) {
+    if (strcmp(info.name, oldname) != 0) {
         imap_list_write_one(&s->out, &info, oldname);
     }
 }
@@ -73,12 +72,10 @@ void imap_oldname_selected(struct imap_session *s, const Pb__MailboxInfo *info, 
         return;
     }
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
-    const char *name = imap_client_name(s, imap_selected_account(s), info->name, &arena);
-    if (name == NULL) {
-        name = given;
-    }
     Pb__MailboxInfo listed = *info;
-    listed.name = (char *)(uintptr_t)name;
+    if (imap_client_info(s, imap_selected_account(s), &listed, &arena) != OK) {
+        listed.name = (char *)(uintptr_t)given;
+    }
     listed.subscribed = false; /* nobody has asked, and a share's owner does not know it */
-    imap_list_write_one(&s->out, &listed, strcmp(name, given) == 0 ? NULL : given);
+    imap_list_write_one(&s->out, &listed, strcmp(listed.name, given) == 0 ? NULL : given);
 }

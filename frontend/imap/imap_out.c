@@ -5,6 +5,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/namespace.h"
 
 #define QUOTED_BYTES_MAX 1000
 #define ENCODED_NAME_BYTES_MAX ((size_t)16 * 1024)
@@ -113,7 +114,7 @@ void imap_out_astring(struct imap_out *o, struct slice s)
     }
 }
 
-void imap_out_mailbox(struct imap_out *o, const char *name)
+static void out_encoded(struct imap_out *o, const char *name)
 {
     if (o->utf8 && strpbrk(name, "\r\n") == NULL) { /* no name has these, and no quoted string may */
         quoted(o, slice_str(name));
@@ -128,4 +129,32 @@ void imap_out_mailbox(struct imap_out *o, const char *name)
         return;
     }
     quoted(o, buf_slice(&b));
+}
+
+void imap_out_mailbox(struct imap_out *o, const char *name)
+{
+    if (!o->dots) {
+        out_encoded(o, name);
+        return;
+    }
+    SCOPED_ARENA(arena, ENCODED_NAME_BYTES_MAX);
+    const char *dotted = namespace_client_name((struct folder_namespace){.dot_separator = true}, name, &arena);
+    if (dotted != NULL) {
+        out_encoded(o, dotted);
+    } else if (o->err == OK) {
+        o->err = ERR_NOMEM;
+    }
+}
+
+void imap_out_separator(struct imap_out *o)
+{
+    quoted(o, slice_str(namespace_separator((struct folder_namespace){.dot_separator = o->dots})));
+}
+
+void imap_out_listed(struct imap_out *o, const char *name)
+{
+    imap_out_str(o, ") ");
+    imap_out_separator(o);
+    imap_out_char(o, ' ');
+    imap_out_mailbox(o, name);
 }

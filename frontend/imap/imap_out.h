@@ -22,6 +22,7 @@ struct imap_out {
     enum err err;   /* sticks */
     bool rev2;      /* the session has IMAP_ENABLED_REV2 */
     bool utf8;      /* the session has IMAP_ENABLED_UNICODE */
+    bool dots;      /* the session has IMAP_ENABLED_DOTS */
     uint64_t total; /* bytes given to the sink since the start, for the log */
 };
 
@@ -90,8 +91,12 @@ void imap_out_string(struct imap_out *o, struct slice s);
 /* The same, but an atom if it can be one. */
 void imap_out_astring(struct imap_out *o, struct slice s);
 /* A mailbox name, UTF-8 inside, as a quoted string: of UTF-8 if o->utf8, else of modified UTF-7. Never a literal,
- * which some clients cannot read there. */
+ * which some clients cannot read there. It gets the session's separator. */
 void imap_out_mailbox(struct imap_out *o, const char *name);
+/* The session's separator, quoted. */
+void imap_out_separator(struct imap_out *o);
+/* What follows the attributes of a LIST response: ")" SP separator SP mailbox. */
+void imap_out_listed(struct imap_out *o, const char *name);
 
 #ifdef __cplusplus
 }

@@ -4,6 +4,7 @@
 #include "frontend/imap/imap_utf7.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
+#include "proto/rpc/namespace.h"
 
 #define MAILBOX_BYTES_MAX 4096
 
@@ -332,6 +333,7 @@ static bool decode_name(struct imap_cursor *c, struct slice name, char **out)
     if (z == NULL) {
         return imap_parse_nomem(c);
     }
+    namespace_exchange((struct folder_namespace){.dot_separator = (c->enabled & IMAP_ENABLED_DOTS) != 0}, z);
     *out = z;
     return true;
 }

@@ -72,9 +72,9 @@ bool imap_parse_literal_header(struct imap_cursor *c, uint64_t *out_bytes, bool 
 /* Stands for a mailbox name that is empty or wrongly encoded: no mailbox has this name. */
 #define IMAP_NO_NAME "\x01"
 /* A mailbox name as UTF-8, from modified UTF-7 unless the session has IMAP_ENABLED_UNICODE. INBOX in any case becomes
- * "INBOX"; a final separator is dropped. */
+ * "INBOX"; a final separator is dropped. The name keeps its prefix, but has "/" whatever the session's separator is. */
 bool imap_parse_mailbox(struct imap_cursor *c, char **out);
-/* list-mailbox: an astring that may hold % and *; UTF-8, INBOX untouched. */
+/* list-mailbox: an astring that may hold % and *; UTF-8 with "/", INBOX untouched. */
 bool imap_parse_pattern(struct imap_cursor *c, char **out);
 
 /* For lists: counts the depth; leave is needed only on the way of success. */

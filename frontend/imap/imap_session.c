@@ -52,6 +52,9 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
 void imap_session_login(struct imap_session *s, const struct account_ref *account)
 {
     s->account = *account;
+    if (account->names.dot_separator) {
+        imap_session_enable(s, IMAP_ENABLED_DOTS);
+    }
     imap_session_enter(s, IMAP_STATE_AUTHENTICATED);
     imap_frame_limit(&s->frame, s->cfg->limits.line_bytes_max);
     conn_set_idle_ms(s->conn, s->cfg->idle_ms);

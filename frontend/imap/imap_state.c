@@ -28,6 +28,7 @@ void imap_session_enable(struct imap_session *s, unsigned bits)
     s->enabled |= (uint8_t)added;
     s->out.utf8 = imap_enabled(s, IMAP_ENABLED_UNICODE);
     s->out.rev2 = imap_enabled(s, IMAP_ENABLED_REV2);
+    s->out.dots = imap_enabled(s, IMAP_ENABLED_DOTS);
     if (s->view == NULL) {
         return;
     }

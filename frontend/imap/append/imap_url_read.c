@@ -33,7 +33,12 @@ static enum err find_mailbox(struct imap_session *s, struct reading *r, struct a
         r->view.mailbox = s->view->mailbox;
         return OK;
     }
-    TRY(imap_locate(s, r->url.mailbox, arena, &at));
+    char *name = arena_strdup(arena, r->url.mailbox);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    namespace_exchange(s->account.names, name);
+    TRY(imap_locate(s, name, arena, &at));
     TRY(imap_mailbox_info(s, &at, RIGHT_READ, arena, &info));
     if (r->url.uidvalidity != 0 && r->url.uidvalidity != info->uidvalidity) {
         return ERR_STALE;

@@ -1,5 +1,14 @@
 #include "frontend/imap/imap_session.h"
 
+static void out_namespace(struct imap_out *o, const char *prefix)
+{
+    imap_out_str(o, " ((");
+    imap_out_mailbox(o, prefix);
+    imap_out_char(o, ' ');
+    imap_out_separator(o);
+    imap_out_str(o, "))");
+}
+
 /* RFC 2342: the personal namespace, and that of other users once the cluster's level has shares. */
 static enum err namespace_run(struct imap_session *s, struct imap_command *cmd)
 {
@@ -7,14 +16,14 @@ static enum err namespace_run(struct imap_session *s, struct imap_command *cmd)
     if (prefix == NULL) {
         return ERR_NOMEM;
     }
-    imap_out_str(&s->out, "* NAMESPACE ((\"\" \"/\")) ");
+    imap_out_str(&s->out, "* NAMESPACE");
+    out_namespace(&s->out, imap_personal_prefix(s));
     if (backend_has(s->cfg->backend, FEATURE_SHARES)) {
-        imap_out_str(&s->out, "((");
-        imap_out_mailbox(&s->out, prefix);
-        imap_out_str(&s->out, " \"/\")) NIL\r\n");
+        out_namespace(&s->out, prefix);
     } else {
-        imap_out_str(&s->out, "NIL NIL\r\n");
+        imap_out_str(&s->out, " NIL");
     }
+    imap_out_str(&s->out, " NIL\r\n");
     return OK;
 }
 

@@ -30,7 +30,7 @@ static enum err status_run(struct imap_session *s, struct imap_command *cmd)
         return ERR_NOTFOUND;
     }
     TRY(imap_quota_measure_deleted(s, at.account, &a->items, &info, 1));
-    if (imap_is_shared(s, at.account)) {
+    if (imap_is_shared(s, at.account) || s->account.names.inbox_prefix) {
         info->name = a->name;
     }
     imap_out_status(&s->out, &a->items, info);

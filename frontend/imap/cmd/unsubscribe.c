@@ -6,7 +6,7 @@ static enum err unsubscribe_run(struct imap_session *s, struct imap_command *cmd
 {
     Pb__OpMailboxSubscribe req = PB__OP_MAILBOX_SUBSCRIBE__INIT;
     req.account = s->account.id.v;
-    req.name = cmd->args;
+    req.name = (char *)(uintptr_t)imap_without_prefix(s, cmd->args);
     SCOPED_REPLY(reply);
     return imap_call(s, &s->account, METHOD_MAILBOX_SUBSCRIBE, &req.base, cmd->arena, &reply);
 }

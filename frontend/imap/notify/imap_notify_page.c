@@ -59,8 +59,7 @@ static void out_list(struct imap_out *o, const Pb__MailboxInfo *m, bool own, con
     }
     out_attribute(o, &first, m->subscribed ? "\\Subscribed" : "");
     out_attribute(o, &first, folders_use_name(m->special_use));
-    imap_out_str(o, ") \"/\" ");
-    imap_out_mailbox(o, m->name);
+    imap_out_listed(o, m->name);
     if (old_name != NULL) {
         imap_out_str(o, " (\"OLDNAME\" (");
         imap_out_mailbox(o, old_name);
@@ -201,7 +200,30 @@ static void tell_mailbox(const struct imap_notify_pass *p, const Pb__MailboxChan
     }
 }
 
-/* --- shared folders as the client knows them --- */
+/* --- folders as the client knows them --- */
+
+static enum err own_event_prefix(const struct imap_session *s, Pb__FolderEvent *e, struct arena *arena)
+{
+    if (e->kind == PB__FOLDER_EVENT__KIND__SUBSCRIPTION) {
+        return imap_client_entry(s, &s->account, e->folder, arena);
+    }
+    e->old_name = (char *)(uintptr_t)imap_client_name(s, &s->account, e->old_name, arena);
+    if (e->old_name == NULL) {
+        return ERR_NOMEM;
+    }
+    return imap_client_info(s, &s->account, e->folder, arena);
+}
+
+static enum err page_of_own(const struct imap_session *s, Pb__ReadFolderChangesResult *r, struct arena *arena)
+{
+    for (size_t i = 0; i < r->n_events; i++) {
+        TRY(own_event_prefix(s, r->events[i], arena));
+    }
+    for (size_t i = 0; i < r->n_mailboxes; i++) {
+        TRY(imap_client_info(s, &s->account, r->mailboxes[i]->info, arena));
+    }
+    return OK;
+}
 
 struct shared_names {
     char **names;
@@ -300,7 +322,9 @@ enum err imap_notify_page(const struct imap_notify_pass *p, Pb__ReadFolderChange
     if (!page_is_whole(r)) {
         return ERR_CORRUPT;
     }
-    if (!is_own(p)) {
+    if (is_own(p)) {
+        TRY(page_of_own(p->s, r, arena));
+    } else {
         TRY(page_of_share(p, r, arena));
     }
     for (size_t i = 0; i < r->n_events; i++) {
