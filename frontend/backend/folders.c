@@ -36,7 +36,8 @@ struct folder_search {
     struct backend *backend;
     const struct account_ref *account;
     struct arena *arena;
-    const char *only; /* not NULL: storage is asked for this name alone */
+    const char *only;        /* not NULL: storage is asked for this name alone */
+    const char *client_name; /* not NULL: `only` is a client's name, or `wanted` is to be made of this one */
     /* OK or ERR_NOTFOUND says whether the folder is wanted. NULL: any is. */
     enum err (*fits)(const struct folder_search *s, const Pb__MailboxInfo *m);
     struct slice wanted;
@@ -62,6 +63,19 @@ static enum err check_folder(struct folder_search *s, const Pb__MailboxInfo *m)
     return OK;
 }
 
+/* Only a reply says which namespace the account has. */
+static enum err want_mapped_name(struct folder_search *s, const Pb__ReadMailboxesResult *r, struct arena *arena,
+                                 struct buf *mapped)
+{
+    const char *name = namespace_stored_name(namespace_of(r->folder_namespace), s->client_name, arena);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(msg_casemap(slice_str(name), mapped));
+    s->wanted = buf_slice(mapped);
+    return OK;
+}
+
 static enum err check_page(struct folder_search *s, uint32_t *io_from)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
@@ -72,13 +86,18 @@ static enum err check_page(struct folder_search *s, uint32_t *io_from)
                                          .message = &req.base};
     SCOPED_REPLY(reply);
     SCOPED_ARENA(arena, PAGE_BYTES_MAX);
+    SCOPED_BUF(mapped, MAPPED_BYTES_MAX);
     req.account = s->account->id.v;
+    req.client_names = s->client_name != NULL;
     req.from = *io_from;
     if (s->only != NULL) {
         req.name = (char *)(uintptr_t)s->only;
     }
     TRY(backend_call(s->backend, &call, &arena, &reply));
     const Pb__ReadMailboxesResult *r = (const Pb__ReadMailboxesResult *)reply.message;
+    if (s->client_name != NULL && s->only == NULL) {
+        TRY(want_mapped_name(s, r, &arena, &mapped));
+    }
     for (size_t i = 0; i < r->n_mailboxes; i++) {
         enum err e = check_folder(s, r->mailboxes[i]);
         if (e != ERR_NOTFOUND) {
@@ -110,16 +129,21 @@ static enum err found_if(bool fits)
     return OK;
 }
 
-enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
-                            struct folder *out)
+static enum err find_only_folder(struct folder_search s, const char *name, struct folder *out)
 {
-    struct folder_search s = {.backend = b, .account = a, .arena = arena, .only = name};
+    s.only = name;
     TRY(found_if(name[0] != '\0' && strlen(name) < MAPPED_BYTES_MAX));
     enum err e = find_first_folder(&s, out);
     if (e == ERR_INVAL || e == ERR_LIMIT) { /* no folder can have such a name */
         return ERR_NOTFOUND;
     }
     return e;
+}
+
+enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
+                            struct folder *out)
+{
+    return find_only_folder((struct folder_search){.backend = b, .account = a, .arena = arena}, name, out);
 }
 
 static enum err fits_mapped_name(const struct folder_search *s, const Pb__MailboxInfo *m)
@@ -132,15 +156,13 @@ static enum err fits_mapped_name(const struct folder_search *s, const Pb__Mailbo
 enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name, struct arena *arena,
                               struct folder *out)
 {
-    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_mapped_name};
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .client_name = name};
     struct folder found;
-    SCOPED_BUF(mapped, MAPPED_BYTES_MAX);
-    enum err e = folders_find_named(b, a, name, arena, out);
+    enum err e = find_only_folder(s, name, out);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(msg_casemap(slice_str(name), &mapped));
-    s.wanted = buf_slice(&mapped);
+    s.fits = fits_mapped_name;
     TRY(find_first_folder(&s, &found));
     TRY(found_if(s.n == 1));
     *out = found;

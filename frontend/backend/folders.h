@@ -1,5 +1,5 @@
 /* Finds a folder of an account that can take mail. Calls block the fiber, and fail as backend_call does. ERR_NOTFOUND:
- * there is no such folder, or no such account. The name lies in the arena. */
+ * there is no such folder, or no such account. Its stored name lies in the arena. */
 #ifndef FRONTEND_BACKEND_FOLDERS_H
 #define FRONTEND_BACKEND_FOLDERS_H
 
@@ -17,7 +17,7 @@ struct folder {
 
 MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_ref *a, const char *name,
                                        struct arena *arena, struct folder *out);
-/* The one of exactly this name, else the only one that differs only in case. */
+/* For a subaddress: the one that the account's clients call exactly so, else the only one that differs only in case. */
 MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
                                          struct arena *arena, struct folder *out);
 /* The first one that is marked for the use. */

@@ -116,6 +116,10 @@ struct sieve_host {
     enum err (*dup_record)(void *user, struct slice key);
     /* OK: the owner may send mail from this address. */
     enum err (*identity)(void *user, struct slice address);
+    /* Personal scripts name mailboxes as their owner's clients do. All other names in a run are stored names. These two
+     * translate into the arena, and give NULL if it is full. Both may be NULL: the names are the same. */
+    const char *(*stored_name)(void *user, const char *client_name, struct arena *arena);
+    const char *(*client_name)(void *user, const char *stored_name, struct arena *arena);
     /* Called now and then in long work. May be NULL. */
     void (*pause)(void);
     /* Told of each test with its result, and of each action. May be NULL. */
@@ -142,6 +146,7 @@ struct sieve_dup_record {
 /* A copy in a mailbox. Of :mailboxid and :specialuse the host has found the name already. */
 struct sieve_copy {
     const char *mailbox; /* NULL: keep */
+    const char *written; /* the script's name for it; NULL: the script has found it in another way */
     bool create;
     const char *special_use; /* of a mailbox that is created; "": none */
     const char *flags;       /* valid and different ones, with spaces between them; NULL: the script has said nothing */

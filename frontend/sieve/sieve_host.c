@@ -55,6 +55,26 @@ static enum err host_identity(void *user, struct slice address)
     return host_answered(machine, host->identity(host->user, address));
 }
 
+static const char *host_stored_name(void *user, const char *name, struct arena *arena)
+{
+    const struct sieve_machine *machine = user;
+    const struct sieve_host *host = machine->job->host;
+    if (host->stored_name == NULL || machine->eval.script->location == SIEVE_GLOBAL) {
+        return name;
+    }
+    return host->stored_name(host->user, name, arena);
+}
+
+static const char *host_client_name(void *user, const char *name, struct arena *arena)
+{
+    const struct sieve_machine *machine = user;
+    const struct sieve_host *host = machine->job->host;
+    if (host->client_name == NULL || machine->eval.script->location == SIEVE_GLOBAL) {
+        return name;
+    }
+    return host->client_name(host->user, name, arena);
+}
+
 static void host_trace(void *user, const struct sieve_script *script, uint32_t line, struct slice text)
 {
     const struct sieve_machine *machine = user;
@@ -80,6 +100,8 @@ void sieve_host_wrap(struct sieve_machine *machine)
                                         .metadata = host_metadata,
                                         .dup_record = host_dup_record,
                                         .identity = host_identity,
+                                        .stored_name = host_stored_name,
+                                        .client_name = host_client_name,
                                         .pause = machine->job->host->pause};
     if (machine->job->host->trace != NULL) {
         machine->host.trace = host_trace;

@@ -63,14 +63,41 @@ enum err sieve_special_uses_check(struct sieve_call *call, const struct sieve_ar
     return OK;
 }
 
+/* The stored name of the mailbox that the script means. It lasts as long as the call. ERR_NOTFOUND: none can have it.
+ */
+static enum err stored_name_of(struct sieve_call *call, struct slice text, struct slice *out)
+{
+    const struct sieve_host *host = call->eval->host;
+    if (mailbox_name_fault(text) != NULL) {
+        return ERR_NOTFOUND;
+    }
+    const char *name = arena_slice_str(call->scratch, text);
+    if (name != NULL) {
+        name = host->stored_name(host->user, name, call->scratch);
+    }
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = slice_str(name);
+    return OK;
+}
+
+static enum err ask_for_mailbox(struct sieve_call *call, enum sieve_mailbox_by by, struct slice text,
+                                struct sieve_mailbox *out)
+{
+    const struct sieve_host *host = call->eval->host;
+    if (by == SIEVE_BY_NAME) {
+        TRY(stored_name_of(call, text, &text));
+    } else if (mailbox_name_fault(text) != NULL) {
+        return ERR_NOTFOUND;
+    }
+    return host->mailbox(host->user, by, text, out);
+}
+
 enum err sieve_mailbox_find(struct sieve_call *call, enum sieve_mailbox_by by, struct slice text,
                             struct sieve_mailbox *out)
 {
-    const struct sieve_host *host = call->eval->host;
-    enum err err = ERR_NOTFOUND;
-    if (mailbox_name_fault(text) == NULL) {
-        err = host->mailbox(host->user, by, text, out);
-    }
+    enum err err = ask_for_mailbox(call, by, text, out);
     if (err != ERR_NOTFOUND) {
         return err;
     }
@@ -115,7 +142,12 @@ static enum err copy_by_name(struct sieve_call *call, const struct sieve_argumen
         copy->mailbox = "INBOX";
         return OK;
     }
-    return sieve_text_keep(call, mailbox->text, &copy->mailbox);
+    TRY(sieve_text_keep(call, mailbox->text, &copy->written));
+    copy->mailbox = call->eval->host->stored_name(call->eval->host->user, copy->written, call->eval->arena);
+    if (copy->mailbox == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 enum err sieve_copy_read(struct sieve_call *call, const struct sieve_argument *mailbox, struct sieve_copy *out)
@@ -147,10 +179,9 @@ static enum err metadata_find(struct sieve_call *call, const struct sieve_argume
     if (mailbox == NULL) {
         return host->metadata(host->user, slice_str(""), entry, out_value);
     }
-    if (mailbox_name_fault(mailbox->text) != NULL) {
-        return ERR_NOTFOUND;
-    }
-    return host->metadata(host->user, mailbox->text, entry, out_value);
+    struct slice name;
+    TRY(stored_name_of(call, mailbox->text, &name));
+    return host->metadata(host->user, name, entry, out_value);
 }
 
 enum err sieve_metadata_match(struct sieve_call *call, const struct sieve_argument *mailbox, struct slice entry,

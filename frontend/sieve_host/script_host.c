@@ -178,6 +178,18 @@ static enum err answer_mailbox(void *user, enum sieve_mailbox_by by, struct slic
     return OK;
 }
 
+static const char *answer_stored_name(void *user, const char *name, struct arena *arena)
+{
+    const struct script_host *h = user;
+    return namespace_stored_name(h->account->names, name, arena);
+}
+
+static const char *answer_client_name(void *user, const char *name, struct arena *arena)
+{
+    const struct script_host *h = user;
+    return namespace_client_name(h->account->names, name, arena);
+}
+
 /* --- the rest --- */
 
 static enum err answer_metadata(void *user, struct slice mailbox, struct slice entry, struct slice *out_value)
@@ -233,6 +245,8 @@ void script_host_init(struct script_host *h, struct backend *b, struct account_r
                                   .metadata = answer_metadata,
                                   .dup_record = answer_dup_record,
                                   .identity = answer_identity,
+                                  .stored_name = answer_stored_name,
+                                  .client_name = answer_client_name,
                                   .pause = script_slot_pause};
 }
 

@@ -25,8 +25,8 @@ struct script_host {
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,
                       struct arena *arena);
 
-/* The folder that a script means by a name, and its account: the host's, or the owner of a share. Scripts that come
- * from other servers say "INBOX.Lists.News" for "Lists/News". Fails as folders_find_named does. */
+/* The folder that a run means by a stored name, and its account: the host's, or the owner of a share. A script that was
+ * written for another namespace may still say "INBOX.Lists.News" for "Lists/News". Fails as folders_find_named does. */
 MUST_CHECK enum err script_host_find_folder(struct script_host *h, struct slice name, struct account_ref **out_account,
                                             struct folder *out);
 /* For :create. Makes the folder if its name is in a share, and then finds it. *out_shared is false, and nothing is

@@ -99,7 +99,11 @@ static enum err copy_set_folder(struct script_plan *p, const struct sieve_action
 {
     enum err e = copy_find_folder(p, action, copy, io_account, io);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
-        script_plan_problem(p, action, "there is no such folder", copy->mailbox);
+        const char *shown = copy->written;
+        if (shown == NULL) {
+            shown = copy->mailbox;
+        }
+        script_plan_problem(p, action, "there is no such folder", shown);
         return OK;
     }
     return e;

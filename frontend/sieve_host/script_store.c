@@ -115,6 +115,9 @@ static enum err reading_fill(struct backend *b, struct account_ref *a, Pb__ReadS
         req->offset = (uint32_t)r->bytes.len;
         TRY(backend_account_call(b, a, METHOD_SCRIPT, &req->base, slice_str(""), &arena, &reply));
         TRY(reading_extend(r, req, &reply, &whole));
+        if (a->version == 0) { /* a session keeps the namespace of its login */
+            a->names = namespace_of(((const Pb__ReadScriptResult *)(const void *)reply.message)->folder_namespace);
+        }
     }
     return OK;
 }

@@ -2,6 +2,7 @@
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/sieve/sieve.h"
 #include "deploy/program/verbs/sieve/sieve_test.h"
+#include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/scope.h"
@@ -43,6 +44,9 @@ static enum err chain_load(struct verb *v, struct trial *t, struct sieve_script 
     if (own.name == NULL) {
         return script_store_load_chain(s->backend, &s->account, &v->arena, out, out_n);
     }
+    const Pb__ReadAccountResult *account;
+    TRY(verb_account_read(v, s->account.shard, s->account.id, &account));
+    s->account.names = namespace_of(account->folder_namespace);
     own.program = buf_slice(&t->file.program);
     return script_store_load_chain_around(s->backend, &s->account, &own, &v->arena, out, out_n);
 }
