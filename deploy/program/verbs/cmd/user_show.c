@@ -7,6 +7,7 @@
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/sieve/sieve.h"
 #include "deploy/program/verbs/users/mailboxes.h"
+#include "deploy/program/verbs/users/namespace.h"
 #include "deploy/program/verbs/users/session.h"
 #include "deploy/program/verbs/users/usage.h"
 #include "deploy/program/verbs/verb.h"
@@ -42,6 +43,7 @@ static const struct verb_cell fields[] = {
     {"password_scheme", CELL_TEXT, "how the password is kept"},
     {"password_imported", CELL_BOOL, "whether that is another server's hash"},
     {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
+    VERB_NAMESPACE_CELLS,
     {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end"},
     {"sieve_script", CELL_TEXT, "the active script"},
     {"blocked_senders", CELL_NUMBER, "entries on that list"},
@@ -82,6 +84,7 @@ static enum err account_show(struct verb *v, const struct showing *s)
                 {"disabled", .flag = r->disabled}, {"password_scheme", .text = scheme.name},
                 {"password_imported", .flag = scheme.imported},
                 {"text_index", .flag = !r->index_off, .hidden = lines_unless(r->index_off)});
+    verb_namespace_give(v, namespace_of(r->folder_namespace), lines_unless(r->folder_namespace != NULL));
     return OK;
 }
 

@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/users/namespace.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "proto/message/mail_address.h"
 
@@ -66,6 +67,7 @@ enum err verb_account_make(struct verb *v, const char *address, Pb__Credentials 
     create.credentials = cred;
     create.quota_bytes = quota.bytes;
     create.quota_messages = quota.messages;
+    TRY(verb_namespace_inherit(v, NULL, &create));
     verb_audit(v, name, "", verb_quota_words(v, quota.bytes, quota.messages));
     return verb_call(v, shard, account, METHOD_ACCOUNT_CREATE, &create.base, NULL);
 }

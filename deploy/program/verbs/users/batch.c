@@ -8,6 +8,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/namespace.h"
 
 /* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
  * ended leaves the round's names reserved, and the next run makes those one by one. */
@@ -109,6 +110,7 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
     const struct verb_batch_maker *maker = user;
     Pb__OpAccountCreate rows[VERB_BATCH_MAX];
     Pb__OpAccountCreate *list[VERB_BATCH_MAX];
+    const Pb__OpAccountCreate *previous = NULL;
     Pb__OpAccountCreateMany op = PB__OP_ACCOUNT_CREATE_MANY__INIT;
     for (size_t i = 0; i < n; i++) {
         list[i] = &rows[i];
@@ -116,6 +118,8 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
         rows[i].account = items[i].account.v;
         TRY(maker->name(v, items[i].index, maker->user, &rows[i].name));
         TRY(maker->row(v, items[i].index, maker->user, &rows[i]));
+        TRY(verb_namespace_inherit(v, previous, &rows[i]));
+        previous = &rows[i];
         verb_batch_audit(v, &rows[i]);
     }
     op.accounts = list;

@@ -5,6 +5,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/users/batch.h"
+#include "deploy/program/verbs/users/namespace.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "frontend/auth/auth.h"
@@ -135,6 +136,7 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
     row.account = found->account.v;
     TRY(stored_name(v, r->job, r->reserved[i].entry, &row.name));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
+    TRY(verb_namespace_inherit(v, NULL, &row));
     verb_batch_audit(v, &row);
     return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_CREATE, &row.base, NULL);
 }

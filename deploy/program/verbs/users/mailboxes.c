@@ -15,8 +15,8 @@ static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadM
     return e;
 }
 
-enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct account_id account, const char *name,
-                        verb_mailbox_visit visit, void *user)
+static enum err entries_visit(struct verb *v, struct shard_id shard, struct account_id account, const char *name,
+                              verb_mailbox_visit visit, void *user)
 {
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
     req.account = account.v;
@@ -27,12 +27,7 @@ enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct account_id
         const Pb__ReadMailboxesResult *page;
         TRY(page_read(v, shard, &req, &arena, &page));
         for (size_t i = 0; i < page->n_mailboxes; i++) {
-            const Pb__MailboxInfo *m = page->mailboxes[i];
-            if (!m->noselect && !m->nonexistent) {
-                TRY(visit(v, m, user));
-            } else if (name != NULL) {
-                return ERR_NOTFOUND;
-            }
+            TRY(visit(v, page->mailboxes[i], user));
         }
         arena_reset(&places);
         req.from = page->next;
@@ -40,4 +35,34 @@ enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct account_id
         req.after.len = req.after.data == NULL ? 0 : page->last.len; /* `from` alone will do */
     } while (req.from != 0);
     return OK;
+}
+
+struct selectable {
+    const char *name;
+    verb_mailbox_visit visit;
+    void *user;
+};
+
+static enum err selectable_visit(struct verb *v, const Pb__MailboxInfo *m, void *user)
+{
+    const struct selectable *s = user;
+    if (!m->noselect && !m->nonexistent) {
+        return s->visit(v, m, s->user);
+    }
+    if (s->name != NULL) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct account_id account, const char *name,
+                        verb_mailbox_visit visit, void *user)
+{
+    return entries_visit(v, shard, account, name, selectable_visit, &(struct selectable){name, visit, user});
+}
+
+enum err verb_mailbox_entries(struct verb *v, struct shard_id shard, struct account_id account,
+                              verb_mailbox_visit visit, void *user)
+{
+    return entries_visit(v, shard, account, NULL, visit, user);
 }

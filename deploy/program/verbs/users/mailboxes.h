@@ -1,4 +1,4 @@
-/* An account's mailboxes, for `user show` and `mail expunge`. */
+/* An account's mailboxes. */
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H
 #define DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H
 
@@ -9,5 +9,8 @@
 typedef enum err (*verb_mailbox_visit)(struct verb *v, const Pb__MailboxInfo *mailbox, void *user);
 MUST_CHECK enum err verb_mailboxes(struct verb *v, struct shard_id shard, struct account_id account, const char *name,
                                    verb_mailbox_visit visit, void *user);
+/* Also visits the names that are only a parent, or only subscribed. */
+MUST_CHECK enum err verb_mailbox_entries(struct verb *v, struct shard_id shard, struct account_id account,
+                                         verb_mailbox_visit visit, void *user);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_MAILBOXES_H */
