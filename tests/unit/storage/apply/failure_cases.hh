@@ -552,6 +552,10 @@ inline std::vector<Entry> shard_entries()
     index.account = kAlice;
     index.off = true;
     e.push_back({METHOD_INDEX_SET, pack(index), kAlice, ""});
+    Pb__OpNamespaceSet names = PB__OP_NAMESPACE_SET__INIT;
+    names.account = kAlice;
+    names.folder_namespace = namespace_message({true, true});
+    e.push_back({METHOD_NAMESPACE_SET, pack(names), kAlice, ""});
 
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
     begin.account = kAlice;

@@ -1,0 +1,286 @@
+#!/usr/bin/env python3
+"""An account's prefix and separator in IMAP, Sieve, subaddresses and ctl; and pop3.mark_seen."""
+
+import json
+import os
+import re
+
+import case
+import dovecot
+from old_data_e2e import wait_level
+from queue_case import eventually
+from wire import Imap as Client
+
+COURIER = ("--prefix", "INBOX.", "--separator", ".")
+USUAL = {"INBOX"} | {f"INBOX.{name}" for name in ("Archive", "Drafts", "Junk", "Sent", "Trash")}
+MESSAGE = b"From: friend@example.test\r\nTo: sieve@example.test\r\nSubject: note\r\n\r\nHello.\r\n"
+LITERAL = "{%d+}\r\n%s" % (len(MESSAGE), MESSAGE.decode())
+
+
+def said(client: Client, command: str) -> list[str]:
+    return [line.decode() for line in client.must(command)]
+
+
+def listed(client: Client, command: str = 'LIST "" *', separator: str = ".") -> set[str]:
+    return {re.match(rf'\* L\w+ \(.*?\) "{re.escape(separator)}" "(.*?)"', line)[1] for line in said(client, command)}
+
+
+def count(client: Client, name: str) -> int:
+    return int(re.search(r"MESSAGES (\d+)", said(client, f'STATUS "{name}" (MESSAGES)')[-1])[1])
+
+
+class Namespaced(case.ServerCase):
+    users = ()
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        wait_level(cls.server, 9)
+
+    def user(self, name: str, *options: str) -> str:
+        address = self.new_user(name)
+        self.server.ctl("user", "namespace", address, *options)
+        return address
+
+    def client(self, address: str) -> Client:
+        c = self.wire_imap(address)
+        eventually(lambda: b" NOTIFY" in c.must("CAPABILITY")[0], "the capability")
+        return c
+
+    def answer(self, *argv: str) -> dict:
+        return json.loads(self.server.ctl(*argv, "--json").stdout)
+
+    def stored(self, address: str) -> dict[str, int]:
+        return {m["mailbox"]: m["messages"] for m in self.answer("user", "show", address)["mailboxes"]}
+
+
+class Imap(Namespaced):
+    def test_each_namespace_lists_the_same_folders_in_its_own_way(self):
+        address = self.new_user("four")
+        self.client(address).must('CREATE "Lists/v1.2"')
+        for prefix, separator, name in ("", ".", "Lists.v1/2"), ("INBOX/", "/", "INBOX/Lists/v1.2"), ("INBOX.", ".", "INBOX.Lists.v1/2"), ("", "/", "Lists/v1.2"):
+            self.server.ctl("user", "namespace", address, "--prefix", prefix, "--separator", separator)
+            for _ in "hashed", "remembered":
+                c = self.client(address)
+                self.assertEqual(said(c, "NAMESPACE"), [f'* NAMESPACE (("{prefix}" "{separator}")) (("Other Users{separator}" "{separator}")) NIL'])
+            self.assertEqual(listed(c, 'LIST "" *2', separator), {name})
+            self.assertEqual(said(c, 'LIST "" ""'), [f'* LIST (\\Noselect) "{separator}" ""'])
+            c.must(f'SELECT "{name}"')
+
+    def test_patterns_match_the_clients_names(self):
+        address = self.user("patterns", *COURIER)
+        c = self.client(address)
+        made = {"INBOX.Lists", "INBOX.Lists.News", "INBOX.a/b", "INBOX.INBOX", "INBOX.INBOX.Sent", "INBOX.Other Users", "INBOX.B&APw-ro"}
+        for name in sorted(made):
+            c.must(f'CREATE "{name}."')
+        self.assertEqual(listed(c), USUAL | made)
+        self.assertLessEqual({"Lists/News", "a.b", "INBOX/INBOX/Sent"}, set(self.stored(address)))
+        self.assertEqual(said(c, 'LIST "" %'), ['* LIST (\\HasChildren) "." "INBOX"'])
+        self.assertEqual(listed(c, 'LIST "inbox." %'), {name for name in USUAL | made if name.count(".") == 1})
+        self.assertEqual(listed(c, 'LIST "" Sent'), set())
+        self.assertEqual(listed(c, 'LIST (SPECIAL-USE) "" *'), USUAL - {"INBOX"})
+        self.assertEqual(said(c, 'LIST "" INBOX.a/% RETURN (STATUS (MESSAGES) MYRIGHTS)')[1:],
+                         ['* STATUS "INBOX.a/b" (MESSAGES 0)', '* MYRIGHTS "INBOX.a/b" lrswipkxtecda'])
+        c.must("SUBSCRIBE INBOX.Lists.News")
+        c.must("SUBSCRIBE INBOX.Gone")
+        c.must("UNSUBSCRIBE INBOX.Junk")
+        self.assertEqual(listed(c, 'LSUB "" *'), USUAL - {"INBOX.Junk"} | {"INBOX.Lists.News", "INBOX.Gone"})
+        self.assertEqual(said(c, 'LSUB "" INBOX.L%'), ['* LSUB (\\Noselect) "." "INBOX.Lists"'])
+
+    def test_commands_take_and_give_the_clients_names(self):
+        address = self.user("commands", *COURIER)
+        c = self.client(address)
+        c.must("CREATE INBOX.A.x/y")
+        c.append("INBOX.Sent", MESSAGE)
+        c.must("SELECT INBOX.Sent")
+        c.must("COPY 1 INBOX.A.x/y")
+        c.must(f"REPLACE 1 INBOX.Drafts {LITERAL}")
+        c.must('APPEND INBOX.Sent CATENATE (URL "/INBOX.A.x/y/;UID=1")')
+        c.must("UID MOVE 1:* INBOX.A")
+        c.must("RENAME INBOX.A INBOX.B.C")
+        self.assertEqual({name: n for name, n in self.stored(address).items() if n}, {"B/C": 1, "B/C/x.y": 1, "Drafts": 1})
+        c.must('SETMETADATA INBOX.B.C (/private/comment "hi")')
+        for command, start in (("STATUS INBOX.B.C (MESSAGES)", '* STATUS "INBOX.B.C" '), ("STATUS B.C (MESSAGES)", '* STATUS "B.C" '),
+                               ("GETMETADATA INBOX.B.C /private/comment", '* METADATA "INBOX.B.C" (/private/comment "hi"'),
+                               ("GETACL INBOX.B.C", '* ACL "INBOX.B.C" '), ("MYRIGHTS INBOX.B.C", '* MYRIGHTS "INBOX.B.C" '),
+                               ("LISTRIGHTS INBOX.B.C anyone", '* LISTRIGHTS "INBOX.B.C" '), ("GETQUOTAROOT INBOX.B.C", '* QUOTAROOT "INBOX.B.C"')):
+            self.assertEqual(said(c, command)[0][:len(start)], start)
+        found = said(c, "ESEARCH IN (subtree INBOX.B) ALL")
+        self.assertEqual({re.search('MAILBOX "(.*?)"', line)[1] for line in found}, {"INBOX.B.C", "INBOX.B.C.x/y"})
+        c.must("DELETE INBOX.B.C.x/y")
+        self.assertIn("TRYCREATE", c.ask(f"APPEND INBOX.B.C.x/y {LITERAL}")[1])
+        c = self.client(address)
+        c.must("ENABLE IMAP4rev2")
+        self.assertIn('* LIST (\\HasChildren) "." "INBOX"', said(c, "SELECT INBOX"))
+        self.assertIn('* LIST (\\HasNoChildren) "." "INBOX.B.C" ("OLDNAME" ("B.C"))', said(c, "SELECT B.C"))
+
+    def test_notify_tells_of_the_clients_names(self):
+        address = self.user("notify", *COURIER)
+        c, other = self.client(address), self.client(address)
+        c.must("NOTIFY SET (subtree INBOX.News (MessageNew MessageExpunge MailboxName SubscriptionChange))")
+        for command in "CREATE INBOX.Quiet", "CREATE INBOX.News", "RENAME INBOX.Quiet INBOX.News.a/b", "SUBSCRIBE INBOX.News", f"APPEND INBOX.News.a/b {LITERAL}":
+            other.must(command)
+        heard = "\n".join(said(c, "NOOP"))
+        for words in '"." "INBOX.News"', '"INBOX.News.a/b" ("OLDNAME" ("INBOX.Quiet"))', '\\Subscribed) "." "INBOX.News"', '* STATUS "INBOX.News.a/b" (MESSAGES 1':
+            self.assertIn(words, heard)
+
+    def test_a_share_has_the_guests_separator_and_no_prefix(self):
+        owner, guest, plain = self.user("owner", *COURIER), self.user("guest", *COURIER), self.new_user("plain")
+        c = self.client(owner)
+        c.must("CREATE INBOX.Work.2024")
+        for address in guest, plain:
+            c.must(f"SETACL INBOX.Work.2024 {address} lrswik")
+        self.assertIn("Other Users/owner@example.test/Work/2024", listed(self.client(plain), separator="/"))
+        root = "Other Users.owner@example/test"
+        g = self.client(guest)
+        self.assertEqual(listed(g, 'LIST "" %'), {"INBOX", "Other Users"})
+        self.assertEqual(listed(g) - USUAL - {f"{root}.Work"}, {"Other Users", root, f"{root}.Work.2024"})
+        g.must(f'SUBSCRIBE "{root}.Work.2024"')
+        self.assertEqual(said(g, 'LSUB "" O*'), [f'* LSUB () "." "{root}.Work.2024"'])
+        g.must(f'CREATE "{root}.Work.2024.May"')
+        g.append(f"{root}.Work.2024.May", MESSAGE)
+        self.assertEqual(count(c, "INBOX.Work.2024.May"), 1)
+        self.assertEqual(len(said(g, "ESEARCH IN (subscribed) RETURN (COUNT) ALL")), 0)
+        c.must(f"SETACL INBOX {guest} lrk")
+        self.assertIn("NOPERM", g.ask(f'CREATE "{root}.INBOX.Top"')[1])
+        self.assertEqual(g.ask(f'SELECT "{root}.INBOX.Sent"')[0], "NO")
+
+
+class Delivery(Namespaced):
+    def test_a_subaddress_has_the_users_separator(self):
+        address = self.user("detail", *COURIER)
+        c = self.client(address)
+        c.must("CREATE INBOX.a.b")
+        c.must("CREATE INBOX.a/b")
+        for detail in "a.b", "INBOX.a.b", "inbox.A.B", "a/b", "a.c":
+            self.deliver(f"detail+{detail}", MESSAGE)
+        self.assertEqual([count(c, name) for name in ("INBOX.a.b", "INBOX.a/b", "INBOX")], [3, 1, 1])
+
+    def test_personal_scripts_have_the_clients_names_and_global_ones_stored_names(self):
+        address = self.user("sieve", *COURIER)
+        c = self.client(address)
+        c.must("CREATE INBOX.x/y")
+        c.must('SETMETADATA INBOX.x/y (/private/comment "hi")')
+        self.server.ctl("sieve", "put", "example.test", "--name", "helper",
+                        stdin='require ["fileinto", "mailbox"]; fileinto :create "Global/v1.0"; fileinto :create "INBOX/Below";')
+        script = r"""require ["fileinto", "mailbox", "special-use", "mboxmetadata", "include", "vacation", "fcc"];
+            fileinto :create "INBOX.Lists.News";
+            fileinto :specialuse "\\Archive" "INBOX.Unused";
+            if allof (mailboxexists "INBOX.x/y", specialuse_exists "INBOX.Junk" "\\Junk", metadata "INBOX.x/y" "/private/comment" "hi") {
+                fileinto "INBOX.x/y";
+            }
+            include :global "helper";
+            vacation :fcc "INBOX.Replies.Auto" :create "Away.";"""
+        self.server.ctl("sieve", "put", address, "--name", "main", "--activate", stdin=script)
+        self.deliver(address, MESSAGE, self.new_user("friend"))
+        wanted = dict.fromkeys(("Lists/News", "Archive", "x.y", "Global/v1.0", "Below", "Replies/Auto"), 1)
+        eventually(lambda: {name: n for name, n in self.stored(address).items() if n} == wanted, "the copies")
+        path = os.path.join(self.server.folder, "trial.sieve")
+        with open(path, "w") as f:
+            f.write('require ["fileinto", "mailbox"]; fileinto :create "INBOX.New.Trial";')
+        self.assertIn("New/Trial", self.server.ctl("sieve", "test", address, "--script", path, stdin=MESSAGE.decode()).stdout)
+
+    def test_a_script_at_an_event_hears_the_clients_name(self):
+        address = self.user("event", *COURIER)
+        self.server.ctl("sieve", "put", address, "--name", "events", stdin="""require ["imapsieve", "environment", "fileinto", "mailbox", "copy"];
+            if environment :is "imap.mailbox" "INBOX.Spam.Learn" { fileinto :copy :create "INBOX.Spam.Seen"; }""")
+        c = self.client(address)
+        c.must("CREATE INBOX.Spam.Learn")
+        c.must('SETMETADATA INBOX.Spam.Learn (/shared/imapsieve/script "events")')
+        c.append("INBOX.Spam.Learn", MESSAGE)
+        self.assertEqual(count(c, "INBOX.Spam.Seen"), 1)
+        c.must("SELECT INBOX.Spam.Learn")
+        self.assertEqual(said(c, "SEARCH UNDELETED"), ["* SEARCH 1"])
+
+
+class Operator(Namespaced):
+    def test_a_change_ends_the_sessions_and_a_new_password_keeps_it(self):
+        address = self.new_user("change")
+        c = self.client(address)
+        self.server.ctl("user", "namespace", address, *COURIER)
+        self.assertIn(b"BYE", c.line())
+        self.server.ctl("user", "passwd", address, stdin=self.password(address) + "\n")
+        shown = self.answer("user", "show", address)
+        self.assertEqual((shown["prefix"], shown["separator"]), ("INBOX.", "."))
+
+    def test_children_of_inbox_keep_their_names_unless_two_folders_would_have_one(self):
+        address = self.new_user("children")
+        c = self.client(address)
+        for command in "CREATE INBOX/Bills/2024", "SUBSCRIBE INBOX/Bills/2024", "CREATE INBOX/Sent", f"APPEND INBOX/Bills/2024 {LITERAL}":
+            c.must(command)
+        before = self.stored(address)
+        refused = self.server.ctl("user", "namespace", address, *COURIER, check=False)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn('"INBOX/Sent" and "Sent" would have the same name', refused.stderr)
+        self.assertEqual((self.stored(address), self.answer("user", "namespace", address)), (before, {"prefix": "", "separator": "/"}))
+        c.must("DELETE INBOX/Sent")
+        self.server.ctl("user", "namespace", address, *COURIER)
+        c = self.client(address)
+        self.assertEqual(count(c, "INBOX.Bills.2024"), 1)
+        self.assertEqual(said(c, 'LSUB "" INBOX.B*'), ['* LSUB () "." "INBOX.Bills.2024"'])
+
+    def test_every_way_to_make_a_user_takes_the_domains_default(self):
+        self.server.ctl("domain", "add", "old.test", "--no-dkim")
+        self.server.ctl("domain", "default-namespace", "old.test", *COURIER)
+        self.server.ctl("domain", "rename", "old.test", "new.test")
+        self.server.add_user("one@new.test")
+        self.server.ctl("user", "add-many", "new.test", "2", stdin="secret-word\n")
+        path = os.path.join(self.server.folder, "passwd")
+        with open(path, "w") as f:
+            f.write("".join(f"{name}:{{PLAIN}}secret-word::::::\n" for name in ("a@new.test", "b@example.test", "c@new.test")))
+        self.server.ctl("account", "import", path)
+        for name in "one@new.test", "u0002@new.test", "a@new.test", "c@new.test":
+            self.assertEqual(self.answer("user", "namespace", name)["prefix"], "INBOX.", name)
+        self.assertEqual(self.answer("user", "namespace", "b@example.test")["prefix"], "")
+
+
+class Pop3(case.ServerCase):
+    users = ("alice",)
+    settings = {"pop3.mark_seen": "true"}
+
+    def test_quit_marks_what_was_retrieved_since_the_last_rset(self):
+        for _ in range(5):
+            self.deliver("alice", MESSAGE)
+        p = self.pop3("alice")
+        p.retr(1)
+        p.rset()
+        p.top(2, 100)
+        for number in 3, 4, 5:
+            p.retr(number)
+        p.dele(4)
+        p.quit()
+        self.assertEqual(said(self.wire_imap("alice", "INBOX"), "UID SEARCH SEEN"), ["* SEARCH 3 5"])
+
+
+class BesideDovecot(Namespaced):
+    COMMANDS = [f"CREATE INBOX.{name}" for name in ("Lists", "Lists.News", "INBOX", "INBOX.Sent", "B&APw-ro", "Old.")] + [
+        "SUBSCRIBE INBOX.Lists.News", f"APPEND INBOX.Lists.News {LITERAL}", f"APPEND INBOX.Missing {LITERAL}", "CREATE INBOX.", "CREATE INBOX.Lists",
+        'LIST "" ""', 'LIST "INBOX." ""', 'LIST "INBOX.Lists" ""', 'LIST "" *', 'LIST "" %', 'LIST "" %.%', 'LIST "INBOX." %', 'LIST "INBOX" *', 'LIST "" inbox',
+        'LIST "" INBOX.Lists.%', 'LIST "" Lists', 'LSUB "" *', 'LSUB "" INBOX.%', 'LIST (SUBSCRIBED) "" *', 'LIST "" INBOX.L* RETURN (STATUS (MESSAGES))',
+        "STATUS INBOX.Lists.News (MESSAGES)", "STATUS INBOX.INBOX.Sent (MESSAGES)", "RENAME INBOX.Lists INBOX.Old.Lists", "DELETE INBOX.INBOX.Sent",
+        'LIST "" *', "STATUS INBOX.Old.Lists.News (MESSAGES)", "STATUS INBOX.Lists.News (MESSAGES)"]
+
+    @staticmethod
+    def comparable(client: Client, command: str) -> tuple[str, list[str]]:
+        """Without quotes, and without the attributes that only Dovecot has."""
+        status, _, lines = client.ask(command)
+        return status, sorted(re.sub(r'"| ?\\(Un)?Marked', "", line.decode()) for line in lines)
+
+    def test_both_answer_alike(self):
+        if not dovecot.available():
+            self.skipTest("this needs root and Dovecot 2.3")
+        ours = self.client(self.user("alice", *COURIER))
+        for name in sorted(USUAL):
+            ours.must(f"UNSUBSCRIBE {name}")
+            ours.ask(f"DELETE {name}")
+        with dovecot.Dovecot("maildir++", uses={}) as old:
+            old.add_user("alice")
+            with old.imap("alice") as theirs:
+                for command in ['LIST "" *'] + self.COMMANDS:
+                    with self.subTest(command):
+                        self.assertEqual(self.comparable(ours, command), self.comparable(theirs, command))
+                self.assertEqual(said(ours, "NAMESPACE")[0].split(" ((")[1], said(theirs, "NAMESPACE")[0].split(" ((")[1].removesuffix(" NIL NIL"))
+
+
+if __name__ == "__main__":
+    case.main()
