@@ -80,7 +80,7 @@ class Imap(Namespaced):
         self.assertEqual(listed(c, 'LIST "" Sent'), set())
         self.assertEqual(listed(c, 'LIST (SPECIAL-USE) "" *'), USUAL - {"INBOX"})
         self.assertEqual(said(c, 'LIST "" INBOX.a/% RETURN (STATUS (MESSAGES) MYRIGHTS)')[1:],
-                         ['* STATUS "INBOX.a/b" (MESSAGES 0)', '* MYRIGHTS "INBOX.a/b" lrswipkxtecda'])
+                         ['* STATUS "INBOX.a/b" (MESSAGES 0)', '* MYRIGHTS "INBOX.a/b" lrwstipekxacd'])
         c.must("SUBSCRIBE INBOX.Lists.News")
         c.must("SUBSCRIBE INBOX.Gone")
         c.must("UNSUBSCRIBE INBOX.Junk")
@@ -253,12 +253,13 @@ class Pop3(case.ServerCase):
 
 
 class BesideDovecot(Namespaced):
-    COMMANDS = [f"CREATE INBOX.{name}" for name in ("Lists", "Lists.News", "INBOX", "INBOX.Sent", "B&APw-ro", "Old.")] + [
+    COMMANDS = [f"CREATE INBOX.{name}" for name in ("Lists", "Lists.News", "B&APw-ro", "Old.")] + [
         "SUBSCRIBE INBOX.Lists.News", f"APPEND INBOX.Lists.News {LITERAL}", f"APPEND INBOX.Missing {LITERAL}", "CREATE INBOX.", "CREATE INBOX.Lists",
         'LIST "" ""', 'LIST "INBOX." ""', 'LIST "INBOX.Lists" ""', 'LIST "" *', 'LIST "" %', 'LIST "" %.%', 'LIST "INBOX." %', 'LIST "INBOX" *', 'LIST "" inbox',
-        'LIST "" INBOX.Lists.%', 'LIST "" Lists', 'LSUB "" *', 'LSUB "" INBOX.%', 'LIST (SUBSCRIBED) "" *', 'LIST "" INBOX.L* RETURN (STATUS (MESSAGES))',
-        "STATUS INBOX.Lists.News (MESSAGES)", "STATUS INBOX.INBOX.Sent (MESSAGES)", "RENAME INBOX.Lists INBOX.Old.Lists", "DELETE INBOX.INBOX.Sent",
-        'LIST "" *', "STATUS INBOX.Old.Lists.News (MESSAGES)", "STATUS INBOX.Lists.News (MESSAGES)"]
+        'LIST "" INBOX.Lists.%', 'LIST "" Lists', 'LSUB "" *', 'LSUB "" INBOX.%', 'LIST (SUBSCRIBED) "" * RETURN (CHILDREN)',
+        'LIST "" INBOX.L* RETURN (CHILDREN STATUS (MESSAGES))', "STATUS INBOX.Lists.News (MESSAGES)", "RENAME INBOX.Lists INBOX.Old.Lists",
+        "DELETE INBOX.B&APw-ro", 'LIST "" *', "STATUS INBOX.Old.Lists.News (MESSAGES)", "STATUS INBOX.Lists.News (MESSAGES)",
+        "CREATE INBOX.INBOX.Sent", "STATUS INBOX.INBOX.Sent (MESSAGES)", 'LIST "" *.Sent']
 
     @staticmethod
     def comparable(client: Client, command: str) -> tuple[str, list[str]]:
