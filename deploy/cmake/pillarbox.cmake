@@ -78,6 +78,7 @@ pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 find_library(NNG_ARCHIVE libnng.a REQUIRED) # linked in, because proto/rpc patches it and gives it a TLS engine
 find_library(CRYPT_LIBRARY crypt REQUIRED)
+find_package(BZip2 REQUIRED) # Debian 12 has no pkg-config file for it
 
 # Debian 12 has raft 0.22 only as a backport. It is linked in there, so that the program runs on a machine without backports.
 cmake_host_system_information(RESULT PB_SUITE QUERY DISTRIB_VERSION_CODENAME)

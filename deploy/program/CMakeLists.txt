@@ -11,6 +11,7 @@ pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
 pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfig::JANSSON)
 
 pb_library(pb_protocols DIRS deploy/program/migration/protocols LINK pb_source pb_imap)
+pb_library(pb_maildir DIRS deploy/program/migration/maildir LINK pb_imap pb_storage pb_rpc BZip2::BZip2 PkgConfig::LZ4 PkgConfig::ZLIB PkgConfig::ZSTD)
 
 # What both the roles and the verbs make of the configuration.
 pb_library(pb_config_parts SOURCES public_profile.c reports.c routing.c LINK pb_config pb_zone pb_report pb_route pb_backend)
@@ -18,6 +19,8 @@ pb_library(pb_config_parts SOURCES public_profile.c reports.c routing.c LINK pb_
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
 pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_protocols pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
+pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
+target_link_libraries(pb_verbs PUBLIC pb_maildir)
 pb_table(pb_verbs deploy/program/verbs/cmd verb_def verbs)
 
 pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)

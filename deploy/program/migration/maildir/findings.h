@@ -1,0 +1,23 @@
+/* Notes and problems for the operator. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H
+
+#include "deploy/program/migration/mail_reader.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Calls the options' `report`. A long text is cut. */
+__attribute__((format(printf, 3, 4))) void findings_report(const struct reader_options *options,
+                                                           enum reader_finding finding, const char *format, ...);
+/* Reports the reason that a failure has left as a problem, and empties the buffer. */
+void findings_problem(const struct reader_options *options, enum err e, struct buf *why);
+
+#define FINDINGS_BYTES_MAX 4096
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_FINDINGS_H */

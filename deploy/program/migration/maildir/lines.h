@@ -1,0 +1,53 @@
+/* The lines of a Maildir's text files. An editor may have left a byte order mark, CR and spaces. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
+
+#include "proto/base/piece.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+static inline struct slice lines_begin(struct slice text)
+{
+    if (slice_istarts_with(text, "\xef\xbb\xbf")) {
+        return slice_sub(text, 3, text.n);
+    }
+    return text;
+}
+
+/* Takes the next line, without its end. Spaces stay, since a folder's name may end with one. */
+static inline struct slice lines_take(struct slice *io_text)
+{
+    struct slice line = piece_cut(io_text, '\n');
+    if (line.n > 0 && line.p[line.n - 1] == '\r') {
+        line.n--;
+    }
+    return line;
+}
+
+/* There are at most this many. */
+static inline size_t lines_count(struct slice text)
+{
+    size_t n = 0;
+    for (; text.n > 0; n++) {
+        (void)piece_cut(&text, '\n');
+    }
+    return n;
+}
+
+static inline bool lines_number(struct slice word, uint32_t *out)
+{
+    uint64_t number;
+    if (slice_u64(word, &number) != OK || number > UINT32_MAX) {
+        return false;
+    }
+    *out = (uint32_t)number;
+    return true;
+}
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H */

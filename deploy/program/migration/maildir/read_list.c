@@ -1,0 +1,241 @@
+#include <poll.h>
+
+#include "deploy/program/migration/maildir/courier.h"
+#include "deploy/program/migration/maildir/findings.h"
+#include "deploy/program/migration/maildir/letters.h"
+#include "deploy/program/migration/maildir/pattern.h"
+#include "deploy/program/migration/maildir/reading.h"
+#include "proto/base/explain.h"
+
+#define UIDLIST_BYTES_MAX ((size_t)1024 * 1024 * 1024)
+#define LETTERS_FILE_BYTES_MAX ((size_t)1024 * 1024)
+#define LETTERS_LIST_BYTES_MAX ((size_t)LETTERS_KEYWORDS * 256)
+#define DEFAULT_UIDL_FORMAT "%08Xu%08Xv"
+#define APPEND_WAITS 5
+#define APPEND_WAIT_MS 40
+
+struct folder_listing {
+    const struct reading *r;
+    const struct tree_dir *dir;
+    struct arena *arena;
+    bool is_inbox;
+    struct letters_table table;
+    uint32_t refused;          /* the letters that have been reported */
+    uint32_t last_letters;     /* of the last message that had some */
+    const char *last_keywords; /* and what they stand for */
+    struct reader_list list;
+    struct buf *why;
+};
+
+/* --- the folder's files --- */
+
+static enum err load_uidlist(const struct tree_dir *dir, const char *name, struct arena *arena, struct uidlist *out,
+                             struct buf *why)
+{
+    SCOPED_BUF(text, UIDLIST_BYTES_MAX);
+    TRY(tree_read(dir, name, &text, why));
+    for (unsigned i = 0; i < APPEND_WAITS && uidlist_is_cut(buf_slice(&text)); i++) {
+        (void)poll(NULL, 0, APPEND_WAIT_MS);
+        TRY(tree_read(dir, name, &text, why));
+    }
+    const char *kept = arena_slice_str(arena, buf_slice(&text));
+    if (kept == NULL) {
+        return ERR_NOMEM;
+    }
+    SCOPED_BUF(reason, FINDINGS_BYTES_MAX);
+    const enum err e = uidlist_parse(slice_make(kept, text.len), arena, out, &reason);
+    if (e != OK) {
+        return EXPLAIN(why, e, "%s/%s: %.*s", dir->path, name, (int)reason.len, (const char *)buf_slice(&reason).p);
+    }
+    return OK;
+}
+
+/* Dovecot writes a new keyword's line before it renames a file, so this comes after the scan. */
+static enum err load_letters(struct folder_listing *l)
+{
+    struct slice text = slice_str("");
+    if (tree_has(l->dir, LETTERS_FILE)) {
+        TRY(tree_load(l->dir, LETTERS_FILE, LETTERS_FILE_BYTES_MAX, l->arena, &text, l->why));
+    }
+    letters_table_parse(text, &l->table);
+    return OK;
+}
+
+/* --- one message --- */
+
+static enum err add_letter(struct folder_listing *l, unsigned letter, struct buf *list)
+{
+    struct slice name = l->table.names[letter];
+    if (name.n == 0) {
+        /* Dovecot shows a letter that has no line by this name. */
+        name = l->table.names[letter] = slice_str(arena_printf(l->arena, "unknown-%u", letter));
+        if (name.n == 0) {
+            return ERR_NOMEM;
+        }
+    }
+    const enum err e = letters_keyword_add(name, list);
+    if (e != ERR_INVAL) {
+        return e;
+    }
+    if ((l->refused >> letter & 1) == 0) {
+        findings_report(&l->r->options, READER_NOTE,
+                        "%s/" LETTERS_FILE ": the keyword \"%.*s\" is left out, since IMAP does not allow it",
+                        l->dir->path, (int)name.n, (const char *)name.p);
+    }
+    l->refused |= 1U << letter;
+    return OK;
+}
+
+static enum err name_letters(struct folder_listing *l, uint32_t letters, const char **out)
+{
+    if (letters != l->last_letters) {
+        SCOPED_BUF(list, LETTERS_LIST_BYTES_MAX);
+        for (unsigned i = 0; i < LETTERS_KEYWORDS; i++) {
+            if ((letters >> i & 1) != 0) {
+                TRY(add_letter(l, i, &list));
+            }
+        }
+        l->last_letters = letters;
+        l->last_keywords = arena_slice_str(l->arena, buf_slice(&list));
+    }
+    if (l->last_keywords == NULL) {
+        return ERR_NOMEM;
+    }
+    if (l->last_keywords[0] != '\0') {
+        *out = l->last_keywords;
+    }
+    return OK;
+}
+
+/* Without a UIDVALIDITY no client has seen the folder, and the cluster's own UIDLs will do. */
+static enum err set_uidl_and_place(const struct folder_listing *l, const struct uidlist_record *record,
+                                   struct reader_message *m)
+{
+    SCOPED_BUF(uidl, FINDINGS_BYTES_MAX);
+    TRY(buf_append_slice(&uidl, record->uidl));
+    if (uidl.len == 0 && l->list.uidvalidity != 0) {
+        const char *format = l->r->source->uidl_format;
+        const struct pattern_message values = {m->uid, l->list.uidvalidity, record->base, record->guid};
+        TRY(pattern_uidl(format[0] == '\0' ? DEFAULT_UIDL_FORMAT : format, &values, &uidl, l->why));
+    }
+    m->place = record->place;
+    if (uidl.len == 0) {
+        return OK;
+    }
+    m->uidl = arena_slice_str(l->arena, buf_slice(&uidl));
+    return m->uidl == NULL ? ERR_NOMEM : OK;
+}
+
+static enum err list_file(struct folder_listing *l, struct listed_file *f, uint32_t uid)
+{
+    const struct letters letters = letters_parse(f->name);
+    struct reader_message m = {
+        .uid = uid, .empty = f->empty, .flags = letters.flags, .keywords = f->keywords, .own = f};
+    if (f->regular) {
+        m.internal_s = f->modified.tv_sec;
+        m.saved_s = f->changed_s;
+    }
+    if (letters.keywords != 0 && m.keywords == NULL) {
+        TRY(name_letters(l, letters.keywords, &m.keywords));
+    }
+    if (l->is_inbox) {
+        TRY(set_uidl_and_place(l, &f->record, &m));
+    }
+    l->list.messages[l->list.n++] = m;
+    return OK;
+}
+
+/* --- all messages --- */
+
+static enum err list_unrecorded(struct folder_listing *l, struct listed_file *f)
+{
+    if (!f->regular) {
+        findings_report(&l->r->options, READER_NOTE, "%s/%s/%s is left out: it is not a regular file", l->dir->path,
+                        f->in_new ? "new" : "cur", f->name);
+        return OK;
+    }
+    if (l->list.uidnext == UINT32_MAX) {
+        return EXPLAIN(l->why, ERR_LIMIT, "%s: no UID is left for %s", l->dir->path, f->name);
+    }
+    if (l->list.unrecorded_uid == 0) {
+        l->list.unrecorded_uid = l->list.uidnext;
+    }
+    return list_file(l, f, l->list.uidnext++);
+}
+
+static void note_unrecorded(const struct folder_listing *l, size_t n)
+{
+    if (n == 0 || l->r->source->imap != NULL) {
+        return;
+    }
+    if (l->list.uidvalidity == 0) {
+        findings_report(&l->r->options, READER_NOTE,
+                        "%s has no " UIDLIST_FILE ", so it is only copied at the switch, and gets new UIDs; files: %zu",
+                        l->dir->path, n);
+    } else if (!l->r->options.take_unrecorded) {
+        findings_report(&l->r->options, READER_NOTE,
+                        "%s has files without a UID, which are copied once they have one, or at the switch: %zu",
+                        l->dir->path, n);
+    }
+}
+
+static enum err list_files(struct folder_listing *l, const struct file_list *s)
+{
+    l->list.messages = arena_calloc(l->arena, s->n + 1, sizeof(*l->list.messages));
+    if (l->list.messages == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < s->n_recorded; i++) {
+        TRY(list_file(l, s->files[i], s->files[i]->record.uid));
+    }
+    for (size_t i = s->n_recorded; i < s->n && l->r->options.take_unrecorded; i++) {
+        TRY(list_unrecorded(l, s->files[i]));
+    }
+    note_unrecorded(l, s->n - s->n_recorded);
+    return OK;
+}
+
+static enum err list_maildir_folder(struct folder_listing *l, struct file_list *s)
+{
+    const bool by_dovecot = tree_has(l->dir, UIDLIST_FILE);
+    const char *name = by_dovecot ? UIDLIST_FILE : UIDLIST_COURIER_FILE;
+    struct uidlist uidlist = {.uidnext = 1};
+    if (by_dovecot || tree_has(l->dir, name)) {
+        TRY(load_uidlist(l->dir, name, l->arena, &uidlist, l->why));
+    }
+    l->list.uidvalidity = uidlist.uidvalidity;
+    l->list.uidnext = uidlist.uidnext;
+    /* A copy that drops empty directories leaves only the uidlist of a folder that never had a message. */
+    const bool never_used = uidlist.uidvalidity != 0 && uidlist.uidnext == 1;
+    if (never_used && !tree_has(l->dir, "cur") && !tree_has(l->dir, "new")) {
+        return OK;
+    }
+    SCOPED_FILE_DIRS(dirs);
+    TRY(file_dirs_open(l->dir, &dirs, l->why));
+    TRY(file_list_read(&dirs, &uidlist, l->arena, s, l->why));
+    TRY(load_letters(l));
+    if (!by_dovecot) {
+        TRY(courier_keywords(l->dir, s, l->why));
+        TRY(courier_pop3(l->dir, s, l->why));
+    }
+    return list_files(l, s);
+}
+
+enum err maildir_read_list(struct mail_reader *reader, const struct reader_folder *folder, struct arena *arena,
+                           struct reader_list *out, struct buf *why)
+{
+    struct reading *r = (struct reading *)reader;
+    SCOPED_DIR(dir);
+    TRY(tree_open(&r->root, folder->own, &dir, why));
+    struct folder_listing l = {
+        .r = r, .dir = &dir, .arena = arena, .is_inbox = strcmp(folder->name, "INBOX") == 0, .why = why};
+    const size_t said = why->len;
+    r->listed = arena_zalloc(arena, sizeof(*r->listed));
+    const enum err e = r->listed == NULL ? ERR_NOMEM : list_maildir_folder(&l, r->listed);
+    if (e != OK && why->len == said) {
+        return EXPLAIN(why, e, "%s: %s", dir.path, err_text(e));
+    }
+    TRY(e);
+    *out = l.list;
+    return OK;
+}

@@ -1,0 +1,128 @@
+#include "deploy/program/migration/maildir/uidlist.h"
+
+#include "deploy/program/migration/maildir/lines.h"
+#include "proto/base/explain.h"
+#include "proto/base/minmax.h"
+
+struct uidlist_parser {
+    struct uidlist list;
+    bool has_fields; /* version 3 */
+    bool from_zero;  /* a record has O0 */
+};
+
+static struct slice take_field(struct slice *line)
+{
+    const struct slice field = piece_cut(line, ' ');
+    *line = slice_trim(*line);
+    return field;
+}
+
+static bool parse_uidlist_header(struct uidlist_parser *p, struct slice line)
+{
+    const struct slice version = take_field(&line);
+    if (slice_eq_str(version, "1")) {
+        return lines_number(take_field(&line), &p->list.uidvalidity) &&
+               lines_number(take_field(&line), &p->list.uidnext);
+    }
+    p->has_fields = true;
+    bool valid = slice_eq_str(version, "3");
+    while (valid && line.n > 0) {
+        const struct slice field = take_field(&line);
+        if (field.p[0] == 'V') {
+            valid = lines_number(slice_sub(field, 1, field.n), &p->list.uidvalidity);
+        } else if (field.p[0] == 'N') {
+            valid = lines_number(slice_sub(field, 1, field.n), &p->list.uidnext);
+        }
+    }
+    return valid;
+}
+
+/* Places begin at 1. Dovecot also takes O0, so all are first counted from there; see number_places. */
+static void parse_record_fields(struct uidlist_parser *p, struct slice *line, struct uidlist_record *r,
+                                bool *out_has_uidl)
+{
+    while (line->n > 0 && line->p[0] != ':') {
+        const struct slice field = take_field(line);
+        const struct slice value = slice_sub(field, 1, field.n);
+        uint32_t order;
+        if (field.p[0] == 'P') {
+            r->uidl = value;
+            *out_has_uidl = true;
+        } else if (field.p[0] == 'G') {
+            r->guid = value;
+        } else if (field.p[0] == 'O' && lines_number(value, &order) && order < UINT32_MAX) {
+            r->place = order + 1;
+            p->from_zero |= order == 0;
+        }
+    }
+    *line = slice_sub(*line, 1, line->n);
+}
+
+/* What is wrong with the line, or NULL. */
+static const char *parse_record(struct uidlist_parser *p, struct slice line)
+{
+    struct uidlist_record r = {0};
+    if (!lines_number(take_field(&line), &r.uid) || r.uid == 0 || r.uid == UINT32_MAX) {
+        return "does not begin with a UID";
+    }
+    if (p->list.n > 0 && r.uid <= p->list.records[p->list.n - 1].uid) {
+        return "has a UID that is not above the one before";
+    }
+    bool has_uidl = false;
+    if (p->has_fields) {
+        parse_record_fields(p, &line, &r, &has_uidl);
+    }
+    r.base = piece_cut(&line, ':');
+    if (r.base.n == 0 || slice_find(r.base, '/') < r.base.n) {
+        return "has no valid name of a file";
+    }
+    if (has_uidl && r.uidl.n == 0) {
+        r.uidl = r.base;
+    }
+    if (r.guid.n == 0) {
+        r.guid = r.base;
+    }
+    p->list.records[p->list.n++] = r;
+    p->list.uidnext = u32_max(p->list.uidnext, r.uid + 1);
+    return NULL;
+}
+
+static void number_places(struct uidlist_parser *p)
+{
+    for (size_t i = 0; i < p->list.n && !p->from_zero; i++) {
+        if (p->list.records[i].place > 0) {
+            p->list.records[i].place--;
+        }
+    }
+}
+
+bool uidlist_is_cut(struct slice text)
+{
+    return text.n == 0 || text.p[text.n - 1] != '\n';
+}
+
+enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out, struct buf *why)
+{
+    if (uidlist_is_cut(text) || slice_find(text, '\0') < text.n) {
+        return EXPLAIN(why, ERR_CORRUPT, "it is cut off: its last line has no end, or it has NUL bytes");
+    }
+    text = lines_begin(text);
+    struct uidlist_parser p = {0};
+    if (!parse_uidlist_header(&p, piece_take(&text, '\n')) || p.list.uidvalidity == 0 || p.list.uidnext == 0) {
+        return EXPLAIN(why, ERR_CORRUPT, "line 1 is not a header of version 1 or 3");
+    }
+    p.list.records = arena_calloc(arena, lines_count(text) + 1, sizeof(*p.list.records));
+    if (p.list.records == NULL) {
+        return EXPLAIN(why, ERR_NOMEM, "it has too many lines");
+    }
+    for (size_t number = 2; text.n > 0; number++) {
+        const struct slice line = piece_take(&text, '\n');
+        const char *problem = line.n == 0 ? NULL : parse_record(&p, line);
+        if (problem != NULL) {
+            return EXPLAIN(why, ERR_CORRUPT, "line %zu %s", number, problem);
+        }
+    }
+    number_places(&p);
+    *out = p.list;
+    return OK;
+}

@@ -1,0 +1,43 @@
+/* Parses dovecot-uidlist, and Courier's courierimapuiddb, which is its version 1. Pure.
+ *
+ *     3 V<uidvalidity> N<next> G<guid>        1 <uidvalidity> <next>
+ *     <uid> [<key><value> ...] :<name>        <uid> <name> */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H
+
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define UIDLIST_FILE "dovecot-uidlist"
+#define UIDLIST_COURIER_FILE "courierimapuiddb"
+
+/* Its slices are views of the text. */
+struct uidlist_record {
+    uint32_t uid;
+    uint32_t place;    /* from O; 0: none */
+    struct slice base; /* the file's name up to ":" */
+    struct slice uidl; /* from P; empty: none */
+    struct slice guid; /* from G, or else `base` */
+};
+
+struct uidlist {
+    uint32_t uidvalidity;
+    uint32_t uidnext;               /* above all records, whatever the header says */
+    struct uidlist_record *records; /* by rising UID; also of files that were expunged */
+    size_t n;
+};
+
+/* ERR_CORRUPT, with a reason that names the line. ERR_NOMEM. */
+MUST_CHECK enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out, struct buf *why);
+/* Whether the last line lacks its end, as it does while Dovecot appends to the file. */
+bool uidlist_is_cut(struct slice text);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H */
