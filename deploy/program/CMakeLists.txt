@@ -18,9 +18,7 @@ pb_library(pb_config_parts SOURCES public_profile.c reports.c routing.c LINK pb_
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
-pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_protocols pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
-pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
-target_link_libraries(pb_verbs PUBLIC pb_maildir)
+pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/program/verbs/cmd verb_def verbs)
 
 pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)
