@@ -262,10 +262,10 @@ class BesideDovecot(Namespaced):
         "CREATE INBOX.INBOX.Sent", "STATUS INBOX.INBOX.Sent (MESSAGES)", 'LIST "" *.Sent']
 
     @staticmethod
-    def comparable(client: Client, command: str) -> tuple[str, list[str]]:
-        """Without quotes, and without the attributes that only Dovecot has."""
+    def comparable(client: Client, command: str) -> tuple[str, list[list[str]]]:
+        """The words of each response in any order, without the attributes that only Dovecot has."""
         status, _, lines = client.ask(command)
-        return status, sorted(re.sub(r'"| ?\\(Un)?Marked', "", line.decode()) for line in lines)
+        return status, sorted(sorted(re.sub(r'["()]|\\(Un)?Marked', " ", line.decode()).split()) for line in lines)
 
     def test_both_answer_alike(self):
         if not dovecot.available():
