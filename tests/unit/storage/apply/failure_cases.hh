@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 
+#include "proto/rpc/namespace.h"
 #include "proto/rpc/level.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
