@@ -111,6 +111,9 @@ STEPS = [
     Step("route add out --to x.test --connections 2 --replace",
          [("out", "--to x.test --smarthost 127.0.0.1:9 --tls verify --user me", "--to x.test --connections 2")]),
     Step("route remove out", [("out", "--to x.test --connections 2", "")]),
+    Step("source add old --imap 127.0.0.1:9 --tls off --user mover --password-file {password}",
+         [("old", "", "--imap 127.0.0.1:9 --tls off --user mover")]),
+    Step("source remove old", [("old", "--imap 127.0.0.1:9 --tls off --user mover", "")]),
     Step("queue stop --reason 'a \"test\"'", [(shard, "stopped=no", 'stopped=yes reason=a "test"') for shard in SHARDS]),
     Step("queue retry {first}", [("{first}", "recipients=2", "due now")]),
     Step("queue hold {first} --reason spam", [("{first}", "recipients=2", "held reason=spam")]),
@@ -152,7 +155,7 @@ CHANGES_NOTHING = {"account hashes", "alias list", "backup verify", "certificate
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "report list", "report print", "scrub status",
-                   "sieve get", "sieve list", "sieve test",
+                   "sieve get", "sieve list", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
