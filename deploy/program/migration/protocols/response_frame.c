@@ -28,7 +28,7 @@ static bool ends_in_free_text(const struct response_frame *f)
 
 static enum err literal_announced(struct response_frame *f)
 {
-    if (ends_in_free_text(f)) {
+    if (f->frame.literals == 1 && ends_in_free_text(f)) {
         struct slice line = response_frame_text(f);
         while (line.p[line.n - 1] != '}') {
             line.n--;
