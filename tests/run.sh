@@ -102,6 +102,7 @@ prepare_labels() {
   if want full cluster long; then phase "build release" build_release pillarbox micro_count; fi
   if want full cluster e2e long; then phase "build older" python3 tests/support/older.py; fi
   if want long; then
+    phase "unpack Cyrus" python3 tests/support/cyrus.py
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
     # Without sanitizers and with optimisation a simulator gets six times as far.
