@@ -174,7 +174,7 @@ enum err imap_client_list(struct imap_client *c, const struct reader_folder *fol
     struct message_listing l = {.arena = arena};
     TRY(listing_read(c, own->quoted_name, &l, why));
     struct imap_counts counts = c->folder.counts;
-    if (counts.uidnext == 0) { /* Courier tells it only in STATUS */
+    if (counts.uidnext == 0) { /* some servers tell it only in STATUS */
         counts.uidnext = u32_max(own->uidnext, 1);
     }
     if (l.n > 0) {

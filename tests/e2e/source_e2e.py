@@ -1,0 +1,143 @@
+#!/usr/bin/env python3
+"""`source add` looks at a real Dovecot, and `mail import` reads accounts from it by IMAP, POP3 and ManageSieve."""
+
+import glob
+import os
+import re
+
+import case
+import dovecot
+from moving_case import MovingCase, letter
+
+
+class DovecotCase(MovingCase):
+    options = {}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.old = dovecot.Dovecot(**cls.options)
+        cls.addClassCleanup(cls.old.stop)
+        cls.old.start()
+        super().setUpClass()
+
+    def remote_user(self, name: str) -> str:
+        address = self.old.add_user(name)
+        self.make_remote("old", self.old.source_options(), self.old.passwd(name))
+        return address
+
+    def file_of(self, address: str, subject: str) -> str:
+        def has_it(path: str) -> bool:
+            with open(path, "rb") as f:
+                return f"Subject: {subject}".encode() in f.read()
+        return next(filter(has_it, glob.glob(f"{self.old.home(address)}/Maildir/[cn][ue][rw]/*")))
+
+    def assert_moves_whole(self, address: str) -> None:
+        """The switch makes a last run. The source must show afterwards what it showed before."""
+        before = self.old.view(address)
+        self.server.ctl("account", "switch", address)
+        self.server.passwords.update(self.old.passwords)
+        self.assertEqual(self.view(address), before)
+        self.assertEqual(self.old.view(address), before)
+
+
+class Maildir(DovecotCase):
+    options = {"sharing": True, "tls": True, "config": "auth_mechanisms = plain cram-md5 apop\n"}
+
+    def test_add_names_what_we_lack_and_only_warns_of_faults(self):
+        old, address = self.old, self.old.add_user("tried")
+        r = self.server.ctl("source", "add", "tried", *old.source_options(), "--try", address)
+        self.assertEqual(r.stderr, "")
+        extensions = re.search(r"IMAP: .* extensions .*: (.*)", r.stdout)[1].split()
+        self.assertIn("SNIPPET=FUZZY", extensions)
+        self.assertFalse({"IDLE", "SORT", "ACL", "STARTTLS", "IMAP4rev1"} & set(extensions))
+        self.assertRegex(r.stdout, r"IMAP: .* log in .*: CRAM-MD5\n(.*\n)*POP3: .* log in .*: APOP CRAM-MD5\n")
+        self.assertIn("IMAP: the server refused the login", self.server.ctl("source", "add", "nobody", *old.source_options(), "--try", "no@x.test").stderr)
+        untrusted = self.server.ctl("source", "add", "untrusted", "--imap", f"imaps://127.0.0.1:{old.ports['imaps']}", "--lmtp",
+                                    f"127.0.0.1:{old.ports['pop3']}", "--ca-file", self.server.ca).stderr
+        self.assertRegex(untrusted, r"IMAP: .*not trusted\n.*LMTP: the server's answer is not as expected: \+OK")
+        for form in (), ("--json",):
+            self.assertNotIn(dovecot.MASTER_PASSWORD, self.server.ctl("source", "list", *form).stdout)
+
+    def test_an_account_moves_changes_and_moves_again(self):
+        old, address, guest = self.old, self.remote_user("ann"), self.old.add_user("ann-guest")
+        odd = '"' + old.name("Projekte", "&ANw-ber \\\"x\\\" {5}") + '"'
+        with old.imap(guest) as c:
+            c.append("INBOX", letter("the guest's"))
+            c.must(f"SETACL INBOX {address} lr")
+        with old.managesieve(address) as c:
+            c.must("PUTSCRIPT", 'a "spare" one', b"# OK\r\nkeep;\r\n")
+            c.install("keep;")
+        with old.imap(address) as c:
+            for n in range(5):
+                c.append("INBOX", letter("duplicate" if n in (2, 3) else f"n{n}", ".\r\n* BYE {3}"), '(\\Flagged $Label1) "01-Feb-2003 04:05:06 +0700" ')
+            for command in f"CREATE {odd}", f"SUBSCRIBE {odd}", f"CREATE {old.name('Sent')}", "SELECT INBOX", f"UID COPY 1:2 {odd}":
+                c.must(command)
+            c.append(old.name("Sent"), letter("large", "a line\r\n" * 30000))
+        self.assertEqual(self.changes(address), (8, 0, 0))
+        self.assertEqual(self.changes(address), (0, 0, 0))
+        self.assertIn("ann@example.test", self.server.ctl("source", "remove", "old", check=False).stderr)
+        with old.imap(address) as c:
+            for command in "SELECT INBOX", r"UID STORE 3 +FLAGS (\Deleted)", "EXPUNGE", r"UID STORE 1 FLAGS (\Seen)":
+                c.must(command)
+        old.deliver(address, letter("new"))
+        self.assertEqual(self.changes(address), (1, 1, 1))
+        self.assert_moves_whole(address)
+
+    def test_pop3_keeps_an_order_and_uidls_of_its_own(self):
+        address = self.remote_user("pop")
+        with self.old.imap(address) as c:
+            for subject in "one", "two", "six":
+                c.append("INBOX", letter(subject))
+        maildir = f"{self.old.home(address)}/Maildir"
+        with open(f"{maildir}/dovecot-uidlist", "r+") as f:
+            text = re.sub(r"(?m)^([123]) (?=.*:)", lambda m: f"{m[1]} Pold-{m[1]} O{4 - int(m[1])} ", f.read())
+            f.seek(0)
+            f.write(text)
+        for index in glob.glob(f"{maildir}/dovecot.index*"):
+            os.remove(index)
+        self.assertEqual([uidl for uidl, _ in self.old.view(address)["pop3"]], ["old-3", "old-2", "old-1"])
+        self.run_import(address)
+        self.old.deliver(address, letter("new"))
+        self.assertEqual(self.changes(address), (1, 0, 0))
+        self.assert_moves_whole(address)
+
+    def test_a_file_that_dovecot_cannot_read_is_named_and_stops_nothing_else(self):
+        address = self.remote_user("bad")
+        for n in range(4):
+            self.old.deliver(address, letter(f"n{n}"))
+        self.old.view(address)
+        os.chmod(self.file_of(address, "n1"), 0)
+        result = self.run_import(address, status=1)
+        self.assertEqual(result["added"], 3)
+        self.assertRegex(result["problems"], "UID 2 .* does not give it")
+        os.chmod(self.file_of(address, "n1"), 0o600)
+        self.assertEqual(self.changes(address)[0], 1)
+        self.assert_moves_whole(address)
+
+
+class WithoutLastingModseq(DovecotCase):
+    options = {"layout": "fs", "config": "mail_location = maildir:~/Maildir:LAYOUT=fs:INDEX=MEMORY\n"}
+
+    def test_a_changed_flag_is_found(self):
+        address = self.remote_user("ann")
+        self.old.deliver(address, letter("one"))
+        self.assertEqual(self.changes(address), (1, 0, 0))
+        with self.old.imap(address) as c:
+            c.must("SELECT INBOX")
+            c.must(r"STORE 1 FLAGS (\Seen)")
+        self.assertEqual(self.changes(address), (0, 1, 0))
+
+
+class MasterWithoutRights(DovecotCase):
+    options = {"layout": "mdbox", "plugins": ("acl",), "config": "plugin {\n  acl = vfile\n}\n"}
+
+    def test_the_account_does_not_count_as_empty(self):
+        address = self.remote_user("ann")
+        self.old.deliver(address, letter("one"))
+        self.assertIn("IMAP: the server", self.run_import(address, status=1)["problems"])
+        self.assertEqual(self.server.ctl("account", "switch", address, check=False).returncode, 1)
+
+
+if __name__ == "__main__":
+    dovecot.skip_unless_available()
+    case.main()

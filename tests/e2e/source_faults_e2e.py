@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+"""`mail import` reads a scripted old server that misbehaves. The run fails, says why, and leaves the copy as it was."""
+
+import re
+import socketserver
+import threading
+
+import case
+from moving_case import MovingCase, letter
+
+CUT = "\0cut"  # at the end of an answer: the connection ends there
+OK = "TAG OK done\r\n"
+
+
+class Session(socketserver.StreamRequestHandler):
+    def handle(self):
+        site, protocol = self.server.site, self.server.protocol
+        answer, tag = site.GREETINGS[protocol], ""
+        try:
+            while True:
+                self.wfile.write(answer.removesuffix(CUT).replace("TAG", tag).encode())
+                if answer.endswith(CUT) or not (line := self.rfile.readline().decode().strip()):
+                    return
+                if protocol == "imap" and " " in line:
+                    tag, line = line.split(" ", 1)
+                if line.endswith("+}"):
+                    line += self.rfile.readline().decode().strip()
+                answer = site.answer(protocol, line)
+        except ConnectionError:
+            pass
+
+
+class Scripted:
+    """One account with an INBOX and a script. `faults` maps a pattern of "protocol command" to the answer that replaces the right one."""
+
+    GREETINGS = {"imap": "* OK [CAPABILITY IMAP4rev1 AUTH=PLAIN] ready\r\n", "pop3": "+OK ready\r\n", "managesieve": '"SASL" "PLAIN"\r\nOK\r\n'}
+
+    def __init__(self):
+        self.messages = {uid: letter(f"n{uid}").decode() for uid in (1, 2, 3)}
+        self.faults, self.commands, self.servers = {}, [], {}
+        for protocol in self.GREETINGS:
+            server = self.servers[protocol] = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Session)
+            server.site, server.protocol, server.daemon_threads = self, protocol, True
+            threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+
+    def close(self) -> None:
+        for server in self.servers.values():
+            server.shutdown()
+            server.server_close()
+
+    def answer(self, protocol: str, command: str) -> str:
+        self.commands.append(f"{protocol} {command}")
+        for pattern, answer in self.faults.items():
+            if re.match(pattern, self.commands[-1]):
+                return answer(command) if callable(answer) else answer
+        return getattr(self, protocol)(command)
+
+    def fetched(self, uids: str, items: str, without: int = 0) -> str:
+        ranges = [[int(end) for end in part.split(":")] for part in uids.replace("*", str(max(self.messages))).split(",")]
+        out = ""
+        for number, (uid, text) in enumerate(self.messages.items(), 1):
+            values = {"FLAGS": "FLAGS ()", "RFC822.SIZE": f'RFC822.SIZE {len(text)} INTERNALDATE "01-Jan-2020 00:00:00 +0000"',
+                      "[]": f"BODY[] {{{len(text)}}}\r\n{text}", "[HEADER]": f"BODY[HEADER] {{{len(text)}}}\r\n{text}"}
+            if uid != without and any(r[0] <= uid <= r[-1] for r in ranges):
+                out += f"* {number} FETCH ({' '.join([f'UID {uid}'] + [value for item, value in values.items() if item in items])})\r\n"
+        return out
+
+    def imap(self, command: str) -> str:
+        if command == "AUTHENTICATE PLAIN":
+            return "+ \r\n"
+        if m := re.fullmatch(r"(UID )?FETCH (\S+) (.*)", command):
+            return self.fetched(m[2] if m[1] else "1:*", m[3]) + OK
+        return {"CAPABILITY": "* CAPABILITY IMAP4rev1\r\n", "LIST": '* LIST () "/" INBOX\r\n',
+                "EXAMINE": f"* {len(self.messages)} EXISTS\r\n* OK [UIDVALIDITY 7] .\r\n* OK [UIDNEXT 99] .\r\n"}.get(command.split()[0], "") + OK
+
+    def pop3(self, command: str) -> str:
+        texts = list(self.messages.values())
+        if command.startswith("TOP "):
+            return "+OK\r\n" + texts[int(command.split()[1]) - 1].split("\r\n\r\n")[0] + "\r\n\r\n.\r\n"
+        return {"CAPA": "+OK\r\nSASL PLAIN\r\n.\r\n", "AUTH PLAIN": "+ \r\n", "STAT": f"+OK {len(texts)} 0\r\n",
+                "UIDL": "+OK\r\n" + "".join(f"{n} old-{uid}\r\n" for n, uid in enumerate(self.messages, 1)) + ".\r\n",
+                "LIST": "+OK\r\n" + "".join(f"{n} {len(text)}\r\n" for n, text in enumerate(texts, 1)) + ".\r\n"}.get(command, "+OK\r\n")
+
+    def managesieve(self, command: str) -> str:
+        return {"LISTSCRIPTS": '"main" ACTIVE\r\n', "GETSCRIPT": "{5}\r\nkeep;\r\n"}.get(command.split()[0], "") + "OK\r\n"
+
+
+FIRST = "* 1 FETCH (UID 1 FLAGS ())\r\n"
+# A command, the wrong answer to it, and what the problem must say.
+FAULTS = [
+    ('imap LIST "" "\\*"', OK, "lists no INBOX"),
+    ('imap LIST "" "\\*"', '* LIST () "/" INBOX\r\n' + CUT, "did not finish"),
+    ("imap LSUB", "TAG NO [UNAVAILABLE] \x1b[2J later {5}\r\n", r"refused LSUB: .UNAVAILABLE. \?"),
+    ("imap EXAMINE", "* OK [UIDVALIDITY 7] .\r\n" + OK, "lacks EXISTS"),
+    ("imap EXAMINE", "* 4294967295 EXISTS\r\n* OK [UIDVALIDITY 7] .\r\n" + OK, "more than 10000000"),
+    ("imap FETCH", FIRST + OK, "counts 3 messages"),
+    ("imap FETCH", FIRST + "* 2 FETCH (UID 1 FLAGS ())\r\n* 3 FETCH (UID 3 FLAGS ())\r\n" + OK, "rising UIDs"),
+    ("imap FETCH", FIRST + "* BYE going down\r\n" + OK, "ended the session: going down"),
+    ("imap FETCH", "c999 OK done\r\n", "not under way"),
+    ("imap FETCH", "* 1 FETCH (UID 1 BODY[] {4000000000}\r\n", "too large"),
+    ("imap FETCH", "* OK " + "x" * 2000000, "too large"),
+    ("imap UID FETCH 1:3 .RFC822", CUT, "did not finish"),
+    ("pop3 UIDL", "+OK\r\n1 old-1\r\n.\r\n", "fewer messages"),
+    ("pop3 STAT", "-ERR no\r\n", "does not list"),
+    ("managesieve LISTSCRIPTS", 'NO "later"\r\n', "refused LISTSCRIPTS"),
+    ("managesieve GETSCRIPT", "{5}\r\nke" + CUT, "did not finish"),
+    ("managesieve GETSCRIPT", 'NO "damaged"\r\n', "does not give the script"),
+]
+
+
+class Faults(MovingCase):
+    def setUp(self):
+        self.old = Scripted()
+        self.addCleanup(self.old.close)
+
+    def remote_user(self, name: str) -> str:
+        passwd, secret = f"{self.server.folder}/passwd", f"{self.server.folder}/secret"
+        for path, text in (passwd, f"{self.address(name)}:{{PLAIN}}pw::::::\n"), (secret, "secret\n"):
+            with open(path, "w") as f:
+                f.write(text)
+        servers = [w for protocol, s in self.old.servers.items() for w in (f"--{protocol}", f"127.0.0.1:{s.server_address[1]}")]
+        self.make_remote(name, servers + ["--tls", "off", "--user", "mover", "--password-file", secret], passwd)
+        return self.address(name)
+
+    def test_no_fault_changes_the_copy(self):
+        address = self.remote_user("ann")
+        self.assertEqual(self.changes(address), (3, 0, 0))
+        for command, answer, problem in FAULTS:
+            with self.subTest(command=command, problem=problem):
+                self.old.faults = {command: answer}
+                result = self.run_import(address, status=1)
+                self.assertRegex(result["problems"], problem)
+                self.assertEqual((result["added"], result["updated"], result["removed"]), (0, 0, 0))
+        self.old.faults = {}
+        self.server.ctl("mail", "compare", address, "--octets")
+
+    def test_a_message_that_does_not_come_is_named_unless_it_was_expunged(self):
+        address = self.remote_user("bob")
+
+        def bodies(command: str) -> str:
+            self.old.messages.pop(3, None)
+            empty = '* 1 FETCH (UID 1 BODY[] "")\r\n* 3 FETCH (UID 3 BODY[] NIL)\r\n'
+            return empty + self.old.fetched(command.split()[2], "[]", without=1) + "TAG NO cannot read\r\n"
+        self.old.faults = {r"imap UID FETCH .*PEEK\[\]": bodies}
+        result = self.run_import(address, status=1)
+        self.assertEqual(result["added"], 1)
+        self.assertEqual(re.findall(r"UID \d.*?cannot read", result["problems"]), ["UID 1 is left out: the IMAP server does not give it: cannot read"])
+        self.assertNotIn("UID 3", result["problems"])
+        self.old.faults = {}
+        self.assertEqual(self.changes(address), (1, 0, 0))
+
+    def test_half_a_body_is_not_stored_and_later_runs_ask_only_for_new_headers(self):
+        address = self.remote_user("cat")
+        self.old.faults = {r"imap UID FETCH 1:3 .*PEEK\[\]": self.old.fetched("1", "[]")[:-10] + CUT}
+        self.assertIn("did not finish", self.run_import(address, status=1)["problems"])
+        self.old.faults = {}
+        self.run_import(address)
+        self.server.ctl("mail", "compare", address, "--octets")
+        self.old.messages[9], self.old.commands = letter("new").decode(), []
+        self.assertEqual(self.changes(address), (1, 0, 0))
+        self.assertEqual([c for c in self.old.commands if re.search("TOP|RETR|BODY|SELECT", c)],
+                         ["pop3 TOP 4 0", "imap UID FETCH 9 (BODY.PEEK[HEADER])", "imap UID FETCH 9 (BODY.PEEK[])"])
+
+
+if __name__ == "__main__":
+    case.main()
