@@ -21,7 +21,7 @@ const char *login_protocol_name(enum login_protocol protocol)
 bool login_name_valid(struct slice name)
 {
     for (size_t i = 0; i < name.n; i++) {
-        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || name.p[i] == '*' || name.p[i] == ',') {
+        if (name.p[i] <= ' ' || name.p[i] >= 0x7f || strchr("*,;", name.p[i]) != NULL) {
             return false;
         }
     }

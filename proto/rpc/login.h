@@ -27,10 +27,12 @@ enum login_protocol {
 
 /* "imap", "pop3", "managesieve", "submission". */
 const char *login_protocol_name(enum login_protocol protocol);
-/* A login name is printable ASCII without spaces. It has no "*", which would name a master, and no ",", which separates
- * the names in an imported file. */
+/* A login name is printable ASCII without spaces. It has no "*", which would name a master, and no "," or ";", which
+ * separate the names in an imported file. */
+#define LOGIN_NAME_RULE "one has up to 128 ASCII characters, and none of * , ; and space"
 bool login_name_valid(struct slice name);
 /* The name of a master or an application password has small letters, digits, and "-", "_" or "." between them. */
+#define LOGIN_LABEL_RULE "a name has up to 32 small letters and digits, with - _ or . between them"
 bool login_label_valid(struct slice name);
 /* How a session names its application password: by the first bytes of the digest. Never 0. */
 uint64_t app_password_id(const Pb__AppPassword *p);

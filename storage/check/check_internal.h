@@ -4,6 +4,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/hmap.h"
+#include "proto/schema/setting.pb-c.h"
 #include "storage/check/check.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/row.h"
@@ -84,6 +85,9 @@ MUST_CHECK enum err check_walk(struct check_run *r, const struct key *prefix, vo
                                                struct slice value));
 
 MUST_CHECK enum err check_settings(struct check_run *r);
+MUST_CHECK enum err check_login_names(struct check_run *r);
+/* ERR_CORRUPT: one of the setting's names does not lead to its user. */
+MUST_CHECK enum err check_login_names_of(const struct store *s, const Pb__Setting *setting);
 MUST_CHECK enum err check_tls_counts(struct check_run *r);
 MUST_CHECK enum err check_reports(struct check_run *r);
 MUST_CHECK enum err check_mailboxes(struct check_account *a);

@@ -23,6 +23,9 @@ static enum err setting_verify(const struct settings_walk *w, const char *text)
     }
     TRY(e);
     TRY(store_required(dir_setting_get(&w->run->store, w->kind, text, &arena, &setting)));
+    if (w->kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
+        TRY(check_login_names_of(&w->run->store, setting));
+    }
     return dir_setting_check_owner(&w->run->store, &name);
 }
 
@@ -97,5 +100,5 @@ enum err check_settings(struct check_run *r)
             TRY(check_written(&w, &prefix));
         }
     }
-    return OK;
+    return check_login_names(r);
 }

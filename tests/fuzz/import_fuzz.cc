@@ -14,8 +14,8 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     SCOPED_BUF(file, 1 << 20);
     struct import_options options = {};
     options.format = format;
-    ASSERT(export_head(format, &file) == OK);
-    if ((as_user ? export_user(format, e, &file) : export_alias(format, e, &file)) != OK) {
+    ASSERT(export_head({format, true}, &file) == OK);
+    if ((as_user ? export_user({format, true}, e, &file) : export_alias({format, true}, e, &file)) != OK) {
         return;
     }
     SCOPED(import_set_fini) struct import_set again;

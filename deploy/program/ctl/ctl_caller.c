@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/ctl/ctl_import_key.h"
 #include "deploy/program/ctl/ctl_out.h"
 #include "deploy/program/ctl/ctl_password.h"
 #include "deploy/program/ctl/ctl_text.h"
@@ -216,6 +217,7 @@ void ctl_caller_init(struct ctl *c)
                                      .host = c->host,
                                      .secret = secret_ask,
                                      .read = input_read,
+                                     .import_key = ctl_import_key,
                                      .config = server_config_read,
                                      .config_is_remote = c->by_url,
                                      .hostname_is_given = hostname_is_typed(c->options)};

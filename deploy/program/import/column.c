@@ -22,6 +22,7 @@ static const char *const names[FIELD_N] = {
                       "recipients weiterleitung ziel ",
     [FIELD_BLOCKED] = "blockedsenders ",
     [FIELD_ALLOWED] = "allowedsenders ",
+    [FIELD_LOGIN_NAMES] = "loginnames ",
 };
 
 /* "quotamb", "quotainbytes". 0: it is no such name. */

@@ -11,10 +11,10 @@
 #define SIZE_BYTES_MAX 32
 #define LIST_BYTES_MAX (64 * 1024)
 
-#define N_COLUMNS 6
+#define N_COLUMNS 7
 
-static const char *const column_names[N_COLUMNS] = {"address",        "password", "quota",
-                                                    "quota_messages", "disabled", "targets"};
+static const char *const column_names[N_COLUMNS] = {"address",  "password", "quota",      "quota_messages",
+                                                    "disabled", "targets",  "login_names"};
 
 bool export_has_users(enum import_format format)
 {
@@ -43,6 +43,18 @@ static bool can_hold(enum import_format format, const struct import_entry *e)
     return import_address_is_plain(slice_str(e->address)) && (is_table(format) || strchr("#/", e->address[0]) == NULL);
 }
 
+/* With a NUL. */
+static enum err texts_join(char *const *texts, size_t n, const char *between, struct buf *out)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (i > 0) {
+            TRY(buf_append_str(out, between));
+        }
+        TRY(buf_append_str(out, texts[i]));
+    }
+    return buf_append_u8(out, '\0');
+}
+
 /* --- tables --- */
 
 static enum err cell_append(const char *text, struct buf *out)
@@ -61,10 +73,11 @@ static enum err cell_append(const char *text, struct buf *out)
     return buf_append_str(out, quote);
 }
 
-static enum err record_append(enum import_format format, const char *const cells[N_COLUMNS], struct buf *out)
+static enum err record_append(struct export_layout layout, const char *const cells[N_COLUMNS], struct buf *out)
 {
-    uint8_t separator = format == IMPORT_TSV ? '\t' : ',';
-    for (size_t i = 0; i < N_COLUMNS; i++) {
+    uint8_t separator = layout.format == IMPORT_TSV ? '\t' : ',';
+    const size_t n = N_COLUMNS - !layout.login_names;
+    for (size_t i = 0; i < n; i++) {
         if (i > 0) {
             TRY(buf_append_u8(out, separator));
         }
@@ -89,14 +102,22 @@ static void size_format(uint64_t bytes, char out[SIZE_BYTES_MAX])
     snprintf(out, SIZE_BYTES_MAX, "%" PRIu64 "%s", bytes, units[unit]);
 }
 
-static enum err table_user(enum import_format format, const struct import_entry *e, struct buf *out)
+static enum err table_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
     char bytes[SIZE_BYTES_MAX];
     char messages[SIZE_BYTES_MAX];
+    SCOPED_BUF(names, LIST_BYTES_MAX);
+    TRY(texts_join(e->login_names.items, e->login_names.n, " ", &names));
     size_format(e->quota_bytes.value, bytes);
     snprintf(messages, sizeof(messages), "%" PRIu64, e->quota_messages.value);
-    const char *cells[N_COLUMNS] = {e->address, e->password, bytes, messages, e->disabled.value ? "yes" : "no", ""};
-    return record_append(format, cells, out);
+    const char *cells[N_COLUMNS] = {e->address,
+                                    e->password,
+                                    bytes,
+                                    messages,
+                                    e->disabled.value ? "yes" : "no",
+                                    "",
+                                    (const char *)buf_slice(&names).p};
+    return record_append(layout, cells, out);
 }
 
 /* --- JSON --- */
@@ -145,6 +166,7 @@ static enum err json_user(const struct import_entry *e, struct buf *out)
     json_t *object = json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
                                json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages), "disabled",
                                e->disabled.value != 0);
+    object = object_with_list(object, "login_names", e->login_names.items, e->login_names.n);
     object = object_with_list(object, "blocked_senders", e->blocked.items, e->blocked.n);
     return object_append(object_with_list(object, "allowed_senders", e->allowed.items, e->allowed.n), out);
 }
@@ -155,52 +177,60 @@ static enum err json_alias(const struct import_entry *e, struct buf *out)
     return object_append(object_with_list(object, "targets", e->targets, e->n_targets), out);
 }
 
+/* --- a passwd-file --- */
+
+static enum err passwd_user(const struct import_entry *e, struct buf *out)
+{
+    SCOPED_BUF(names, LIST_BYTES_MAX);
+    TRY(texts_join(e->login_names.items, e->login_names.n, ",", &names));
+    TRY(buf_printf(out, "%s:%s::::::userdb_quota_rule=*:bytes=%" PRIu64 ":messages=%" PRIu64 "%s", e->address,
+                   e->password, e->quota_bytes.value, e->quota_messages.value, e->disabled.value ? " nologin=y" : ""));
+    if (e->login_names.n > 0) {
+        TRY(buf_printf(out, " login_names=%s", (const char *)buf_slice(&names).p));
+    }
+    return buf_append_u8(out, '\n');
+}
+
 /* --- entries --- */
 
-enum err export_head(enum import_format format, struct buf *out)
+enum err export_head(struct export_layout layout, struct buf *out)
 {
-    if (is_table(format)) {
-        return record_append(format, column_names, out);
+    if (is_table(layout.format)) {
+        return record_append(layout, column_names, out);
     }
     return OK;
 }
 
-enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out)
+enum err export_user(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
-    if (format == IMPORT_JSON) {
+    if (layout.format == IMPORT_JSON) {
         return json_user(e, out);
     }
-    if (!can_hold(format, e)) {
+    if (!can_hold(layout.format, e)) {
         return ERR_UNSUPPORTED;
     }
-    if (is_table(format)) {
-        return table_user(format, e, out);
+    if (is_table(layout.format)) {
+        return table_user(layout, e, out);
     }
-    return buf_printf(out, "%s:%s::::::userdb_quota_rule=*:bytes=%" PRIu64 ":messages=%" PRIu64 "%s\n", e->address,
-                      e->password, e->quota_bytes.value, e->quota_messages.value,
-                      e->disabled.value ? " nologin=y" : "");
+    return passwd_user(e, out);
 }
 
-enum err export_alias(enum import_format format, const struct import_entry *e, struct buf *out)
+enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out)
 {
     SCOPED_BUF(list, LIST_BYTES_MAX);
-    if (format == IMPORT_JSON) {
+    if (layout.format == IMPORT_JSON) {
         return json_alias(e, out);
     }
-    if (!can_hold(format, e)) {
+    if (!can_hold(layout.format, e)) {
         return ERR_UNSUPPORTED;
     }
     /* Only spaces separate them in a table: a spreadsheet that expects another separator would start a cell behind
      * it. */
-    const char *between = is_table(format) ? " " : ", ";
-    TRY(buf_append_str(&list, e->targets[0]));
-    for (size_t i = 1; i < e->n_targets; i++) {
-        TRY(buf_printf(&list, "%s%s", between, e->targets[i]));
-    }
-    TRY(buf_append_u8(&list, '\0'));
+    const char *between = is_table(layout.format) ? " " : ", ";
+    TRY(texts_join(e->targets, e->n_targets, between, &list));
     const char *targets = (const char *)buf_slice(&list).p;
-    if (is_table(format)) {
-        return record_append(format, (const char *[N_COLUMNS]){e->address, "", "", "", "", targets}, out);
+    if (is_table(layout.format)) {
+        return record_append(layout, (const char *[N_COLUMNS]){e->address, "", "", "", "", targets, ""}, out);
     }
     return buf_printf(out, "%s\t%s\n", e->address, targets);
 }

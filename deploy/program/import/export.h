@@ -12,12 +12,17 @@ extern "C" {
 bool export_has_users(enum import_format format);
 bool export_has_aliases(enum import_format format);
 
+struct export_layout {
+    enum import_format format;
+    bool login_names; /* a table has that column */
+};
+
 /* Appends what stands before the entries. */
-MUST_CHECK enum err export_head(enum import_format format, struct buf *out);
+MUST_CHECK enum err export_head(struct export_layout layout, struct buf *out);
 /* Append a line; an alias has a target at least. ERR_UNSUPPORTED: the format cannot hold one of the addresses, and
  * nothing was appended. */
-MUST_CHECK enum err export_user(enum import_format format, const struct import_entry *e, struct buf *out);
-MUST_CHECK enum err export_alias(enum import_format format, const struct import_entry *e, struct buf *out);
+MUST_CHECK enum err export_user(struct export_layout layout, const struct import_entry *e, struct buf *out);
+MUST_CHECK enum err export_alias(struct export_layout layout, const struct import_entry *e, struct buf *out);
 
 #ifdef __cplusplus
 }

@@ -13,6 +13,8 @@ extern "C" {
 #define IMPORT_FILE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 /* The password of a user who has none, and cannot log in. */
 #define IMPORT_NO_PASSWORD "*"
+/* That of a user who logs in only by application passwords and tokens, and for whom none is checked elsewhere. */
+#define IMPORT_PASSWORD_OFF "{NONE}"
 
 enum import_format {
     IMPORT_DETECT,
@@ -63,13 +65,15 @@ struct import_entry {
     uint32_t line;
     bool bad;             /* one of its lines is */
     bool clear;           /* the password is "{PLAIN}..." */
+    bool unsalted;        /* it is clear, or a hash of which a guess needs no salt */
     bool named;           /* a line without targets has it, so it must be a user or get targets elsewhere */
     bool only_alias;      /* it stands in a user's `aliases`, so it must not be a user itself */
-    const char *password; /* "{SCHEME}text" or IMPORT_NO_PASSWORD; NULL: not given */
+    const char *password; /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
     struct import_number quota_bytes, quota_messages, disabled;
     char **targets;
     size_t n_targets;
     struct import_list blocked, allowed; /* the user's lists of senders */
+    struct import_list login_names;
 };
 
 struct import_message {
@@ -83,7 +87,7 @@ struct import_set {
     struct import_options options; /* with the format that was found */
     struct arena arena;
     struct arena scratch; /* of one row */
-    struct hmap entries_by_address, domains_by_name, ignored;
+    struct hmap entries_by_address, domains_by_name, entries_by_login, ignored;
     struct buf entries, domains, messages; /* arrays of pointers */
     size_t n_entries, n_domains, n_messages, n_bad;
     bool unreadable; /* as a whole; a message says why */
@@ -111,6 +115,8 @@ struct import_domain *import_domain_at(const struct import_set *s, size_t i);
 struct import_message *import_message_at(const struct import_set *s, size_t i);
 /* By the address as an entry has it. NULL: there is none. */
 struct import_entry *import_entry_find(const struct import_set *s, const char *address);
+/* By one of its login names, in any case. */
+struct import_entry *import_login_find(const struct import_set *s, const char *name);
 struct import_domain *import_domain_find(const struct import_set *s, const char *name);
 /* An address as entries have it, in the arena. ERR_INVAL. */
 MUST_CHECK enum err import_address_fold(struct arena *a, struct slice address, const char **out);

@@ -38,7 +38,8 @@ static enum err list_append(struct slice list, struct buf *out)
 /* The value as a cell would have it. ERR_INVAL, without a message: the field takes no such type. */
 static enum err value_append(enum import_field field, const json_t *value, struct buf *out)
 {
-    bool list = field == FIELD_ALIASES || field == FIELD_TARGETS || field == FIELD_BLOCKED || field == FIELD_ALLOWED;
+    bool list = field == FIELD_ALIASES || field == FIELD_TARGETS || field == FIELD_BLOCKED || field == FIELD_ALLOWED ||
+                field == FIELD_LOGIN_NAMES;
     bool state = field == FIELD_ACTIVE || field == FIELD_DISABLED;
     bool number = state || field == FIELD_QUOTA || field == FIELD_MESSAGES;
     if (json_is_string(value) && list) {

@@ -47,6 +47,8 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
         }
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
         row->cells[FIELD_NETWORKS] = import_or(value, name);
+    } else if (slice_ieq_str(name, "login_names")) {
+        row->cells[FIELD_LOGIN_NAMES] = value;
     } else if (slice_ieq_str(name, "nopassword")) {
         return import_bad(s, row->line, "nopassword lets in any password: give the user one, or * for none");
     } else if (name.n > 0) {

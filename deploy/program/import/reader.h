@@ -22,6 +22,7 @@ enum import_field {
     FIELD_TARGETS,
     FIELD_BLOCKED,
     FIELD_ALLOWED,
+    FIELD_LOGIN_NAMES,
     FIELD_N,
 };
 
@@ -73,6 +74,8 @@ const char *import_shown(struct import_set *s, struct slice value);
 /* Finds or makes it. */
 MUST_CHECK enum err import_entry_get(struct import_set *s, const char *address, uint32_t line,
                                      struct import_entry **out);
+/* Gives the entry a login name that is valid, and that no entry has. */
+MUST_CHECK enum err import_login_add(struct import_set *s, const char *name, struct import_entry *e);
 /* Appends a copy of the text to an array that grows in the set's arena. */
 MUST_CHECK enum err import_text_append(struct import_set *s, const char *text, char ***io_texts, size_t *io_n);
 /* Notes, once for each name, that a column, key or field has no meaning here. */

@@ -3,6 +3,7 @@
 
 #include "deploy/program/import/reader.h"
 #include "proto/message/mail_address.h"
+#include "proto/rpc/login.h"
 #include "storage/directory/directory.h"
 
 /* --- cells --- */
@@ -145,6 +146,38 @@ static enum err senders_merge(struct import_set *s, const struct import_row *r, 
     return OK;
 }
 
+static enum err login_merge(struct import_set *s, uint32_t line, struct slice item, struct import_entry *e)
+{
+    if (!login_name_valid(item)) {
+        return import_bad(s, line, "%s is no login name: " LOGIN_NAME_RULE, import_shown(s, item));
+    }
+    const char *name = arena_slice_str(&s->scratch, item);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    const struct import_entry *owner = import_login_find(s, name);
+    if (owner == e) {
+        return OK;
+    }
+    if (owner != NULL) {
+        return import_bad(s, line, "%s is the login name of %s in line %u", import_shown(s, item), owner->address,
+                          owner->line);
+    }
+    if (e->login_names.n == LOGIN_NAMES_MAX) {
+        return import_bad(s, line, "%s has more than %d login names", e->address, LOGIN_NAMES_MAX);
+    }
+    return import_login_add(s, name, e);
+}
+
+static enum err logins_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_LOGIN_NAMES];
+    for (struct slice item = item_take(r, &list); item.n > 0; item = item_take(r, &list)) {
+        TRY(login_merge(s, r->line, item, e));
+    }
+    return OK;
+}
+
 static bool number_merge(struct import_number *io, struct import_number said)
 {
     bool agree = !io->given || !said.given || io->value == said.value;
@@ -170,6 +203,7 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
         return import_bad(s, line, "%s is a catch-all, which has targets and no password", e->address);
     }
     e->clear = said->clear;
+    e->unsalted = said->unsalted;
     e->password = arena_strdup(&s->arena, said->password);
     if (e->password == NULL) {
         return ERR_NOMEM;
@@ -211,6 +245,7 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(targets_merge(s, r, e));
     TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
     TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
+    TRY(logins_merge(s, r, e));
     return aliases_merge(s, r, e);
 }
 

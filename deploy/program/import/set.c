@@ -6,6 +6,7 @@
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
+#include "proto/rpc/login.h"
 
 #define SHOWN_BYTES_MAX 100
 
@@ -20,6 +21,11 @@ struct named {
     const char *name;
 };
 
+struct login_name {
+    struct named named; /* in lower case */
+    struct import_entry *entry;
+};
+
 _Static_assert(offsetof(struct import_entry, address) == offsetof(struct named, name), "an entry is named");
 _Static_assert(offsetof(struct import_domain, name) == offsetof(struct named, name), "a domain is named");
 
@@ -30,6 +36,7 @@ void import_set_init(struct import_set *s, const struct import_options *options)
     arena_init(&s->scratch, SCRATCH_BYTES);
     hmap_init(&s->entries_by_address);
     hmap_init(&s->domains_by_name);
+    hmap_init(&s->entries_by_login);
     hmap_init(&s->ignored);
     buf_init(&s->entries, IMPORT_FILE_BYTES_MAX);
     buf_init(&s->domains, IMPORT_FILE_BYTES_MAX);
@@ -42,6 +49,7 @@ void import_set_fini(struct import_set *s)
     buf_fini(&s->domains);
     buf_fini(&s->entries);
     hmap_fini(&s->ignored);
+    hmap_fini(&s->entries_by_login);
     hmap_fini(&s->domains_by_name);
     hmap_fini(&s->entries_by_address);
     arena_fini(&s->scratch);
@@ -132,6 +140,37 @@ struct import_entry *import_entry_find(const struct import_set *s, const char *a
 struct import_domain *import_domain_find(const struct import_set *s, const char *name)
 {
     return named_find(&s->domains_by_name, name);
+}
+
+static const char *login_fold(const char *name, char out[LOGIN_NAME_BYTES_MAX + 1])
+{
+    size_t n = 0;
+    for (; name[n] != '\0' && n < LOGIN_NAME_BYTES_MAX; n++) {
+        out[n] = (char)ascii_lower((uint8_t)name[n]);
+    }
+    out[n] = '\0';
+    return out;
+}
+
+struct import_entry *import_login_find(const struct import_set *s, const char *name)
+{
+    char folded[LOGIN_NAME_BYTES_MAX + 1];
+    const struct login_name *found = named_find(&s->entries_by_login, login_fold(name, folded));
+    if (found == NULL) {
+        return NULL;
+    }
+    return found->entry;
+}
+
+enum err import_login_add(struct import_set *s, const char *name, struct import_entry *e)
+{
+    char folded[LOGIN_NAME_BYTES_MAX + 1];
+    struct login_name *added = named_add(s, &s->entries_by_login, login_fold(name, folded), sizeof(*added));
+    if (added == NULL) {
+        return ERR_NOMEM;
+    }
+    added->entry = e;
+    return import_text_append(s, name, &e->login_names.items, &e->login_names.n);
 }
 
 static enum err domain_get(struct import_set *s, const char *name, uint32_t line, struct import_domain **out)

@@ -103,6 +103,9 @@ struct verb_caller {
     enum err (*config)(struct verb *v, struct config *out, struct buf *why);
     bool config_is_remote;  /* the node runs elsewhere, so its own configuration may be another */
     bool hostname_is_given; /* the operator has set the key `hostname` for this run */
+    /* Appends a secret that stays with this operator from run to run, and that the cluster never sees. If there is none
+     * yet, `create` makes it. May be NULL. */
+    enum err (*import_key)(struct verb *v, bool create, struct buf *out, struct buf *why);
 };
 
 #endif /* DEPLOY_PROGRAM_VERBS_CALLER_H */

@@ -4,6 +4,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/logins/login_names.h"
 #include "deploy/program/verbs/users/walk.h"
 #include "proto/base/scope.h"
 
@@ -33,6 +34,7 @@ struct export_job {
     struct buf line;
     size_t n_unfit, n_aliases_left;
     bool any_senders; /* some user of the cluster has lists of senders */
+    bool any_logins;  /* or login names */
     struct verb_progress progress;
 };
 
@@ -42,6 +44,11 @@ static void export_fini(struct export_job *x)
 }
 
 /* --- lines --- */
+
+static struct export_layout layout_of(const struct export_job *x)
+{
+    return (struct export_layout){x->format, x->any_logins};
+}
 
 /* made: what came of formatting the line. */
 static enum err line_put(struct verb *v, struct export_job *x, const char *address, enum err made)
@@ -58,7 +65,7 @@ static enum err line_put(struct verb *v, struct export_job *x, const char *addre
 }
 
 /* One is enough, so ERR_EXISTS ends the walk. */
-static enum err senders_visit(struct verb *v, const Pb__Setting *setting, void *user)
+static enum err any_visit(struct verb *v, const Pb__Setting *setting, void *user)
 {
     (void)v;
     (void)setting;
@@ -66,31 +73,44 @@ static enum err senders_visit(struct verb *v, const Pb__Setting *setting, void *
     return ERR_EXISTS;
 }
 
-static enum err senders_look_for(struct verb *v, struct export_job *x)
+static enum err settings_look_for(struct verb *v, Pb__SettingKind kind, bool *out_any)
 {
-    enum err e = verb_setting_list(v, PB__SETTING_KIND__SETTING_SENDERS, senders_visit, NULL);
-    x->any_senders = e == ERR_EXISTS;
+    enum err e = verb_setting_list(v, kind, any_visit, NULL);
+    *out_any = e == ERR_EXISTS;
     if (e == ERR_EXISTS || e == ERR_UNSUPPORTED) { /* an older node has no settings */
         return OK;
     }
     return e;
 }
 
+static const char *password_of(const struct verb_user *u)
+{
+    if (u->password_off) {
+        return IMPORT_PASSWORD_OFF;
+    }
+    return u->hash[0] != '\0' ? u->hash : IMPORT_NO_PASSWORD;
+}
+
 static enum err user_write(struct verb *v, const struct verb_user *u, struct export_job *x)
 {
     struct verb_senders lists = {.blocked.n = 0};
+    struct verb_texts names = {.n = 0};
+    if (x->any_logins) {
+        TRY(verb_login_names_get(v, u->name, &names));
+    }
     if (x->any_senders && x->format == IMPORT_JSON) {
         TRY(verb_senders_get(v, u->name, &lists));
     }
     const struct import_entry e = {.address = u->name,
                                    .blocked = {lists.blocked.list, lists.blocked.n},
                                    .allowed = {lists.allowed.list, lists.allowed.n},
-                                   .password = u->hash[0] != '\0' ? u->hash : IMPORT_NO_PASSWORD,
+                                   .login_names = {names.list, names.n},
+                                   .password = password_of(u),
                                    .quota_bytes.value = u->quota.bytes,
                                    .quota_messages.value = u->quota.messages,
                                    .disabled.value = u->disabled};
     verb_progress_add(&x->progress, 1);
-    return line_put(v, x, e.address, export_user(x->format, &e, &x->line));
+    return line_put(v, x, e.address, export_user(layout_of(x), &e, &x->line));
 }
 
 /* Each user gets an arena, since a page of long lists would fill the walk's. */
@@ -115,7 +135,7 @@ static enum err alias_put(struct verb *v, const Pb__DirectoryItem *item, void *u
         x->n_aliases_left++;
         return OK;
     }
-    return line_put(v, x, e.address, export_alias(x->format, &e, &x->line));
+    return line_put(v, x, e.address, export_alias(layout_of(x), &e, &x->line));
 }
 
 static enum err export_write(struct verb *v, struct export_job *x)
@@ -127,9 +147,12 @@ static enum err export_write(struct verb *v, struct export_job *x)
     TRY(verb_output_open(v, "file", export_has_users(x->format)));
     TRY(verb_audit_access(v, x->domain[0] != '\0' ? x->domain : "*",
                           arena_printf(&v->arena, "format=%s", import_format_name(x->format))));
-    TRY(line_put(v, x, "", export_head(x->format, &x->line)));
     if (export_has_users(x->format)) {
-        TRY(senders_look_for(v, x));
+        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_SENDERS, &x->any_senders));
+        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_LOGIN_NAMES, &x->any_logins));
+    }
+    TRY(line_put(v, x, "", export_head(layout_of(x), &x->line)));
+    if (export_has_users(x->format)) {
         TRY(verb_users_walk(v, x->domain, user_put, x));
     }
     TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, x->domain, alias_put, x));

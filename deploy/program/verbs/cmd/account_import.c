@@ -1,9 +1,11 @@
 #include "deploy/program/verbs/directory/items.h"
+#include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/users/import.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 
 #define WHY_BYTES_MAX 8192
+#define MISSING_PERCENT_MAX 5
 
 static enum err import_format_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
@@ -46,6 +48,9 @@ static const struct verb_param params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT, "for names that have none"},
     {"scheme", PARAM_WORD, PARAM_OPTION, "for passwords that name none", .label = "NAME", .check = scheme_check},
     {"quota_unit", PARAM_WORD, PARAM_OPTION, "for quotas that name none", .label = "UNIT", .check = unit_check},
+    {"source", PARAM_WORD, PARAM_OPTION, "make the users remote, if they are new or never had mail", .label = "NAME"},
+    {"disable_missing", PARAM_FLAG, PARAM_OPTION, "disable the users of the file's domains who are not in it"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if those are more than 5 %", .needs = "disable_missing"},
     {NULL},
 };
 
@@ -63,6 +68,7 @@ static const struct verb_cell fields[] = {
     {"users_updated", CELL_NUMBER, "by `update`"},
     {"users_differing", CELL_NUMBER, "from the file, and left so"},
     {"users_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"users_disabled", CELL_NUMBER, "by `disable_missing`, and only given with it"},
     {"aliases_added", CELL_NUMBER, "these four likewise, for aliases and forwards"},
     {"aliases_updated", CELL_NUMBER, "by `update`"},
     {"aliases_differing", CELL_NUMBER, "from the file, and left so"},
@@ -152,6 +158,9 @@ static void import_summary_give(struct verb *v, const struct verb_import *job, b
                 {"aliases_updated", .number = s.aliases.updated}, {"aliases_differing", .number = s.aliases.differing},
                 {"aliases_unchanged", .number = s.aliases.unchanged}, {"weak_hashes", .number = s.weak},
                 {"addresses_left_out", .number = s.left_out});
+    if (job->disable_missing) {
+        VERB_FIELDS(v, {"users_disabled", .number = job->missing.n_enabled});
+    }
     messages_list(v, &job->set, "problems", true);
     messages_list(v, &job->set, "notes", false);
     verb_end(v);
@@ -202,8 +211,40 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
 }
 
+/* A query that has failed half way looks like a file from which users were removed. */
+static enum err missing_check(struct verb *v, const struct verb_import_missing *m)
+{
+    if (verb_given(v, "force") || m->n_enabled * 100 <= m->n_users * MISSING_PERCENT_MAX) {
+        return OK;
+    }
+    return verb_fail(v, ERR_LIMIT, "disable_missing",
+                     "nothing was written; the file lacks %zu of its domains' %zu users, which is more than %d %% "
+                     "(--force disables them)",
+                     m->n_enabled, m->n_users, MISSING_PERCENT_MAX);
+}
+
+static enum err import_source_find(struct verb *v, struct verb_import *job)
+{
+    Pb__Setting *source;
+    if (!verb_given(v, "source")) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "source"), &source));
+    if (source == NULL) {
+        return verb_fail_on(v, ERR_NOTFOUND, "source", verb_text(v, "source"),
+                            "there is no such source (see `pillarbox ctl source list`)");
+    }
+    job->source = arena_strdup(&job->set.arena, source->name);
+    if (job->source == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
 static void job_fini(struct verb_import *job)
 {
+    explicit_bzero(&job->key, sizeof(job->key));
+    buf_fini(&job->missing.accounts);
     import_set_fini(&job->set);
 }
 
@@ -216,11 +257,17 @@ static enum err account_import_run(struct verb *v)
                                            .scheme = verb_text(v, "scheme"),
                                            .quota_unit = verb_number(v, "quota_unit")};
     SCOPED(job_fini)
-    struct verb_import job = {.update = verb_given(v, "update"), .create_domains = verb_given(v, "create_domains")};
+    struct verb_import job = {.update = verb_given(v, "update"),
+                              .create_domains = verb_given(v, "create_domains"),
+                              .disable_missing = verb_given(v, "disable_missing"),
+                              .dry_run = verb_given(v, "dry_run")};
     import_set_init(&job.set, &options);
+    buf_init(&job.missing.accounts, IMPORT_FILE_BYTES_MAX);
+    TRY(import_source_find(v, &job));
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
-    if (verb_given(v, "dry_run")) {
+    TRY(missing_check(v, &job.missing));
+    if (job.dry_run) {
         import_summary_give(v, &job, false);
         return OK;
     }

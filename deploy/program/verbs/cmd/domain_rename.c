@@ -11,6 +11,7 @@
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/logins/masters.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/program/verbs/verb.h"
@@ -250,13 +251,14 @@ static enum err relayed_copy(struct verb *v, const struct renaming *r)
     return verb_relayed_list_change(v, r->new_domain, verb_set_add, &names);
 }
 
-/* All but the certificates, which are for the old domain's names. */
+/* All but the certificates, which are for the old domain's names, and the masters, which follow the users. */
 static enum err settings_copy(struct verb *v, const struct renaming *r)
 {
     TRY(relayed_copy(v, r));
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
         Pb__Setting *setting = NULL;
-        if ((k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN) {
+        if ((k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
+            k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS) {
             TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
         }
         if (setting != NULL) {
@@ -359,6 +361,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     TRY(batches_run(v, r, USERS, user_choose, user_move));
     TRY(verb_rename_references(v, &r->names));
     TRY(verb_share_follow(v, r->old_domain, r->new_domain));
+    TRY(verb_masters_follow(v, r->old_domain, r->new_domain, !r->keeps_anyone));
     if (r->names.keep_old) {
         return OK;
     }

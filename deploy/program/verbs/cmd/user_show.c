@@ -3,6 +3,7 @@
 #include "deploy/program/verbs/directory/aliases_of.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/senders.h"
+#include "deploy/program/verbs/logins/login_names.h"
 #include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/sieve/sieve.h"
@@ -42,6 +43,11 @@ static const struct verb_cell fields[] = {
     {"disabled", CELL_BOOL, "whether logins are refused"},
     {"password_scheme", CELL_TEXT, "how the password is kept"},
     {"password_imported", CELL_BOOL, "whether that is another server's hash"},
+    {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
+    {"application_passwords", CELL_NUMBER, "how many `password list` has"},
+    {"login_names", CELL_TEXTS, "under which the user also logs in"},
+    {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
+    {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
     {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
     VERB_NAMESPACE_CELLS,
     {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end"},
@@ -73,6 +79,41 @@ static unsigned lines_unless(bool unusual)
     return unusual ? 0 : FORM_LINES;
 }
 
+/* Lines and tables have these only for the few users who use them. */
+static unsigned text_unless(bool used)
+{
+    if (used) {
+        return 0;
+    }
+    return FORMS_TEXT;
+}
+
+static enum err logins_show(struct verb *v, const struct showing *s, const Pb__Credentials *c)
+{
+    struct verb_texts names;
+    TRY(verb_login_names_get(v, s->name, &names));
+    VERB_FIELDS(v, {"password_off", .flag = c->password_off, .hidden = text_unless(c->password_off)},
+                {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)},
+                {"login_names", .texts = names.list, .n = names.n, .hidden = text_unless(names.n > 0)});
+    return OK;
+}
+
+static void source_show(struct verb *v, const Pb__Remote *r)
+{
+    const char *source = NULL;
+    const char *state = "local";
+    if (r != NULL && r->source[0] != '\0') {
+        source = r->source;
+    }
+    if (r != NULL && r->held) {
+        state = "held";
+    } else if (r != NULL && r->remote) {
+        state = "remote";
+    }
+    VERB_FIELDS(v, {"source", .text = source, .hidden = text_unless(r != NULL)},
+                {"state", .text = state, .hidden = text_unless(r != NULL)});
+}
+
 static enum err account_show(struct verb *v, const struct showing *s)
 {
     const Pb__ReadAccountResult *r;
@@ -85,7 +126,8 @@ static enum err account_show(struct verb *v, const struct showing *s)
                 {"password_imported", .flag = scheme.imported},
                 {"text_index", .flag = !r->index_off, .hidden = lines_unless(r->index_off)});
     verb_namespace_give(v, namespace_of(r->folder_namespace), lines_unless(r->folder_namespace != NULL));
-    return OK;
+    source_show(v, r->remote);
+    return logins_show(v, s, r->credentials);
 }
 
 /* Where the mail goes in the end: aliases among the forward's targets are expanded. */

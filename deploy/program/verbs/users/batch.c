@@ -74,10 +74,14 @@ struct round {
 
 void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row)
 {
+    const char *source = "";
+    if (row->source[0] != '\0') {
+        source = " source=";
+    }
     verb_audit(v, row->name, "",
-               arena_printf(&v->arena, "scheme=%s quota_bytes=%" PRIu64 " quota_messages=%" PRIu64 "%s",
+               arena_printf(&v->arena, "scheme=%s quota_bytes=%" PRIu64 " quota_messages=%" PRIu64 "%s%s%s",
                             credentials_scheme_of(row->credentials).name, row->quota_bytes, row->quota_messages,
-                            row->credentials->disabled ? " disabled=yes" : ""));
+                            row->credentials->disabled ? " disabled=yes" : "", source, row->source));
 }
 
 static enum err names_reserve(struct verb *v, size_t batch, void *user)

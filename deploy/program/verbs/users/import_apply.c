@@ -8,7 +8,7 @@
 #include "deploy/program/verbs/users/namespace.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/senders.h"
-#include "frontend/auth/auth.h"
+#include "deploy/program/verbs/logins/login_names.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -16,6 +16,8 @@
 #include "deploy/program/verbs/users/account.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
+#define CHANGES_OF_LOGINS (CHANGE_LOGINS_NEW | CHANGE_LOGINS)
+#define CHANGES_OF_ACCOUNT ((CHANGES_OF_USER & ~CHANGES_OF_LOGINS) | CHANGE_DIGEST)
 
 extern VERB(domain_add);
 
@@ -54,19 +56,6 @@ static enum err stored_name(struct verb *v, const struct verb_import *job, const
     return OK;
 }
 
-static enum err password_import(struct verb *v, const char *password, Pb__Credentials **out)
-{
-    *out = arena_alloc(&v->arena, sizeof(**out));
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    pb__credentials__init(*out);
-    if (strcmp(password, IMPORT_NO_PASSWORD) == 0) {
-        return OK;
-    }
-    return credentials_import(slice_str(password), NULL, &v->arena, *out);
-}
-
 static uint64_t given_or(struct import_number n, uint64_t otherwise)
 {
     return n.given ? n.value : otherwise;
@@ -95,7 +84,7 @@ static enum err clear_hash(struct verb *v, size_t i, void *user)
 {
     struct round *r = user;
     Pb__Credentials *made;
-    TRY(password_import(v, r->clear[i].entry->password, &made));
+    TRY(verb_import_credentials(v, r->job, r->clear[i].entry, NULL, &made));
     memcpy(r->hashes[i], made->argon2id.data, made->argon2id.len);
     r->hashes[i][made->argon2id.len] = '\0';
     verb_progress_add(&r->job->progress, 1);
@@ -106,7 +95,10 @@ static enum err row_fill(struct verb *v, struct verb_import *job, const struct n
 {
     const struct import_entry *e = u->entry;
     const struct verb_quota *quota = &job->domains[e->domain->index].quota;
-    TRY(password_import(v, e->clear ? u->hash : e->password, &io_row->credentials));
+    TRY(verb_import_credentials(v, job, e, u->hash, &io_row->credentials));
+    if (job->source != NULL) {
+        io_row->source = (char *)(uintptr_t)job->source;
+    }
     io_row->credentials->disabled = e->disabled.value != 0;
     io_row->quota_bytes = given_or(e->quota_bytes, quota->bytes);
     io_row->quota_messages = given_or(e->quota_messages, quota->messages);
@@ -191,22 +183,6 @@ static enum err users_make(struct verb *v, struct verb_import *job)
 
 /* --- users that exist --- */
 
-static enum err password_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
-                                const Pb__ReadAccountResult *has)
-{
-    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
-    const char *password = "new";
-    TRY(password_import(v, e->password, &op.credentials));
-    op.account = found->account.v;
-    if ((found->changes & CHANGE_HASH) != 0) { /* as the same password in another form, which ends no session */
-        op.if_version = has->version;
-        password = "imported";
-    }
-    verb_audit(v, has->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(has->credentials).name),
-               arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(op.credentials).name, password));
-    return verb_call(v, found->shard, found->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
-}
-
 static enum err quota_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
                              const Pb__ReadAccountResult *has)
 {
@@ -230,25 +206,52 @@ static enum err disabled_update(struct verb *v, const struct import_entry *e, co
     return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
 }
 
+/* Only the account's shard knows of mail that was deleted long ago. */
+static enum err source_update(struct verb *v, const struct verb_import *job, struct verb_import_found *found,
+                              const Pb__ReadAccountResult *has)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    const char *before = "";
+    op.account = found->account.v;
+    op.action = PB__OP_REMOTE_SET__ACTION__SET_SOURCE;
+    op.source = (char *)(uintptr_t)job->source;
+    if (has->remote != NULL) {
+        before = has->remote->source;
+    }
+    verb_audit(v, has->name, arena_printf(&v->arena, "source=%s", before),
+               arena_printf(&v->arena, "source=%s", job->source));
+    enum err e = verb_call(v, found->shard, found->account, METHOD_REMOTE_SET, &op.base, NULL);
+    if (e == ERR_NONEMPTY) {
+        found->changes &= ~(unsigned)CHANGE_SOURCE;
+        verb_warn(v, "%s " IMPORT_HAS_MAIL, verb_safe(&v->arena, has->name));
+        return OK;
+    }
+    return e;
+}
+
 static enum err user_update(struct verb *v, size_t i, void *user)
 {
     struct verb_import *job = user;
     const struct import_entry *e = import_entry_at(&job->set, i);
-    const struct verb_import_found *found = &job->found[i];
+    struct verb_import_found *found = &job->found[i];
     const Pb__ReadAccountResult *has;
     unsigned changes = verb_import_changes(job, i);
-    if ((changes & CHANGES_OF_USER) == 0) {
+    if ((changes & CHANGES_OF_ACCOUNT) == 0) {
         return OK;
     }
     TRY(verb_account_read(v, found->shard, found->account, &has));
-    if ((changes & (CHANGE_PASSWORD | CHANGE_HASH)) != 0) { /* first, while the version is the one that was read */
-        TRY(password_update(v, e, found, has));
+    if ((changes & (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)) !=
+        0) { /* first, while the version is the one that was read */
+        TRY(verb_import_password_update(v, job, e, has));
     }
     if ((changes & CHANGE_QUOTA) != 0) {
         TRY(quota_update(v, e, found, has));
     }
     if ((changes & CHANGE_DISABLED) != 0) {
         TRY(disabled_update(v, e, found, has));
+    }
+    if ((changes & CHANGE_SOURCE) != 0) {
+        TRY(source_update(v, job, found, has));
     }
     verb_progress_add(&job->progress, 1);
     return OK;
@@ -257,6 +260,27 @@ static enum err user_update(struct verb *v, size_t i, void *user)
 static enum err users_update(struct verb *v, struct verb_import *job)
 {
     return verb_parallel(v, verb_import_threads(job), job->set.n_entries, user_update, job);
+}
+
+/* --- login names --- */
+
+static enum err login_names_write(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    char *name;
+    if ((verb_import_changes(job, i) & CHANGES_OF_LOGINS) == 0) {
+        return OK;
+    }
+    TRY(stored_name(v, job, e, &name));
+    TRY(verb_login_names_set(v, name, (struct verb_texts){e->login_names.items, e->login_names.n}));
+    verb_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err logins_write(struct verb *v, struct verb_import *job)
+{
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, login_names_write, job);
 }
 
 /* --- aliases --- */
@@ -320,9 +344,11 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
         enum err (*run)(struct verb *v, struct verb_import *job);
     } stages[] = {{"domains added", 0, domains_make},
                   {"users added", CHANGE_USER_NEW, users_make},
-                  {"users updated", CHANGES_OF_USER, users_update},
+                  {"users updated", CHANGES_OF_ACCOUNT, users_update},
+                  {"users given login names", CHANGES_OF_LOGINS, logins_write},
                   {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write},
-                  {"lists of senders set", CHANGE_SENDERS, senders_write}};
+                  {"lists of senders set", CHANGE_SENDERS, senders_write},
+                  {"missing users disabled", 0, verb_import_missing_disable}};
     for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
         job->progress = verb_progress_begin(v, stages[i].what, changes_count(job, stages[i].changes));
         enum err e = stages[i].run(v, job);

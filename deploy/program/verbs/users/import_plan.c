@@ -4,8 +4,6 @@
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "frontend/auth/auth.h"
-#include "frontend/auth/credentials_hash.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -20,7 +18,8 @@ unsigned verb_import_changes(const struct verb_import *job, size_t i)
     if (job->update) {
         return job->found[i].changes;
     }
-    return job->found[i].changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS);
+    return job->found[i].changes &
+           (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_SOURCE | CHANGE_LOGINS_NEW);
 }
 
 uint32_t verb_import_threads(const struct verb_import *job)
@@ -78,6 +77,9 @@ static enum err name_visit(struct verb *v, const Pb__DirectoryItem *item, void *
     const char *address;
     TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
     const struct import_entry *e = import_entry_find(&job->set, address);
+    if (item->n_targets == 0) {
+        TRY(verb_import_missing_note(job, item, e));
+    }
     if (e == NULL) {
         return OK;
     }
@@ -109,45 +111,22 @@ static enum err names_find(struct verb *v, struct verb_import *job)
 
 /* --- accounts and targets, on several threads: a step writes only its own `found` --- */
 
-/* Each costs a hash, so only an update looks at a clear password. */
-static enum err clear_compare(const struct verb_import *job, const struct import_entry *e, const Pb__Credentials *has,
-                              unsigned *io_changes)
-{
-    if (!job->update) {
-        return OK;
-    }
-    enum err verdict = credentials_verify(has, slice_str(strchr(e->password, '}') + 1));
-    if (verdict == ERR_AUTH) {
-        *io_changes |= CHANGE_PASSWORD;
-        return OK;
-    }
-    return verdict;
-}
-
-static enum err hash_compare(struct verb *v, const struct import_entry *e, const Pb__Credentials *has,
-                             unsigned *io_changes)
-{
-    Pb__Credentials wanted = PB__CREDENTIALS__INIT;
-    SCOPED_BUF(text, HASH_TEXT_BYTES_MAX);
-    bool none = strcmp(e->password, IMPORT_NO_PASSWORD) == 0;
-    TRY(credentials_export(has, &text));
-    if (slice_eq_str(buf_slice(&text), e->password) || (none && text.len == 0)) {
-        return OK;
-    }
-    if (!none) {
-        TRY(credentials_import(slice_str(e->password), NULL, &v->arena, &wanted));
-    }
-    if (has->argon2id.len > 0 && wanted.crypt.len > 0) {
-        *io_changes |= CHANGE_HASH;
-    } else {
-        *io_changes |= CHANGE_PASSWORD;
-    }
-    return OK;
-}
-
 static bool number_differs(struct import_number wanted, uint64_t has)
 {
     return wanted.given && wanted.value != has;
+}
+
+/* An account that was switched stays local, also if it is empty: a run of every minute must not undo the switch. */
+static void source_compare(const char *source, const Pb__ReadAccountResult *has, struct verb_import_found *found)
+{
+    const Pb__Remote *r = has->remote;
+    if (r != NULL && (r->held || r->switched_ms != 0 || strcmp(r->source, source) == 0)) {
+        return;
+    }
+    found->has_mail = has->used_messages + has->kept_messages > 0;
+    if (!found->has_mail) {
+        found->changes |= CHANGE_SOURCE;
+    }
 }
 
 static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountResult *has, void *user)
@@ -163,13 +142,14 @@ static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountR
     if (number_differs(e->disabled, has->disabled != 0)) {
         found->changes |= CHANGE_DISABLED;
     }
+    if (job->source != NULL && (e->password != NULL || e->named)) {
+        source_compare(job->source, has, found);
+    }
     if (e->password == NULL) {
         return OK;
     }
-    if (e->clear) {
-        return clear_compare(job, e, has->credentials, &found->changes);
-    }
-    return hash_compare(v, e, has->credentials, &found->changes);
+    found->version = has->version;
+    return verb_import_password_compare(v, job, e, has->credentials, &found->changes);
 }
 
 /* A name may have no account: an earlier run was ended after it had reserved the name. */
@@ -282,7 +262,7 @@ static const char *entry_problem(const struct import_entry *e, const struct verb
 {
     bool user = e->password != NULL || found->is_user;
     bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
-                   e->blocked.n + e->allowed.n > 0;
+                   e->blocked.n + e->allowed.n + e->login_names.n > 0;
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
         return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
     }
@@ -312,6 +292,7 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     } kinds[] = {{CHANGE_PASSWORD, "another password"},
                  {CHANGE_QUOTA, "another quota"},
                  {CHANGE_DISABLED, "another state (disabled or active)"},
+                 {CHANGE_LOGINS, "other login names"},
                  {CHANGE_TARGETS, "other targets"}};
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if ((changes & kinds[i].change) != 0) {
@@ -329,6 +310,19 @@ static enum err differences_note(struct verb_import *job, const struct import_en
     return OK;
 }
 
+static enum err logins_decide(struct verb_import *job, struct import_entry *e)
+{
+    struct verb_import_found *found = &job->found[e->index];
+    if (found->login_owner != NULL) {
+        e->bad = true;
+        return import_bad(&job->set, e->line, "%s has a login name that belongs to %s", e->address, found->login_owner);
+    }
+    if (e->login_names.n > 0 && !found->has_logins) {
+        found->changes |= CHANGE_LOGINS_NEW;
+    }
+    return OK;
+}
+
 static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
@@ -337,6 +331,10 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     if (problem != NULL) {
         e->bad = true;
         return import_bad(&job->set, e->line, "%s %s", e->address, problem);
+    }
+    TRY(logins_decide(job, e));
+    if (found->has_mail) {
+        TRY(import_note(&job->set, e->line, "%s " IMPORT_HAS_MAIL, e->address));
     }
     if (e->password != NULL && !found->is_user) {
         found->changes |= CHANGE_USER_NEW;
@@ -380,6 +378,9 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     }
     TRY(verb_import_plan_domains(v, job));
     TRY(names_find(v, job));
+    TRY(verb_import_key(v, job));
+    TRY(verb_import_logins_compare(v, job));
+    TRY(verb_import_missing_plan(v, job));
     job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
     enum err e = entries_compare(v, job);
     verb_progress_end(&job->progress);

@@ -105,7 +105,12 @@ enum err verb_removed_directory_restore(struct verb *v, const char *name, const 
     TRY(pb_unpack(&pb__user_directory__descriptor, slice_make(packed.data, packed.len), &v->arena, &message));
     const Pb__UserDirectory *d = (const Pb__UserDirectory *)(const void *)message;
     for (size_t i = 0; i < d->n_settings; i++) {
-        TRY(verb_setting_copy(v, d->settings[i], name));
+        enum err e = verb_setting_copy(v, d->settings[i], name);
+        if (e == ERR_EXISTS) {
+            verb_warn_on(v, name, "its login names do not come back, since another user has one of them");
+        } else {
+            TRY(e);
+        }
     }
     struct verb_targets forward = {d->forward, d->n_forward};
     struct verb_rename names;

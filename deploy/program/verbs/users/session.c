@@ -9,6 +9,7 @@ const struct verb_cell verb_session_cells[] = {
     {"tls", CELL_TEXT, "the version of TLS; empty without it", .before = "\ttls="},
     {"since", CELL_TIME, "the login", .before = "\tsince="},
     {"frontend", CELL_TEXT, "the one that serves it", .before = "\tfrontend="},
+    {"master", CELL_TEXT, "who has logged in as the user", .optional = true, .before = "\tmaster="},
     {NULL},
 };
 
@@ -17,7 +18,7 @@ static void session_row(struct verb *v, const Pb__SessionRow *row)
     const uint64_t since_ms = clock_wall_ms(clock_system()) - row->age_ms;
     VERB_ROW(v, {"user", .text = row->user}, {"protocol", .text = row->protocol}, {"address", .text = row->address},
              {"tls", .text = row->tls}, {"since", .seconds = (int64_t)(since_ms / 1000)},
-             {"frontend", .text = row->frontend});
+             {"frontend", .text = row->frontend}, {"master", .text = row->master});
 }
 
 enum err verb_session_rows(struct verb *v, struct shard_id shard, struct account_id account, bool *io_partial)

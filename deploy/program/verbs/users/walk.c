@@ -39,6 +39,7 @@ static enum err listed_note(struct verb *v, size_t i, const Pb__ReadAccountResul
     if (r->remote != NULL && (r->remote->remote || r->remote->held)) {
         snprintf(l->user.needed_source, sizeof(l->user.needed_source), "%s", r->remote->source);
     }
+    l->user.password_off = r->credentials != NULL && r->credentials->password_off;
     return OK;
 }
 

@@ -16,6 +16,7 @@ struct verb_user {
     struct verb_quota quota;
     bool disabled;
     char needed_source[VERB_SOURCE_NAME_BYTES_MAX + 1]; /* of an account that is remote or held; else empty */
+    bool password_off;
 };
 
 /* In the order of `user list`; domain: "" for all. A name without an account is passed over. Resets the arena. */

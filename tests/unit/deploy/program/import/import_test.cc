@@ -429,9 +429,9 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
            "\"disabled\":true}\n{\"address\":\"@a.test\",\"targets\":[\"-x@a.test\",\"'y@a.test\"]}\n");
     for (enum import_format format : {IMPORT_CSV, IMPORT_TSV, IMPORT_JSON}) {
         SCOPED_BUF(out, 4096);
-        ASSERT_EQ(export_head(format, &out), OK);
-        ASSERT_EQ(export_user(format, import_entry_at(&f.set, 0), &out), OK);
-        ASSERT_EQ(export_alias(format, import_entry_at(&f.set, 1), &out), OK);
+        ASSERT_EQ(export_head({format, true}, &out), OK);
+        ASSERT_EQ(export_user({format, true}, import_entry_at(&f.set, 0), &out), OK);
+        ASSERT_EQ(export_alias({format, true}, import_entry_at(&f.set, 1), &out), OK);
         std::string text(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
         EXPECT_EQ(entries_of(text), f.entries());
         if (format == IMPORT_CSV) {
@@ -441,7 +441,7 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
     }
     SCOPED_BUF(out, 4096);
     File odd("{\"address\":\"a;=b@a.test\",\"password\":\"*\"}");
-    EXPECT_EQ(export_user(IMPORT_CSV, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
+    EXPECT_EQ(export_user({IMPORT_CSV, false}, import_entry_at(&odd.set, 0), &out), ERR_UNSUPPORTED);
     EXPECT_EQ(out.len, 0u);
 }
 

@@ -1,0 +1,98 @@
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/logins/login_names.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/login.h"
+
+static enum err login_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!login_name_valid(slice_str(text))) {
+        return verb_refuse(v, p->name, "'%s' is no login name: " LOGIN_NAME_RULE, verb_safe(&v->arena, text));
+    }
+    return OK;
+}
+
+static const struct verb_param params[] = {
+    {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
+    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED, "these replace the present ones", .check = login_name_check},
+    {"off", PARAM_FLAG, PARAM_OPTION, "remove all", .excludes = "name"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"user", CELL_TEXT, "the user's address"},
+    {"login_names", CELL_TEXTS, "under which the user also logs in"},
+    {NULL},
+};
+
+/* A login looks for the address first, so such a name would never count. */
+static enum err address_unused(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
+{
+    const Pb__ResolvedTarget *other;
+    if (!mail_address_valid(slice_str(name), MAIL_ADDRESS_STORED)) {
+        return OK;
+    }
+    enum err e = verb_account_find(v, name, &other);
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    TRY(e);
+    if (other->account != user->account) {
+        return verb_fail(v, ERR_EXISTS, "name", "%s is another user's address", name);
+    }
+    return OK;
+}
+
+static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user, char *name)
+{
+    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
+    ProtobufCMessage *reply;
+    req.address = name;
+    req.login_name = true;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_RESOLVE, &req.base, &reply));
+    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply;
+    if (r->n_targets == 1 && r->targets[0]->account != user->account) {
+        return verb_fail(v, ERR_EXISTS, "name", "%s is a login name of %s", name,
+                         verb_safe(&v->arena, r->targets[0]->name));
+    }
+    return OK;
+}
+
+static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
+{
+    if (names.n > LOGIN_NAMES_MAX) {
+        return verb_refuse(v, "name", "a user has up to %d login names", LOGIN_NAMES_MAX);
+    }
+    TRY(verb_require(v, FEATURE_LOGIN_NAMES));
+    for (size_t i = 0; i < names.n; i++) {
+        TRY(address_unused(v, user, names.list[i]));
+        TRY(login_name_unused(v, user, names.list[i]));
+    }
+    return verb_login_names_set(v, user->name, names);
+}
+
+static enum err user_login_run(struct verb *v)
+{
+    const Pb__ResolvedTarget *user;
+    struct verb_texts names;
+    const struct verb_texts wanted = verb_texts(v, "name");
+    TRY(verb_user_find(v, verb_text(v, "address"), &user));
+    TRY(verb_login_names_get(v, user->name, &names));
+    if ((wanted.n > 0 || verb_given(v, "off")) && !verb_login_names_same(names, wanted)) {
+        TRY(login_names_replace(v, user, wanted));
+        names = wanted;
+    }
+    VERB_FIELDS(v, {"user", .text = user->name}, {"login_names", .texts = names.list, .n = names.n});
+    return OK;
+}
+
+VERB(user_login) = {
+    .name = "user login",
+    .help = "show or set further names under which a user logs in; they receive no mail",
+    .params = params,
+    .fields = fields,
+    .forms = FORMS_ALL,
+    .missing = VERB_NO_USER,
+    .errors = {{ERR_EXISTS, "another user has one of these names"}},
+    .run = user_login_run,
+};

@@ -1,0 +1,14 @@
+/* A user's login names. Addresses are as they are stored. */
+#ifndef DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H
+#define DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H
+
+#include "deploy/program/verbs/verb.h"
+
+/* In the arena. */
+MUST_CHECK enum err verb_login_names_get(struct verb *v, const char *user, struct verb_texts *out);
+/* Replaces them. ERR_EXISTS: another user has one of them. */
+MUST_CHECK enum err verb_login_names_set(struct verb *v, const char *user, struct verb_texts names);
+/* In the same order and spelling. */
+bool verb_login_names_same(struct verb_texts a, struct verb_texts b);
+
+#endif /* DEPLOY_PROGRAM_VERBS_LOGINS_LOGIN_NAMES_H */

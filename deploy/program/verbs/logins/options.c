@@ -1,0 +1,83 @@
+#include "deploy/program/verbs/logins/options.h"
+
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+#define JOINED_BYTES_MAX ((size_t)64 * 1024 * 1024)
+
+enum err verb_label_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (!login_label_valid(slice_str(text))) {
+        return verb_refuse(v, p->name, LOGIN_LABEL_RULE);
+    }
+    return OK;
+}
+
+/* 0: there is none of this name. */
+static unsigned protocol_bit(struct slice name)
+{
+    for (unsigned bit = 1; bit <= LOGIN_PROTOCOLS_ALL; bit <<= 1) {
+        if (slice_ieq_str(name, login_protocol_name((enum login_protocol)bit))) {
+            return bit;
+        }
+    }
+    return 0;
+}
+
+/* 0: it is no list of protocols. */
+static uint32_t protocols_parse(struct slice list)
+{
+    uint32_t bits = 0;
+    while (list.n > 0) {
+        unsigned bit = protocol_bit(piece_take(&list, ','));
+        if (bit == 0) {
+            return 0;
+        }
+        bits |= bit;
+    }
+    return bits;
+}
+
+enum err verb_protocols_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    (void)out;
+    if (protocols_parse(slice_str(text)) == 0) {
+        return verb_refuse(v, p->name,
+                           "--protocols: expected imap, pop3, managesieve or submission, with commas between them");
+    }
+    return OK;
+}
+
+uint32_t verb_protocols(const struct verb *v)
+{
+    return protocols_parse(slice_str(verb_text(v, "protocols")));
+}
+
+struct verb_texts verb_protocol_names(uint32_t protocols, char *room[VERB_PROTOCOLS_MAX])
+{
+    struct verb_texts names = {.list = room};
+    for (unsigned bit = 1; bit <= LOGIN_PROTOCOLS_ALL; bit <<= 1) {
+        if ((protocols & bit) != 0) {
+            room[names.n++] = (char *)(uintptr_t)login_protocol_name((enum login_protocol)bit);
+        }
+    }
+    return names;
+}
+
+const char *verb_protocol_words(struct verb *v, uint32_t protocols)
+{
+    char *room[VERB_PROTOCOLS_MAX];
+    return verb_texts_join(v, verb_protocol_names(protocols, room), ",");
+}
+
+const char *verb_texts_join(struct verb *v, struct verb_texts texts, const char *between)
+{
+    SCOPED_BUF(joined, JOINED_BYTES_MAX);
+    for (size_t i = 0; i < texts.n; i++) {
+        if ((i > 0 && buf_append_str(&joined, between) != OK) || buf_append_str(&joined, texts.list[i]) != OK) {
+            return NULL;
+        }
+    }
+    return arena_slice_str(&v->arena, buf_slice(&joined));
+}

@@ -1,0 +1,43 @@
+/* Recognises the text that a password was imported from (ImportDigest), so that `account import --update` need not hash
+ * a clear password, and does not put back a hash that a login has replaced.
+ *
+ * Whoever steals the store can test guesses against the digest. For a text with a salt that means guessing the salt
+ * too, which the store no longer has. A clear password or an unsalted hash has no such protection, so its digest needs
+ * a key that the cluster never sees. */
+#ifndef FRONTEND_AUTH_CREDENTIALS_DIGEST_H
+#define FRONTEND_AUTH_CREDENTIALS_DIGEST_H
+
+#include "frontend/auth/credentials.h"
+#include "proto/base/arena.h"
+#include "proto/base/rng.h"
+#include "proto/schema/login.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* All zero: no key. */
+struct digest_key {
+    uint64_t id;
+    uint8_t bytes[CREDENTIALS_KEY_BYTES];
+};
+
+struct digest_key digest_key_of(struct slice secret);
+/* In the arena. ERR_NOMEM. */
+MUST_CHECK enum err credentials_digest_make(const struct digest_key *key, struct slice text, struct rng *rng,
+                                            struct arena *arena, Pb__ImportDigest **out);
+
+enum digest_match {
+    DIGEST_UNKNOWN, /* there is no digest, or it was made with another key */
+    DIGEST_SAME,
+    DIGEST_OTHER
+};
+/* d may be NULL. One that was made without a key is compared whatever `key` is. */
+enum digest_match credentials_digest_compare(const Pb__ImportDigest *d, const struct digest_key *key,
+                                             struct slice text);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_AUTH_CREDENTIALS_DIGEST_H */
