@@ -25,6 +25,7 @@ void read_back(enum import_format format, const struct import_entry *e, bool as_
     if (as_user) {
         ASSERT(strcmp(back->password, e->password) == 0 && back->disabled.value == e->disabled.value);
         ASSERT(back->quota_bytes.value == e->quota_bytes.value || e->quota_bytes.value > INT64_MAX);
+        ASSERT(back->login_names.n == e->login_names.n);
         return;
     }
     ASSERT(back->n_targets == e->n_targets);

@@ -235,6 +235,7 @@ inline void set_up_directory(Shard &s)
     for (const SettingOp &o :
          {SettingOp(PB__SETTING_KIND__SETTING_IDENTITIES, a.name), SettingOp(PB__SETTING_KIND__SETTING_DKIM, d.name),
           SettingOp(PB__SETTING_KIND__SETTING_ACME_DOMAIN, d.name),
+          SettingOp(PB__SETTING_KIND__SETTING_LOGIN_NAMES, a.name),
           SettingOp(PB__SETTING_KIND__SETTING_RECIPIENTS, "7@empty.test"),
           SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test"),
           SettingOp(PB__SETTING_KIND__SETTING_SRS_SENDER, "expired"),
@@ -542,6 +543,16 @@ inline std::vector<Entry> shard_entries()
     disable.account = kAlice;
     disable.disabled = true;
     e.push_back({METHOD_ACCOUNT_DISABLE, pack(disable), kAlice, ""});
+    const std::string phone_digest(32, 'd');
+    Pb__AppPassword phone = PB__APP_PASSWORD__INIT;
+    Pb__OpAppPasswordSet app_password = PB__OP_APP_PASSWORD_SET__INIT;
+    phone.name = const_cast<char *>("phone");
+    phone.digest = bin(phone_digest);
+    phone.protocols = 1;
+    app_password.account = kAlice;
+    app_password.password = &phone;
+    e.push_back({METHOD_APP_PASSWORD_SET, pack(app_password), kAlice, ""});
+    e.back().level = LEVEL_APP_PASSWORDS;
     Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
     quota.account = kAlice;
     e.push_back({METHOD_QUOTA_SET, pack(quota), kAlice, ""});
@@ -743,6 +754,7 @@ inline std::vector<Entry> directory_entries()
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_SRS_SENDER, "another").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_BACKUP, "*").op), 0, ""});
+    e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_LOGIN_NAMES, "alice@example.test").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
     grants.op.remove = true;
     e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});

@@ -39,6 +39,9 @@ struct SettingOp {
         setting.sharing = kind == PB__SETTING_KIND__SETTING_SHARING ? &sharing : nullptr;
         setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
         setting.source = kind == PB__SETTING_KIND__SETTING_SOURCE ? &source : nullptr;
+        logins.names = &login;
+        logins.n_names = 1;
+        setting.login_names = kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES ? &logins : nullptr;
         op.setting = &setting;
     }
     SettingOp(const SettingOp &) = delete;
@@ -65,6 +68,8 @@ struct SettingOp {
     Pb__Sharing sharing = PB__SHARING__INIT;
     Pb__FolderNamespace new_namespace = PB__FOLDER_NAMESPACE__INIT;
     Pb__Source source = PB__SOURCE__INIT;
+    char *login = const_cast<char *>("Web1");
+    Pb__LoginNames logins = PB__LOGIN_NAMES__INIT;
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
 };

@@ -1,5 +1,7 @@
 #include "tests/unit/storage/apply/shard.h"
 
+#include "proto/rpc/level.h"
+#include "proto/rpc/login.h"
 #include "storage/method/node_info.h"
 
 namespace
@@ -14,6 +16,9 @@ struct Running {
     uint64_t account;
     uint64_t version;
     uint64_t age_ms;
+    const char *master = "";
+    uint64_t app_password = 0;
+    const char *protocol = "imap";
 };
 
 class Sessions : public ::testing::Test
@@ -40,6 +45,9 @@ class Sessions : public ::testing::Test
             rows[i].account = list[i].account;
             rows[i].version = list[i].version;
             rows[i].age_ms = list[i].age_ms;
+            rows[i].master = const_cast<char *>(list[i].master);
+            rows[i].app_password = list[i].app_password;
+            rows[i].protocol = const_cast<char *>(list[i].protocol);
             rows[i].user = const_cast<char *>(list[i].account == kAlice ? "alice" : "bob");
             pointers.push_back(&rows[i]);
         }
@@ -93,6 +101,22 @@ class Sessions : public ::testing::Test
         EXPECT_EQ(OK, s.apply(METHOD_CREDENTIALS_SET, &op.base, kAlice).status);
     }
 
+    /* The digest, and so the id, is the name's first letter over and over. */
+    enum err app_password(const std::string &name, bool remove = false)
+    {
+        const std::string digest(APP_PASSWORD_DIGEST_BYTES, name[0]);
+        Pb__AppPassword p = PB__APP_PASSWORD__INIT;
+        Pb__OpAppPasswordSet op = PB__OP_APP_PASSWORD_SET__INIT;
+        p.name = const_cast<char *>(name.c_str());
+        p.digest = bin(digest);
+        p.protocols = LOGIN_PROTOCOLS_ALL;
+        p.expires_s = INT64_C(1) << 33;
+        op.account = kAlice;
+        op.password = &p;
+        op.remove = remove;
+        return s.apply(METHOD_APP_PASSWORD_SET, &op.base, kAlice).status;
+    }
+
     Shard s;
 };
 
@@ -119,6 +143,54 @@ TEST_F(Sessions, end_with_a_disabled_or_removed_account)
     gone.account = kBob;
     EXPECT_EQ(OK, s.apply(METHOD_ACCOUNT_REMOVE, &gone.base, kBob).status);
     EXPECT_EQ((Versions{0}), tell({{kBob, 1, 0}}));
+}
+
+TEST_F(Sessions, of_masters_and_application_passwords_have_their_own_ends)
+{
+    s.level = LEVEL_APP_PASSWORDS;
+    ASSERT_EQ(OK, app_password("a"));
+    ASSERT_EQ(OK, app_password("c"));
+    const std::vector<Running> all = {{kAlice, 3, 0},
+                                      {kAlice, 3, 0, "", 0x6161616161616161},
+                                      {kAlice, 3, 0, "", 0x6363636363636363},
+                                      {kAlice, 3, 0, "support"},
+                                      {kAlice, 3, 0, "support", 0, "submission"}};
+    ASSERT_EQ(OK, app_password("a", true));
+    EXPECT_EQ((Versions{4, 0, 4, 4, 4}), tell(all));
+    password(0);
+    password(5);
+    EXPECT_EQ((Versions{0, 0, 6, 6, 6}), tell(all));
+    Pb__OpAccountDisable off = PB__OP_ACCOUNT_DISABLE__INIT;
+    off.account = kAlice;
+    off.disabled = true;
+    ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_DISABLE, &off.base, kAlice).status);
+    EXPECT_EQ((Versions{0, 0, 0, 7, 0}), tell(all));
+    Pb__OpAccountRename rename = PB__OP_ACCOUNT_RENAME__INIT;
+    rename.account = kAlice;
+    rename.name = const_cast<char *>("alice@other.test");
+    ASSERT_EQ(OK, s.apply(METHOD_ACCOUNT_RENAME, &rename.base, kAlice).status);
+    EXPECT_EQ((Versions{0, 0, 0, 0, 0}), tell(all));
+}
+
+TEST_F(Sessions, an_account_holds_twenty_application_passwords_beside_the_longest_hash)
+{
+    s.level = LEVEL_APP_PASSWORDS;
+    EXPECT_EQ(ERR_INVAL, app_password("Phone"));
+    EXPECT_EQ(ERR_NOTFOUND, app_password("phone", true));
+    for (char c = 'a'; c < 'a' + APP_PASSWORDS_MAX; c++) {
+        ASSERT_EQ(OK, app_password(std::string(LOGIN_LABEL_BYTES_MAX, c)));
+    }
+    EXPECT_EQ(ERR_EXISTS, app_password(std::string(LOGIN_LABEL_BYTES_MAX, 'a')));
+    EXPECT_EQ(ERR_LIMIT, app_password("z"));
+    const std::string hash(512, 'h');
+    Pb__Credentials c = PB__CREDENTIALS__INIT;
+    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
+    c.crypt = bin(hash);
+    op.account = kAlice;
+    op.credentials = &c;
+    EXPECT_EQ(OK, s.apply(METHOD_CREDENTIALS_SET, &op.base, kAlice).status);
+    EXPECT_EQ(ERR_LIMIT, app_password("z")) << "a new password keeps them";
+    EXPECT_EQ("", s.check());
 }
 
 TEST_F(Sessions, are_listed_as_frontends_told_last)

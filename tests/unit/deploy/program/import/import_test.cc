@@ -45,6 +45,9 @@ struct File {
             for (size_t k = 0; k < e->n_targets; k++) {
                 line += " >"s + e->targets[k];
             }
+            for (size_t k = 0; k < e->login_names.n; k++) {
+                line += " login="s + e->login_names.items[k];
+            }
             out += e->bad ? "" : line + "\n";
         }
         return out;
@@ -420,6 +423,31 @@ TEST(Import, WithoutMemoryNothingIsHalfRead)
     }
 }
 
+TEST(Import, ALoginNameBelongsToOneUser)
+{
+    File f("address,password,login names\na@a.test,*,\"Web1, a%a.test\"\na@a.test,,web1;third\nb@a.test,*,WEB1\n"
+           "c@a.test,*,c*d\nd@a.test,{NONE},1 2 3 4 5 6 7 8 9 10 11\ne@a.test,{NONE},\n");
+    EXPECT_EQ(f.entries(), "a@a.test * login=Web1 login=a%a.test login=third\ne@a.test {NONE}\n");
+    EXPECT_EQ(f.messages(true), "4: 'WEB1' is the login name of a@a.test in line 2\n"
+                                "5: 'c*d' is no login name: one has up to 128 ASCII characters, and none of * , ; and space\n"
+                                "6: d@a.test has more than 10 login names\n");
+}
+
+TEST(Import, TextsWithoutASaltAreKnown)
+{
+    const std::pair<std::string, bool> texts[] = {{"{PLAIN}x", true},
+                                                  {"{PLAIN-MD5}9dd4e461268c8034f5c8564e155c67a6", true},
+                                                  {"{CRYPT}abJnggxhB/yWI", true},
+                                                  {hash, false},
+                                                  {"$5$saltsalt$9Wp9Qw4Ze8Jxq5F1Z3UnS47KFhc8AqhCRyxFDa8e660", false},
+                                                  {"*", false}};
+    for (const auto &[text, unsalted] : texts) {
+        File f("address,password\na@a.test," + text + "\n");
+        ASSERT_EQ(f.messages(true), "");
+        EXPECT_EQ(import_entry_at(&f.set, 0)->unsalted, unsalted) << text;
+    }
+}
+
 TEST(Export, NoCellIsAFormulaAndAllComeBack)
 {
     const std::string scram =
@@ -429,9 +457,9 @@ TEST(Export, NoCellIsAFormulaAndAllComeBack)
            "\"disabled\":true}\n{\"address\":\"@a.test\",\"targets\":[\"-x@a.test\",\"'y@a.test\"]}\n");
     for (enum import_format format : {IMPORT_CSV, IMPORT_TSV, IMPORT_JSON}) {
         SCOPED_BUF(out, 4096);
-        ASSERT_EQ(export_head({format, true}, &out), OK);
-        ASSERT_EQ(export_user({format, true}, import_entry_at(&f.set, 0), &out), OK);
-        ASSERT_EQ(export_alias({format, true}, import_entry_at(&f.set, 1), &out), OK);
+        ASSERT_EQ(export_head({format, false}, &out), OK);
+        ASSERT_EQ(export_user({format, false}, import_entry_at(&f.set, 0), &out), OK);
+        ASSERT_EQ(export_alias({format, false}, import_entry_at(&f.set, 1), &out), OK);
         std::string text(reinterpret_cast<const char *>(buf_slice(&out).p), out.len);
         EXPECT_EQ(entries_of(text), f.entries());
         if (format == IMPORT_CSV) {
