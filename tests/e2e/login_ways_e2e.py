@@ -223,7 +223,7 @@ class Names(Ways):
         with self.assertRaises(smtplib.SMTPRecipientsRefused):
             self.deliver("old@example.test", b"Subject: x\r\n\r\n")
         self.assertIn(ann, self.fails(1, "user", "login", bob, "WEB12P3"))
-        self.assertIn("another user's address", self.fails(1, "user", "login", bob, ann))
+        self.assertIn("belongs to the user", self.fails(1, "user", "login", bob, ann))
         self.assertEqual(self.json("user", "show", ann)["login_names"], names)
 
     def test_names_follow_renames_and_a_restore_and_are_not_inherited(self):

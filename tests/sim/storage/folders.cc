@@ -77,6 +77,17 @@ void World::op_misc(const AccountRef &a)
         op.account = a->id;
         op.if_version = chance(50) ? 0 : a->version + below(2);
         submit(request(a->shard, METHOD_CREDENTIALS_SET, a->id, &op.base));
+    } else if (pick == 11 && options_.level >= LEVEL_APP_PASSWORDS && name.size() % 2 == 0) {
+        uint8_t digest[32] = {1};
+        Pb__AppPassword password = PB__APP_PASSWORD__INIT;
+        Pb__OpAppPasswordSet op = PB__OP_APP_PASSWORD_SET__INIT;
+        password.name = const_cast<char *>(name.size() % 4 == 0 ? "phone" : "tablet");
+        password.digest = {sizeof(digest), digest};
+        password.protocols = 1;
+        op.account = a->id;
+        op.password = &password;
+        op.remove = chance(40);
+        submit(request(a->shard, METHOD_APP_PASSWORD_SET, a->id, &op.base));
     } else if (pick == 11) {
         Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
         op.account = a->id;

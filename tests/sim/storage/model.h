@@ -105,6 +105,7 @@ struct Account {
     uint64_t version = 1; /* of the credentials */
     uint64_t since = 0;   /* the version from which on sessions are good */
     bool disabled = false;
+    std::set<std::string> app_passwords;
     bool index_off = false;
     std::map<std::string, MailboxRef> tree; /* by full name; null: \NoSelect */
     std::map<uint64_t, MailboxRef> by_id;   /* that were seen, deleted ones too */
@@ -267,6 +268,7 @@ class Model
     Outcome script(const Entry &e);
     Outcome credentials_set(const Entry &e);
     Outcome account_disable(const Entry &e);
+    Outcome app_password_set(const Entry &e);
     Outcome mailbox_create(const Entry &e);
     Outcome mailbox_delete(const Entry &e);
     Outcome mailbox_rename(const Entry &e);

@@ -229,6 +229,26 @@ Outcome Model::account_disable(const Entry &e)
     return o;
 }
 
+Outcome Model::app_password_set(const Entry &e)
+{
+    auto req = unpack<Pb__OpAppPasswordSet>(e.op);
+    Outcome o;
+    AccountRef a = find(e, req->account);
+    const bool has = a != nullptr && a->app_passwords.count(req->password->name) != 0;
+    if (a == nullptr || (req->remove && !has)) {
+        o.status = ERR_NOTFOUND;
+    } else if (!req->remove && has) {
+        o.status = ERR_EXISTS;
+    } else if (!e.dry) {
+        if (a->app_passwords.erase(req->password->name) == 0) {
+            a->app_passwords.insert(req->password->name);
+        }
+        a->version++;
+        o.changed = true;
+    }
+    return o;
+}
+
 /* --- folders --- */
 
 MailboxRef Model::make(Account &a, const std::string &name, uint32_t special_use)

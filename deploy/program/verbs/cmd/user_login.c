@@ -25,35 +25,28 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-/* A login looks for the address first, so such a name would never count. */
-static enum err address_unused(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
+/* A login looks for the address first, so a name that is another user's address would never count. */
+static enum err name_owner_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
 {
-    const Pb__ResolvedTarget *other;
-    if (!mail_address_valid(slice_str(name), MAIL_ADDRESS_STORED)) {
-        return OK;
+    if (mail_address_valid(slice_str(name), MAIL_ADDRESS_STORED)) {
+        enum err e = verb_account_find(v, name, out);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
     }
-    enum err e = verb_account_find(v, name, &other);
+    return verb_login_name_find(v, name, out);
+}
+
+static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
+{
+    const Pb__ResolvedTarget *owner;
+    enum err e = name_owner_find(v, name, &owner);
     if (e == ERR_NOTFOUND) {
         return OK;
     }
     TRY(e);
-    if (other->account != user->account) {
-        return verb_fail(v, ERR_EXISTS, "name", "%s is another user's address", name);
-    }
-    return OK;
-}
-
-static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user, char *name)
-{
-    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    ProtobufCMessage *reply;
-    req.address = name;
-    req.login_name = true;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_RESOLVE, &req.base, &reply));
-    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply;
-    if (r->n_targets == 1 && r->targets[0]->account != user->account) {
-        return verb_fail(v, ERR_EXISTS, "name", "%s is a login name of %s", name,
-                         verb_safe(&v->arena, r->targets[0]->name));
+    if (owner->account != user->account) {
+        return verb_fail(v, ERR_EXISTS, "name", "%s belongs to the user %s", name, verb_safe(&v->arena, owner->name));
     }
     return OK;
 }
@@ -65,7 +58,6 @@ static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *us
     }
     TRY(verb_require(v, FEATURE_LOGIN_NAMES));
     for (size_t i = 0; i < names.n; i++) {
-        TRY(address_unused(v, user, names.list[i]));
         TRY(login_name_unused(v, user, names.list[i]));
     }
     return verb_login_names_set(v, user->name, names);

@@ -23,6 +23,23 @@ enum err verb_login_names_get(struct verb *v, const char *user, struct verb_text
     return OK;
 }
 
+enum err verb_login_name_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
+{
+    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
+    ProtobufCMessage *reply;
+    req.address = (char *)(uintptr_t)name;
+    req.login_name = true;
+    TRY(verb_exchange(
+        v, &(struct verb_exchange){
+               .method = METHOD_RESOLVE, .message = &req.base, .out_reply = &reply, .needs = FEATURE_LOGIN_NAMES}));
+    const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply;
+    if (r->n_targets != 1) {
+        return ERR_NOTFOUND;
+    }
+    *out = r->targets[0];
+    return OK;
+}
+
 static enum err login_names_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     Pb__LoginNames *wanted = user;

@@ -11,7 +11,8 @@
 TEST(ImportDigest, TellsNothingWithoutItsKey)
 {
     SCOPED_ARENA(arena, 65536);
-    const digest_key none = {}, key = digest_key_of(slice_str("one secret")), other = digest_key_of(slice_str("another"));
+    const digest_key none = {}, key = digest_key_of(slice_str("one secret")),
+                     other = digest_key_of(slice_str("another"));
     const slice text = slice_str("{PLAIN}password");
     Pb__ImportDigest *d = nullptr, *again = nullptr;
     ASSERT_EQ(OK, credentials_digest_make(&key, text, rng_system(), &arena, &d));
@@ -51,7 +52,8 @@ TEST(AppPassword, HasItsFormAndUsesEverySymbolAtEveryPlace)
         }
     }
     EXPECT_EQ(26u * 32 + 4, seen.size());
-    for (const char *other : {"", "aaaaa-bbbbb-ccccc-ddddd-eeeee", "aaaaa-bbbbb-ccccc-ddddd-eeeee1", "aaaaaabbbbb-ccccc-ddddd-eeeeee"}) {
+    for (const char *other :
+         {"", "aaaaa-bbbbb-ccccc-ddddd-eeeee", "aaaaa-bbbbb-ccccc-ddddd-eeeee1", "aaaaaabbbbb-ccccc-ddddd-eeeeee"}) {
         EXPECT_FALSE(app_password_has_form(slice_str(other))) << other;
     }
 }

@@ -428,9 +428,10 @@ TEST(Import, ALoginNameBelongsToOneUser)
     File f("address,password,login names\na@a.test,*,\"Web1, a%a.test\"\na@a.test,,web1;third\nb@a.test,*,WEB1\n"
            "c@a.test,*,c*d\nd@a.test,{NONE},1 2 3 4 5 6 7 8 9 10 11\ne@a.test,{NONE},\n");
     EXPECT_EQ(f.entries(), "a@a.test * login=Web1 login=a%a.test login=third\ne@a.test {NONE}\n");
-    EXPECT_EQ(f.messages(true), "4: 'WEB1' is the login name of a@a.test in line 2\n"
-                                "5: 'c*d' is no login name: one has up to 128 ASCII characters, and none of * , ; and space\n"
-                                "6: d@a.test has more than 10 login names\n");
+    EXPECT_EQ(f.messages(true),
+              "4: 'WEB1' is the login name of a@a.test in line 2\n"
+              "5: 'c*d' is no login name: one has up to 128 ASCII characters, and none of * , ; and space\n"
+              "6: d@a.test has more than 10 login names\n");
 }
 
 TEST(Import, TextsWithoutASaltAreKnown)
