@@ -29,7 +29,7 @@ def plain(user, password, authzid=""):
 
 class Ways(case.ServerCase):
     users = ()
-    settings = {"auth.failures_per_minute_user": "1000", "auth.failures_per_minute_ip": "10000"}
+    settings = {"auth.failures_per_minute_user": "1000", "auth.failures_per_minute_ip": "10000", "storage.undelete_retention": "1h"}
 
     def ctl(self, *argv, stdin=""):
         return self.server.ctl(*argv, stdin=stdin).stdout
