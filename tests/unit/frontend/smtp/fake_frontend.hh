@@ -9,6 +9,7 @@
 #include "frontend/abuse/srs_rate.h"
 #include "frontend/backend/upload.h"
 #include "frontend/filter/filter.h"
+#include "frontend/proxy/proxy.h"
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/sieve_host/script_store.h"
@@ -223,6 +224,23 @@ err auth_login(auth *, conn *, const auth_request *request, account_ref *out)
 bool auth_takes_tokens(const auth *)
 {
     return fake().takes_tokens;
+}
+
+/* Every account is local. */
+err proxy_login(proxies *, auth *a, conn *c, const auth_request *request, account_ref *out, proxy **)
+{
+    return auth_login(a, c, request, out);
+}
+slice proxy_answer(const proxy *)
+{
+    abort();
+}
+void proxy_start(proxy **)
+{
+    abort();
+}
+void proxy_drop(proxy **)
+{
 }
 
 err settings_get(backend *, Pb__SettingKind kind, const char *, arena *, const Pb__Setting **out)
