@@ -242,6 +242,10 @@ void proxy_start(proxy **)
 void proxy_drop(proxy **)
 {
 }
+bool conn_spliced(const conn *)
+{
+    return false;
+}
 
 err settings_get(backend *, Pb__SettingKind kind, const char *, arena *, const Pb__Setting **out)
 {
