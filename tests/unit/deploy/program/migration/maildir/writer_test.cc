@@ -193,7 +193,7 @@ TEST_F(Writer, NoNameLeavesTheDirectoryOrTakesThePlaceOfAFile)
     for (int i = 0; i < 120; i++) {
         wide += "ü";
     }
-    const Texts paths = {"a.b", "..x", "~", "subscriptions", "a.b/dovecot-keywords", "pillarbox-export", wide};
+    const Texts paths = {"a.b", "..x", "~", "subscriptions", "a.b/dovecot.index", "pillarbox-export", wide};
     for (const std::string &path : paths) {
         folder(path);
     }
