@@ -666,6 +666,7 @@ TEST_F(Import, its_rows_move_with_the_account_and_go_with_it)
     const uint64_t inbox = put({"INBOX"});
     add(run.message(inbox, letter(5, 0, {}, Pop3{1, "u"})));
     ASSERT_EQ(OK, status(last.hold(true)));
+    s.purge_all(); /* a move waits for the INBOX that was replaced */
     ASSERT_EQ(OK, rig.start());
     ASSERT_TRUE(rig.run());
     EXPECT_EQ((std::map<uint32_t, Pop3>{{5, {1, "u"}}}), pop3_of(rig.two, inbox));

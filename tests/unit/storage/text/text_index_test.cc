@@ -3,6 +3,7 @@
 #include "proto/base/hash.h"
 #include "storage/mailbox/email.h"
 #include "storage/text/text_segment.h"
+#include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/text/text_fixture.h"
 
 using namespace text_test;
@@ -79,6 +80,25 @@ TEST_F(TextIndex, only_the_bodies_of_candidates_are_read)
     EXPECT_EQ(59u, found(none_of(text(OP(BODY), word(7)))).size());
     EXPECT_EQ(Uids{}, found(named(OP(HEADER), "ARC-Seal", word(9))));
     EXPECT_EQ(0u, use.uncovered);
+}
+
+TEST_F(TextIndex, mail_that_was_imported_in_any_order_is_found)
+{
+    const import_requests::Run run(kAccount);
+    auto send = [this](const import_requests::Request &r) {
+        ASSERT_EQ(OK, s.apply_head(s.head_of(r.method, kAccount, {}), r.op, r.body).status);
+    };
+    s.level = LEVEL_MIGRATION;
+    send(run.set_source("old"));
+    send(run.put({"INBOX"}));
+    inbox = s.mailbox_id(kAccount, "INBOX");
+    for (int n : {40, 7, 23, 2}) {
+        const Mail m = make_mail("Subject: any\r\n\r\n" + word(n) + "\r\n");
+        send(run.message(inbox, {static_cast<uint32_t>(n), m.raw, m.record}));
+    }
+    catch_up(s);
+    EXPECT_EQ(Uids{7}, found(text(OP(BODY), word(7))));
+    EXPECT_EQ(3u, use.excluded);
 }
 
 TEST_F(TextIndex, keys_about_fields_of_the_record_are_narrowed)
