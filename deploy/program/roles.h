@@ -45,15 +45,17 @@ void frontend_stop(struct frontend *f);
 
 /* --- a frontend's relays; without relay.enabled only one for local mail --- */
 struct script_config;
+struct sources;
+
 struct sending {
     struct router *router;
     struct relays *relays;
     struct buf warn_text, full_text;
 };
 /* Takes backend and signer from scripts. The caller has zeroed s, and calls sending_stop in any case, before it closes
- * the backend. */
-MUST_CHECK enum err sending_start(const struct config *c, const struct script_config *scripts, enum io_backend io,
-                                  struct sending *s, struct buf *why);
+ * the backend and the sources. */
+MUST_CHECK enum err sending_start(const struct config *c, const struct script_config *scripts, struct sources *sources,
+                                  enum io_backend io, struct sending *s, struct buf *why);
 void sending_stop(struct sending *s);
 /* relay.connections_max, and no more than a quarter of the files that the process may open. */
 uint32_t sending_connections_max(const struct config *c);

@@ -34,8 +34,8 @@ static enum err warning_text_read(const char *key, const char *path, struct buf 
     return OK;
 }
 
-enum err sending_start(const struct config *c, const struct script_config *scripts, enum io_backend io,
-                       struct sending *s, struct buf *why)
+enum err sending_start(const struct config *c, const struct script_config *scripts, struct sources *sources,
+                       enum io_backend io, struct sending *s, struct buf *why)
 {
     if (c->relay_enabled) {
         TRY(routing_open(c, scripts->backend, &s->router, why));
@@ -44,6 +44,7 @@ enum err sending_start(const struct config *c, const struct script_config *scrip
     TRY(warning_text_read("quota.full_file", c->quota_full_file, &s->full_text, why));
     struct relay_config config = {.backend = scripts->backend,
                                   .router = s->router,
+                                  .sources = sources,
                                   .hostname = c->hostname,
                                   .scripts = scripts,
                                   .submit = scripts->submit,

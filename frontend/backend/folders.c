@@ -42,6 +42,7 @@ struct folder_search {
     enum err (*fits)(const struct folder_search *s, const Pb__MailboxInfo *m);
     struct slice wanted;
     uint32_t use;
+    const struct header_search *header;
     struct folder first;
     unsigned n;
 };
@@ -190,5 +191,53 @@ enum err folders_find_id(struct backend *b, const struct account_ref *a, struct 
                          struct folder *out)
 {
     struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_id, .wanted = objectid};
+    return find_first_folder(&s, out);
+}
+
+static enum err search_step(const struct folder_search *s, Pb__ReadSearch *req, bool *out_found)
+{
+    const struct backend_request call = {
+        .shard = s->account->shard, .account = s->account->id, .method = METHOD_SEARCH, .message = &req->base};
+    SCOPED_UIDSET(uids);
+    SCOPED_REPLY(reply);
+    SCOPED_ARENA(arena, PAGE_BYTES_MAX);
+    TRY(backend_call(s->backend, &call, &arena, &reply));
+    const Pb__ReadSearchResult *r = (const Pb__ReadSearchResult *)reply.message;
+    TRY(uidset_decode(&uids, slice_make(r->uids.data, r->uids.len), r->uids.len));
+    *out_found = uidset_count(&uids) > 0;
+    req->from_uid = r->next_uid;
+    return OK;
+}
+
+static enum err fits_message(const struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    Pb__SearchKey recent = PB__SEARCH_KEY__INIT;
+    Pb__SearchKey field = PB__SEARCH_KEY__INIT;
+    Pb__SearchKey both = PB__SEARCH_KEY__INIT;
+    Pb__SearchKey *children[] = {&recent, &field};
+    Pb__ReadSearch req = PB__READ_SEARCH__INIT;
+    bool found = false;
+    recent.op = PB__SEARCH_KEY__OP__INTERNAL;
+    recent.from_s = s->header->since_s;
+    recent.to_s = INT64_MAX;
+    field.op = PB__SEARCH_KEY__OP__HEADER;
+    field.name = (char *)(uintptr_t)s->header->field;
+    field.text = (ProtobufCBinaryData){s->header->value.n, (uint8_t *)(uintptr_t)s->header->value.p};
+    both.op = PB__SEARCH_KEY__OP__AND;
+    both.children = children;
+    both.n_children = 2;
+    req.account = s->account->id.v;
+    req.mailbox = m->mailbox;
+    req.key = &both;
+    do {
+        TRY(search_step(s, &req, &found));
+    } while (!found && req.from_uid != 0);
+    return found_if(found);
+}
+
+enum err folders_find_message(struct backend *b, const struct account_ref *a, const struct header_search *header,
+                              struct arena *arena, struct folder *out)
+{
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_message, .header = header};
     return find_first_folder(&s, out);
 }

@@ -27,6 +27,17 @@ MUST_CHECK enum err folders_find_use(struct backend *b, const struct account_ref
 MUST_CHECK enum err folders_find_id(struct backend *b, const struct account_ref *a, struct slice objectid,
                                     struct arena *arena, struct folder *out);
 
+/* Asks for a message with a header field, among those with an INTERNALDATE from since_s on. */
+struct header_search {
+    const char *field;
+    struct slice value; /* a part of it */
+    int64_t since_s;
+};
+
+/* The first one that has such a message. */
+MUST_CHECK enum err folders_find_message(struct backend *b, const struct account_ref *a,
+                                         const struct header_search *header, struct arena *arena, struct folder *out);
+
 /* "\\Junk" (RFC 6154); "" for none. */
 const char *folders_use_name(uint32_t use);
 /* name: without its backslash, in any case. SPECIAL_USE_NONE if it is unknown. */

@@ -11,6 +11,7 @@
 #include "frontend/relay/relay_poller.h"
 #include "frontend/relay/relay_scheduler.h"
 #include "frontend/relay/relay_slowdown.h"
+#include "frontend/relay/relay_source.h"
 #include "frontend/relay/relay_top.h"
 #include "frontend/sieve_host/script_config.h"
 #include "proto/base/log.h"
@@ -21,6 +22,7 @@
 #define LAST_COMMITS_MS 2000 /* after transactions were cancelled */
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
+#define PASSING_FIBERS 32 /* each may have a connection to a source */
 #define COUNTING_FIBERS 8
 #define FIBERS_BESIDE_CONNECTIONS (8192 + NODES_MAX + SHARDS_MAX) /* the pools, and one for each node and shard */
 
@@ -39,6 +41,7 @@ static void relay_tick(struct relay *r)
     relay_pool_start(&r->routing);
     relay_pool_start(&r->notifying);
     relay_pool_start(&r->storing);
+    relay_pool_start(&r->passing);
     relay_pool_start(&r->counting);
 }
 
@@ -121,6 +124,7 @@ static void relay_init(struct relay *r)
     relay_pool_init(&r->routing, r->loop, RELAY_LOOKUPS_MAX, relay_intake_route);
     relay_pool_init(&r->notifying, r->loop, NOTIFYING_FIBERS, relay_notify);
     relay_pool_init(&r->storing, r->loop, STORING_FIBERS, relay_local_deliver);
+    relay_pool_init(&r->passing, r->loop, PASSING_FIBERS, relay_source_deliver);
     relay_pool_init(&r->counting, r->loop, COUNTING_FIBERS, relay_commit_count_failed);
 }
 

@@ -179,7 +179,7 @@ static Pb__QueueResult *result_or_renewal(struct relay_parcel *p, struct arena *
     Pb__QueueResult renewal = PB__QUEUE_RESULT__INIT;
     renewal.ref = p->work->ref;
     renewal.what = PB__QUEUE_RESULT__WHAT__RENEW;
-    renewal.retry_ms = p->relay->config.lease_ms;
+    renewal.retry_ms = queue_lease_length_ms(p->work->parcel->site, p->relay->config.lease_ms);
     return arena_dup(arena, &renewal, sizeof(renewal));
 }
 

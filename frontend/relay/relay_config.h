@@ -17,12 +17,14 @@ extern "C" {
 struct backend;
 struct router;
 struct script_config;
+struct sources;
 struct submit_config;
 
 /* What the pointers name outlives the relays. The numbers are those of the keys relay.*. */
 struct relay_config {
     struct backend *backend;
-    struct router *router; /* NULL: nothing is sent to other servers, and only local mail and notices are taken */
+    struct router *router;   /* NULL: nothing is sent to other servers, and only local mail and notices are taken */
+    struct sources *sources; /* for the mail of remote accounts */
     const char *hostname;
     const struct script_config *scripts; /* for mail to our own users */
     const struct submit_config *submit;  /* for DSNs that leave */

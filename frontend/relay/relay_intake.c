@@ -31,7 +31,9 @@ static enum err admit_parcel(struct relay_parcel *p)
     TRY(relay_site_get(r, work->parcel->site, &p->queued_site));
     p->queued_site->backlog++;
     relay_parcel_count_memory(p);
-    if (relay_is_local(work)) {
+    if (relay_is_source_mail(work)) {
+        relay_pool_add(&r->passing, &p->node);
+    } else if (relay_is_local(work)) {
         relay_pool_add(&r->storing, &p->node);
     } else if (relay_is_notice(work)) {
         relay_pool_add(&r->notifying, &p->node);

@@ -18,6 +18,7 @@ struct local_delivery {
     struct relay_parcel *parcel;
     struct arena *arena;
     const Pb__ResolvedTarget *target;
+    const char *detail;
     bool junk;
     const char *status; /* not NULL: the recipient does not take it */
     const char *reason;
@@ -47,6 +48,7 @@ static enum err find_local_user(struct local_delivery *d)
         }
     }
     if (d->target != NULL) {
+        d->detail = d->target->detail;
         return OK;
     }
     if (found->no_domains) { /* the directory is lost, and may be restored */
@@ -57,14 +59,30 @@ static enum err find_local_user(struct local_delivery *d)
     return ERR_NOTFOUND;
 }
 
+/* Mail that has waited for a remote account lies in that account's queue, whatever its address means by now. */
+static enum err find_switched_user(struct local_delivery *d)
+{
+    const struct relay_parcel *p = d->parcel;
+    const Pb__ReadResolveResult *found;
+    TRY(backend_resolve_with(p->relay->config.backend, slice_str(p->account_name), RESOLVE_FRESH, d->arena, &found));
+    for (size_t i = 0; i < found->n_targets; i++) {
+        if (found->targets[i]->account == p->work->ref->account) {
+            d->target = found->targets[i];
+            d->detail = p->detail;
+            return OK;
+        }
+    }
+    return ERR_UNAVAILABLE; /* it is being renamed or removed */
+}
+
 static enum err find_detail_folder(const struct local_delivery *d, struct script_delivery *io_delivery)
 {
     const struct script_config *scripts = d->parcel->relay->config.scripts;
     struct folder folder;
-    if (!scripts->detail_folders || d->target->detail[0] == '\0') {
+    if (!scripts->detail_folders || d->detail[0] == '\0') {
         return OK;
     }
-    enum err e = folders_find_similar(scripts->backend, &io_delivery->account, d->target->detail, d->arena, &folder);
+    enum err e = folders_find_similar(scripts->backend, &io_delivery->account, d->detail, d->arena, &folder);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) { /* ERR_INVAL: no folder can have such a name */
         return OK;
     }
@@ -94,13 +112,21 @@ static enum err append_bytes(void *mail, struct slice bytes)
     return spooled_write(mail, bytes, &body);
 }
 
+static enum err spool_first_fields(const Pb__QueueMessage *info, struct spooled_message *mail)
+{
+    SCOPED_BUF(return_path, RETURN_PATH_BYTES_MAX);
+    if ((info->flags & QUEUE_FLAG_REMOTE) != 0) { /* it was queued as it is to be stored */
+        return OK;
+    }
+    TRY(buf_printf(&return_path, "Return-Path: <%s>\r\n", info->reverse_path));
+    TRY(append_bytes(mail, buf_slice(&return_path)));
+    return append_bytes(mail, slice_make(info->prefix.data, info->prefix.len));
+}
+
 static enum err spool_queued_message(const struct relay_parcel *p, struct spooled_message *mail)
 {
     const struct relay_message m = relay_parcel_message(p);
-    SCOPED_BUF(return_path, RETURN_PATH_BYTES_MAX);
-    TRY(buf_printf(&return_path, "Return-Path: <%s>\r\n", m.info->reverse_path));
-    TRY(append_bytes(mail, buf_slice(&return_path)));
-    TRY(append_bytes(mail, slice_make(m.info->prefix.data, m.info->prefix.len)));
+    TRY(spool_first_fields(m.info, mail));
     if (m.body.n == m.body_bytes) {
         return append_bytes(mail, m.body);
     }
@@ -135,7 +161,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .has_sieve = d->target->has_sieve,
-        .mailbox = "",
+        .mailbox = work->message->mailbox,
         .commit_shard = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
         .settles = &work->ref,
         .n_settles = 1,
@@ -159,7 +185,7 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
         .content = content, .flags = m->flags, .tenant = m->tenant, .recipient = d->target->name};
     struct local_dmarc_outcome outcome;
     TRY(local_dmarc_check(scripts->backend, &scripts->dmarc, &mail, &outcome));
-    d->junk = outcome.junk;
+    d->junk = outcome.junk || ((m->flags & QUEUE_FLAG_EXPENDABLE) != 0 && m->mailbox[0] != '\0');
     if (outcome.reply.status == NULL) {
         return OK;
     }
@@ -179,7 +205,11 @@ static enum err try_local_delivery(struct local_delivery *d)
     if (p->work->parcel->n_rcpts != 1) { /* settling it would lose the others' mail */
         return ERR_CORRUPT;
     }
-    TRY(find_local_user(d));
+    if (relay_is_source_mail(p->work)) {
+        TRY(find_switched_user(d));
+    } else {
+        TRY(find_local_user(d));
+    }
     TRY(spool_queued_message(p, &mail));
     TRY(check_author(d, &mail));
     return deliver_spooled(d, &mail);
@@ -212,6 +242,7 @@ void relay_local_deliver(struct list *job)
     }
     enum err e = try_local_delivery(&d);
     relay_local_limit_end(p);
+    p->result.passable = e == ERR_CORRUPT;
     if (e == OK) {
         end_delivered(p);
     } else if (e == ERR_STALE) {

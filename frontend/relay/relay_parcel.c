@@ -65,7 +65,7 @@ enum err relay_parcel_new(struct relay *r, const Pb__QueueWork *work, uint64_t a
         return ERR_NOMEM;
     }
     *p = (struct relay_parcel){.relay = r, .result = PB__QUEUE_RESULT__INIT};
-    p->lease = queue_lease_begin(asked_ms, work->age_ms, r->config.lease_ms);
+    p->lease = queue_lease_begin(asked_ms, work->age_ms, queue_lease_length_ms(work->parcel->site, r->config.lease_ms));
     arena_init(&p->arena, PARCEL_ARENA_BYTES);
     list_push_back(&r->parcels, &p->of_relay);
     r->n_parcels++;

@@ -23,6 +23,11 @@ struct relay_parcel {
     /* Mail for one of our users */
     struct relay_local_usage *recipient_usage, *sender_usage;
 
+    /* Mail that has waited for a remote or held account */
+    struct relay_session *source_session; /* while relay_source.c works on it */
+    const char *account_name;
+    const char *detail; /* what followed the "+"; "": nothing */
+
     /* Mail for another server */
     struct relay_sender *sender;
     bool awaits_share; /* in one of its sender's queues */
@@ -62,6 +67,12 @@ static inline bool relay_is_local(const Pb__QueueWork *work)
 {
     bool released_copy = work->parcel->domain[0] == '\0'; /* it was held as undeliverable */
     return !relay_is_notice(work) && ((work->message->flags & QUEUE_FLAG_LOCAL) != 0 || released_copy);
+}
+
+/* Whether it has waited for a remote or held account. That is mail for one of our users too. */
+static inline bool relay_is_source_mail(const Pb__QueueWork *work)
+{
+    return queue_site_is_remote_accounts(work->parcel->site);
 }
 
 /* Copies the work, whose call was sent at asked_ms. ERR_NOMEM, ERR_LIMIT. */

@@ -141,8 +141,8 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.last_batch = p->last_batch;
     take.leaving = leaving;
     take.local_only = r->config.router == NULL;
-    take.known_flags =
-        QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING | QUEUE_FLAG_FOR_OWNER;
+    take.known_flags = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING |
+                       QUEUE_FLAG_FOR_OWNER | QUEUE_FLAG_REMOTE;
     take.lease_ms = r->config.lease_ms;
     bool large = false;
     if (!leaving) {

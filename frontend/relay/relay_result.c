@@ -1,5 +1,6 @@
 #include "frontend/relay/relay_result.h"
 
+#include "frontend/mail/submit.h"
 #include "frontend/relay/relay_backoff.h"
 #include "frontend/relay/relay_metrics.h"
 #include "frontend/relay/relay_top.h"
@@ -68,7 +69,7 @@ static void gather_outcomes(struct relay_parcel *p)
             p->result.outcomes[p->result.n_outcomes++] = o;
         }
         o->rcpts[o->n_rcpts++] = p->work->parcel->rcpts[i]->n;
-        p->n_failed += status->result == RELAY_FAILED && !relay_is_notice(p->work);
+        p->n_failed += status->result == RELAY_FAILED && !relay_is_notice(p->work) && !relay_is_source_mail(p->work);
     }
 }
 
@@ -100,6 +101,10 @@ void relay_result_set_tried(struct relay_parcel *p)
         (uint32_t)relay_backoff_ms(age_ms, p->work->ref->attempt, first_retry_ms(p), r->config.retry_max_ms, &r->rng);
     if (p->retry_ms != 0) {
         p->result.retry_ms = (uint32_t)p->retry_ms;
+    }
+    if (relay_is_source_mail(p->work)) {
+        p->result.lifetime_ms = r->config.submit->lifetime_ms;
+        p->result.warn_ms = r->config.submit->warn_ms;
     }
     if ((p->work->message->flags & QUEUE_FLAG_KEEP) != 0) {
         defer_failures(p);

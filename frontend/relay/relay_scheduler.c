@@ -9,6 +9,7 @@
 #include "frontend/relay/relay_ownership.h"
 #include "frontend/relay/relay_result.h"
 #include "frontend/relay/relay_slowdown.h"
+#include "frontend/relay/relay_source.h"
 
 #define KEEP_IDLE_MS 5000
 #define REQUEUES_MAX 2
@@ -357,6 +358,8 @@ static void parcels_tick(struct relay *r)
         struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, of_relay);
         if (p->connection != NULL) {
             relay_connection_tick(p->connection);
+        } else if (p->source_session != NULL) {
+            relay_source_tick(p);
         } else if (p->waits_since_ms != 0) {
             check_waiting(p, memory_full);
         } else if (p->in_router && p->work->parcel->site != queue_site_of(slice_str(p->query.domain))) {

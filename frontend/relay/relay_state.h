@@ -43,7 +43,7 @@ struct relay {
     pthread_t thread;
     struct loop_task start_task, drain_task;
     struct rng rng;
-    struct relay_pool routing, notifying, storing, counting;
+    struct relay_pool routing, notifying, storing, passing, counting;
     bool draining;
     uint64_t drain_deadline_ms; /* transactions are cancelled then */
     bool abandoned;             /* storage has not answered during the drain, so nothing more is committed */

@@ -346,6 +346,10 @@ static enum err decide_with_scripts(struct deciding *d)
     if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0)) { /* the delivery will find that the account is gone */
         return OK;
     }
+    if (e == ERR_LOCKED) {
+        d->decision = (struct script_decision){.unfiltered = true, .stores = true};
+        return OK;
+    }
     TRY(e);
     d->decision.ran = true;
     e = run_and_carry_out(d);

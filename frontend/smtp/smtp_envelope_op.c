@@ -115,6 +115,7 @@ void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum e
             if (result != NULL && row < result->n_recipients) {
                 t->status = err_from_wire(result->recipients[row]->err);
                 t->waits = result->recipients[row]->waits;
+                t->queued = result->recipients[row]->queued;
                 t->full = result->recipients[row]->full;
                 t->given_up = result->recipients[row]->given_up;
             }

@@ -43,6 +43,9 @@ static const char *outcome(const struct smtp_envelope *e, const struct line *l, 
     if (t->status != OK) {
         return "message accepted, but this mailbox has refused its copy";
     }
+    if (t->queued || (t->sieve != NULL && t->sieve->unfiltered)) {
+        return "message queued for a remote or held account";
+    }
     if (t->sieve != NULL && !t->sieve->stores) {
         return "message not stored, as a script asks";
     }

@@ -91,7 +91,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     r.more_addresses = (const void *)buf_slice(&more).p;
     r.n_more_addresses = (uint32_t)(more.len / sizeof(char *));
     TRY(script_decide(m, &r, e->arena, d));
-    if (!d->ran) {
+    if (!d->ran && !d->unfiltered) {
         return OK;
     }
     t->sieve = d;

@@ -15,16 +15,16 @@ static enum err dialogue_send(struct source_dialogue *d, struct dial *dial, uint
     return dial_read(dial, timeout_ms);
 }
 
-static enum err dialogue_advance(struct source_dialogue *d, struct dial *dial, uint64_t until_ms)
+enum err source_dialogue_advance(struct source_dialogue *d, struct dial *dial, uint64_t until_ms)
 {
     size_t n = 0;
     uint64_t left_ms = u64_minus(until_ms, clock_mono_ms(clock_system()));
     if (left_ms == 0) {
-        return EXPLAIN(d->why, ERR_TIMEOUT, "the login takes too long");
+        return EXPLAIN(d->why, ERR_TIMEOUT, "the server takes too long");
     }
     enum err e = dialogue_send(d, dial, left_ms);
     if (e != OK) {
-        return EXPLAIN(d->why, e, "the login got no answer: %s", dial_failure(dial));
+        return EXPLAIN(d->why, e, "the server does not answer: %s", dial_failure(dial));
     }
     TRY(source_dialogue_feed(d, dial_peek(dial), &n));
     dial_consume(dial, n);
@@ -37,7 +37,7 @@ static enum err dialogue_run(struct sources *s, struct source_dialogue *d, const
     TRY(source_connect(s, d->source, server, io_dial, d->why));
     uint64_t until_ms = clock_mono_ms(clock_system()) + DIALOGUE_MS;
     while (d->next != SOURCE_LOGGED_IN) {
-        TRY(dialogue_advance(d, *io_dial, until_ms));
+        TRY(source_dialogue_advance(d, *io_dial, until_ms));
         if (d->next == SOURCE_START_TLS) {
             TRY(source_start_tls(s, d->source, server, *io_dial, d->why));
             TRY(source_dialogue_secured(d));

@@ -1,5 +1,7 @@
 #include "proto/rpc/queue_lease.h"
 
+#include "proto/rpc/queue.h"
+
 #define RENEW_FIFTHS 2
 #define LAST_DOT_FIFTHS 3
 #define OVER_FIFTHS 4
@@ -17,6 +19,14 @@ uint32_t queue_lease_wait_ms(uint32_t lease_ms)
         return WAIT_MS_MAX;
     }
     return lease_ms / WAITS_PER_LEASE;
+}
+
+uint32_t queue_lease_length_ms(uint64_t site, uint32_t lease_ms)
+{
+    if (lease_ms > QUEUE_REMOTE_LEASE_MS_MAX && queue_site_is_remote_accounts(site)) {
+        return QUEUE_REMOTE_LEASE_MS_MAX;
+    }
+    return lease_ms;
 }
 
 struct queue_lease queue_lease_begin(uint64_t asked_ms, uint32_t age_ms, uint32_t lease_ms)

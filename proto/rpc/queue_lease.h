@@ -32,6 +32,9 @@ struct queue_lease {
  * brings. */
 uint32_t queue_lease_wait_ms(uint32_t lease_ms);
 
+/* The length of a lease for a parcel of this site, from a relay that asks for lease_ms. */
+uint32_t queue_lease_length_ms(uint64_t site, uint32_t lease_ms);
+
 /* The lease of a QueueWork with this age_ms, from a ReadQueueTake that was sent at asked_ms. */
 struct queue_lease queue_lease_begin(uint64_t asked_ms, uint32_t age_ms, uint32_t lease_ms);
 /* A RENEW for lease_ms that was first sent at asked_ms got the receipt TAKEN. */

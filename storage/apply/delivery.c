@@ -5,6 +5,8 @@
 #include "storage/apply/handoff.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/short_notice.h"
+#include "storage/apply/source_mail.h"
+#include "storage/mailbox/remote.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
@@ -207,11 +209,48 @@ static enum err deliver_to(struct op_context *ox, struct delivery *d, struct op_
     return deliver_copy(ox, &d->mail, a, r, d->statuses[recipient]);
 }
 
+/* Scripts that ran before the account was held may have sent their copies as pending deliveries, which the first shard
+ * of a handoff has activated. The message must not be queued beside those. */
+static bool is_left_to_pending(const struct delivery *d, size_t recipient)
+{
+    const bool scripted = d->outcomes != NULL && d->outcomes[recipient] != NULL;
+    return scripted && d->req->handoff && d->outcomes[recipient]->n_copies == 0;
+}
+
+static enum err must_queue(struct op_context *ox, const struct delivery *d, size_t recipient, bool *out)
+{
+    const Pb__Recipient *r = d->req->recipients[recipient];
+    Pb__Remote *remote;
+    if (ox->head.level < LEVEL_MIGRATION || ox->head.shard.v == 0) { /* the directory has no queue */
+        *out = false;
+        return OK;
+    }
+    TRY(remote_get(&ox->store, (struct account_id){r->account}, ox->head.entry_ms, ox->arena, &remote));
+    *out = (r->unfiltered || !remote_served_here(remote)) && !is_left_to_pending(d, recipient);
+    return OK;
+}
+
+/* LMTP brings mail only to the owner's scripts and INBOX. So a post to a share and a copy for Sent are refused. */
+static enum err deliver_to_queue(struct op_context *ox, struct delivery *d, struct op_account *a, size_t recipient)
+{
+    const Pb__Recipient *r = d->req->recipients[recipient];
+    if (is_post(d, recipient) || is_sent_copy(r)) {
+        return ERR_LOCKED;
+    }
+    d->statuses[recipient]->queued = true;
+    return source_mail_add(ox, d, a, r);
+}
+
 static enum err deliver_one(struct op_context *ox, struct delivery *d, size_t recipient)
 {
     const Pb__Recipient *r = d->req->recipients[recipient];
     struct op_account *a;
+    bool queued;
     TRY(op_account(ox, r->account, &a));
+    TRY(must_queue(ox, d, recipient, &queued));
+    if (queued) {
+        return deliver_to_queue(ox, d, a, recipient);
+    }
     a->addressed = a->addressed || (!is_sent_copy(r) && !d->exempt);
     enum err e = deliver_to(ox, d, a, recipient);
     d->statuses[recipient]->full = ox->head.level >= LEVEL_QUOTA && quota_is_full(&a->row);
@@ -360,7 +399,7 @@ enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, ui
         return OK;
     }
     for (size_t i = 0; i < req->n_recipients; i++) {
-        if (d->statuses[i]->err == OK || planted(PLANT_PENDING_UNASKED)) {
+        if ((d->statuses[i]->err == OK && !d->statuses[i]->queued) || planted(PLANT_PENDING_UNASKED)) {
             TRY(pending_activate_all(&w, &req->recipients[i], 1));
         }
     }

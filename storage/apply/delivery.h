@@ -2,7 +2,7 @@
  * (ERR_NOTFOUND, ERR_QUOTA, ERR_LIMIT). If a recipient's mailbox does not exist, INBOX gets the message. A recipient
  * whose account has moved to another shard gets it by a handoff. One with an outcome gets that in place of the copy
  * (outcome.h). A post to a share that is refused goes to the script's owner. Commit calls the steps in the order of
- * this file. */
+ * this file. The copy for a remote or held account is queued instead (source_mail.h). */
 #ifndef STORAGE_APPLY_DELIVERY_H
 #define STORAGE_APPLY_DELIVERY_H
 
@@ -52,8 +52,8 @@ void delivery_let_wait(const struct op_context *ox, struct delivery *d);
 MUST_CHECK enum err delivery_plan_handoffs(struct op_context *ox, struct delivery *d, size_t spare);
 /* The listed handoff to a shard, or a new one. */
 MUST_CHECK enum err delivery_handoff_to(struct op_context *ox, struct delivery *d, uint32_t shard, Pb__Handoff **out);
-/* Activates the pending deliveries of all recipients that were not refused. release_ms: they are delivered then; 0: at
- * once. */
+/* Activates the pending deliveries of all recipients that were not refused or queued. release_ms: they are delivered
+ * then; 0: at once. */
 MUST_CHECK enum err delivery_activate_pending(struct op_context *ox, struct delivery *d, uint64_t release_ms);
 /* Frees a staged body that was taken, but only to be discarded. Its sender will not give the reservation back. */
 MUST_CHECK enum err delivery_end(struct op_context *ox, const struct delivery *d);

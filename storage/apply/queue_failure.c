@@ -206,14 +206,17 @@ enum err queue_failure_of_removed(const struct queue_parcel *p, bool *out_copied
     m.row.next_parcel = 1;
     m.row.counted = 0;
     m.row.charged_bytes = 0;
-    if (p->content->for_owner || queue_is_undeliverable(&p->row) || is_own_mail(m.message)) {
+    if (p->content->for_owner || queue_is_undeliverable(&p->row) ||
+        (is_own_mail(m.message) && !parcel_is_source_mail(&p->row))) {
         f.first = FAILURE_NOTIFY_OWNER;
     }
     *out_copied = outlives_account(p) && queue_failure_needs_message(&m, &f);
     if (!*out_copied) {
         return OK;
     }
-    if (!parcel_is_notice(&p->row) && !queue_is_undeliverable(&p->row)) {
+    if (parcel_is_source_mail(&p->row)) {
+        TRY(queue_reply_new(m.q->ox, "5.1.1", "the account was removed", &f.parcel.reply));
+    } else if (!parcel_is_notice(&p->row) && !queue_is_undeliverable(&p->row)) {
         TRY(queue_reply_new(m.q->ox, "5.2.1", "the account that forwards it was removed", &f.parcel.reply));
     }
     TRY(copy_email(&p->mail, &m));

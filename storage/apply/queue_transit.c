@@ -3,9 +3,11 @@
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
+#include "storage/apply/source_mail.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
+#include "storage/queue/source_queue.h"
 
 /* Parcels and messages that one step deletes. */
 #define PURGE_QUEUED_MAX 1000
@@ -37,6 +39,9 @@ static enum err arrival_read(struct op_context *ox, const struct moving_row *row
         return queued_decode(row->value, &message);
     }
     if (row->key.p[0] == ACCOUNT_SCHEDULED && row->value.n != sizeof(struct future_release)) {
+        return ERR_CORRUPT;
+    }
+    if (row->key.p[0] == ACCOUNT_SOURCE_QUEUE && row->value.n != sizeof(struct source_queue)) {
         return ERR_CORRUPT;
     }
     if (row->key.p[0] == ACCOUNT_SEND_COUNTS && row->value.n != sizeof(struct send_counter)) {
@@ -81,14 +86,19 @@ static enum err purge_parcel(struct queue_work *q, const struct op_account *a, b
     struct parcel found;
     struct queue_parcel p;
     TRY(parcel_next(q->store, (struct parcel_id){.account = a->id}, &found));
-    if (a->row.state == ACCOUNT_REMOVED || a->row.state == ACCOUNT_RESTORABLE) {
+    const bool removed = a->row.state == ACCOUNT_REMOVED || a->row.state == ACCOUNT_RESTORABLE;
+    if (removed) {
         TRY(queue_parcel_open(q, &found, &p));
         TRY(queue_parcel_drop(&p, "the account was removed"));
         if (q->ox->head.level >= LEVEL_NOTICES) {
             TRY(queue_failure_of_removed(&p, out_copied));
         }
     }
-    return queue_row_delete(q, found.id, &found.row);
+    TRY(queue_row_delete(q, found.id, &found.row));
+    if (removed && parcel_is_source_mail(&found.row)) { /* the account may be brought back between two steps */
+        return source_mail_changed(q, found.id);
+    }
+    return OK;
 }
 
 /* ERR_NOTFOUND: there is none. The emails of a copy that was given up go whatever refers to them. */
@@ -139,5 +149,6 @@ enum err queue_purge(struct op_context *ox, const struct op_account *a, bool *ou
     TRY(store_del_any(q.store, &counts));
     TRY(queued_bytes_put(q.store, a->id, 0));
     TRY(future_release_del(q.store, a->id));
+    TRY(source_queue_del(q.store, a->id));
     return hold_del(q.store, a->id);
 }

@@ -5,6 +5,7 @@
 #include "storage/apply/event_log.h"
 #include "storage/queue/queue_index.h"
 #include "storage/apply/queue_lifetime.h"
+#include "storage/apply/source_mail.h"
 
 /* Parcels of a message that queue_mail_close looks at. The notices of a larger message wait until they are due. */
 #define SURVEY_PARCELS_MAX 64
@@ -217,6 +218,9 @@ enum err queue_parcel_close(struct queue_parcel *p)
         TRY(queue_row_delete(p->mail.q, p->id, &p->stored));
     } else {
         TRY(parcel_store(p));
+    }
+    if (parcel_is_source_mail(&p->stored)) {
+        TRY(source_mail_changed(p->mail.q, p->id));
     }
     return queue_mail_close(&p->mail);
 }

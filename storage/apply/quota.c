@@ -45,6 +45,9 @@ enum err quota_check_replace(const struct op_account *a, uint64_t old_bytes, uin
 enum err quota_check_delivery(const struct op_context *ox, const struct op_account *a, uint64_t messages,
                               uint64_t bytes)
 {
+    if (a->quota_waived) {
+        return OK;
+    }
     if (ox->head.level < LEVEL_QUOTA) {
         return quota_check(a, messages, bytes);
     }

@@ -44,6 +44,9 @@ MUST_CHECK enum err sending_forwarder(struct op_context *ox, struct op_account *
 /* Queues the mails of an outcome for the account, for OpDeliver too. No queue_work may be open. */
 MUST_CHECK enum err sending_forward(struct op_context *ox, struct op_mail *mail, struct op_account *a,
                                     Pb__QueueMail **mails, size_t n_mails);
+/* The envelope under which the copy for this address is queued, and by which its sender is told of it. */
+MUST_CHECK enum err sending_copy_message(struct op_context *ox, const struct delivery *d, const char *address,
+                                         Pb__QueueMessage *out);
 /* Tells of the copies of an OpDeliver that `shard` has refused, in the shard's own queue. statuses: an `enum err` for
  * each recipient, OK for those of which nothing is to be told. No queue_work may be open. */
 MUST_CHECK enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__OpDeliver *req,

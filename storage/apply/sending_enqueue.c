@@ -312,7 +312,7 @@ static enum err take_locals(struct intake *in)
         TRY(trace_locals(in, req->handoffs[i]->recipients, req->handoffs[i]->n_recipients));
     }
     for (size_t i = 0; i < req->n_recipients; i++) {
-        bool tried = d->away[i] == 0 || d->statuses[i]->waits;
+        bool tried = (d->away[i] == 0 && !d->statuses[i]->queued) || d->statuses[i]->waits;
         if (tried && req->recipients[i]->address[0] != '\0') {
             TRY(notify_local(in, req->recipients[i], result_of(in, req->recipients[i], d->statuses[i])));
         }

@@ -22,6 +22,23 @@ static enum err message_of(struct op_context *ox, const Pb__OpDeliver *req, cons
     return queue_text(ox, tenant, TEXT_BYTES_MAX, &out->tenant);
 }
 
+/* An OpSend has no origin. Its first mail may be a forward, whose `sender` is then the reverse-path as it came. */
+enum err sending_copy_message(struct op_context *ox, const struct delivery *d, const char *address,
+                              Pb__QueueMessage *out)
+{
+    const Pb__QueueMessage *told = d->told;
+    TRY(message_of(ox, d->req, address, out));
+    if (told == NULL || (told->flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
+        return OK;
+    }
+    out->flags = told->flags & ORIGIN_FLAGS & ~QUEUE_FLAG_EXPENDABLE;
+    out->envid = told->envid;
+    if ((told->flags & QUEUE_FLAG_FORWARDED) == 0) {
+        out->tenant = told->tenant;
+    }
+    return OK;
+}
+
 static enum err list_refused(struct op_context *ox, const Pb__Recipient *from, uint32_t err, Pb__OpSend *op,
                              struct delivery *d)
 {

@@ -5,6 +5,7 @@
 #include "storage/queue/queued.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
+#include "storage/queue/source_queue.h"
 
 /* --- of an account --- */
 
@@ -81,6 +82,39 @@ static enum err check_indexed(struct check_run *r, const struct parcel *p)
     return OK;
 }
 
+/* Mail for a remote account that is in line behind no message would wait for ever. */
+static enum err check_turn(struct check_account *a, const struct parcel *p, const struct key *prefix, struct slice rest)
+{
+    struct source_queue queue;
+    if (is_partial(a) || !parcel_is_source_mail(&p->row) || p->row.state == PARCEL_HELD) {
+        return OK;
+    }
+    TRY(source_queue_get(&a->run->store, a->id, &queue));
+    bool in_line = p->row.state == PARCEL_WAITING && p->row.due_ms == QUEUE_DUE_NEVER && queue.turn != 0;
+    if (queue.turn != p->id.email && !in_line) {
+        check_problem_row(a->run, prefix, rest, "mail for a remote account that neither has the turn nor is in line");
+    }
+    return OK;
+}
+
+static enum err source_queue_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_account *a = ctx;
+    struct source_queue queue;
+    struct parcel p;
+    bool found;
+    if (rest.n != 0 || value.n != sizeof(queue)) {
+        check_problem_row(a->run, prefix, rest, "the state of a remote account's mail cannot be read");
+        return OK;
+    }
+    TRY(source_queue_get(&a->run->store, a->id, &queue));
+    TRY(check_found(parcel_get(&a->run->store, source_queue_parcel(a->id, queue.turn), &p), &found));
+    if (queue.turn != 0 && check_is_whole(a) && (!found || !parcel_is_source_mail(&p.row))) {
+        check_problem_row(a->run, prefix, rest, "the turn of a remote account's mail is with no such message");
+    }
+    return OK;
+}
+
 static enum err parcel_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_account *a = ctx;
@@ -96,6 +130,7 @@ static enum err parcel_row_check(void *ctx, const struct key *prefix, struct sli
     if (!is_partial(a) && (!found || p.id.number >= message.next_parcel)) {
         check_problem_row(a->run, prefix, rest, "a parcel that no queued message has given out");
     }
+    TRY(check_turn(a, &p, prefix, rest));
     return check_indexed(a->run, &p);
 }
 
@@ -153,6 +188,8 @@ enum err check_queue(struct check_account *a)
     TRY(check_walk(a->run, &prefix, a, parcel_row_check));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_HOLD);
     TRY(check_walk(a->run, &prefix, a, hold_row));
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_SOURCE_QUEUE);
+    TRY(check_walk(a->run, &prefix, a, source_queue_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SCHEDULED);
     TRY(check_walk(a->run, &prefix, a, scheduled_row));
     key_account(&prefix, &a->run->store, a->id, ACCOUNT_SEND_COUNTS);

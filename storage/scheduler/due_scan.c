@@ -14,7 +14,7 @@ static uint64_t due_scan_due_ms(const struct scheduler *sched, const struct sche
 {
     const struct due_scan *f = &sh->due_scan;
     uint64_t due_ms = 0;
-    if (sched->n_owners == 0) {
+    if (sched->n_owners + sched->n_owners_local == 0) {
         return SCHEDULER_NEVER;
     }
     if (!f->scanning) {

@@ -50,7 +50,7 @@ static enum err account_status_get(const struct picker *p, struct account_id a, 
     TRY(hold_get(p->store, a, &hold));
     if (!live) {
         *out = NOT_LIVE;
-    } else if (hold.on && p->request->site != QUEUE_SITE_NOTICES) {
+    } else if (hold.on && p->request->site != QUEUE_SITE_NOTICES && !queue_site_is_remote_accounts(p->request->site)) {
         *out = HELD;
     } else {
         *out = MAY_SEND;

@@ -74,7 +74,7 @@ EDGES = {
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
     "frontend/relay/client/": ["proto/", "frontend/net/", "frontend/route/route.h", "frontend/mail/downgrade.h", "frontend/relay/client/"],
     "frontend/relay/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/",
-                        "frontend/relay/"],
+                        "frontend/source/", "frontend/relay/"],
     "frontend/smtp/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/limits/", "frontend/auth/auth.h", "frontend/auth/sasl.h", "frontend/verify/",
                        "frontend/sign/", "frontend/abuse/", "frontend/filter/", "frontend/report/",
                        "frontend/sieve/compose/generated_call.h", "frontend/sieve_host/", "frontend/mail/", "frontend/smtp/"],

@@ -12,6 +12,7 @@
 #include "proto/base/scope.h"
 
 #define QUIT_MS 1000
+#define WHY_BYTES_MAX 1024
 #define AUTH_BYTES_MAX 12288 /* RFC 4954, 4 */
 
 /* --- failures --- */
@@ -224,8 +225,34 @@ struct opening {
     bool tls_broke;
 };
 
+static enum err fail_explained(struct relay_session *s, const char *status, enum err e, const struct buf *why)
+{
+    struct slice text = buf_slice(why);
+    if (text.n == 0) {
+        text = slice_str(err_text(e));
+    }
+    return relay_session_fail(s, status, "%.*s", (int)text.n, (const char *)text.p);
+}
+
+static enum err connect_by_config(struct relay_session *s)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    enum err e = s->config->connect(s->config->user, &s->dial, &why);
+    if (e == OK && s->cancelled) { /* while it had no dial */
+        e = ERR_SHUTDOWN;
+    }
+    if (e != OK) {
+        return fail_explained(s, "4.4.1", e, &why);
+    }
+    s->connected = true;
+    return OK;
+}
+
 static enum err connect_to_hop(struct relay_session *s, const struct route_hop *hop)
 {
+    if (!s->cancelled && s->config->connect != NULL) {
+        return connect_by_config(s);
+    }
     if (s->cancelled || dial_new(&s->dial) != OK) {
         return relay_session_fail(s, "4.3.0", "this server cannot open a connection now");
     }
@@ -265,9 +292,10 @@ static enum err await_greeting(struct relay_session *s, const struct route_hop *
 
 static enum err say_hello(struct relay_session *s, const struct route_hop *hop)
 {
-    TRY(relay_session_command(s, "EHLO", hop->helo));
+    static const char *const verbs[] = {"EHLO", "LHLO"};
+    TRY(relay_session_command(s, verbs[hop->lmtp], hop->helo));
     s->capabilities = s->reply.capabilities;
-    if (s->reply.code >= 500) {
+    if (s->reply.code >= 500 && !hop->lmtp) {
         s->capabilities = (struct relay_capabilities){.extensions = 0};
         TRY(relay_session_command(s, "HELO", hop->helo));
     }
@@ -287,11 +315,25 @@ static enum err tls_lacking(struct relay_session *s, const struct opening *o, en
     return relay_session_fail(s, status, "TLS is required with %s: %s", o->hop->host, tls_verdict_text(verdict));
 }
 
+static enum err tls_handshake_by_config(struct relay_session *s, struct opening *o)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    enum err e = s->config->start_tls(s->config->user, s->dial, &why);
+    o->tls_broke = e != OK;
+    if (e != OK) {
+        return fail_explained(s, "4.7.5", e, &why);
+    }
+    return OK;
+}
+
 static enum err tls_handshake(struct relay_session *s, struct opening *o)
 {
     struct router *router = s->config->router;
     enum tls_verdict verdict;
     s->awaits_command = false;
+    if (s->config->start_tls != NULL) {
+        return tls_handshake_by_config(s, o);
+    }
     wait_begin(s);
     o->tls_broke =
         wait_end(s, dial_start_tls(s->dial, router_tls(router), &o->hop->peer, s->config->timeout_ms, &verdict)) != OK;
@@ -324,7 +366,9 @@ static enum err negotiate_tls(struct relay_session *s, struct opening *o)
         TRY(tls_handshake(s, o));
         return say_hello_again(s, o);
     }
-    router_count_tls(s->config->router, o->query, o->hop, TLS_VERDICT_NOT_OFFERED);
+    if (s->config->router != NULL) {
+        router_count_tls(s->config->router, o->query, o->hop, TLS_VERDICT_NOT_OFFERED);
+    }
     if (o->tls == ROUTE_TLS_MAY) {
         return OK;
     }

@@ -18,6 +18,11 @@ struct relay_session_config {
     struct router *router;     /* has the TLS context, and counts TLS results */
     struct spool_place *spool; /* for messages that are downgraded to 7 bits */
     uint64_t connect_timeout_ms, timeout_ms;
+    /* For a server that the router does not know. If set, these take the place of the hop's address and peer, and of
+     * the router. They get `user`, and explain an error in `why`. */
+    enum err (*connect)(void *user, struct dial **io_dial, struct buf *why);
+    enum err (*start_tls)(void *user, struct dial *dial, struct buf *why);
+    void *user;
 };
 
 /* How far the present attempt has come. From RELAY_DOT_SENT on, the server may have the message. */

@@ -1,6 +1,8 @@
 /* OpQueueBegin, proposed by the leader: leases parcels to a relay. It leaves out those that are not due, are leased or
  * held, have had another attempt meanwhile, or whose account is moving. ERR_INVAL, ERR_LIMIT. */
+#include "proto/rpc/queue_lease.h"
 #include "storage/apply/queue_lifetime.h"
+#include "storage/apply/source_mail.h"
 #include "storage/queue/hold.h"
 
 static enum err queue_begin_prepare(struct op_context *ox, const void *request, void *plan)
@@ -61,6 +63,9 @@ static enum err keep_back(struct queue_work *q, const struct parcel *p, bool *ou
     if (parcel_is_notice(&p->row)) {
         return OK;
     }
+    if (parcel_is_source_mail(&p->row)) { /* it is not the account's own mail, which a hold of sending stops */
+        return source_mail_keep_back(q, p, out_kept);
+    }
     TRY(hold_get(q->store, p->id.account, &hold));
     if (hold.on) {
         *out_kept = true;
@@ -75,8 +80,8 @@ static enum err lease_open(struct queue_work *q, const Pb__OpQueueBegin *req, co
     row.state = PARCEL_LEASED;
     row.attempt++;
     row.holder = req->holder;
-    row.lease_ms = req->lease_ms;
-    row.due_ms = q->now_ms + req->lease_ms;
+    row.lease_ms = queue_lease_length_ms(row.site, req->lease_ms);
+    row.due_ms = q->now_ms + row.lease_ms;
     if (row.silent < UINT8_MAX) {
         row.silent++;
     }

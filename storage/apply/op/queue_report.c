@@ -6,6 +6,7 @@
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/queue_limits.h"
+#include "storage/apply/source_mail.h"
 #include "storage/queue/hold.h"
 
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
@@ -49,6 +50,9 @@ static enum err outcome_delivered(const struct result_step *r, struct queue_parc
     struct trace event = {.kind = PB__TRACE_EVENT__KIND__DELIVERED, .reply = reply, .tls = r->result->tls};
     TRY(queue_parcel_trace(p, who, event));
     p->left.bits &= ~who.bits;
+    if (parcel_is_source_mail(&p->row)) {
+        return queue_parcel_notify(p, who, PB__QUEUE_ACTION__ACTION_DELIVERED, reply);
+    }
     if (o->passed_dsn && (p->mail.row.flags & QUEUE_FLAG_BY_TRACE) == 0) {
         return OK;
     }
@@ -124,7 +128,8 @@ static enum err lease_end(const struct result_step *r, struct queue_parcel *p)
 {
     uint64_t site = r->result->site;
     TRY(queue_parcel_open(r->q, &r->found, p));
-    if (site > QUEUE_SITE_NOTICES && site != p->row.site && !parcel_is_notice(&p->row)) {
+    if (site > QUEUE_SITE_NOTICES && site != p->row.site && !parcel_is_notice(&p->row) &&
+        !parcel_is_source_mail(&p->row)) {
         p->row.site = site;
         p->row.passed = 1;
     }
@@ -174,7 +179,12 @@ static enum err result_tried(const struct result_step *r)
     } else {
         TRY(take_outcomes(r, &p));
     }
-    return catch_up(&p);
+    if (!parcel_is_source_mail(&p.row)) {
+        return catch_up(&p);
+    }
+    p.content->in_doubt = p.content->in_doubt || r->result->in_doubt;
+    TRY(catch_up(&p));
+    return source_mail_tried(r->q, r->result);
 }
 
 /* The end moves forward whatever the clock does: the leader tells a renewed lease from a lapsed one by it. */
@@ -223,6 +233,7 @@ static enum err result_lapsed(const struct result_step *r)
     if (!parcel_is_notice(&p.row)) {
         TRY(queue_parcel_trace(&p, p.left, event));
     }
+    p.content->in_doubt = parcel_is_source_mail(&p.row);
     return catch_up(&p);
 }
 

@@ -5,6 +5,7 @@
 #include "proto/rpc/migration.h"
 #include "storage/apply/account_op.h"
 #include "storage/apply/remote_op.h"
+#include "storage/apply/source_mail.h"
 #include "storage/queue/source_queue.h"
 
 struct plan {
@@ -169,7 +170,7 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
 {
     const struct plan *p = plan;
     Pb__OpRemoteSetResult answer = PB__OP_REMOTE_SET_RESULT__INIT;
-    (void)request;
+    const Pb__OpRemoteSet__Action action = ((const Pb__OpRemoteSet *)request)->action;
     if (p->changes) {
         TRY(remote_put(&ox->store, p->account->id, p->remote));
         ox->changed = true;
@@ -177,6 +178,9 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
     if (p->ends_sessions) {
         (void)op_modseq(ox, p->account); /* its hint makes guests list the account's folders again */
         TRY(account_op_secret_put(ox, p->account, &p->secret));
+    }
+    if (p->changes && action != PB__OP_REMOTE_SET__ACTION__NOTE_RUN && action != PB__OP_REMOTE_SET__ACTION__RENEW) {
+        TRY(source_mail_resume(ox, p->account->id));
     }
     answer.remote = p->remote;
     answer.version = p->account->row.secret_version;

@@ -147,8 +147,8 @@ static enum err check_settles(struct op_context *ox, const Pb__OpSend *req)
     return OK;
 }
 
-/* The message of a warning arrives although the mailbox is full. */
-static enum err exempt_warning(struct op_context *ox, struct sending *s)
+/* A warning arrives although the mailbox is full, and so does mail that has waited for a remote or held account. */
+static enum err exempt_settled(struct op_context *ox, struct sending *s)
 {
     const Pb__OpSend *req = s->req;
     struct queued_row mail;
@@ -159,6 +159,11 @@ static enum err exempt_warning(struct op_context *ox, struct sending *s)
         queued_get_row(&ox->store, (struct account_id){req->settles[0]->account}, req->settles[0]->email, &mail);
     if (e == OK && ox->head.level >= LEVEL_QUOTA && queued_is_warning(&mail)) {
         s->delivery.exempt = true;
+    }
+    if (e == OK && (mail.flags & QUEUE_FLAG_REMOTE) != 0 && req->settles[0]->parcel == 1) {
+        struct op_account *a;
+        TRY(op_account_any(ox, req->settles[0]->account, &a));
+        a->quota_waived = true;
     }
     return store_optional(e);
 }
@@ -178,7 +183,10 @@ static enum err send_plan(struct op_context *ox, struct sending *s)
     TRY(sending_check(s->req));
     TRY(check_settles(ox, s->req));
     TRY(delivery_prepare(ox, &s->local, &s->delivery));
-    TRY(exempt_warning(ox, s));
+    TRY(exempt_settled(ox, s));
+    if (s->req->n_mails > 0) {
+        s->delivery.told = s->req->mails[0]->message;
+    }
     postpone_locals(ox, s);
     TRY(find_locations(ox, s));
     return check_queued_bytes(ox, s);

@@ -38,7 +38,7 @@ static Pb__QueueItem__State shown_state(const struct parcel_row *row, const stru
     if (row->state == PARCEL_LEASED) {
         return PB__QUEUE_ITEM__STATE__SENDING;
     }
-    if (row->state == PARCEL_HELD || hold->on) {
+    if (row->state == PARCEL_HELD || (hold->on && !parcel_is_source_mail(row))) {
         return PB__QUEUE_ITEM__STATE__HELD;
     }
     return row->state == PARCEL_READY ? PB__QUEUE_ITEM__STATE__READY : PB__QUEUE_ITEM__STATE__WAITING;
@@ -46,7 +46,7 @@ static Pb__QueueItem__State shown_state(const struct parcel_row *row, const stru
 
 static void explain_hold(struct page *p, const struct parcel_row *row, Pb__QueueItem *item)
 {
-    item->account_held = p->hold.on;
+    item->account_held = p->hold.on && !parcel_is_source_mail(row);
     item->held = p->hold.reason;
     item->due_ms = 0;
     if (row->state == PARCEL_HELD && item->parcel->reply != NULL) {
@@ -62,6 +62,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     Pb__QueueItem *items[] = {&item};
     Pb__QueueRef ref = PB__QUEUE_REF__INIT;
     char stopped[] = "the queue is stopped: see `pillarbox ctl queue status`";
+    char in_line[] = "it waits for the account's earlier mail, or for the end of its hold";
     ref.account = parcel->id.account.v;
     ref.email = parcel->id.email;
     ref.parcel = parcel->id.number;
@@ -74,6 +75,9 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
         explain_hold(p, &parcel->row, &item);
     } else if (item.state == PB__QUEUE_ITEM__STATE__READY && p->stop.on) {
         item.held = stopped;
+    } else if (item.due_ms == QUEUE_DUE_NEVER) {
+        item.held = in_line;
+        item.due_ms = 0;
     }
     result.items = items;
     result.n_items = 1;

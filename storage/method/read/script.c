@@ -1,9 +1,11 @@
 /* ReadScript: a piece of a Sieve script's program or text. Each delivery to an account with scripts asks for the
- * active one, mostly only to hear that its version is the same. That reads four rows. */
+ * active one, mostly only to hear that its version is the same. That reads a few rows. ERR_LOCKED: the active program
+ * of a remote or held account is asked for. */
 #include "storage/mailbox/script.h"
 
 #include "proto/base/minmax.h"
 #include "storage/mailbox/secret.h"
+#include "storage/mailbox/remote.h"
 #include "storage/method/read.h"
 
 static enum err describe_active(const struct store *s, struct account_id a, struct arena *arena, Pb__ScriptInfo *out)
@@ -44,6 +46,17 @@ static enum err attach_script_piece(const struct store *s, const Pb__ReadScript 
     return script_content_read(s, (struct account_id){req->account}, info->version, start + from, start + to, attach);
 }
 
+/* Deliveries ask for the active program. They must run no script for an account whose mail goes to the queue. */
+static enum err check_scripts_run(struct read_context *rc, const struct store *s, struct account_id a)
+{
+    Pb__Remote *remote;
+    TRY(remote_get(s, a, rc->wall_ms, rc->arena, &remote));
+    if (!remote_served_here(remote)) {
+        return ERR_LOCKED;
+    }
+    return OK;
+}
+
 static enum err script_read_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                                 struct buf *attach)
 {
@@ -55,6 +68,9 @@ static enum err script_read_run(struct read_context *rc, const ProtobufCMessage 
     Pb__ScriptInfo info;
     Pb__ReadScriptResult answer = PB__READ_SCRIPT_RESULT__INIT;
     TRY(account_get_live(&s, a, &row));
+    if (req->name[0] == '\0' && !req->text) {
+        TRY(check_scripts_run(rc, &s, a));
+    }
     if (req->name[0] == '\0') {
         TRY(describe_active(&s, a, rc->arena, &info));
     } else {

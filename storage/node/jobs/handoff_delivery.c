@@ -12,9 +12,11 @@
 #include "storage/apply/sending.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/remote.h"
 #include "storage/node/cluster/node_table.h"
 
 #define OP_BYTES_MAX (512 * 1024)
+#define REMOTE_ARENA_BYTES (16 * 1024)
 #define FRAME_HEAD_ROOM 1024
 
 void handoff_delivery_init(struct handoff_delivery *d, const struct worker *by, struct shard_id from,
@@ -194,8 +196,14 @@ static bool lacks_room(const struct handoff_delivery *d, const struct store *s, 
                        const Pb__Recipient *r)
 {
     struct account_row row;
+    Pb__Remote *remote;
+    const uint64_t now_ms = clock_wall_ms(d->by->node->clock);
+    SCOPED_ARENA(arena, REMOTE_ARENA_BYTES);
+    if (remote_get(s, (struct account_id){r->account}, now_ms, &arena, &remote) != OK || !remote_served_here(remote)) {
+        return false;
+    }
     if (op->outcomes && r->has_outcome) {
-        return outcome_lacks_room(s, clock_wall_ms(d->by->node->clock), r, d->due.body.bytes);
+        return outcome_lacks_room(s, now_ms, r, d->due.body.bytes);
     }
     return account_get_live(s, (struct account_id){r->account}, &row) == OK && quota_is_full(&row);
 }

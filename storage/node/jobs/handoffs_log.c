@@ -65,6 +65,10 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
     for (size_t i = 0; i < op.n_recipients; i++) {
         if (i >= res->n_recipients) {
             log_recipient(c, &op, op.recipients[i], c->status);
+        } else if (res->recipients[i]->queued) {
+            log_info("handoff.queued", "mail is queued for a remote or held account", LOG_STR("id", op.id),
+                     LOG_STR("recipient", op.recipients[i]->address), LOG_U64("account_id", op.recipients[i]->account),
+                     LOG_STR("from", op.reverse_path));
         } else if (!res->recipients[i]->waits) {
             log_recipient(c, &op, op.recipients[i], err_from_wire(res->recipients[i]->err));
         }

@@ -46,6 +46,8 @@ static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_befor
     }
     if (item->parcel->site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME))) {
         text_say(v, "site", QUEUE_SITE_LOCAL_NAME);
+    } else if (queue_site_is_remote_accounts(item->parcel->site)) {
+        text_say(v, "site", QUEUE_SITE_REMOTE_NAME);
     } else {
         verb_say(v, NAME "%016" PRIx64, "site", item->parcel->site);
     }
@@ -53,7 +55,7 @@ static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_befor
     text_say(v, item->account_held ? "account held" : "reason", item->held);
     verb_say(v, NAME "%u", "attempts", item->ref->attempt);
     text_say(v, "last attempt", verb_queue_reply(item->parcel->reply, reply));
-    if (item->state == PB__QUEUE_ITEM__STATE__WAITING) {
+    if (item->state == PB__QUEUE_ITEM__STATE__WAITING && item->due_ms != 0) {
         time_say(v, "next attempt", item->due_ms);
     }
     time_say(v, "expires", item->expires_ms);

@@ -6,6 +6,7 @@
 #include "tests/unit/storage/apply/failure_cases.hh"
 #include "tests/unit/storage/apply/failure_cases_cross_copy.hh"
 #include "tests/unit/storage/apply/import_requests.h"
+#include "tests/unit/storage/queue/source_mail_requests.h"
 
 using namespace failure_cases;
 
@@ -93,6 +94,19 @@ std::vector<Case> import_cases()
     return all;
 }
 
+std::vector<Case> source_mail_cases()
+{
+    std::vector<Case> all;
+    std::vector<Entry> before;
+    for (const auto &step : queue_requests::source_mail_story(12, simple_mail(9).raw, simple_mail(9).record)) {
+        Entry e = {step.method, step.op, 12, step.body};
+        e.level = LEVEL_MIGRATION;
+        all.push_back({e, {}, before});
+        before.push_back(e);
+    }
+    return all;
+}
+
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
@@ -101,6 +115,9 @@ void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
         loop(1, c);
     }
     for (const Case &c : import_cases()) {
+        loop(1, c);
+    }
+    for (const Case &c : source_mail_cases()) {
         loop(1, c);
     }
     for (const auto &[before, r, later_ms] : crossings) {

@@ -1,0 +1,235 @@
+#include "frontend/relay/relay_lmtp.h"
+
+#include "frontend/relay/client/relay_client.h"
+#include "frontend/relay/relay_commit.h"
+#include "frontend/source/source.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+
+#define REPLY_MS_MAX 30000 /* a switch waits for the attempt; twice this for the reply to the final dot */
+#define RETURN_PATH "Return-Path:"
+
+struct lmtp_delivery {
+    struct relay_parcel *parcel;
+    const Pb__Source *source;
+    struct relay_session *session;
+    Pb__QueueMessage info;
+    Pb__QueueRcpt rcpt;
+    Pb__QueueRcpt *rcpts[1];
+    struct relay_delivery delivery;
+    uint32_t return_path_bytes; /* of the stored message's first line */
+    bool dot_sent;
+};
+
+/* --- the envelope --- */
+
+static bool is_ascii(struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] > 0x7f) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The source may not know the alias that was accepted. A detail is left out if it needs quotes or SMTPUTF8. */
+static enum err address_at_source(struct relay_parcel *p, char **out)
+{
+    const char *user = p->account_name;
+    const char *plus = "";
+    const char *detail = "";
+    if (mail_local_is_dot_string(slice_str(p->detail)) && is_ascii(slice_str(p->detail))) {
+        plus = "+";
+        detail = p->detail;
+    }
+    const size_t local_bytes = mail_address_split_str(user).local.n;
+    *out = arena_printf(&p->arena, "%.*s%s%s%s", (int)local_bytes, user, plus, detail, user + local_bytes);
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err measure_return_path(void *user, struct slice start)
+{
+    struct lmtp_delivery *d = user;
+    const size_t line_bytes = slice_find(start, '\n') + 1;
+    if (slice_istarts_with(start, RETURN_PATH) && line_bytes < start.n) {
+        d->return_path_bytes = (uint32_t)line_bytes;
+    }
+    return OK;
+}
+
+/* The source writes a Return-Path, so ours is left out. With the null path in the sender's place it stays. */
+static void set_reverse_path(struct lmtp_delivery *d, bool null)
+{
+    Pb__QueueMessage *queued = d->parcel->work->message;
+    d->info.reverse_path = queued->reverse_path;
+    queued->skip = d->return_path_bytes;
+    if (null) {
+        d->info.reverse_path += strlen(d->info.reverse_path);
+        queued->skip = 0;
+    }
+    d->delivery.message = relay_parcel_message(d->parcel);
+    d->delivery.message.info = &d->info;
+    d->delivery.message.rcpts = d->rcpts;
+}
+
+/* --- the callbacks of the SMTP client --- */
+
+static enum err lmtp_connect(void *user, struct dial **io_dial, struct buf *why)
+{
+    const struct lmtp_delivery *d = user;
+    return source_connect(d->parcel->relay->config.sources, d->source, d->source->lmtp, io_dial, why);
+}
+
+static enum err lmtp_start_tls(void *user, struct dial *dial, struct buf *why)
+{
+    const struct lmtp_delivery *d = user;
+    return source_start_tls(d->parcel->relay->config.sources, d->source, d->source->lmtp, dial, why);
+}
+
+static enum err lmtp_read_body(void *user, uint32_t *io_offset, relay_write_fn write, void *to)
+{
+    const struct lmtp_delivery *d = user;
+    return relay_parcel_read_body(d->parcel, io_offset, write, to);
+}
+
+static uint64_t lmtp_wall_ms(void *user)
+{
+    const struct lmtp_delivery *d = user;
+    return relay_wall_ms(d->parcel->relay);
+}
+
+static bool lmtp_skip_hop(void *user, const struct route_hop *hop)
+{
+    (void)user;
+    (void)hop;
+    return false;
+}
+
+/* Dovecot 2.3 has no SMTPUTF8. It takes any header, but no such sender. */
+static bool lmtp_after_open(void *user, const struct route_hop *hop, bool opened)
+{
+    struct lmtp_delivery *d = user;
+    (void)hop;
+    if (opened && !relay_supports(&d->session->capabilities, RELAY_SMTPUTF8) &&
+        !is_ascii(mail_address_split_str(d->info.reverse_path).local)) {
+        set_reverse_path(d, true);
+    }
+    return false;
+}
+
+static void lmtp_after_transaction(void *user, const struct route_hop *hop)
+{
+    (void)user;
+    (void)hop;
+}
+
+static bool lmtp_await_dot(void *user)
+{
+    struct lmtp_delivery *d = user;
+    d->dot_sent = relay_commit_await_dot(d->parcel, d->session);
+    return d->dot_sent;
+}
+
+static const struct relay_hooks lmtp_hooks = {.read_body = lmtp_read_body,
+                                              .wall_ms = lmtp_wall_ms,
+                                              .skip_hop = lmtp_skip_hop,
+                                              .after_open = lmtp_after_open,
+                                              .after_transaction = lmtp_after_transaction,
+                                              .await_dot = lmtp_await_dot};
+
+/* --- the attempt --- */
+
+/* Implicit TLS is part of source_connect. */
+static enum route_tls lmtp_tls(const Pb__Source *source)
+{
+    if (source->lmtp->implicit_tls || source->tls == PB__SOURCE__TLS__OFF) {
+        return ROUTE_TLS_OFF;
+    }
+    if (source->tls == PB__SOURCE__TLS__MAY) {
+        return ROUTE_TLS_MAY;
+    }
+    return ROUTE_TLS_MUST;
+}
+
+/* Whether the source has refused the syntax of the sender's address, which we have accepted. */
+static bool sender_is_refused(const struct lmtp_delivery *d)
+{
+    const struct relay_rcpt_status *status = &d->parcel->statuses.rcpts[0];
+    return !d->dot_sent && d->info.reverse_path[0] != '\0' && status->result == RELAY_FAILED &&
+           slice_iamong(slice_str(status->reply->status), "5.1.7 5.5.2 5.5.4 ");
+}
+
+/* Only the source's own refusal returns the mail. What our client cannot write for it waits for the switch. */
+static void read_result(const struct lmtp_delivery *d)
+{
+    struct relay_parcel *p = d->parcel;
+    struct relay_rcpt_status *status = &p->statuses.rcpts[0];
+    p->result.in_doubt = d->session->stage == RELAY_DOT_SENT;
+    p->result.passable = d->dot_sent && !p->result.in_doubt;
+    if (status->result == RELAY_FAILED && !status->reply->remote) {
+        status->result = RELAY_DEFERRED;
+        status->reply = relay_status_reply(&p->arena, "4.3.0", status->reply->text, status->reply->host, false);
+        p->result.passable = true;
+    }
+    if (p->statuses.tls != NULL) {
+        p->result.tls = p->statuses.tls;
+    }
+}
+
+static void lmtp_attempt(struct lmtp_delivery *d)
+{
+    const struct relay *r = d->parcel->relay;
+    const struct route_hop hop = {.host = d->source->lmtp->host,
+                                  .helo = r->config.hostname,
+                                  .tls = lmtp_tls(d->source),
+                                  .smarthost = true,
+                                  .lmtp = true};
+    const struct route route = {.hops = &hop, .n_hops = 1};
+    const struct route_query query = {.tenant = "", .domain = ""};
+    const struct relay_session_config config = {.hostname = r->config.hostname,
+                                                .spool = r->session_config.spool,
+                                                .timeout_ms = u64_min(r->config.timeout_ms, REPLY_MS_MAX),
+                                                .connect = lmtp_connect,
+                                                .start_tls = lmtp_start_tls,
+                                                .user = d};
+    d->session->config = &config;
+    d->delivery.query = &query;
+    d->delivery.route = &route;
+    (void)relay_client_deliver(d->session, &d->delivery);
+    if (sender_is_refused(d)) {
+        relay_status_clear(&d->parcel->statuses);
+        set_reverse_path(d, true);
+        (void)relay_client_deliver(d->session, &d->delivery);
+    }
+    d->session->config = NULL;
+    d->delivery.query = NULL;
+    d->delivery.route = NULL;
+}
+
+enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, struct relay_session *session)
+{
+    struct lmtp_delivery d = {.parcel = p,
+                              .source = source,
+                              .session = session,
+                              .info = PB__QUEUE_MESSAGE__INIT,
+                              .rcpt = PB__QUEUE_RCPT__INIT};
+    const struct relay_message stored = relay_parcel_message(p);
+    uint32_t offset = 0;
+    TRY(address_at_source(p, &d.rcpt.address));
+    if (stored.body.n == stored.body_bytes) {
+        TRY(measure_return_path(&d, stored.body));
+    } else {
+        TRY(relay_parcel_read_body(p, &offset, measure_return_path, &d));
+    }
+    d.info.prefix = p->work->message->prefix;
+    d.rcpts[0] = &d.rcpt;
+    d.delivery = (struct relay_delivery){.hooks = &lmtp_hooks, .user = &d, .statuses = &p->statuses};
+    set_reverse_path(&d, false);
+    lmtp_attempt(&d);
+    read_result(&d);
+    return OK;
+}

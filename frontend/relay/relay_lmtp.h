@@ -1,0 +1,21 @@
+/* Hands the mail of a remote account to its source by LMTP (RFC 2033). The source counts as our own
+ * store: it gets 8-bit content without being asked, and none of the sender's wishes about DSNs, TLS and time. */
+#ifndef FRONTEND_RELAY_RELAY_LMTP_H
+#define FRONTEND_RELAY_RELAY_LMTP_H
+
+#include "frontend/relay/relay_parcel.h"
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Sets the parcel's status, and `in_doubt` and `passable` of its result. The
+ * session comes closed, and the caller closes it. Blocks the fiber. An error means that nothing was sent. */
+MUST_CHECK enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, struct relay_session *session);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_LMTP_H */

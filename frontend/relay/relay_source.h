@@ -1,0 +1,22 @@
+/* Mail that has waited for a remote or held account (storage/apply/source_mail.h). It goes to the account's source by
+ * LMTP, or to relay_local.h if the account has become local. After an attempt without a result it is first looked for
+ * where it may have arrived. */
+#ifndef FRONTEND_RELAY_RELAY_SOURCE_H
+#define FRONTEND_RELAY_RELAY_SOURCE_H
+
+#include "frontend/relay/relay_parcel.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The work of the pool relay.passing. job: a parcel's node. */
+void relay_source_deliver(struct list *job);
+/* Ends the parcel's session with the source when its lease is over, or the time of a drain. */
+void relay_source_tick(struct relay_parcel *p);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_SOURCE_H */

@@ -1,0 +1,220 @@
+#include "frontend/source/source_search.h"
+
+#include "frontend/source/source_internal.h"
+#include "frontend/source/source_steps.h"
+#include "proto/base/calendar.h"
+#include "proto/base/clock.h"
+#include "proto/base/explain.h"
+#include "proto/base/list.h"
+#include "proto/base/minmax.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+#define TAG "ps"
+#define FOLDERS_BYTES_MAX (4 * 1024 * 1024)
+#define RESPONSE_MS 60000
+#define SEARCH_MS 600000
+
+static enum err folder_examine(struct source_dialogue *d);
+
+static struct source_search_dialogue *search_of(struct source_dialogue *d)
+{
+    return LIST_ENTRY(d, struct source_search_dialogue, dialogue);
+}
+
+/* quoted = DQUOTE *QUOTED-CHAR DQUOTE. ERR_PROTOCOL: no quoted string can have this text. */
+static enum err append_quoted(struct buf *out, struct slice text)
+{
+    TRY(buf_append_u8(out, '"'));
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.p[i] == '\0' || text.p[i] == '\r' || text.p[i] == '\n') {
+            return ERR_PROTOCOL;
+        }
+        if (text.p[i] == '"' || text.p[i] == '\\') {
+            TRY(buf_append_u8(out, '\\'));
+        }
+        TRY(buf_append_u8(out, text.p[i]));
+    }
+    return buf_append_u8(out, '"');
+}
+
+/* --- one folder --- */
+
+static enum err search_answered(struct source_dialogue *d, struct slice response)
+{
+    struct source_search_dialogue *s = search_of(d);
+    struct slice rest = response;
+    const struct slice tag = source_word(&rest);
+    const struct slice name = source_word(&rest);
+    if (slice_eq_str(tag, "*") && slice_ieq_str(name, "SEARCH")) {
+        s->answered = true;
+        s->found = s->found || (rest.n > 0 && rest.p[0] >= '1' && rest.p[0] <= '9');
+    }
+    if (!slice_eq_str(tag, TAG)) {
+        return OK;
+    }
+    if (!s->found && (!s->answered || !slice_ieq_str(name, "OK"))) {
+        return source_fail(d, ERR_UNAVAILABLE, "refused SEARCH", response);
+    }
+    return folder_examine(d);
+}
+
+static enum err examine_answered(struct source_dialogue *d, struct slice response)
+{
+    struct source_search_dialogue *s = search_of(d);
+    struct slice rest = response;
+    char date[CALENDAR_TEXT_BYTES];
+    if (!slice_eq_str(source_word(&rest), TAG)) {
+        return OK;
+    }
+    const bool opened = slice_ieq_str(source_word(&rest), "OK");
+    if (!opened && slice_ieq_str(source_code(&rest), "NOPERM")) {
+        return folder_examine(d);
+    }
+    if (!opened) {
+        return source_fail(d, ERR_UNAVAILABLE, "refused EXAMINE", response);
+    }
+    s->answered = false;
+    TRY(buf_printf(&d->commands, TAG " UID SEARCH SINCE %s HEADER %s ",
+                   calendar_format(s->header->since_s, "%d-%b-%Y", date, sizeof(date)), s->header->field));
+    TRY(append_quoted(&d->commands, s->header->value));
+    return source_send(d, "", search_answered);
+}
+
+static enum err folder_examine(struct source_dialogue *d)
+{
+    struct source_search_dialogue *s = search_of(d);
+    struct slice rest = slice_sub(buf_slice(&s->folders), s->searched, s->folders.len);
+    if (s->found || rest.n == 0) {
+        d->next = SOURCE_LOGGED_IN;
+        return OK;
+    }
+    const struct slice name = piece_cut(&rest, '\n');
+    s->searched += name.n + 1;
+    TRY(buf_append_str(&d->commands, TAG " EXAMINE "));
+    TRY(buf_append_slice(&d->commands, name));
+    return source_send(d, "", examine_answered);
+}
+
+/* --- the list of folders --- */
+
+static enum err quoted_take(struct slice *io_text, struct buf *out)
+{
+    const struct slice text = *io_text;
+    size_t i = 1;
+    for (; i < text.n && text.p[i] != '"'; i++) {
+        i += text.p[i] == '\\' && i + 1 < text.n;
+        TRY(buf_append_u8(out, text.p[i]));
+    }
+    if (i == text.n) {
+        return ERR_PROTOCOL;
+    }
+    *io_text = slice_sub(text, i + 2, text.n);
+    return OK;
+}
+
+/* literal = "{" number "}" CRLF *CHAR8 */
+static enum err literal_take(struct slice *io_text, struct buf *out)
+{
+    uint64_t bytes;
+    struct slice head = piece_cut(io_text, '\n');
+    if (slice_u64(slice_sub(head, 1, slice_find(head, '}')), &bytes) != OK || bytes > io_text->n) {
+        return ERR_PROTOCOL;
+    }
+    TRY(buf_append_slice(out, slice_sub(*io_text, 0, (size_t)bytes)));
+    *io_text = slice_sub(*io_text, (size_t)bytes + 1, io_text->n);
+    return OK;
+}
+
+/* Cuts an astring or NIL off the text, with the space behind it. */
+static enum err astring_take(struct slice *io_text, struct buf *out)
+{
+    buf_reset(out);
+    if (io_text->n == 0) {
+        return ERR_PROTOCOL;
+    }
+    if (io_text->p[0] == '"') {
+        return quoted_take(io_text, out);
+    }
+    if (io_text->p[0] == '{') {
+        return literal_take(io_text, out);
+    }
+    return buf_append_slice(out, source_word(io_text));
+}
+
+/* mailbox-list = "(" [mbx-list-flags] ")" SP (DQUOTE QUOTED-CHAR DQUOTE / nil) SP mailbox */
+static enum err folder_keep(struct source_search_dialogue *s, struct slice rest)
+{
+    SCOPED_BUF(name, SOURCE_RESPONSE_BYTES_MAX);
+    struct slice flags = piece_cut(&rest, ')');
+    flags = slice_sub(flags, 1, flags.n);
+    rest = slice_sub(rest, 1, rest.n);
+    TRY(astring_take(&rest, &name)); /* the separator */
+    TRY(astring_take(&rest, &name));
+    if (source_has_word(flags, "\\Noselect") || source_has_word(flags, "\\NonExistent") ||
+        slice_ieq_str(buf_slice(&name), "INBOX")) {
+        return OK;
+    }
+    TRY(append_quoted(&s->folders, buf_slice(&name)));
+    return buf_append_u8(&s->folders, '\n');
+}
+
+static enum err list_answered(struct source_dialogue *d, struct slice response)
+{
+    struct slice rest = response;
+    const struct slice tag = source_word(&rest);
+    const struct slice name = source_word(&rest);
+    if (slice_eq_str(tag, TAG) && slice_ieq_str(name, "OK")) {
+        return folder_examine(d);
+    }
+    if (slice_eq_str(tag, TAG)) {
+        return source_fail(d, ERR_UNAVAILABLE, "refused LIST", response);
+    }
+    if (!slice_ieq_str(name, "LIST")) {
+        return OK;
+    }
+    enum err e = folder_keep(search_of(d), rest);
+    if (e != OK) {
+        return source_fail(d, e, "listed a folder that cannot be searched", response);
+    }
+    return OK;
+}
+
+static bool list_has_literals(struct slice response)
+{
+    return slice_istarts_with(response, "* LIST ");
+}
+
+/* INBOX comes first, so that a message which the user files meanwhile is seen in one place or the other. */
+enum err source_search_begin(struct source_search_dialogue *d, const struct header_search *header, struct buf *why)
+{
+    static const struct source_protocol protocol = {.name = "IMAP", .has_literals = list_has_literals};
+    static const struct source_login login = {.protocol = &protocol};
+    *d = (struct source_search_dialogue){.header = header};
+    source_dialogue_init(&d->dialogue, NULL, &login, false, NULL, why);
+    buf_init(&d->folders, FOLDERS_BYTES_MAX);
+    TRY(buf_append_str(&d->folders, "INBOX\n"));
+    return source_send(&d->dialogue, TAG " LIST \"\" \"*\"", list_answered);
+}
+
+void source_search_fini(struct source_search_dialogue *d)
+{
+    source_dialogue_fini(&d->dialogue);
+    buf_fini(&d->folders);
+}
+
+enum err source_search(struct sources *s, const Pb__Source *source, const char *user,
+                       const struct header_search *header, struct dial **io_dial, bool *out_found, struct buf *why)
+{
+    const struct source_login login = {.protocol = &source_imap, .user = user};
+    SCOPED(source_search_fini) struct source_search_dialogue d = {.header = header};
+    TRY(source_log_in(s, source, &login, io_dial, NULL, why));
+    TRY(source_search_begin(&d, header, why));
+    const uint64_t until_ms = clock_mono_ms(clock_system()) + SEARCH_MS;
+    while (d.dialogue.next == SOURCE_READ) {
+        const uint64_t response_ms = clock_mono_ms(clock_system()) + RESPONSE_MS;
+        TRY(source_dialogue_advance(&d.dialogue, *io_dial, u64_min(until_ms, response_ms)));
+    }
+    *out_found = d.found;
+    return OK;
+}
