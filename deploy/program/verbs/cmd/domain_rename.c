@@ -251,6 +251,13 @@ static enum err relayed_copy(struct verb *v, const struct renaming *r)
     return verb_relayed_list_change(v, r->new_domain, verb_set_add, &names);
 }
 
+/* A login URL or an issuer can let anybody into any account of its domain. */
+static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind kind)
+{
+    return !r->keeps_anyone &&
+           (kind == PB__SETTING_KIND__SETTING_LOGIN_URL || kind == PB__SETTING_KIND__SETTING_DOMAIN_ISSUER);
+}
+
 /* All but the certificates, which are for the old domain's names, and the masters, which follow the users. */
 static enum err settings_copy(struct verb *v, const struct renaming *r)
 {
@@ -261,7 +268,10 @@ static enum err settings_copy(struct verb *v, const struct renaming *r)
             k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS) {
             TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
         }
-        if (setting != NULL) {
+        if (setting != NULL && opens_strangers_accounts(r, k->id)) {
+            verb_warn(v, "%s has users of its own, so it does not get the %s of %s", r->new_domain,
+                      setting->login_url != NULL ? "login URL" : "issuer", r->old_domain);
+        } else if (setting != NULL) {
             TRY(verb_setting_copy(v, setting, r->new_domain));
         }
     }
