@@ -19,6 +19,7 @@ add_subdirectory(replication)
 add_subdirectory(storage)
 add_subdirectory(frontend)
 add_subdirectory(deploy/program)
+add_subdirectory(deploy/ldap)
 add_subdirectory(deploy/package)
 if(PB_BENCH OR PB_TESTS) # its parts have unit tests
   add_subdirectory(bench)

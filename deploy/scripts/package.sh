@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and makes the Debian package for the release that this machine runs, 12 or 13.
 #
-#   package.sh [FOLDER]     puts it into FOLDER (build/package), in place of the package of an earlier run
+#   package.sh [FOLDER]          puts it into FOLDER (build/package), in place of the package of an earlier run
+#   package.sh --ldap [FOLDER]   the same for the package pillarbox-ldap
 set -euo pipefail
 
+name=pillarbox
 case ${1:-} in
-  -h | --help) sed -n '2,4s/^# \{0,1\}//p' "$0" && exit ;;
+  --ldap) name=pillarbox-ldap && shift ;;
+  -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0" && exit ;;
   -*) echo "package: unknown option '$1'" >&2 && exit 2 ;;
 esac
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -21,13 +24,13 @@ say "build (release), some minutes the first time"
 [ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null
 progress=() # for people; a log needs no line a file
 [ -t 1 ] || progress=(--quiet)
-ninja -C build/release "${progress[@]}" pillarbox
+ninja -C build/release "${progress[@]}" "$name"
 
 say "package"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cpack --config build/release/CPackConfig.cmake -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }
+cpack --config build/release/CPackConfig.cmake -P "$name" -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }
 mkdir -p "$out"
-rm -f "$out"/pillarbox_*.deb
-mv "$work"/pillarbox_*.deb "$out/"
-say "install it with: sudo apt install $(printf %q "$out"/pillarbox_*.deb)"
+rm -f "$out"/"$name"_*.deb
+mv "$work"/"$name"_*.deb "$out/"
+say "install it with: sudo apt install $(printf %q "$out"/"$name"_*.deb)"

@@ -85,6 +85,7 @@ EDGES = {
     "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
                                "frontend/auth/credentials_hash.h", "deploy/program/import/"],
     "deploy/program/": [""],
+    "deploy/ldap/": ["proto/base/", "proto/message/", "deploy/ldap/"],
 }
 
 # Each third-party header has one owner: header pattern -> path patterns that may include it.
@@ -97,7 +98,8 @@ OWNERS = [
                    r"frontend/auth/credentials[^/]*$", r"frontend/sign/", r"frontend/verify/",
                    r"frontend/acme/acme_key", r"frontend/external/"]),
     (r"ares\.h", [r"frontend/dns/"]),
-    (r"yaml\.h", [r"deploy/program/"]),
+    (r"yaml\.h", [r"deploy/program/", r"deploy/ldap/"]),
+    (r"(ldap|lber)\.h", [r"deploy/ldap/"]),
     (r"(argon2|crypt)\.h", [r"frontend/auth/credentials"]),
     (r"utf8proc\.h", [r"proto/message/"]),
     (r"zstd\.h", [r"proto/pack/", r"storage/backup/", r"deploy/program/migration/maildir/octets\.c"]),

@@ -47,7 +47,11 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${here}/conffiles ${here}/postinst ${here
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_STRIP_FILES ON)
 
-set(CPACK_PILLARBOX_CHANGELOG "pillarbox (${CPACK_DEBIAN_PACKAGE_VERSION}) unstable; urgency=medium
+if(CPACK_PACKAGE_NAME STREQUAL pillarbox-ldap) # `cpack -P`
+  include(${here}/../../ldap/debian/package.cmake)
+endif()
+
+set(CPACK_PILLARBOX_CHANGELOG "${CPACK_PACKAGE_NAME} (${CPACK_DEBIAN_PACKAGE_VERSION}) unstable; urgency=medium
 
   * Built from the project's sources. Their history lists the changes.
 

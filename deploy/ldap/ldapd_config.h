@@ -1,0 +1,37 @@
+/* The configuration file of pillarbox-ldap (deploy/docs/operating/ldap.md): a YAML mapping of keys to texts. */
+#ifndef DEPLOY_LDAP_LDAPD_CONFIG_H
+#define DEPLOY_LDAP_LDAPD_CONFIG_H
+
+#include <sys/socket.h>
+
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The texts lie in the arena, and none is NULL. */
+struct ldapd_config {
+    const char *listen;
+    const char *token;
+    const char *url; /* one or more, with blanks between them */
+    const char *tls;
+    const char *ca_file;
+    const char *bind_dn;
+    const char *bind_password;
+    const char *base;
+    const char *filter;
+
+    struct sockaddr_storage address; /* of `listen` */
+};
+
+/* ERR_INVAL, with the reason in why. ERR_NOMEM. */
+MUST_CHECK enum err ldapd_config_parse(struct slice yaml, struct arena *arena, struct ldapd_config *out,
+                                       struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_LDAP_LDAPD_CONFIG_H */

@@ -1,0 +1,159 @@
+#include "deploy/ldap/ldapd_directory.h"
+
+#include <ldap.h>
+
+#include "deploy/ldap/ldapd_filter.h"
+#include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/base/scope.h"
+
+/* A frontend waits for five seconds, which leaves time for a second server if the first is silent. */
+#define CONNECT_S 2
+#define OPERATION_S 3
+#define FILTER_BYTES_MAX (64 * 1024)
+#define URL_BYTES_MAX 4096
+
+static void connection_drop(LDAP **ld)
+{
+    if (*ld != NULL) {
+        ldap_unbind_ext(*ld, NULL, NULL);
+    }
+    *ld = NULL;
+}
+
+static void message_drop(LDAPMessage **message)
+{
+    ldap_msgfree(*message);
+}
+
+static void dn_drop(char **dn)
+{
+    ldap_memfree(*dn);
+}
+
+/* Referrals are not followed: they could lead a password to any server. */
+enum err ldapd_directory_init(const struct ldapd_config *c, struct buf *why)
+{
+    static const int version = LDAP_VERSION3;
+    static const int demand = LDAP_OPT_X_TLS_DEMAND;
+    static const int as_client = 0;
+    static const struct timeval connect = {.tv_sec = CONNECT_S};
+    static const struct timeval operation = {.tv_sec = OPERATION_S};
+    const struct {
+        int option;
+        const void *value; /* NULL: it is not set */
+    } options[] = {
+        {LDAP_OPT_PROTOCOL_VERSION, &version},
+        {LDAP_OPT_NETWORK_TIMEOUT, &connect},
+        {LDAP_OPT_TIMEOUT, &operation},
+        {LDAP_OPT_X_TLS_REQUIRE_CERT, &demand},
+        {LDAP_OPT_X_TLS_CACERTFILE, c->ca_file[0] != '\0' ? c->ca_file : NULL},
+        {LDAP_OPT_X_TLS_NEWCTX, &as_client},
+    };
+    bool good = ldap_set_option(NULL, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS;
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]) && good; i++) {
+        good = options[i].value == NULL || ldap_set_option(NULL, options[i].option, options[i].value) == LDAP_OPT_SUCCESS;
+    }
+    if (!good) {
+        return EXPLAIN(why, ERR_TLS, "TLS cannot be set up; ca_file must be readable, and have certificates in PEM");
+    }
+    return OK;
+}
+
+/* --- a connection --- */
+
+static int simple_bind(LDAP *ld, const char *dn, const char *password)
+{
+    struct berval secret = {.bv_len = strlen(password), .bv_val = (char *)(uintptr_t)password};
+    return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
+}
+
+static enum err step_failed(const char *url, const char *step, int result, struct buf *why)
+{
+    return EXPLAIN(why, ERR_UNAVAILABLE, "%s%s: %s: %s", why->len > 0 ? "; " : "", url, step, ldap_err2string(result));
+}
+
+/* Without a bind_dn the bind is anonymous. */
+static enum err server_connect(const struct ldapd_config *c, const char *url, LDAP **io, struct buf *why)
+{
+    int result = ldap_initialize(io, url);
+    if (result != LDAP_SUCCESS) {
+        return step_failed(url, "the URL", result, why);
+    }
+    if (slice_istarts_with(slice_str(url), "ldap:") && strcmp(c->tls, "off") != 0) {
+        result = ldap_start_tls_s(*io, NULL, NULL);
+    }
+    if (result != LDAP_SUCCESS) {
+        return step_failed(url, "StartTLS", result, why);
+    }
+    result = simple_bind(*io, c->bind_dn, c->bind_password);
+    if (result != LDAP_SUCCESS) {
+        return step_failed(url, "the bind for the search", result, why);
+    }
+    return OK;
+}
+
+/* --- the user --- */
+
+/* *out is for ldap_memfree. */
+static enum err entry_find(LDAP *ld, const struct ldapd_config *c, const char *url, const char *filter, char **out,
+                           struct buf *why)
+{
+    char none[] = LDAP_NO_ATTRS;
+    char *attributes[] = {none, NULL};
+    struct timeval limit = {.tv_sec = OPERATION_S};
+    SCOPED(message_drop) LDAPMessage *found = NULL;
+    int result = ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL, NULL, &limit, 2, &found);
+    if (result != LDAP_SUCCESS) {
+        return step_failed(url, "the search", result, why);
+    }
+    const int n = ldap_count_entries(ld, found);
+    if (n == 0) {
+        buf_reset(why);
+        return EXPLAIN(why, ERR_AUTH, "no entry matches the filter");
+    }
+    if (n != 1) {
+        return step_failed(url, "the search found several entries", LDAP_SIZELIMIT_EXCEEDED, why);
+    }
+    *out = ldap_get_dn(ld, ldap_first_entry(ld, found));
+    if (*out == NULL || (*out)[0] == '\0') {
+        return step_failed(url, "the search", LDAP_INVALID_DN_SYNTAX, why);
+    }
+    return OK;
+}
+
+static enum err server_ask(const struct ldapd_config *c, const char *url, const char *filter, const char *password,
+                           struct buf *why)
+{
+    SCOPED(connection_drop) LDAP *ld = NULL;
+    SCOPED(dn_drop) char *dn = NULL;
+    TRY(server_connect(c, url, &ld, why));
+    TRY(entry_find(ld, c, url, filter, &dn, why));
+    const int result = simple_bind(ld, dn, password);
+    if (result == LDAP_INVALID_CREDENTIALS || result == LDAP_INAPPROPRIATE_AUTH) { /* the entry may have no password */
+        buf_reset(why);
+        return EXPLAIN(why, ERR_AUTH, "the directory refused the password");
+    }
+    if (result != LDAP_SUCCESS) {
+        return step_failed(url, "the user's bind", result, why);
+    }
+    return OK;
+}
+
+enum err ldapd_directory_check(const struct ldapd_config *c, const char *user, const char *password, struct buf *why)
+{
+    SCOPED_BUF(filter, FILTER_BYTES_MAX);
+    if (password[0] == '\0') { /* such a bind succeeds, as an anonymous one (RFC 4513, 5.1.2) */
+        return EXPLAIN(why, ERR_AUTH, "the password is empty");
+    }
+    TRY(ldapd_filter_write(c->filter, slice_str(user), &filter));
+    TRY(buf_append_u8(&filter, '\0'));
+    enum err e = ERR_UNAVAILABLE;
+    for (struct slice rest = slice_str(c->url); rest.n > 0 && e == ERR_UNAVAILABLE;) {
+        SCOPED_BUF(url, URL_BYTES_MAX);
+        TRY(buf_append_slice(&url, piece_cut(&rest, ' ')));
+        TRY(buf_append_u8(&url, '\0'));
+        e = server_ask(c, (const char *)buf_slice(&url).p, (const char *)buf_slice(&filter).p, password, why);
+    }
+    return e;
+}

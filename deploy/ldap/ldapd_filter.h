@@ -1,0 +1,22 @@
+/* The search filter for a user. In its pattern %u stands for the address, %n for its local part, %d for its domain,
+ * and %% for a percent sign. Pure. */
+#ifndef DEPLOY_LDAP_LDAPD_FILTER_H
+#define DEPLOY_LDAP_LDAPD_FILTER_H
+
+#include "proto/base/buf.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* It has no other letters behind a "%", and tells the users of a domain apart. */
+bool ldapd_filter_valid(const char *pattern);
+/* Appends the filter. The user's text is escaped (RFC 4515, 3), so it is only ever a value. ERR_INVAL: the pattern is
+ * not valid. ERR_LIMIT, ERR_NOMEM. */
+MUST_CHECK enum err ldapd_filter_write(const char *pattern, struct slice user, struct buf *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_LDAP_LDAPD_FILTER_H */

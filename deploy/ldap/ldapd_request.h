@@ -1,0 +1,29 @@
+/* The request that a frontend sends to a login URL: a POST (RFC 9112) with a JSON object. Pure. */
+#ifndef DEPLOY_LDAP_LDAPD_REQUEST_H
+#define DEPLOY_LDAP_LDAPD_REQUEST_H
+
+#include "proto/base/arena.h"
+#include "proto/base/err.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define LDAPD_REQUEST_BYTES_MAX (16 * 1024)
+
+struct ldapd_request {
+    bool complete;       /* false: more input is needed, and nothing else is set */
+    struct slice bearer; /* in the input; empty: none */
+    const char *user;    /* these two in the arena; the password may be empty */
+    const char *password;
+};
+
+/* Reads all that has come so far. ERR_PROTOCOL: it is no such request. ERR_LIMIT: it is too long. ERR_NOMEM. */
+MUST_CHECK enum err ldapd_request_parse(struct slice input, struct arena *arena, struct ldapd_request *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_LDAP_LDAPD_REQUEST_H */
