@@ -27,6 +27,7 @@ static enum err upload_reserve(struct verb_upload *u)
     Pb__OpStageBegin begin = PB__OP_STAGE_BEGIN__INIT;
     ProtobufCMessage *reply = NULL;
     begin.account = u->to.account.v;
+    begin.replaces = u->to.over_quota;
     begin.size = begin.expected = u->source.size;
     TRY(verb_upload_send(u, METHOD_STAGE_BEGIN, &begin.base, &reply));
     u->source.staged_index = ((const Pb__OpStageBeginResult *)(const void *)reply)->staged_index;

@@ -12,6 +12,7 @@ struct verb_upload_target {
     struct shard_id shard;
     struct account_id account;
     struct pack_encoder *encoder; /* NULL without FEATURE_PACKED */
+    bool over_quota;              /* a full account takes the staged body too */
 };
 
 struct verb_upload {

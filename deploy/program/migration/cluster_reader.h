@@ -1,0 +1,15 @@
+/* Reads an account of the cluster. For a remote account that is its copy. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H
+#define DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H
+
+#include "deploy/program/migration/mail_reader.h"
+#include "deploy/program/verbs/verb.h"
+
+/* `list` sets only imported UIDLs, and `pop3` adds our own. It has no `rights`. The verb outlives the reader, and its
+ * arena is not touched after this call. ERR_NOTFOUND: there is no such user. */
+MUST_CHECK enum err cluster_reader_open(struct verb *v, const char *address, struct mail_reader **out);
+/* The same for an account that has been looked up. The verb has made a call before. */
+MUST_CHECK enum err cluster_reader_open_account(struct verb *v, const struct account_ref *account,
+                                                struct mail_reader **out);
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H */

@@ -1,0 +1,47 @@
+/* Makes a remote account's copy equal to its source (README.md). The job's source is open. All failures are reported as
+ * the job's problems; an error is returned only where it is of no use to go on with the account. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_IMPORT_H
+#define DEPLOY_PROGRAM_MIGRATION_IMPORT_H
+
+#include "deploy/program/migration/job.h"
+
+/* With `thorough` it also lists the folders whose stamps are those of the last run. */
+void import_account(struct account_job *j, bool thorough);
+/* Stores the job's bytes and its first problem for `account switch --status`. */
+void import_run_note(struct account_job *j);
+/* Appends to a switched account what its source has got since. */
+void import_late(struct account_job *j);
+
+/* --- the steps --- */
+
+struct import {
+    struct account_job *job;
+    struct job_copy copy;
+    struct job_folders imported;
+    bool thorough;
+};
+
+/* Sends OpImportFolder with the job's account and hold. It reports nothing. out may be NULL. */
+MUST_CHECK enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op,
+                                       const Pb__OpImportFolderResult **out);
+bool import_folder_is_current(const struct import *im, const struct reader_folder *folder);
+MUST_CHECK enum err import_folder(struct import *im, const struct reader_folder *folder);
+/* Removes a mailbox that the source lacks. */
+MUST_CHECK enum err import_folder_remove(struct import *im, const Pb__ImportedFolder *folder);
+
+/* Where messages go: into an imported mailbox, or as late mail. */
+struct import_target {
+    const struct reader_folder *folder; /* at the source; it was listed last */
+    uint64_t mailbox;
+    Pb__Late *late; /* its mark follows the messages that are stored */
+};
+/* Copies these messages. */
+MUST_CHECK enum err import_messages(struct account_job *j, const struct import_target *to,
+                                    const struct reader_message *const *wanted, size_t n);
+/* False: the source has given the message no UIDL that POP3 allows. */
+bool import_pop3_entry(const struct reader_message *m, Pb__Pop3Entry *out);
+
+MUST_CHECK enum err import_scripts(struct import *im);
+MUST_CHECK enum err import_rights(struct import *im);
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_IMPORT_H */

@@ -1,0 +1,353 @@
+/* One folder of an import: lists both sides, and sends the difference. */
+#include <inttypes.h>
+
+#include "deploy/program/migration/import.h"
+#include "deploy/program/migration/lists.h"
+#include "proto/base/bytes.h"
+#include "proto/base/clock.h"
+#include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
+#include "storage/mailbox/pb.h"
+
+/* A mailbox's MODSEQ begins so far above that of its source, whose clients remember numbers that we do not know. */
+#define MODSEQ_HEAD_START UINT64_C(1000000000)
+#define CHANGES_BYTES_MAX (96 * 1024) /* of one request */
+
+enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op, const Pb__OpImportFolderResult **out)
+{
+    ProtobufCMessage *reply;
+    op.account = j->ref.id.v;
+    op.hold_id = j->hold_id;
+    TRY(job_call(j, METHOD_IMPORT_FOLDER, &op.base, &reply));
+    if (out != NULL) {
+        *out = (const Pb__OpImportFolderResult *)(const void *)reply;
+    }
+    return OK;
+}
+
+bool import_folder_is_current(const struct import *im, const struct reader_folder *folder)
+{
+    const Pb__ImportedFolder *copy = job_folder_find(&im->imported, folder->name);
+    return !im->thorough && copy != NULL && copy->base_modseq != 0 && folder->stamp.n > 0 &&
+           slice_eq(pb_slice(copy->stamp), folder->stamp) && copy->special_use == folder->special_use;
+}
+
+struct folder_import {
+    struct import *import;
+    struct account_job *job;
+    const char *name;
+    const struct reader_folder *folder; /* at the source */
+    const Pb__ImportedFolder *imported; /* NULL: there is no such mailbox yet */
+    struct reader_list source;
+    struct reader_list copy;
+    uint64_t mailbox;
+    struct arena arena;
+
+    /* The next OpImportChange. */
+    Pb__ImportedChange *changes[OP_UIDS_MAX];
+    size_t n_changes;
+    size_t n_keywords;
+    size_t changes_bytes;
+};
+
+static void folder_import_fini(struct folder_import *f)
+{
+    arena_fini(&f->arena);
+}
+
+static enum err copy_list(struct folder_import *f)
+{
+    struct job_copy *c = &f->import->copy;
+    const struct reader_folder *folder = lists_mailbox_find(&c->account, f->name);
+    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    if (f->imported == NULL || f->imported->messages == 0 || folder == NULL) {
+        return OK;
+    }
+    return job_fail_why(f->job, c->reader->ops->list(c->reader, folder, &f->arena, &f->copy, &why), f->name, &why);
+}
+
+/* --- after `account switch --back` --- */
+
+/* The source has an export's UIDs and dates if that export was installed. It may have expunged such messages since. */
+static bool source_has_had(const struct folder_import *f, const struct reader_message *m)
+{
+    const struct reader_message *there = lists_message_find(&f->source, m->uid);
+    return f->source.uidvalidity == f->copy.uidvalidity && m->uid < f->source.uidnext &&
+           (there == NULL || lists_same_message(there, m));
+}
+
+/* Whether the mailbox has mail from the time when the account was local, which only the operator may throw away. */
+static bool only_copy_is_here(struct folder_import *f)
+{
+    const uint64_t switched_ms = f->job->account->state.switched_ms;
+    size_t n = 0;
+    if (f->imported == NULL || f->imported->base_modseq != 0 || f->job->run->drops_mail) {
+        return false;
+    }
+    for (const struct reader_message *m = f->copy.messages; m < f->copy.messages + f->copy.n; m++) {
+        n += m->saved_s >= (int64_t)(switched_ms / 1000) && !source_has_had(f, m);
+    }
+    if (n > 0) {
+        job_problem(f->job,
+                    "%s: %zu messages came while the account was local, and the source lacks them; `pillarbox ctl mail "
+                    "export` saves them, and `pillarbox ctl mail import --force` removes them",
+                    f->name, n);
+    }
+    return n > 0;
+}
+
+/* --- changes of messages that the copy has --- */
+
+static enum err changes_flush(struct folder_import *f)
+{
+    struct account_job *j = f->job;
+    Pb__OpImportChange op = PB__OP_IMPORT_CHANGE__INIT;
+    ProtobufCMessage *reply;
+    op.account = j->ref.id.v;
+    op.hold_id = j->hold_id;
+    op.mailbox = f->mailbox;
+    op.changes = f->changes;
+    op.n_changes = f->n_changes;
+    f->n_changes = f->n_keywords = f->changes_bytes = 0;
+    if (op.n_changes == 0) {
+        return OK;
+    }
+    TRY(job_fail(j, job_call(j, METHOD_IMPORT_CHANGE, &op.base, &reply), f->name, "its messages cannot be changed"));
+    const Pb__OpImportChangeResult *done = (const Pb__OpImportChangeResult *)(const void *)reply;
+    run_count(&j->run->counts.updated, done->updated);
+    run_count(&j->run->counts.removed, done->removed);
+    if (done->keywords_left_out > 0) {
+        job_problem(j, "%s: keywords are left out, since they are invalid or the folder has too many", f->name);
+    }
+    arena_reset(&j->verb->arena);
+    return OK;
+}
+
+static enum err change_add(struct folder_import *f, const Pb__ImportedChange *change)
+{
+    struct account_job *j = f->job;
+    if (j->run->dry_run) {
+        run_count(change->remove ? &j->run->counts.removed : &j->run->counts.updated, 1);
+        return OK;
+    }
+    if (f->n_changes == OP_UIDS_MAX || f->changes_bytes > CHANGES_BYTES_MAX ||
+        f->n_keywords + change->n_keywords > IMPORT_CHANGE_KEYWORDS_MAX) {
+        TRY(changes_flush(f));
+    }
+    f->changes[f->n_changes] = arena_dup(&f->arena, change, sizeof(*change));
+    if (f->changes[f->n_changes] == NULL) {
+        return ERR_NOMEM;
+    }
+    f->n_changes++;
+    f->n_keywords += change->n_keywords;
+    f->changes_bytes += protobuf_c_message_get_packed_size(&change->base);
+    return OK;
+}
+
+static enum err message_update(struct folder_import *f, const struct reader_message *m,
+                               const struct reader_message *copy)
+{
+    Pb__ImportedChange change = PB__IMPORTED_CHANGE__INIT;
+    Pb__Pop3Entry entry;
+    change.uid = m->uid;
+    if (!lists_same_flags(m, copy)) {
+        change.set_flags = true;
+        change.flags = m->flags;
+        TRY(lists_keywords_split(m->keywords, &f->arena, &change.keywords, &change.n_keywords));
+    }
+    if (import_pop3_entry(m, &entry) && (m->place != copy->place || !slice_eq_str(pb_slice(entry.uidl), copy->uidl))) {
+        change.pop3 = arena_dup(&f->arena, &entry, sizeof(entry));
+        if (change.pop3 == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    if (!change.set_flags && change.pop3 == NULL) {
+        return OK;
+    }
+    return change_add(f, &change);
+}
+
+/* A switch that has failed may have chosen UIDs for unrecorded files, in the order of their dates, and the source may
+ * have given them out in another order since. Files of one date cannot be told apart without their bodies. */
+static bool copy_may_be_swapped(const struct folder_import *f, const struct reader_message *m,
+                                const struct reader_message *copy)
+{
+    if (f->job->account->state.held_ms == 0 || f->imported->stamp.len > 0 || m->size != 0) {
+        return false;
+    }
+    return (copy > f->copy.messages && copy[-1].internal_s == copy->internal_s) ||
+           (copy + 1 < f->copy.messages + f->copy.n && copy[1].internal_s == copy->internal_s);
+}
+
+static bool copy_stays(const struct folder_import *f, const struct reader_message *m, const struct reader_message *copy)
+{
+    if (m == NULL) {
+        return false;
+    }
+    if (m->internal_s == 0 && m->size == 0) { /* the file is unreadable */
+        return true;
+    }
+    return lists_same_message(m, copy) && !copy_may_be_swapped(f, m, copy);
+}
+
+/* Gives the messages whose bodies are wanted. */
+static enum err changes_send(struct folder_import *f, const struct reader_message **out_wanted, size_t *out_n)
+{
+    size_t n = 0;
+    for (struct reader_message *copy = f->copy.messages; copy < f->copy.messages + f->copy.n; copy++) {
+        const struct reader_message *m = lists_message_find(&f->source, copy->uid);
+        Pb__ImportedChange removal = PB__IMPORTED_CHANGE__INIT;
+        removal.uid = copy->uid;
+        removal.remove = true;
+        if (copy_stays(f, m, copy)) {
+            TRY(message_update(f, m, copy));
+        } else {
+            TRY(change_add(f, &removal));
+        }
+    }
+    TRY(changes_flush(f));
+    for (const struct reader_message *m = f->source.messages; m < f->source.messages + f->source.n; m++) {
+        const struct reader_message *copy = lists_message_find(&f->copy, m->uid);
+        if (copy == NULL || !copy_stays(f, m, copy)) {
+            out_wanted[n++] = m;
+        }
+    }
+    *out_n = n;
+    return OK;
+}
+
+/* --- the mailbox --- */
+
+static bool must_be_replaced(const struct folder_import *f)
+{
+    const Pb__ImportedFolder *old = f->imported;
+    return old != NULL && (old->base_modseq == 0 || old->uidvalidity != f->source.uidvalidity ||
+                           old->uidnext > f->source.uidnext || f->source.highestmodseq >= old->base_modseq);
+}
+
+/* A folder that the source has never opened keeps the UIDVALIDITY that an earlier run has chosen. */
+static void uidvalidity_choose(struct folder_import *f)
+{
+    if (f->source.uidvalidity != 0) {
+        return;
+    }
+    if (f->imported != NULL && f->imported->base_modseq != 0) {
+        f->source.uidvalidity = f->imported->uidvalidity;
+    } else {
+        f->source.uidvalidity = (uint32_t)(clock_wall_ms(clock_system()) / 1000);
+    }
+}
+
+static enum err mailbox_put(struct folder_import *f)
+{
+    struct account_job *j = f->job;
+    Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
+    const Pb__OpImportFolderResult *put;
+    op.name = (char *)(uintptr_t)f->name;
+    op.uidvalidity = f->source.uidvalidity;
+    op.uidnext = f->source.uidnext;
+    op.base_modseq = f->source.highestmodseq + MODSEQ_HEAD_START;
+    op.special_use = f->folder->special_use;
+    op.replace = must_be_replaced(f);
+    if (!j->run->dry_run) {
+        TRY(job_fail(j, import_folder_send(j, op, &put), f->name, "the folder cannot be stored"));
+        f->mailbox = put->mailbox;
+    }
+    if (op.replace) {
+        run_count(&j->run->counts.removed, f->copy.n);
+        f->copy.n = 0;
+    }
+    return OK;
+}
+
+static enum err mailbox_stamp(struct folder_import *f)
+{
+    Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
+    if (f->job->run->dry_run || f->folder->stamp.n == 0 || f->source.unrecorded_uid != 0) {
+        return OK;
+    }
+    op.action = PB__OP_IMPORT_FOLDER__ACTION__STAMP;
+    op.name = (char *)(uintptr_t)f->name;
+    op.uidvalidity = f->source.uidvalidity;
+    op.stamp = pb_bytes(f->folder->stamp);
+    return job_fail(f->job, import_folder_send(f->job, op, NULL), f->name, "the folder cannot be stored");
+}
+
+static enum err mailbox_sync(struct folder_import *f)
+{
+    struct account_job *j = f->job;
+    const size_t problems_before = j->problems;
+    const struct reader_message **wanted = arena_calloc(&f->arena, f->source.n + 1, sizeof(void *));
+    size_t n;
+    if (wanted == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(mailbox_put(f));
+    if (strcmp(f->name, "INBOX") == 0 && job_pop3_read(j, &f->source, &f->copy, &f->arena) != OK) {
+        for (size_t i = 0; i < f->source.n; i++) { /* the mail is copied all the same */
+            f->source.messages[i].uidl = NULL;
+        }
+    }
+    TRY(changes_send(f, wanted, &n));
+    TRY(import_messages(j, &(struct import_target){.folder = f->folder, .mailbox = f->mailbox}, wanted, n));
+    if (j->problems > problems_before) {
+        return OK;
+    }
+    return mailbox_stamp(f);
+}
+
+static struct folder_import folder_import_make(struct import *im, const char *name)
+{
+    struct folder_import f = {.import = im, .job = im->job, .name = name};
+    f.imported = job_folder_find(&im->imported, name);
+    if (f.imported != NULL && f.imported->mailbox == 0) {
+        f.imported = NULL;
+    }
+    arena_init(&f.arena, JOB_LIST_BYTES_MAX);
+    return f;
+}
+
+enum err import_folder(struct import *im, const struct reader_folder *folder)
+{
+    struct account_job *j = im->job;
+    SCOPED(folder_import_fini) struct folder_import f = folder_import_make(im, folder->name);
+    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    f.folder = folder;
+    if (job_fail_why(j, j->source->ops->list(j->source, folder, &f.arena, &f.source, &why), f.name, &why) != OK) {
+        return OK;
+    }
+    TRY(copy_list(&f));
+    if (f.source.uidvalidity == 0 && f.source.n == 0 && f.copy.n > 0 && j->hold_id == 0) {
+        job_note(j, "%s: the source has lost its UIDs; the copy stays as it is until it has new ones", f.name);
+        return OK;
+    }
+    if (only_copy_is_here(&f)) {
+        return OK;
+    }
+    uidvalidity_choose(&f);
+    const enum err e = mailbox_sync(&f);
+    return job_error_is_of_item(e) ? OK : e;
+}
+
+enum err import_folder_remove(struct import *im, const Pb__ImportedFolder *folder)
+{
+    struct account_job *j = im->job;
+    Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
+    SCOPED(folder_import_fini) struct folder_import f = folder_import_make(im, folder->name);
+    if (folder->base_modseq == 0) {
+        TRY(copy_list(&f));
+    }
+    if (only_copy_is_here(&f)) {
+        return OK;
+    }
+    op.action = PB__OP_IMPORT_FOLDER__ACTION__REMOVE;
+    op.name = folder->name;
+    if (!j->run->dry_run) {
+        const enum err e = import_folder_send(j, op, NULL);
+        if (e != ERR_NONEMPTY && e != ERR_NOTFOUND) { /* it is a parent; it has gone with its last child */
+            TRY(job_fail(j, e, f.name, "the folder cannot be removed"));
+        }
+    }
+    run_count(&j->run->counts.removed, folder->messages);
+    return OK;
+}

@@ -1,0 +1,58 @@
+/* `mail import --late`. The shard keeps a mark for each folder of the source: the UID from which on it has not seen the
+ * folder's messages. The entry that stores a message moves the mark, so a repeated run doubles nothing. */
+#include "deploy/program/migration/import.h"
+#include "proto/base/scope.h"
+
+/* One by one, and not past a failure: the mark would pass over that message for good. */
+static enum err late_messages_send(struct account_job *j, const struct import_target *to,
+                                   const struct reader_list *list)
+{
+    const size_t problems_before = j->problems;
+    const uint32_t first_uid = to->late->mark;
+    for (const struct reader_message *m = list->messages; m < list->messages + list->n; m++) {
+        if (m->uid >= first_uid && (j->problems == problems_before || j->run->force)) {
+            TRY(import_messages(j, to, &m, 1));
+        }
+    }
+    return OK;
+}
+
+static enum err late_folder_import(struct account_job *j, const struct reader_folder *folder,
+                                   const Pb__ImportedFolder *known)
+{
+    Pb__Late late = PB__LATE__INIT;
+    struct reader_list list;
+    SCOPED_ARENA(arena, JOB_LIST_BYTES_MAX);
+    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    if (job_fail_why(j, j->source->ops->list(j->source, folder, &arena, &list, &why), folder->name, &why) != OK) {
+        return OK;
+    }
+    late.name = (char *)(uintptr_t)folder->name;
+    late.uidvalidity = list.uidvalidity != 0 ? list.uidvalidity : 1;
+    late.mark = 1;
+    if (known != NULL) {
+        if (list.uidvalidity != 0 && list.uidvalidity != known->uidvalidity) {
+            job_problem(
+                j, "%s: it has another UIDVALIDITY than at the switch, so its new mail cannot be told from the old",
+                folder->name);
+            return OK;
+        }
+        late.uidvalidity = known->uidvalidity;
+        late.mark = known->uidnext;
+    }
+    return late_messages_send(j, &(struct import_target){.folder = folder, .late = &late}, &list);
+}
+
+void import_late(struct account_job *j)
+{
+    struct job_folders marks;
+    if (job_fail(j, job_folders_read(j, true, &marks), NULL, "the imported folders cannot be listed") != OK) {
+        return;
+    }
+    for (size_t i = 0; i < j->at_source.n_folders; i++) {
+        const struct reader_folder *f = &j->at_source.folders[i];
+        if (!f->noselect && late_folder_import(j, f, job_folder_find(&marks, f->name)) != OK) {
+            return;
+        }
+    }
+}

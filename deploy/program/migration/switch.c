@@ -1,0 +1,276 @@
+#include "deploy/program/migration/switch.h"
+
+#include "deploy/program/migration/compare.h"
+#include "deploy/program/migration/hold.h"
+#include "deploy/program/migration/import.h"
+#include "deploy/program/migration/partners.h"
+#include "deploy/program/verbs/audit.h"
+#include "proto/base/clock.h"
+#include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+
+#define RECENT_RUN_MS (10 * 60 * 1000) /* after such a run the one under the hold is short anyway */
+#define ADDRESS_CACHE_MS 5000          /* for so long frontends may not know that a user has scripts */
+#define BATCH_ACCOUNTS_MAX 16          /* that share one wait for their sessions; a larger group stays whole */
+
+struct switching {
+    struct run *run;
+    struct partners partners;
+    bool *refused;          /* of each account, before any hold */
+    uint64_t *announced_ms; /* of each account: when it got its first script; 0: not in this run */
+    const struct partner_place *order;
+    size_t *starts; /* of the batches in `order`, and the end of the last */
+};
+
+static void switching_fini(struct switching *s)
+{
+    partners_close(&s->partners);
+}
+
+static void scripts_announcement_note(struct switching *s, const struct account_job *j)
+{
+    if (j->scripts_announced) {
+        s->announced_ms[j->account - s->run->selection.accounts] = clock_mono_ms(clock_system());
+    }
+}
+
+/* --- before the holds --- */
+
+static bool has_recent_run(const struct account_job *j)
+{
+    const Pb__Remote *state = &j->account->state;
+    return state->run_error[0] == '\0' && state->run_ms + RECENT_RUN_MS > backend_wall_ms(j->verb->backend);
+}
+
+/* Copies most of the mail while the account is still served. The run under the hold tells what is wrong. */
+static void account_prepare(struct run_worker *w, size_t i, void *user)
+{
+    struct switching *s = user;
+    SCOPED(job_fini) struct account_job j;
+    job_init(&j, w, &s->run->selection.accounts[i]);
+    j.silent = true;
+    if (j.account->state.remote && !j.account->state.held && !has_recent_run(&j) && job_source_open(&j, false) == OK) {
+        import_account(&j, false);
+        scripts_announcement_note(s, &j);
+    }
+    job_count(&j, false);
+}
+
+static void account_partners_find(struct run_worker *w, size_t i, void *user)
+{
+    struct switching *s = user;
+    SCOPED(job_fini) struct account_job j;
+    job_init(&j, w, &s->run->selection.accounts[i]);
+    if (j.account->state.remote) {
+        partners_find(&s->partners, &j);
+    } else if (j.ref.id.v == 0) {
+        job_problem(&j, VERB_NO_USER);
+    } else if (j.account->state.held) {
+        hold_release(&j);
+    } else if (!selection_has_source(&j.account->state)) {
+        job_problem(&j, "it has no source (see `pillarbox ctl account import --source`)");
+    }
+    s->refused[i] = j.problems > 0;
+    job_count(&j, false);
+}
+
+/* --- one batch --- */
+
+struct member {
+    struct account_job job;
+    struct hold hold;
+    size_t group;
+    bool failed;
+    bool quiet;
+};
+
+struct switch_batch {
+    struct switching *switching;
+    struct member *members;
+    size_t n;
+};
+
+static bool member_goes_on(const struct member *m)
+{
+    return !m->failed && m->job.account->state.remote;
+}
+
+/* The members of a group lie together. */
+static void groups_fail_together(struct switch_batch *b)
+{
+    for (size_t first = 0, end = 0; first < b->n && !b->switching->run->force; first = end) {
+        const struct member *cause = NULL;
+        for (; end < b->n && b->members[end].group == b->members[first].group; end++) {
+            if (b->members[end].failed) {
+                cause = &b->members[end];
+            }
+        }
+        for (struct member *m = &b->members[first]; cause != NULL && m < &b->members[end]; m++) {
+            if (member_goes_on(m)) {
+                job_problem(&m->job, "it stays remote with %s, since shared folders join them", cause->job.ref.name);
+                m->failed = true;
+            }
+        }
+    }
+}
+
+static void batch_hold(struct switch_batch *b)
+{
+    for (struct member *m = b->members; m < b->members + b->n; m++) {
+        if (member_goes_on(m)) {
+            m->failed = hold_begin(&m->job, false, &m->hold) != OK;
+        }
+    }
+    for (;; backend_pause(HOLD_POLL_MS)) { /* hold_poll fails in the end */
+        bool waits = false;
+        for (struct member *m = b->members; m < b->members + b->n; m++) {
+            if (member_goes_on(m) && !m->quiet) {
+                m->failed = hold_poll(&m->hold, &m->quiet) != OK;
+                waits |= !m->failed && !m->quiet;
+            }
+        }
+        if (!waits) {
+            return;
+        }
+    }
+}
+
+/* A difference after a run that went by stamps calls for one that does not. */
+static void last_run(struct account_job *j)
+{
+    if (job_source_open(j, true) != OK) {
+        return;
+    }
+    import_account(j, false);
+    if (j->problems > 0) {
+        return;
+    }
+    j->silent = true;
+    compare_account(j, false);
+    j->silent = false;
+    if (j->problems == 0) {
+        return;
+    }
+    j->problems = 0;
+    j->first_problem[0] = '\0';
+    import_account(j, true);
+    if (j->problems == 0) {
+        compare_account(j, false);
+    }
+}
+
+static void batch_renew(struct switch_batch *b)
+{
+    for (struct member *m = b->members; m < b->members + b->n; m++) {
+        if (member_goes_on(m)) {
+            m->failed = hold_renew(&m->hold) != OK;
+        }
+    }
+}
+
+static void batch_import(struct switch_batch *b)
+{
+    for (struct member *m = b->members; m < b->members + b->n; m++) {
+        if (member_goes_on(m)) {
+            last_run(&m->job);
+            job_source_close(&m->job);
+            scripts_announcement_note(b->switching, &m->job);
+            import_run_note(&m->job);
+            m->failed = m->job.problems > 0 && !b->switching->run->force;
+            batch_renew(b);
+        }
+    }
+}
+
+static enum err member_make_local(struct switching *s, struct account_job *j)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    const uint64_t announced_ms = s->announced_ms[j->account - s->run->selection.accounts];
+    if (announced_ms != 0) {
+        backend_pause(u64_minus(announced_ms + ADDRESS_CACHE_MS, clock_mono_ms(clock_system())));
+    }
+    op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
+    verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
+    return job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made local");
+}
+
+static void batch_finish(struct switch_batch *b)
+{
+    for (struct member *m = b->members; m < b->members + b->n; m++) {
+        if (member_goes_on(m)) {
+            m->failed = member_make_local(b->switching, &m->job) != OK;
+            run_count(&b->switching->run->counts.switched, !m->failed);
+        }
+        if (m->failed && m->job.hold_id != 0) {
+            hold_release(&m->job);
+        }
+        job_count(&m->job, m->failed);
+        arena_reset(&m->job.verb->arena);
+        job_fini(&m->job);
+    }
+}
+
+static void batch_switch(struct run_worker *w, size_t i, void *user)
+{
+    struct switching *s = user;
+    const struct partner_place *places = s->order + s->starts[i];
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    struct switch_batch b = {.switching = s, .n = s->starts[i + 1] - s->starts[i]};
+    b.members = arena_calloc(&arena, b.n, sizeof(*b.members));
+    if (b.members == NULL) {
+        run_finding_add(s->run, s->run->selection.accounts[places->account].name, READER_PROBLEM, err_text(ERR_NOMEM));
+        run_count(&s->run->counts.failed, b.n);
+        return;
+    }
+    for (size_t k = 0; k < b.n; k++) {
+        b.members[k] = (struct member){.group = places[k].group, .failed = s->refused[places[k].account]};
+        job_init(&b.members[k].job, w, &s->run->selection.accounts[places[k].account]);
+    }
+    groups_fail_together(&b);
+    batch_hold(&b);
+    batch_import(&b);
+    groups_fail_together(&b);
+    batch_finish(&b);
+}
+
+/* --- all --- */
+
+/* Switches order[first] up to order[end], in batches of whole groups. */
+static enum err places_switch(struct switching *s, size_t first, size_t end)
+{
+    const size_t size = size_min(BATCH_ACCOUNTS_MAX, (end - first) / s->run->jobs);
+    size_t n = 0;
+    s->starts[0] = first;
+    for (size_t i = first + 1; i <= end; i++) {
+        if (i == end || (i - s->starts[n] >= size && s->order[i].group != s->order[i - 1].group)) {
+            s->starts[++n] = i;
+        }
+    }
+    return run_each(s->run, "accounts switched", end - first, n, batch_switch, s);
+}
+
+enum err switch_accounts(struct run *r)
+{
+    const size_t n = r->selection.n;
+    SCOPED(switching_fini) struct switching s = {.run = r};
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    size_t early = 0;
+    TRY(partners_open(r, &s.partners));
+    s.refused = arena_calloc(&arena, n + 1, sizeof(*s.refused));
+    s.announced_ms = arena_calloc(&arena, n + 1, sizeof(*s.announced_ms));
+    s.starts = arena_calloc(&arena, n + 1, sizeof(*s.starts));
+    if (s.refused == NULL || s.announced_ms == NULL || s.starts == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(run_each(r, "accounts imported", n, n, account_prepare, &s));
+    TRY(run_each(r, "accounts checked for shared folders", n, n, account_partners_find, &s));
+    s.order = partners_order(&s.partners);
+    if (s.order == NULL) {
+        return ERR_NOMEM;
+    }
+    while (early < n && !s.order[early].last) {
+        early++;
+    }
+    TRY(places_switch(&s, 0, early));
+    return places_switch(&s, early, n);
+}
