@@ -1,0 +1,196 @@
+#!/usr/bin/env python3
+"""Maildir files against a real Dovecot: what it wrote comes in as it shows it, and it shows an export as Pillarbox does."""
+
+import glob
+import json
+import os
+import re
+import subprocess
+import tempfile
+
+import account_view
+import case
+import dovecot
+from dovecot import Dovecot
+from wire import Imap, ManageSieve
+
+SCRIPT = b'require "fileinto";\r\nif header :contains "subject" "never" { fileinto "Sent"; }\r\n'
+
+
+def message(number: int, lines: int = 3) -> bytes:
+    return b"From: a@far.test\r\nSubject: %d\r\n\r\n" % number + b"".join(b"line %d of \xc3\xbc %d\r\n" % (i, number) for i in range(lines))
+
+
+def fill(client: Imap, names: list[str]) -> None:
+    """Each folder gets flags, keywords, dates, a hole in its UIDs and an expunged last UID."""
+    for n, name in enumerate(names):
+        quoted = account_view.quoted(name)
+        client.ask(f"CREATE {quoted}")
+        client.must(f"SUBSCRIBE {quoted}")
+        for i, flags in enumerate((r"\Seen \Answered", "", r"\Flagged \Draft $Label1 work", "work", "")):
+            client.append(name, message(10 * n + i), f'({flags}) "0{i + 1}-Feb-2019 12:00:00 +0100" ')
+        client.must(f"SELECT {quoted}")
+        client.must(r"UID STORE 2,5 +FLAGS (\Deleted)")
+        client.must("EXPUNGE")
+        client.must(r"UID STORE 4 +FLAGS (\Deleted)")
+
+
+def put_scripts(client: ManageSieve) -> None:
+    client.must("PUTSCRIPT", "main rules", SCRIPT)
+    client.must("PUTSCRIPT", "spare", b"keep;\r\n")
+    client.must("SETACTIVE", "main rules")
+
+
+class MaildirCase(case.ServerCase):
+    users = ()
+    maxDiff = None
+
+    def ours(self, address: str) -> account_view.View:
+        return account_view.view(self.server.ports, address, self.password(address))
+
+    def assert_same(self, one: account_view.View, other: account_view.View) -> None:
+        """Dovecot has special uses in its configuration, not in the files."""
+        self.assertEqual({**one, "special_use": None}, {**other, "special_use": None})
+
+    def json(self, *words: str, status: int = 0) -> dict:
+        r = self.server.ctl(*words, "--json", check=False)
+        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        return json.loads(r.stdout)
+
+
+class Import(MaildirCase):
+    def move_in(self, old: Dovecot, user: str) -> str:
+        address = old.add_user(user)
+        self.server.passwords[address] = old.passwords[address]
+        self.server.ctl("source", "add", user, *old.maildir_options())
+        self.server.ctl("account", "import", old.passwd(), "--format", "passwd", "--source", user)
+        return address
+
+    def changes(self, address: str) -> tuple[int, int, int]:
+        result = self.json("mail", "import", address)
+        return result["added"], result["updated"], result["removed"]
+
+    def test_maildir_plus_plus_moves_in_changes_and_is_switched(self):
+        with Dovecot("maildir++", uidl_format="UID%u-%v") as old:
+            address = self.move_in(old, "plus")
+            with old.imap(address) as client:
+                fill(client, ["INBOX", "INBOX.Sent", "INBOX.Parent.&ANw-ber", "INBOX.INBOX.Odd"])
+            with old.managesieve(address) as client:
+                put_scripts(client)
+            for i, codec in enumerate(("gz", "bz2", "zstd", "lz4")):
+                old.doveadm("-o", f"plugin/zlib_save={codec}", "save", "-u", address, stdin=message(i, 5000))
+            heads = {open(path, "rb").read(2) for path in glob.glob(f"{old.home(address)}/Maildir/[cn][ue][rw]/*")}
+            self.assertEqual(heads, {b"Fr", b"\x1f\x8b", b"BZ", b"\x28\xb5", b"Do"})
+            self.assertEqual(self.changes(address), (16, 0, 0))
+            self.assertEqual(self.changes(address), (0, 0, 0))
+
+            with old.imap(address) as client:
+                client.must("SELECT INBOX")
+                client.must("UID STORE 1 +FLAGS (later)")
+                client.must("EXPUNGE")
+            old.deliver(address, message(99))
+            self.assertEqual(self.changes(address), (1, 1, 1))
+            sent = glob.glob(f"{old.home(address)}/Maildir/.Sent/cur/*:2,RS")[0]
+            os.rename(sent, sent + "z")  # a letter without a line in dovecot-keywords
+            with open(f"{old.home(address)}/Maildir/new/1700000000.unseen", "wb") as f:
+                f.write(message(100).replace(b"\r\n", b"\n"))
+            self.server.ctl("account", "switch", address)
+            self.assertEqual(self.ours(address), old.view(address))
+
+    def test_the_layout_fs_moves_in_and_a_bad_file_stops_nothing_else(self):
+        with Dovecot("fs", uidl_format="%f") as old:
+            address = self.move_in(old, "fs")
+            with old.imap(address) as client:
+                fill(client, ["INBOX", "Lists/example.org", "INBOX/Sub"])
+            bad = glob.glob(f"{old.home(address)}/Maildir/cur/*:2,RS")[0]
+            kept = f"{old.folder}/kept"
+            os.rename(bad, kept)
+            os.mkfifo(bad)
+            result = self.json("mail", "import", address, status=1)
+            self.assertEqual(result["added"], 8)
+            self.assertIn(os.path.basename(bad), result["problems"][0]["message"])
+            os.rename(kept, bad)
+            self.assertEqual(self.changes(address), (1, 0, 0))
+
+            os.rename(old.home(address), kept)
+            self.assertEqual(self.json("mail", "import", address, status=1)["removed"], 0)
+            os.rename(kept, old.home(address))
+            self.server.ctl("account", "switch", address)
+            self.assertEqual(self.ours(address), old.view(address))
+
+
+class Export(MaildirCase):
+    def setUp(self):
+        self.home = self.enterContext(tempfile.TemporaryDirectory())
+
+    def client(self, address: str) -> Imap:
+        client = self.enterContext(Imap(self.server.ports["imap"]))
+        client.login(address, self.password(address))
+        return client
+
+    def install(self, old: Dovecot, address: str) -> None:
+        """Exports, and runs what that prints as a shell script."""
+        script = self.server.ctl("mail", "export", address, f"{self.home}/Maildir", "--layout", old.layout).stdout
+        old.install(address, self.home)
+        subprocess.run(["sh", "-ec", f'doveadm() {{ command doveadm -c {old.config_file} "$@"; }}\n{script}'], check=True, cwd=self.home, timeout=120)
+
+    def test_dovecot_shows_the_same_also_after_a_second_export(self):
+        address = self.new_user("dots")
+        self.server.ctl("user", "namespace", address, "--prefix", "INBOX.", "--separator", ".")
+        client = self.client(address)
+        fill(client, ["INBOX", "INBOX.Sent", "INBOX.A.&ANw-ber", "INBOX.it's $(false) `false`; x"])
+        client.append("INBOX", message(7, 40000))
+        with ManageSieve(self.server.ports["managesieve"]) as sieve:
+            sieve.login(address, self.password(address))
+            put_scripts(sieve)
+        with Dovecot("maildir++") as old:
+            old.add_user(address)
+            self.install(old, address)
+            ours, theirs = self.ours(address), old.view(address)
+            self.assert_same(ours, theirs)
+            with old.imap(address) as there:
+                for name in ("INBOX", account_view.quoted("INBOX.it's $(false) `false`; x")):
+                    here, now = (int(re.findall(rb"HIGHESTMODSEQ (\d+)", b"".join(c.must(f"EXAMINE {name} (CONDSTORE)")))[0]) for c in (client, there))
+                    self.assertGreaterEqual(now, here)
+
+            client.must("SELECT INBOX")
+            client.must(r"UID STORE 3 -FLAGS (\Flagged)")
+            client.must("EXPUNGE")
+            client.append("INBOX", message(8))
+            client.must("DELETE INBOX.A.&ANw-ber")
+            client.must("UNSUBSCRIBE INBOX.A.&ANw-ber")
+            result = self.json("mail", "export", address, f"{self.home}/Maildir")
+            self.assertEqual([result[key] for key in ("added", "updated", "removed", "problems", "notes")], [1, 1, 4, [], []])
+            self.install(old, address)
+            self.assert_same(self.ours(address), old.view(address))
+
+    def test_names_with_a_dot_need_the_layout_fs(self):
+        address = self.new_user("slashes")
+        fill(self.client(address), ["INBOX", "Lists/example.org", "INBOX/Sub", "-x"])
+        r = self.server.ctl("mail", "export", address, f"{self.home}/Maildir", check=False)
+        self.assertEqual((r.returncode, os.listdir(self.home)), (1, []))
+        self.assertIn("--layout fs", r.stderr)
+        with Dovecot("fs") as old:
+            old.add_user(address)
+            self.install(old, address)
+            self.assert_same(self.ours(address), old.view(address))
+
+    def test_what_a_maildir_cannot_hold_is_named_and_no_message_is_lost(self):
+        address = self.new_user("odd")
+        client = self.client(address)
+        client.append("INBOX", message(1), "(%s) " % " ".join(f"k{i}" for i in range(28)))
+        client.append("INBOX", message(2), "(k27) ")
+        for name in ("../../out", "cur", "./new"):
+            client.must(f'CREATE "{name}"')
+            client.append(name, message(3))
+        result = self.json("mail", "export", address, f"{self.home}/a/b/Maildir", "--layout", "fs")
+        notes = "\n".join(note["message"] for note in result["notes"])
+        self.assertIn("are left out: k25 k26\n", notes + "\n")
+        self.assertIn("the folder cur is written as _cur-", notes)
+        self.assertEqual(len(glob.glob(f"{self.home}/a/b/Maildir/**/cur/*", recursive=True)), 5)
+        self.assertEqual([os.listdir(f"{self.home}/{above}") for above in ("", "a", "a/b")], [["a"], ["b"], ["Maildir"]])
+
+
+if __name__ == "__main__":
+    dovecot.skip_unless_available()
+    case.main()
