@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/users/default_namespace.h"
 #include "deploy/program/verbs/users/namespace.h"
 
 static const struct verb_param params[] = {

@@ -2,7 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/users/namespace.h"
+#include "deploy/program/verbs/users/default_namespace.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "proto/message/mail_address.h"
 

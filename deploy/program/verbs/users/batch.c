@@ -8,7 +8,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "deploy/program/verbs/users/account.h"
-#include "deploy/program/verbs/users/namespace.h"
+#include "deploy/program/verbs/users/default_namespace.h"
 
 /* A round is large enough to give each shard a batch that is worth its entry. It is no larger, because a run that is
  * ended leaves the round's names reserved, and the next run makes those one by one. */

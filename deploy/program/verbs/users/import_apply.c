@@ -4,11 +4,11 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/users/batch.h"
-#include "deploy/program/verbs/users/namespace.h"
-#include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "deploy/program/verbs/logins/login_names.h"
+#include "deploy/program/verbs/users/batch.h"
+#include "deploy/program/verbs/users/default_namespace.h"
+#include "deploy/program/verbs/users/quota.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"

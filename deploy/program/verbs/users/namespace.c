@@ -1,11 +1,9 @@
 #include "deploy/program/verbs/users/namespace.h"
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "proto/base/scope.h"
-#include "proto/message/mail_address.h"
 
 #define WHY_BYTES_MAX 256
 #define CHILDREN_BYTES_MAX ((size_t)256 * 1024 * 1024)
@@ -42,35 +40,6 @@ void verb_namespace_give(struct verb *v, struct folder_namespace names, unsigned
 const char *verb_namespace_words(struct verb *v, struct folder_namespace names)
 {
     return arena_printf(&v->arena, "prefix=%s separator=%s", namespace_prefix(names), namespace_separator(names));
-}
-
-/* --- new users --- */
-
-enum err verb_namespace_default(struct verb *v, const char *domain, struct folder_namespace *out)
-{
-    Pb__Setting *setting = NULL;
-    enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_NAMESPACE, domain, &setting);
-    if (e != ERR_UNSUPPORTED && e != ERR_INVAL) { /* an older node has no settings, or does not know the kind */
-        TRY(e);
-    }
-    *out = namespace_of(NULL);
-    if (setting != NULL) {
-        *out = namespace_of(setting->new_namespace);
-    }
-    return OK;
-}
-
-enum err verb_namespace_inherit(struct verb *v, const Pb__OpAccountCreate *previous, Pb__OpAccountCreate *io_row)
-{
-    const char *domain = mail_address_domain(io_row->name);
-    struct folder_namespace names;
-    if (previous != NULL && strcmp(mail_address_domain(previous->name), domain) == 0) {
-        io_row->folder_namespace = previous->folder_namespace;
-        return OK;
-    }
-    TRY(verb_namespace_default(v, domain, &names));
-    io_row->folder_namespace = namespace_message(names);
-    return OK;
 }
 
 /* --- what lies below INBOX --- */

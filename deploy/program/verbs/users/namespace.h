@@ -1,4 +1,4 @@
-/* The namespaces of accounts (proto/rpc/namespace.h), and a domain's default for its new users. */
+/* The namespaces of accounts (proto/rpc/namespace.h). */
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_NAMESPACE_H
 #define DEPLOY_PROGRAM_VERBS_USERS_NAMESPACE_H
 
@@ -24,13 +24,6 @@ MUST_CHECK enum err verb_namespace_options(struct verb *v, struct folder_namespa
 void verb_namespace_give(struct verb *v, struct folder_namespace names, unsigned hidden);
 /* For verb_audit. */
 const char *verb_namespace_words(struct verb *v, struct folder_namespace names);
-
-/* domain: as it is stored. */
-MUST_CHECK enum err verb_namespace_default(struct verb *v, const char *domain, struct folder_namespace *out);
-/* Gives a new account the default of its domain. `previous`, which may be NULL, has got its own already; in the same
- * domain that saves a call. */
-MUST_CHECK enum err verb_namespace_inherit(struct verb *v, const Pb__OpAccountCreate *previous,
-                                           Pb__OpAccountCreate *io_row);
 
 /* Changes the account's namespace, with a line in the audit log, and so ends its sessions. Nothing is written if it has
  * this one. For a prefix the children of INBOX first become folders at the top, which gives clients the same names.
