@@ -96,7 +96,7 @@ class Ways(case.ServerCase):
         return self.wire_imap().ask("AUTHENTICATE PLAIN " + plain(user, password, authzid))[1]
 
     def only_end(self, ended, kept):
-        """One report to storage judges all sessions of an account, so the others have had their verdict too."""
+        """One report to storage checks all sessions of an account, so the others have had their verdict too."""
         for c in ended:
             self.assertTrue(c.closed())
         for c in kept:

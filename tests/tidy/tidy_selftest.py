@@ -258,7 +258,7 @@ class Words(Case):
 
     def test_longer_words_and_frozen_names_pass(self):
         self.put("storage/a.c", '/* We recommend less MEMORY_BYTES, by standing for election. */\nconst char *e = "smtp.judged", *t = "a\\teach";\n')
-        self.put("deploy/docs/GLOSSARY.md", "| `courier` | a node's delivery of handoffs |\n")
+        self.put("deploy/docs/GLOSSARY.md", "| `lessons`, `judged` | what the filters have seen |\n")
         self.assertEqual(self.found(words.retired), [])
 
     def test_a_frozen_name_does_not_excuse_its_line(self):

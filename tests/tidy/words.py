@@ -11,7 +11,6 @@ RETIRED = {
     r"askers?": "resolver or requester",
     r"breath(?:ing|es|e|s)?": "yield",
     r"chores?": "background job",
-    r"couriers?": "connection",
     r"crews?": "fiber pool",
     r"deeds?": "action",
     r"dns[ _]lists?": "DNSBL",
@@ -38,7 +37,7 @@ RETIRED = {
 # Keys, metrics, log events and texts that users know already. They keep their words.
 FROZEN = re.compile("|".join(map(re.escape, [
     "abuse.dns_lists", "abuse_dns_lists", "pillarbox_guard_dns_list_answers_total", "pillarbox_rspamd_lessons_total",
-    "pillarbox_smtp_judged_total", "smtp.judged", "courier.purge", "courier.retry", "directory.twins", "upkeep.after", "--patience",
+    "pillarbox_smtp_judged_total", "smtp.judged", "directory.twins", "upkeep.after", "--patience",
     '"fate"', "`fate`", '"twin"', '"message judged"', "waits in memory until it is judged", "filter did not judge", "Rspamd to judge or",
     "Milters that judge mail", "a milter to judge", "no CA to judge others by", "mend that, and run setup", '"DNS lists', 'DNS lists"',
     "a client that DNS lists refuse", "clients on DNS lists,", "is no DNS list (", "a DNS list gives no usable answer",

@@ -24,7 +24,7 @@ static enum err lease_grant(struct read_context *rc, const Pb__ProxyLease *lease
     return proxy_table_grant(rc->proxies, (struct proxy_account){a, row.secret_version}, lease->id, rc->now_ms);
 }
 
-static enum err lease_judge(struct read_context *rc, const Pb__ProxyLease *lease,
+static enum err lease_verdict(struct read_context *rc, const Pb__ProxyLease *lease,
                             Pb__ReadProxyLeasesResult__Verdict *out, uint32_t *out_shard)
 {
     struct store s = method_store(rc);
@@ -75,7 +75,7 @@ static enum err proxy_leases_run(struct read_context *rc, const ProtobufCMessage
         proxy_table_release(rc->proxies, (struct account_id){req->ended[i]->account}, req->ended[i]->id);
     }
     for (size_t i = 0; i < req->n_wanted; i++) {
-        TRY(lease_judge(rc, req->wanted[i], &answer.verdicts[i], &answer.shards[i]));
+        TRY(lease_verdict(rc, req->wanted[i], &answer.verdicts[i], &answer.shards[i]));
     }
     return pb_pack(&answer.base, meta);
 }

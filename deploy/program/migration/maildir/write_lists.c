@@ -6,32 +6,32 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-#define TALLIES_BYTES_MAX ((size_t)1024 * 1024)
+#define COUNTERS_BYTES_MAX ((size_t)1024 * 1024)
 
 /* --- keywords --- */
 
-struct keyword_tally {
+struct keyword_counter {
     struct slice name;
     size_t messages;
     bool chosen;
 };
 
-static enum err tally_keyword(struct slice name, struct buf *tallies)
+static enum err keyword_count(struct slice name, struct buf *counters)
 {
-    struct keyword_tally *all = (void *)tallies->base;
-    for (size_t i = 0; i < tallies->len / sizeof(*all); i++) {
+    struct keyword_counter *all = (void *)counters->base;
+    for (size_t i = 0; i < counters->len / sizeof(*all); i++) {
         if (slice_ieq(all[i].name, name)) {
             all[i].messages++;
             return OK;
         }
     }
-    const struct keyword_tally tally = {name, 1, false};
-    return buf_append(tallies, &tally, sizeof(tally));
+    const struct keyword_counter counter = {name, 1, false};
+    return buf_append(counters, &counter, sizeof(counter));
 }
 
-static void choose_most_used(struct keyword_tally *all, size_t n)
+static void choose_most_used(struct keyword_counter *all, size_t n)
 {
-    struct keyword_tally *best = NULL;
+    struct keyword_counter *best = NULL;
     for (size_t i = 0; i < n; i++) {
         if (!all[i].chosen && (best == NULL || all[i].messages > best->messages)) {
             best = &all[i];
@@ -44,14 +44,14 @@ static void choose_most_used(struct keyword_tally *all, size_t n)
 
 enum err write_lists_keywords(const struct reader_list *list, struct letters_table *out, struct buf *left_out)
 {
-    SCOPED_BUF(tallies, TALLIES_BYTES_MAX);
+    SCOPED_BUF(counters, COUNTERS_BYTES_MAX);
     for (size_t i = 0; i < list->n; i++) {
         for (struct slice rest = slice_str(list->messages[i].keywords); rest.n > 0;) {
-            TRY(tally_keyword(piece_cut(&rest, ' '), &tallies));
+            TRY(keyword_count(piece_cut(&rest, ' '), &counters));
         }
     }
-    struct keyword_tally *all = (void *)tallies.base;
-    const size_t n = tallies.len / sizeof(*all);
+    struct keyword_counter *all = (void *)counters.base;
+    const size_t n = counters.len / sizeof(*all);
     for (unsigned i = 0; i < LETTERS_KEYWORDS; i++) {
         choose_most_used(all, n);
     }
