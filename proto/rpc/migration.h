@@ -13,6 +13,9 @@
 #define REMOTE_HOLD_LASTS UINT64_MAX /* Remote.hold_end_ms */
 
 #define IMPORT_STAMP_BYTES_MAX 64
+/* An imported mailbox's MODSEQ begins so far above that of its source, whose clients remember numbers that we do not
+ * know. */
+#define IMPORT_MODSEQ_HEAD_START UINT64_C(1000000000)
 #define IMPORT_BASE_MAX (UINT64_C(1) << 62)
 #define IMPORT_CHANGE_KEYWORDS_MAX 4096 /* of one OpImportChange */
 #define POP3_UIDL_BYTES_MAX 255

@@ -9,8 +9,6 @@
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/pb.h"
 
-/* A mailbox's MODSEQ begins so far above that of its source, whose clients remember numbers that we do not know. */
-#define MODSEQ_HEAD_START UINT64_C(1000000000)
 #define CHANGES_BYTES_MAX (96 * 1024) /* of one request */
 
 enum err import_folder_send(struct account_job *j, Pb__OpImportFolder op, const Pb__OpImportFolderResult **out)
@@ -246,7 +244,7 @@ static enum err mailbox_put(struct folder_import *f)
     op.name = (char *)(uintptr_t)f->name;
     op.uidvalidity = f->source.uidvalidity;
     op.uidnext = f->source.uidnext;
-    op.base_modseq = f->source.highestmodseq + MODSEQ_HEAD_START;
+    op.base_modseq = f->source.highestmodseq + IMPORT_MODSEQ_HEAD_START;
     op.special_use = f->folder->special_use;
     op.replace = must_be_replaced(f);
     if (!j->run->dry_run) {

@@ -13,6 +13,7 @@ struct plan {
     Pb__Remote *remote; /* as it is to be */
     bool changes;
     bool ends_sessions;
+    uint64_t modseq_step;
     struct account_secret secret;
     uint32_t deliveries;
 };
@@ -129,9 +130,13 @@ static enum err plan_make_local(const struct op_context *ox, const Pb__OpRemoteS
     return OK;
 }
 
+/* The source goes on from the MODSEQ of an export, and its files do not tell the next import how far it has come. */
 static enum err plan_back(const struct op_context *ox, const Pb__OpRemoteSet *req, struct plan *p)
 {
     (void)ox;
+    if (!p->remote->remote) {
+        p->modseq_step = IMPORT_MODSEQ_HEAD_START;
+    }
     plan_hold_end(p);
     if (req->source[0] == '\0') {
         return plan_source(p, p->remote->source);
@@ -176,6 +181,7 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
         ox->changed = true;
     }
     if (p->ends_sessions) {
+        p->account->row.modseq += p->modseq_step;
         (void)op_modseq(ox, p->account); /* its hint makes guests list the account's folders again */
         TRY(account_op_secret_put(ox, p->account, &p->secret));
     }

@@ -25,7 +25,7 @@ static enum err lease_grant(struct read_context *rc, const Pb__ProxyLease *lease
 }
 
 static enum err lease_verdict(struct read_context *rc, const Pb__ProxyLease *lease,
-                            Pb__ReadProxyLeasesResult__Verdict *out, uint32_t *out_shard)
+                              Pb__ReadProxyLeasesResult__Verdict *out, uint32_t *out_shard)
 {
     struct store s = method_store(rc);
     if (lease->id == 0) {
