@@ -88,10 +88,10 @@ struct conn {
     struct conn_handle *handle;
     struct tls_session *tls;
     struct conn_splice *splice; /* NULL: the protocol has the connection */
-    struct buf raw;  /* received, not yet decrypted or not yet fitting into in */
-    struct buf in;   /* plain input, at most in_bytes_max */
-    struct buf out;  /* plain output */
-    struct buf wire; /* what is being sent */
+    struct buf raw;             /* received, not yet decrypted or not yet fitting into in */
+    struct buf in;              /* plain input, at most in_bytes_max */
+    struct buf out;             /* plain output */
+    struct buf wire;            /* what is being sent */
     size_t lingered_bytes;
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */

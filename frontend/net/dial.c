@@ -26,7 +26,7 @@ struct dial {
     struct fiber *waiter;
     void (*watcher)(void *user);
     void *watcher_user;
-    int fd; /* the socket's, which io owns */
+    int fd;          /* the socket's, which io owns */
     struct buf raw;  /* as it was received */
     struct buf in;   /* for dial_peek */
     struct buf out;  /* written, and not flushed */

@@ -49,8 +49,8 @@ struct script_recipient {
 #define SCRIPT_LOAD_BYTES 16 /* each unit of outcome_load takes at least this much room */
 
 struct script_decision {
-    bool ran;   /* false: there is no script, and the recipient gets a plain copy */
-    bool plain; /* the scripts ask for no more than that copy, so only the pending deliveries are needed */
+    bool ran;        /* false: there is no script, and the recipient gets a plain copy */
+    bool plain;      /* the scripts ask for no more than that copy, so only the pending deliveries are needed */
     bool unfiltered; /* no script has run, since the account is remote or held */
     ProtobufCBinaryData outcome;
     uint64_t pending_ids[SCRIPT_PENDING_MAX];

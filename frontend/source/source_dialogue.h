@@ -62,7 +62,8 @@ struct source_dialogue {
 };
 
 /* All arguments outlive the dialogue. `answer` gets the lines that tell a client of the protocol that it has logged in.
- * For IMAP they are untagged, and the last one has the capabilities after the login. secure: the connection has TLS already. */
+ * For IMAP they are untagged, and the last one has the capabilities after the login. secure: the connection has TLS
+ * already. */
 void source_dialogue_init(struct source_dialogue *d, const Pb__Source *source, const struct source_login *login,
                           bool secure, struct buf *answer, struct buf *why);
 void source_dialogue_fini(struct source_dialogue *d);

@@ -48,8 +48,9 @@ TEST(SourceDialogue, imap_asks_for_capabilities_that_the_answer_lacks)
 
 TEST(SourceDialogue, pop3_starts_tls_names_the_client_and_logs_in)
 {
-    Outcome o = talk({&source_pop3, PB__SOURCE__TLS__MAY},
-                     "+OK [XCLIENT] hi\r\n+OK\r\nSTLS\r\n.\r\n+OK\r\n+OK\r\nSASL PLAIN\r\n.\r\n+OK\r\n+ \r\n+OK in\r\n");
+    Outcome o =
+        talk({&source_pop3, PB__SOURCE__TLS__MAY},
+             "+OK [XCLIENT] hi\r\n+OK\r\nSTLS\r\n.\r\n+OK\r\n+OK\r\nSASL PLAIN\r\n.\r\n+OK\r\n+ \r\n+OK in\r\n");
     EXPECT_EQ("CAPA\r\nSTLS\r\n<TLS>CAPA\r\nXCLIENT ADDR=192.0.2.1 PORT=4711\r\nAUTH PLAIN\r\n" + kMaster + "\r\n",
               o.sent);
     EXPECT_EQ("+OK in\r\n", o.answer);
@@ -57,8 +58,9 @@ TEST(SourceDialogue, pop3_starts_tls_names_the_client_and_logs_in)
 
 TEST(SourceDialogue, managesieve_starts_tls_names_the_client_and_logs_in)
 {
-    Outcome o = talk({&source_managesieve, PB__SOURCE__TLS__REQUIRE},
-                     "\"SIEVE\" {4}\r\nNO\r\n\r\n\"STARTTLS\"\r\nOK\r\nOK\r\n\"XCLIENT\"\r\nOK\r\nOK\r\nOK {2}\r\nin\r\n");
+    Outcome o =
+        talk({&source_managesieve, PB__SOURCE__TLS__REQUIRE},
+             "\"SIEVE\" {4}\r\nNO\r\n\r\n\"STARTTLS\"\r\nOK\r\nOK\r\n\"XCLIENT\"\r\nOK\r\nOK\r\nOK {2}\r\nin\r\n");
     EXPECT_EQ("STARTTLS\r\n<TLS>XCLIENT ADDR=192.0.2.1 PORT=4711\r\nAUTHENTICATE \"PLAIN\" \"" + kMaster + "\"\r\n",
               o.sent);
     EXPECT_EQ("OK {2}\r\nin\r\n", o.answer);
@@ -112,7 +114,8 @@ TEST(SourceDialogue, a_users_password_stays_one_argument)
     EXPECT_EQ("pb AUTHENTICATE PLAIN\r\n", talk({&source_imap, PB__SOURCE__TLS__OFF, "a\r\nb NOOP"}, old).sent);
     EXPECT_EQ("CAPA\r\nUSER alice\r\nPASS a b\r\n",
               talk({&source_pop3, PB__SOURCE__TLS__OFF, "a b"}, "+OK\r\n-ERR\r\n+OK\r\n").sent);
-    EXPECT_EQ("CAPA\r\nAUTH PLAIN\r\n", talk({&source_pop3, PB__SOURCE__TLS__OFF, "a\nDELE 1"}, "+OK\r\n-ERR\r\n").sent);
+    EXPECT_EQ("CAPA\r\nAUTH PLAIN\r\n",
+              talk({&source_pop3, PB__SOURCE__TLS__OFF, "a\nDELE 1"}, "+OK\r\n-ERR\r\n").sent);
     EXPECT_EQ(ERR_AUTH, talk({&source_managesieve, PB__SOURCE__TLS__OFF, std::string("a\0b", 3)}, "OK\r\n").error);
 }
 

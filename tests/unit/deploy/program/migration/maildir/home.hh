@@ -162,8 +162,10 @@ class Home : public ::testing::Test
         for (const struct reader_message *m = list.messages; m != list.messages + list.n; m++) {
             EXPECT_TRUE(wanted.empty() || wanted.back()->uid < m->uid);
             wanted.push_back(m);
-            to->messages[m->uid] = {m->flags, text_of(slice_str(m->keywords)), m->internal_s,
-                                    text_of(slice_str(m->uidl)), m->place, m->empty, ERR_TIMEOUT};
+            to->messages[m->uid] = {m->flags,      text_of(slice_str(m->keywords)),
+                                    m->internal_s, text_of(slice_str(m->uidl)),
+                                    m->place,      m->empty,
+                                    ERR_TIMEOUT};
         }
         after_list();
         return r->ops->bodies(r, from, wanted.data(), wanted.size(), take_body, to, why);
