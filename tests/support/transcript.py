@@ -130,6 +130,7 @@ class Transcript:
         self.masks.append((pattern, replacement))
 
     def step_file(self, name: str, text: str, times: str = "1") -> None:
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_bytes(os.fsencode(text) * int(times))
 
     def step_key(self, name: str) -> None:

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""`mail import` and `mail compare`, whatever the source is: what a run sends, tells and refuses. The sources here are plain files."""
+
+import json
+import os
+import pty
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+import case
+from moving_case import MovingCase, letter
+
+DATE = 1500000000
+
+
+class Folder:
+    """One folder of a Maildir, whose uidlist is written after each change."""
+
+    def __init__(self, path, uidvalidity=7):
+        self.path, self.uidvalidity, self.uidnext, self.records = path, uidvalidity, 1, {}
+        for part in "cur", "new", "tmp":
+            (path / part).mkdir(parents=True, exist_ok=True)
+        self.record()
+
+    def record(self):
+        lines = "".join(f"{uid} {fields}:{uid}.test\n" for uid, fields in self.records.items())
+        (self.path / "dovecot-uidlist").write_text(f"3 V{self.uidvalidity} N{self.uidnext}\n{lines}")
+
+    def file(self, uid):
+        return next(self.path.glob(f"cur/{uid}.test:*"))
+
+    def write(self, uid, octets, flags=""):
+        path = self.path / f"cur/{uid}.test:2,{flags}"
+        path.write_bytes(octets)
+        os.utime(path, (DATE + uid, DATE + uid))
+
+    def add(self, n=1, octets=None):
+        for uid in range(self.uidnext, self.uidnext + n):
+            self.write(uid, letter(f"number {uid}") if octets is None else octets)
+            self.records[uid] = ""
+        self.uidnext += n
+        self.record()
+
+
+class FilesCase(MovingCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def remote(self, name, messages=3, extra=""):
+        """An account's address, and its INBOX at the source."""
+        address = self.address(name)
+        self.server.passwords[address] = "secret"
+        (self.root / "passwd").write_text(f"{address}:{{PLAIN}}secret::::::{extra}\n")
+        self.make_remote(name, ["--maildir", f"{self.root}/%n/Maildir", "--scripts", f"{self.root}/%n/sieve"], str(self.root / "passwd"))
+        (self.root / name / "sieve").mkdir(parents=True)
+        inbox = Folder(self.root / name / "Maildir")
+        inbox.add(messages)
+        return address, inbox
+
+    def json(self, *words, status=0):
+        r = self.server.ctl(*words, "--json", check=False)
+        self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        return json.loads(r.stdout)
+
+    def switched(self, address):
+        self.server.ctl("account", "switch", address)
+        return self.view(address)["folders"]
+
+
+class Import(FilesCase):
+    settings = {"message_size_max": "1000000"}
+
+    def test_a_dry_run_counts_what_the_real_one_does_and_changes_nothing(self):
+        address, inbox = self.remote("dry")
+        Folder(inbox.path / ".Old").add(2)
+        self.changes(address)
+        inbox.add(4)
+        inbox.file(1).rename(f"{inbox.file(1)}S")
+        inbox.file(2).unlink()
+        shutil.rmtree(inbox.path / ".Old")
+        for _ in range(2):
+            result = self.json("mail", "import", address, "--dry-run")
+            self.assertEqual((result["added"], result["updated"], result["removed"]), (4, 1, 3))
+        self.assertEqual(self.changes(address), (4, 1, 3))
+        self.assertEqual(self.changes(address), (0, 0, 0))
+
+    def test_another_uidvalidity_replaces_the_folder_and_high_numbers_are_kept(self):
+        address, inbox = self.remote("anew")
+        self.changes(address)
+        inbox.uidvalidity, inbox.uidnext = 2**32 - 2, 2**31 + 5
+        inbox.records[inbox.uidnext - 1] = ""
+        (inbox.path / f"cur/{inbox.uidnext - 1}.test:2,").write_bytes(letter("high"))
+        inbox.record()
+        self.assertEqual(self.changes(address), (4, 0, 3))
+        stored = self.switched(address)["INBOX"]
+        self.assertEqual((stored["uidvalidity"], stored["uidnext"], [m["uid"] for m in stored["messages"]]), (2**32 - 2, 2**31 + 5, [1, 2, 3, 2**31 + 4]))
+        self.wire_imap(address).must("CREATE Later")
+
+    def test_neither_the_quota_nor_the_largest_size_of_new_mail_holds_old_mail_back(self):
+        address, inbox = self.remote("large", extra="userdb_quota_rule=*:storage=1M")
+        inbox.add(2, letter("large", "0123456789\r\n" * 200000))
+        inbox.add(1, b"")
+        result = self.run_import(address)
+        self.assertEqual(result["added"], 5)
+        self.assertIn("UID 6 has no bytes", result["notes"])
+        self.json("mail", "compare", address, "--octets")
+        self.assertEqual([m["size"] > 2400000 for m in self.switched(address)["INBOX"]["messages"]], [False] * 3 + [True] * 2)
+
+    def test_a_failed_account_stops_no_other_one(self):
+        (first, _), (lost, inbox), (last, _) = (self.remote(name) for name in ("first", "lost", "last"))
+        shutil.rmtree(inbox.path)
+        (self.root / "list").write_text(f"\ufeff# saved on Windows\r\n{first}\r\n\r\n {lost.upper()} \r\nnobody@example.test\r\n{last}\r\n{first}")
+        result = self.json("mail", "import", "--file", str(self.root / "list"), status=1)
+        self.assertEqual((result["accounts"], result["failed"], result["added"]), (4, 2, 6))
+        self.assertEqual(sorted(p["account"] for p in result["problems"]), [lost, "nobody@example.test"])
+
+    def test_modseq_stays_above_that_of_a_source_that_had_the_account_back(self):
+        """The export lets the source go on from our number, and its files do not tell how far it has come."""
+        address, inbox = self.remote("back")
+
+        def modseq():
+            self.server.ctl("account", "switch", address)
+            return int(re.findall(rb"HIGHESTMODSEQ (\d+)", b"".join(self.wire_imap(address).must("EXAMINE INBOX (CONDSTORE)")))[0])
+        first = modseq()
+        self.assertGreaterEqual(first, 10**9)
+        self.server.ctl("account", "switch", address, "--back")
+        self.assertGreaterEqual(modseq(), first + 10**9)
+
+    def test_the_rate_is_kept_and_a_terminal_shows_the_time_that_is_left(self):
+        address, inbox = self.remote("slow", 0)
+        inbox.add(8, letter("slow", "0123456789\r\n" * 100000))
+        argv = [self.server.program, "ctl", "--data", self.server.data, "mail", "import", address, "--rate", "2MiB"]
+        ours, theirs = pty.openpty()
+        began = time.monotonic()
+        with open(ours, "rb", buffering=0) as terminal, open(theirs, "wb") as stderr:
+            subprocess.run(argv, stdout=subprocess.DEVNULL, stderr=stderr, check=True, timeout=60)
+            self.assertGreater(time.monotonic() - began, 8 * 1200000 / 2**21 - 1)
+            self.assertRegex(terminal.read(65536), rb"[1-7] messages copied.* left")
+
+
+class Compare(FilesCase):
+    def test_each_difference_is_told_and_an_import_removes_it(self):
+        address, inbox = self.remote("differs", 6)
+        self.changes(address)
+
+        def change_uidvalidity():
+            inbox.uidvalidity += 1
+
+        def change_uidnext():
+            inbox.uidnext += 1
+        changes = {
+            "only the source has: 1, the first with UID 7": inbox.add,
+            "the source lacks: 1, the first with UID 1": lambda: inbox.file(1).unlink(),
+            "another date: 1, the first with UID 2": lambda: os.utime(inbox.file(2), (DATE, DATE)) or os.utime(inbox.path / "cur"),
+            "other flags: 1, the first with UID 3": lambda: inbox.file(3).rename(f"{inbox.file(3)}F"),
+            "another UIDL: 1, the first with UID 4": lambda: inbox.records.update({4: "Pother "}),
+            "POP3 has another order": lambda: inbox.records.update({5: "O1 "}),
+            "UIDNEXT is 9 at the source and 8 here": change_uidnext,
+            "UIDVALIDITY is 8 at the source and 7 here": change_uidvalidity,
+            "New: the folder exists only at the source": lambda: Folder(inbox.path / ".New"),
+            "New: it is subscribed only at the source": lambda: (inbox.path / "subscriptions").write_text("New\n"),
+            "New: the folder exists only here": lambda: shutil.rmtree(inbox.path / ".New"),
+            "'a' exists only at the source": lambda: (inbox.path / "../sieve/a.sieve").write_text("keep;"),
+            "'a' has another text": lambda: (inbox.path / "../sieve/a.sieve").write_text("stop;"),
+            "'a' exists only here": lambda: (inbox.path / "../sieve/a.sieve").unlink(),
+        }
+        for text, change in changes.items():
+            with self.subTest(text):
+                change()
+                inbox.record()
+                problems = self.json("mail", "compare", address, status=1)["problems"]
+                self.assertIn(text, " ".join(p["message"] for p in problems))
+                self.changes(address)
+                self.json("mail", "compare", address)
+
+    def test_only_octets_reads_bodies(self):
+        address, inbox = self.remote("octets")
+        self.changes(address)
+        inbox.write(2, letter("number 9"))
+        self.json("mail", "compare", address)
+        problems = self.json("mail", "compare", address, "--octets", status=1)["problems"]
+        self.assertEqual(problems, [{"account": address, "message": "INBOX: messages with other octets: 1, the first with UID 2"}])
+
+
+if __name__ == "__main__":
+    case.main()
