@@ -1,17 +1,8 @@
 #include "storage/directory/plans.h"
 
+#include "proto/base/among.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
-
-static bool is_among(const uint64_t *ids, size_t n, uint64_t id)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
 
 bool dir_plan_valid(const Pb__ShardPlan *plan)
 {
@@ -21,17 +12,17 @@ bool dir_plan_valid(const Pb__ShardPlan *plan)
         return false;
     }
     for (size_t i = 0; i < plan->n_nodes; i++) {
-        if (plan->nodes[i] == 0 || is_among(plan->nodes, i, plan->nodes[i])) {
+        if (plan->nodes[i] == 0 || u64_is_among(plan->nodes, i, plan->nodes[i])) {
             return false;
         }
     }
     for (size_t i = 0; i < plan->n_standbys; i++) {
         const uint64_t id = plan->standbys[i];
-        if (id == 0 || is_among(plan->standbys, i, id) || is_among(plan->nodes, plan->n_nodes, id)) {
+        if (id == 0 || u64_is_among(plan->standbys, i, id) || u64_is_among(plan->nodes, plan->n_nodes, id)) {
             return false;
         }
     }
-    return plan->leader == 0 || is_among(plan->nodes, plan->n_nodes, plan->leader);
+    return plan->leader == 0 || u64_is_among(plan->nodes, plan->n_nodes, plan->leader);
 }
 
 enum err dir_plan_unpack(struct shard_id shard, struct slice value, struct arena *a, Pb__ShardPlan **out)

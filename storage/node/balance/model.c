@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/among.h"
 #include "proto/base/minmax.h"
 
 #define BULK_BYTES (1024.0 * (1 << 20)) /* of small shards on their way to one node */
@@ -38,25 +39,15 @@ struct model_replica *model_place(struct model_shard *s, uint64_t id)
     return NULL;
 }
 
-static bool is_among(const uint64_t *ids, size_t n, uint64_t id)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool model_holds(const struct model_shard *s, uint64_t id)
 {
-    return is_among(s->load->members, s->load->holders, id);
+    return u64_is_among(s->load->members, s->load->holders, id);
 }
 
 bool model_is_pinned(const struct model_replica *r)
 {
     const struct node_table_pin *pin = r->shard->pin;
-    return is_among(pin->nodes, pin->n, r->id) || (pin->n == 0 && pin->leader == r->id);
+    return u64_is_among(pin->nodes, pin->n, r->id) || (pin->n == 0 && pin->leader == r->id);
 }
 
 size_t model_overlap(const struct model_shard *s, const struct model_replica *leaving, const struct model_node *n)

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include "proto/base/among.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -372,16 +373,6 @@ void node_table_plans(struct node_table *t, struct node_table_plan *out, struct 
     pthread_mutex_unlock(&t->lock);
 }
 
-static bool is_among(const uint64_t *nodes, size_t n, uint64_t node)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (nodes[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX])
 {
     const uint64_t self = t->node->self.v;
@@ -389,8 +380,8 @@ size_t node_table_partners(struct node_table *t, uint64_t out[DIR_NODES_ROWS_MAX
     pthread_mutex_lock(&t->lock);
     for (uint32_t shard = 0; shard < node_n_shards(t->node); shard++) {
         const struct node_table_plan *plan = &t->now->plans[shard];
-        for (size_t i = is_among(plan->nodes, plan->n, self) ? plan->n : 0; i > 0; i--) {
-            if (plan->nodes[i - 1] != self && n < DIR_NODES_ROWS_MAX && !is_among(out, n, plan->nodes[i - 1])) {
+        for (size_t i = u64_is_among(plan->nodes, plan->n, self) ? plan->n : 0; i > 0; i--) {
+            if (plan->nodes[i - 1] != self && n < DIR_NODES_ROWS_MAX && !u64_is_among(out, n, plan->nodes[i - 1])) {
                 out[n++] = plan->nodes[i - 1];
             }
         }

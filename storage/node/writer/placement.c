@@ -1,5 +1,6 @@
 #include "storage/node/writer/placement.h"
 
+#include "proto/base/among.h"
 #include "proto/base/bytes.h"
 #include "proto/base/hash.h"
 
@@ -202,22 +203,12 @@ bool placement_expects(const struct placement_table *t, struct shard_id shard, s
     return n != NULL && !n->draining && (is_wanted(&wanted, id) || placement_target(t, &most) == target);
 }
 
-static bool is_among(const uint64_t *ids, size_t n, struct node_id id)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (ids[i] == id.v) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Whether the node is to keep a replica of the directory even without a vote. */
 static bool keeps_directory(const struct placement_table *t, struct node_id id)
 {
     return t->plans == NULL || t->plans[DIRECTORY].n == 0 ||
-           is_among(t->plans[DIRECTORY].nodes, t->plans[DIRECTORY].n, id) ||
-           is_among(t->standbys->nodes, t->standbys->n, id);
+           u64_is_among(t->plans[DIRECTORY].nodes, t->plans[DIRECTORY].n, id.v) ||
+           u64_is_among(t->standbys->nodes, t->standbys->n, id.v);
 }
 
 bool placement_has_directory(const struct placement_table *t, struct node_id id)
