@@ -54,7 +54,13 @@ enum err maildir_reader_open(const Pb__Source *source, const struct reader_optio
     struct pattern_path path;
     TRY(naming_of_source(source, &r.naming, why));
     TRY(pattern_path(source->maildir, options->address, &arena, &path, why));
-    TRY(tree_open_path(path.text, path.operator_bytes, &r.root, why));
+    const enum err e = tree_open_path(path.text, path.operator_bytes, &r.root, why);
+    if (e == ERR_NOTFOUND) {
+        return EXPLAIN(why, e,
+                       "; if the path is right and the user never had mail, let Dovecot make the Maildir with "
+                       "`doveadm mailbox status -u USER messages INBOX`");
+    }
+    TRY(e);
     struct reading *kept = mem_dup(&r, sizeof(r));
     if (kept == NULL) {
         tree_close(&r.root);

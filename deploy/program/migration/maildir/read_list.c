@@ -44,10 +44,11 @@ static enum err load_uidlist(const struct tree_dir *dir, const char *name, struc
     }
     SCOPED_BUF(reason, FINDINGS_BYTES_MAX);
     const enum err e = uidlist_parse(slice_make(kept, text.len), arena, out, &reason);
-    if (e != OK) {
-        return EXPLAIN(why, e, "%s/%s: %.*s", dir->path, name, (int)reason.len, (const char *)buf_slice(&reason).p);
+    if (e == ERR_CORRUPT) {
+        return EXPLAIN(why, e, "%s/%s: %.*s; restore the file, or remove it to give the folder's messages new UIDs",
+                       dir->path, name, (int)reason.len, (const char *)buf_slice(&reason).p);
     }
-    return OK;
+    return e;
 }
 
 /* Dovecot writes a new keyword's line before it renames a file, so this comes after the scan. */
@@ -58,6 +59,12 @@ static enum err load_letters(struct folder_listing *l)
         TRY(tree_load(l->dir, LETTERS_FILE, LETTERS_FILE_BYTES_MAX, l->arena, &text, l->why));
     }
     letters_table_parse(text, &l->table);
+    if (l->table.names[LETTERS_KEYWORDS - 1].n > 0 && l->r->source->imap == NULL) {
+        findings_report(&l->r->options, READER_NOTE,
+                        "%s/" LETTERS_FILE " is full: if the folder has more than 26 keywords, the others come only by "
+                        "--imap",
+                        l->dir->path);
+    }
     return OK;
 }
 

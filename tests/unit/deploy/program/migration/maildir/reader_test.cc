@@ -39,6 +39,7 @@ TEST_F(Reader, KeepsUidsFlagsKeywordsDatesAndOctets)
     EXPECT_EQ(f.messages.at(4000000001).keywords, "unknown-2");
     EXPECT_EQ(f.messages.at(4000000001).body, "\r\n");
     EXPECT_TRUE(has(a.notes, "\"bad(\" is left out"));
+    EXPECT_TRUE(has(a.notes, "dovecot-keywords is full"));
     EXPECT_EQ(a.problems, "");
 }
 
@@ -107,7 +108,7 @@ TEST_F(Reader, TakesTextFilesAsAnEditorLeavesThem)
 
 TEST_F(Reader, WhatIsMissingIsAnErrorAndNoEmptyAccount)
 {
-    EXPECT_TRUE(has(read().failure, "a.test: No such file"));
+    EXPECT_TRUE(has(read().failure, "a.test: No such file or directory; if the path is right"));
     fs::create_directories(at("."));
     EXPECT_TRUE(has(read().failure, "no Maildir"));
     fs::create_directories(at("mailboxes"));
