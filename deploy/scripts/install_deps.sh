@@ -11,13 +11,13 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
   libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
 test_pkgs=(libgtest-dev mold clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
-  neomutt libnet-ssleay-perl netcat-openbsd procps valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
+  neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
   shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved mpop slapd ldap-utils
   php-common php-cgi php-curl roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
 desktop_pkgs=(chromium thunderbird xvfb imagemagick fonts-dejavu-core)
-bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-fts-xapian postfix unbound python3 python3-dkim python3-authres "${text_pkgs[@]}")
+bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound time python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
 as_root() {
   if [ "$(id -u)" = 0 ]; then

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -58,7 +59,7 @@ class MaildirCase(case.ServerCase):
         return json.loads(r.stdout)
 
 
-class Import(MaildirCase):
+class ImportCase(MaildirCase):
     def move_in(self, old: Dovecot, user: str) -> str:
         address = old.add_user(user)
         self.server.passwords[address] = old.passwords[address]
@@ -70,6 +71,8 @@ class Import(MaildirCase):
         result = self.json("mail", "import", address)
         return result["added"], result["updated"], result["removed"]
 
+
+class Import(ImportCase):
     def test_maildir_plus_plus_moves_in_changes_and_is_switched(self):
         with Dovecot("maildir++", uidl_format="UID%u-%v") as old:
             address = self.move_in(old, "plus")
@@ -117,6 +120,124 @@ class Import(MaildirCase):
             os.rename(kept, old.home(address))
             self.server.ctl("account", "switch", address)
             self.assertEqual(self.ours(address), old.view(address))
+
+
+def write_folder(path: str, bodies: list[bytes], header: str = "3 V7 N1", first_uid: int = 1) -> None:
+    for name in ("cur", "new", "tmp"):
+        os.makedirs(f"{path}/{name}")
+    with open(f"{path}/dovecot-uidlist", "w") as uidlist:
+        print(header, file=uidlist)
+        for uid, body in enumerate(bodies, first_uid):
+            print(f"{uid} :{uid}.host", file=uidlist)
+            with open(f"{path}/cur/{uid}.host:2,S", "wb") as f:
+                f.write(body)
+
+
+class OddTrees(ImportCase):
+    def problems(self, result: dict) -> str:
+        return "\n".join(problem["message"] for problem in result["problems"])
+
+    def test_odd_names_large_uids_and_odd_messages_come_in_and_go_out_as_dovecot_shows_them(self):
+        names = [" a b ", 'q"uote', "per%cent*", "a&-b", "Cafe&AwE-", "Caf&AOk-", "&2D3eAA-", "x" * 200, "#news", "NIL", "{5}", "sent", "Sent"]
+        bodies = [b"no header\n", b"\n", b"A: \0b\n\nbare\rCR\r\r\n", b"From a Mon Jan 1\nStatus: RO\nX-UID: 5\n\n.\n", b"A: b\n" * 30000 + b"\n",
+                  b"Content-Type: message/rfc822\n\n" * 300, b"A: b\n\n" + b"a long message\n" * 300000]
+        for layout, user, dot in (("maildir++", "plus", "."), ("fs", "fs", "")):
+            with self.subTest(layout), Dovecot(layout) as old, tempfile.TemporaryDirectory() as home:
+                address = self.move_in(old, user)
+                maildir = f"{old.home(address)}/Maildir"
+                write_folder(maildir, bodies, f"3 V{2**32 - 1} N1", 2**31)
+                write_folder(f"{maildir}/{dot}Full", [message(1)], first_uid=2**32 - 3)
+                old.own_files()
+                with old.imap(address) as client:
+                    for name in names:
+                        client.must(f"CREATE {account_view.quoted(old.name(name))}")
+                        client.must(f"SUBSCRIBE {account_view.quoted(old.name(name))}")
+                self.server.ctl("account", "switch", address)
+                ours = self.ours(address)
+                self.assertEqual(ours, old.view(address))
+                self.server.ctl("mail", "export", address, f"{home}/Maildir", "--layout", layout)
+                old.install(address, home)
+                self.assertEqual(ours, old.view(address))
+
+    def test_no_link_leads_into_another_customers_mail(self):
+        with Dovecot("maildir++") as old:
+            address = self.move_in(old, "links")
+            maildir, other = f"{old.home(address)}/Maildir", f"{old.home('other')}/Maildir"
+            for path in (other, maildir, f"{maildir}/.File", f"{maildir}/.Cur"):
+                write_folder(path, [message(path == other)])
+            os.symlink(other, f"{maildir}/.Folder")
+            os.remove(f"{maildir}/.File/cur/1.host:2,S")
+            os.symlink(f"{other}/cur/1.host:2,S", f"{maildir}/.File/cur/1.host:2,S")
+            shutil.rmtree(f"{maildir}/.Cur/cur")
+            os.symlink(f"{other}/cur", f"{maildir}/.Cur/cur")
+            old.own_files()
+            result = self.json("mail", "import", address, status=1)
+            self.assertEqual((result["added"], self.problems(result).count("symbolic link")), (1, 2))
+            self.assertIn(".Folder is left out", str(result["notes"]))
+
+            os.rename(maildir, f"{maildir}.old")
+            os.symlink(other, maildir)
+            result = self.json("mail", "import", address, status=1)
+            self.assertEqual((result["added"], result["removed"]), (0, 0))
+
+    def test_what_is_unreadable_or_damaged_is_named_and_its_copy_stays(self):
+        with Dovecot("maildir++") as old:
+            address = self.move_in(old, "damaged")
+            self.assertIn("doveadm mailbox status -u USER messages INBOX", self.problems(self.json("mail", "import", address, status=1)))
+            old.doveadm("mailbox", "status", "-u", address, "messages", "INBOX")
+            maildir = f"{old.home(address)}/Maildir"
+            for name in ("Closed", "Cut"):
+                write_folder(f"{maildir}/.{name}", [message(1), message(2)])
+            self.assertEqual(self.changes(address), (4, 0, 0))
+
+            write_folder(f"{maildir}/.New", [message(3), message(4)])
+            os.truncate(f"{maildir}/.Cut/dovecot-uidlist", 12)
+            subprocess.run(["chmod", "-R", "a+rX", old.vmail], check=True, timeout=60)
+            for path in (".Closed/cur", ".New/cur/1.host:2,S"):
+                os.chmod(f"{maildir}/{path}", 0)
+            r = subprocess.run(["setpriv", "--bounding-set=-dac_override,-dac_read_search", self.server.program, "ctl", "--data", self.server.data,
+                                "mail", "import", address, "--json"], capture_output=True, timeout=120)
+            result = json.loads(r.stdout)
+            self.assertEqual((r.returncode, result["added"], result["removed"]), (1, 1, 0))
+            for text in (".Closed/cur: Permission denied", ".New/cur/1.host:2,S: Permission denied", ".Cut/dovecot-uidlist: it is cut off"):
+                self.assertIn(text, self.problems(result))
+            self.json("account", "switch", address, status=1)
+
+            os.remove(f"{maildir}/.Cut/dovecot-uidlist")
+            self.server.ctl("account", "switch", address)
+            folders = self.ours(address)["folders"]
+            self.assertEqual([len(folders[f"INBOX.{name}"]["messages"]) for name in ("Closed", "Cut", "New")], [2, 2, 2])
+
+
+class Memory(MaildirCase):
+    settings = {"storage.text_index": "false"}
+
+    def peak_mib(self, *words: str) -> float:
+        """A sanitizer would keep freed memory for a while."""
+        options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0:thread_local_quarantine_size_kb=0"
+        r = subprocess.run(["time", "-f", "%M", self.server.program, "ctl", "--data", self.server.data, *words], capture_output=True, text=True,
+                           env=dict(os.environ, ASAN_OPTIONS=options), timeout=240)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        return int(r.stderr.split()[-1]) / 1024
+
+    def peaks(self, top: str, user: str, messages: int) -> list[float]:
+        """Each message has 50 KB that do not compress."""
+        address = self.address(user)
+        write_folder(f"{top}/{user}", [b"Subject: data\n\n" + os.urandom(50000) + b"\n" for _ in range(messages)])
+        with open(f"{top}/passwd", "w") as f:
+            print(f"{address}:{{PLAIN}}secret::::::", file=f)
+        self.server.ctl("account", "import", f"{top}/passwd", "--format", "passwd", "--source", "files")
+        peaks = [self.peak_mib("mail", "import", address), self.peak_mib("mail", "compare", address, "--octets"),
+                 self.peak_mib("mail", "export", address, f"{top}/{user}.out/Maildir")]
+        self.assertEqual(len(os.listdir(f"{top}/{user}.out/Maildir/cur")), messages)
+        return peaks
+
+    def test_ctl_needs_no_more_memory_for_60_mb_than_for_6(self):
+        with tempfile.TemporaryDirectory() as top:
+            self.server.ctl("source", "add", "files", "--maildir", f"{top}/%n")
+            small, large = self.peaks(top, "small", 120), self.peaks(top, "large", 1200)
+        for verb, before, after in zip(("import", "compare", "export"), small, large):
+            self.assertLess(after - before, 15, verb)
 
 
 class Export(MaildirCase):

@@ -256,6 +256,10 @@ class Dovecot:
         shutil.copytree(home, self.home(user), symlinks=True)
         self._give_to_nobody(os.path.dirname(self.home(user)))
 
+    def own_files(self) -> None:
+        """After files were written into homes."""
+        self._give_to_nobody(self.vmail)
+
     def doveadm(self, *argv: str, stdin: bytes = b"") -> str:
         r = subprocess.run(["doveadm", "-c", self.config_file, *argv], input=stdin, capture_output=True, timeout=300)
         assert r.returncode == 0, (argv, r.returncode, r.stderr)
