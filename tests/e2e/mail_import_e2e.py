@@ -110,6 +110,14 @@ class Import(FilesCase):
         self.json("mail", "compare", address, "--octets")
         self.assertEqual([m["size"] > 2400000 for m in self.switched(address)["INBOX"]["messages"]], [False] * 3 + [True] * 2)
 
+    def test_a_folder_that_lies_too_deep_is_named_with_the_limit(self):
+        address, inbox = self.remote("deep")
+        Folder(inbox.path / (".a" * 17)).add()
+        Folder(inbox.path / ".z").add()
+        result = self.run_import(address, status=1)
+        self.assertEqual(result["added"], 4)
+        self.assertIn("at most 16 levels", result["problems"])
+
     def test_a_failed_account_stops_no_other_one(self):
         (first, _), (lost, inbox), (last, _) = (self.remote(name) for name in ("first", "lost", "last"))
         shutil.rmtree(inbox.path)

@@ -7,7 +7,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "storage/mailbox/name.h"
 #include "storage/mailbox/pb.h"
+#include "storage/mailbox/tree.h"
 
 #define CHANGES_BYTES_MAX (96 * 1024) /* of one request */
 
@@ -236,11 +238,23 @@ static void uidvalidity_choose(struct folder_import *f)
     }
 }
 
+static void mailbox_refusal_tell(const struct folder_import *f, enum err e)
+{
+    if (e == ERR_LIMIT) {
+        job_problem(f->job,
+                    "%s: the folder cannot be stored: a name has at most %d levels of %d bytes, and an account %d "
+                    "folders; rename it at the source",
+                    f->name, NAME_DEPTH_MAX, NAME_COMPONENT_BYTES_MAX, TREE_NODES_MAX);
+    } else {
+        job_fail(f->job, e, f->name, "the folder cannot be stored");
+    }
+}
+
 static enum err mailbox_put(struct folder_import *f)
 {
     struct account_job *j = f->job;
     Pb__OpImportFolder op = PB__OP_IMPORT_FOLDER__INIT;
-    const Pb__OpImportFolderResult *put;
+    const Pb__OpImportFolderResult *put = NULL;
     op.name = (char *)(uintptr_t)f->name;
     op.uidvalidity = f->source.uidvalidity;
     op.uidnext = f->source.uidnext;
@@ -248,7 +262,11 @@ static enum err mailbox_put(struct folder_import *f)
     op.special_use = f->folder->special_use;
     op.replace = must_be_replaced(f);
     if (!j->run->dry_run) {
-        TRY(job_fail(j, import_folder_send(j, op, &put), f->name, "the folder cannot be stored"));
+        const enum err e = import_folder_send(j, op, &put);
+        if (e != OK) {
+            mailbox_refusal_tell(f, e);
+            return e;
+        }
         f->mailbox = put->mailbox;
     }
     if (op.replace) {

@@ -48,7 +48,7 @@ static void job_finding_add(void *user, enum reader_finding finding, const char 
     if (finding == READER_PROBLEM) {
         count = &j->problems;
         if (j->problems == 0) {
-            snprintf(j->first_problem, sizeof(j->first_problem), "%s", text);
+            snprintf(j->first_problem, sizeof(j->first_problem), "%.*s", REMOTE_ERROR_BYTES_MAX, text);
         }
     }
     if (++*count == FINDINGS_TOLD_MAX + 1) {
