@@ -68,24 +68,45 @@ static enum err copy_list(struct folder_import *f)
 
 /* --- after `account switch --back` --- */
 
-/* The source has an export's UIDs and dates if that export was installed. It may have expunged such messages since. */
-static bool source_has_had(const struct folder_import *f, const struct reader_message *m)
+static bool came_while_local(const struct folder_import *f, const struct reader_message *m)
+{
+    return m->saved_s >= (int64_t)(f->job->account->state.switched_ms / 1000);
+}
+
+static bool source_has(const struct folder_import *f, const struct reader_message *m)
 {
     const struct reader_message *there = lists_message_find(&f->source, m->uid);
-    return f->source.uidvalidity == f->copy.uidvalidity && m->uid < f->source.uidnext &&
-           (there == NULL || lists_same_message(there, m));
+    return f->source.uidvalidity == f->copy.uidvalidity && there != NULL && lists_same_message(there, m);
+}
+
+/* Without an export the source gives the same UIDs to other messages, so a UID that it has used proves nothing. The
+ * export's MODSEQ does, and so does one of its new messages. */
+static bool export_was_installed(const struct folder_import *f)
+{
+    bool found = f->source.uidvalidity == f->copy.uidvalidity && f->source.highestmodseq >= f->imported->modseq &&
+                 f->source.highestmodseq >= MODSEQ_HEAD_START;
+    for (size_t i = f->copy.n; i > 0 && !found; i--) {
+        const struct reader_message *m = &f->copy.messages[i - 1];
+        found = m->saved_s > (int64_t)(f->job->account->state.switched_ms / 1000) && source_has(f, m);
+    }
+    return found;
+}
+
+static bool source_has_expunged(const struct folder_import *f, const struct reader_message *m)
+{
+    return m->uid < f->source.uidnext && lists_message_find(&f->source, m->uid) == NULL;
 }
 
 /* Whether the mailbox has mail from the time when the account was local, which only the operator may throw away. */
 static bool only_copy_is_here(struct folder_import *f)
 {
-    const uint64_t switched_ms = f->job->account->state.switched_ms;
     size_t n = 0;
     if (f->imported == NULL || f->imported->base_modseq != 0 || f->job->run->drops_mail) {
         return false;
     }
+    const bool installed = export_was_installed(f);
     for (const struct reader_message *m = f->copy.messages; m < f->copy.messages + f->copy.n; m++) {
-        n += m->saved_s >= (int64_t)(switched_ms / 1000) && !source_has_had(f, m);
+        n += came_while_local(f, m) && !source_has(f, m) && !(installed && source_has_expunged(f, m));
     }
     if (n > 0) {
         job_problem(f->job,
