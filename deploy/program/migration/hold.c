@@ -14,25 +14,31 @@ static uint64_t hold_clock_ms(void)
     return clock_mono_ms(clock_system());
 }
 
-static bool source_has_sessions(const struct account_job *j)
+static const char *hold_words(bool held)
 {
-    const Pb__Source *s = run_source(j->run, j->account->state.source);
-    return j->account->state.remote && (s == NULL || s->imap != NULL || s->pop3 != NULL || s->managesieve != NULL);
+    if (held) {
+        return "held=yes";
+    }
+    return "held=no";
 }
 
 enum err hold_begin(struct account_job *j, bool lasting, struct hold *out)
 {
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     const Pb__OpRemoteSetResult *held;
-    if (!lasting && j->account->state.hold_end_ms == REMOTE_HOLD_LASTS) {
-        hold_release(j);
-    }
     op.action = PB__OP_REMOTE_SET__ACTION__HOLD;
     op.lasting = lasting;
     j->hold_id = rng_u64(rng_system()) | 1;
-    verb_audit(j->verb, j->account->name, "held=no", lasting ? "held=lasting" : "held=yes");
+    verb_audit(j->verb, j->account->name, hold_words(j->account->state.held), lasting ? "held=lasting" : "held=yes");
     TRY(job_fail(j, job_remote_set(j, op, &held), NULL, "it cannot be held"));
-    *out = (struct hold){j, hold_clock_ms(), hold_clock_ms(), held->deliveries > 0, source_has_sessions(j)};
+    /* Also a source without IMAP, POP3 and ManageSieve may have sessions, from before `source add --replace`. */
+    const bool remote = held->remote != NULL && held->remote->remote;
+    *out = (struct hold){.job = j,
+                         .begun_ms = hold_clock_ms(),
+                         .renewed_ms = hold_clock_ms(),
+                         .remote = remote,
+                         .delivering = held->deliveries > 0,
+                         .proxying = remote};
     return OK;
 }
 

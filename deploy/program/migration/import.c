@@ -132,19 +132,21 @@ static enum err import_steps(struct import *im)
     TRY(import_namespace(im));
     TRY(import_folders_remove(im));
     TRY(import_folders_put(im));
+    im->folders_done = true;
     TRY(import_subscriptions(im));
     TRY(job_fail(j, import_permission_check(j), NULL, "its scripts and rights are left as they are"));
     TRY(import_scripts(im));
     return import_rights(im);
 }
 
-void import_account(struct account_job *j, bool thorough)
+bool import_account(struct account_job *j, bool thorough)
 {
     SCOPED(import_fini) struct import im = {.job = j, .thorough = thorough};
     const enum err e = import_steps(&im);
     if (e != OK && j->problems == 0) {
         job_fail(j, e, NULL, "the import has stopped");
     }
+    return im.folders_done;
 }
 
 void import_run_note(struct account_job *j)

@@ -5,8 +5,9 @@
 
 #include "deploy/program/migration/job.h"
 
-/* With `thorough` it also lists the folders whose stamps are those of the last run. */
-void import_account(struct account_job *j, bool thorough);
+/* With `thorough` it also lists the folders whose stamps are those of the last run. False: it has stopped before
+ * it had gone through all folders. */
+bool import_account(struct account_job *j, bool thorough);
 /* Stores the job's bytes and its first problem for `account switch --status`. */
 void import_run_note(struct account_job *j);
 /* Appends to a switched account what its source has got since. */
@@ -19,6 +20,7 @@ struct import {
     struct job_copy copy;
     struct job_folders imported;
     bool thorough;
+    bool folders_done;
 };
 
 /* Sends OpImportFolder with the job's account and hold. It reports nothing. out may be NULL. */

@@ -103,7 +103,9 @@ static enum err grantee_add(struct partners *p, struct account_job *j, const cha
     const struct selected_account *selected = selection_find(&p->run->selection, address);
     bool remote;
     if (selected != NULL) {
-        groups_join(p, j->account, selected);
+        if (selected->state.remote) {
+            groups_join(p, j->account, selected);
+        }
         return OK;
     }
     TRY(partner_is_remote(j->verb, address, &remote));
@@ -134,10 +136,11 @@ static enum err grantees_add(struct partners *p, struct account_job *j)
             TRY(grantee_add(p, j, rights[i].identifier));
             continue;
         }
-        p->shares_anyone[j->account - p->run->selection.accounts] = true;
-        if (j->account->named) {
+        bool *known = &p->shares_anyone[j->account - p->run->selection.accounts];
+        if (j->account->named && !*known) {
             job_note(j, "it shares folders with anyone; users who stay remote go on seeing the source's copy of them");
         }
+        *known = true;
     }
     return OK;
 }
@@ -185,4 +188,9 @@ static enum err partners_add(struct partners *p, struct account_job *j)
 void partners_find(struct partners *p, struct account_job *j)
 {
     job_fail(j, partners_add(p, j), NULL, "those who share folders with it cannot be found");
+}
+
+void partners_find_new(struct partners *p, struct account_job *j)
+{
+    job_fail(j, grantees_add(p, j), NULL, "its guests cannot be found");
 }

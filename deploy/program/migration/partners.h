@@ -18,6 +18,8 @@ void partners_close(struct partners *p);
 /* Joins the job's account with its selected partners, by the imported rights. A remote partner who is not selected is
  * named: as a problem, or with --force in a note. Any thread. */
 void partners_find(struct partners *p, struct account_job *j);
+/* After the last import, which may have brought further rights: names the account's guests in the same way. */
+void partners_find_new(struct partners *p, struct account_job *j);
 
 struct partner_place {
     size_t account; /* in the selection */

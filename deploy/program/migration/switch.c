@@ -5,7 +5,6 @@
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/partners.h"
 #include "deploy/program/verbs/audit.h"
-#include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
@@ -17,7 +16,7 @@ struct switching {
     struct run *run;
     struct partners partners;
     bool *refused;          /* of each account, before any hold */
-    uint64_t *announced_ms; /* of each account: when it got its first script; 0: not in this run */
+    uint64_t *announced_ms; /* of each account: the time of day when this run has stored its first script, or 0 */
     const struct partner_place *order;
     size_t *starts; /* of the batches in `order`, and the end of the last */
 };
@@ -30,7 +29,7 @@ static void switching_fini(struct switching *s)
 static void scripts_announcement_note(struct switching *s, const struct account_job *j)
 {
     if (j->scripts_announced) {
-        s->announced_ms[j->account - s->run->selection.accounts] = clock_mono_ms(clock_system());
+        s->announced_ms[j->account - s->run->selection.accounts] = backend_wall_ms(j->verb->backend);
     }
 }
 
@@ -74,92 +73,162 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
     job_count(&j, false);
 }
 
-/* --- one batch --- */
+/* --- one account --- */
 
 struct member {
     struct account_job job;
     struct hold hold;
-    size_t group;
+    bool wanted; /* it is remote, and has not been dealt with */
     bool failed;
     bool quiet;
 };
 
-struct switch_batch {
-    struct switching *switching;
-    struct member *members;
-    size_t n;
-};
-
 static bool member_goes_on(const struct member *m)
 {
-    return !m->failed && m->job.account->state.remote;
+    return m->wanted && !m->failed;
 }
 
-/* The members of a group lie together. */
-static void groups_fail_together(struct switch_batch *b)
+/* The switch continues an operator's hold without a gap, in which mail could reach the source, and leaves it if it
+ * fails. */
+static bool is_held_by_operator(const struct member *m)
 {
-    for (size_t first = 0, end = 0; first < b->n && !b->switching->run->force; first = end) {
-        const struct member *cause = NULL;
-        for (; end < b->n && b->members[end].group == b->members[first].group; end++) {
-            if (b->members[end].failed) {
-                cause = &b->members[end];
-            }
-        }
-        for (struct member *m = &b->members[first]; cause != NULL && m < &b->members[end]; m++) {
-            if (member_goes_on(m)) {
-                job_problem(&m->job, "it stays remote with %s, since shared folders join them", cause->job.ref.name);
-                m->failed = true;
-            }
-        }
-    }
+    return m->job.account->state.hold_end_ms == REMOTE_HOLD_LASTS;
 }
 
-static void batch_hold(struct switch_batch *b)
+static void member_hold(struct member *m)
 {
-    for (struct member *m = b->members; m < b->members + b->n; m++) {
-        if (member_goes_on(m)) {
-            m->failed = hold_begin(&m->job, false, &m->hold) != OK;
-        }
-    }
-    for (;; backend_pause(HOLD_POLL_MS)) { /* hold_poll fails in the end */
-        bool waits = false;
-        for (struct member *m = b->members; m < b->members + b->n; m++) {
-            if (member_goes_on(m) && !m->quiet) {
-                m->failed = hold_poll(&m->hold, &m->quiet) != OK;
-                waits |= !m->failed && !m->quiet;
-            }
-        }
-        if (!waits) {
-            return;
-        }
+    m->failed = hold_begin(&m->job, is_held_by_operator(m), &m->hold) != OK;
+    if (!m->failed && !m->hold.remote) { /* another command has switched it */
+        hold_release(&m->job);
+        m->wanted = false;
+        m->failed = m->job.problems > 0;
     }
 }
 
-/* A difference after a run that went by stamps calls for one that does not. */
-static void last_run(struct account_job *j)
+/* A difference after a run that went by stamps calls for one that does not. False: a run was cut short. */
+static bool last_run(struct account_job *j)
 {
-    if (job_source_open(j, true) != OK) {
-        return;
+    if (!import_account(j, false)) {
+        return false;
     }
-    import_account(j, false);
     if (j->problems > 0) {
-        return;
+        return true;
     }
     j->silent = true;
     compare_account(j, false);
     j->silent = false;
     if (j->problems == 0) {
-        return;
+        return true;
     }
     j->problems = 0;
     j->first_problem[0] = '\0';
-    import_account(j, true);
+    const bool whole = import_account(j, true);
     if (j->problems == 0) {
         compare_account(j, false);
     }
+    return whole;
 }
 
-static void batch_renew(struct switch_batch *b)
+/* --force passes over what the source cannot give, even if that is everything. It never passes over mail that the
+ * source has given and the cluster has failed to store. */
+static void member_import(struct switching *s, struct member *m)
+{
+    struct account_job *j = &m->job;
+    uint64_t *announced_ms = &s->announced_ms[j->account - s->run->selection.accounts];
+    m->failed = job_source_open(j, true) == OK && !last_run(j);
+    if (j->at_source.n_scripts > 0) { /* a `mail import` may have stored them a moment ago */
+        *announced_ms = u64_max(*announced_ms, j->account->state.run_ms);
+    }
+    scripts_announcement_note(s, j);
+    if (j->problems == 0 && !s->run->force) {
+        partners_find_new(&s->partners, j);
+    }
+    job_source_close(j);
+    import_run_note(j);
+    m->failed |= j->problems > 0 && !s->run->force;
+}
+
+static enum err member_make_local(struct switching *s, struct account_job *j)
+{
+    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
+    const uint64_t announced_ms = s->announced_ms[j->account - s->run->selection.accounts];
+    const uint64_t age_ms = u64_minus(backend_wall_ms(j->verb->backend), announced_ms);
+    if (age_ms < ADDRESS_CACHE_MS) {
+        backend_pause(ADDRESS_CACHE_MS - age_ms);
+    }
+    op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
+    verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
+    return job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made local");
+}
+
+static void member_finish(struct switching *s, struct member *m)
+{
+    if (member_goes_on(m)) {
+        m->failed = member_make_local(s, &m->job) != OK;
+        run_count(&s->run->counts.switched, !m->failed);
+    }
+    if (m->failed && m->job.hold_id != 0 && !is_held_by_operator(m)) {
+        hold_release(&m->job);
+    }
+    m->wanted = false;
+    job_count(&m->job, m->failed);
+    arena_reset(&m->job.verb->arena);
+    job_fini(&m->job);
+}
+
+/* --- one batch --- */
+
+struct switch_group {
+    struct member *first;
+    struct member *end;
+    bool finished;
+};
+
+struct switch_batch {
+    struct switching *switching;
+    struct member *members; /* those of a group lie together */
+    size_t n;
+    struct switch_group *groups;
+    size_t n_groups;
+};
+
+static void group_fail_together(const struct switch_batch *b, const struct switch_group *g)
+{
+    const struct member *cause = g->first;
+    while (cause < g->end && !cause->failed) {
+        cause++;
+    }
+    for (struct member *m = g->first; m < g->end && cause < g->end && !b->switching->run->force; m++) {
+        if (member_goes_on(m)) {
+            job_problem(&m->job, "it stays remote with %s, since shared folders join them", cause->job.ref.name);
+            m->failed = true;
+        }
+    }
+}
+
+static void group_hold(const struct switch_batch *b, const struct switch_group *g)
+{
+    group_fail_together(b, g);
+    for (struct member *m = g->first; m < g->end; m++) {
+        if (member_goes_on(m)) {
+            member_hold(m);
+        }
+    }
+}
+
+static bool group_is_quiet(const struct switch_group *g)
+{
+    bool waits = false;
+    for (struct member *m = g->first; m < g->end; m++) {
+        if (member_goes_on(m) && !m->quiet) {
+            m->failed = hold_poll(&m->hold, &m->quiet) != OK;
+            waits |= !m->failed && !m->quiet;
+        }
+    }
+    return !waits;
+}
+
+static void batch_renew(const struct switch_batch *b)
 {
     for (struct member *m = b->members; m < b->members + b->n; m++) {
         if (member_goes_on(m)) {
@@ -168,45 +237,39 @@ static void batch_renew(struct switch_batch *b)
     }
 }
 
-static void batch_import(struct switch_batch *b)
+static void group_switch(const struct switch_batch *b, struct switch_group *g)
 {
-    for (struct member *m = b->members; m < b->members + b->n; m++) {
+    group_fail_together(b, g);
+    for (struct member *m = g->first; m < g->end; m++) {
         if (member_goes_on(m)) {
-            last_run(&m->job);
-            job_source_close(&m->job);
-            scripts_announcement_note(b->switching, &m->job);
-            import_run_note(&m->job);
-            m->failed = m->job.problems > 0 && !b->switching->run->force;
+            member_import(b->switching, m);
             batch_renew(b);
         }
     }
-}
-
-static enum err member_make_local(struct switching *s, struct account_job *j)
-{
-    Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
-    const uint64_t announced_ms = s->announced_ms[j->account - s->run->selection.accounts];
-    if (announced_ms != 0) {
-        backend_pause(u64_minus(announced_ms + ADDRESS_CACHE_MS, clock_mono_ms(clock_system())));
+    group_fail_together(b, g);
+    for (struct member *m = g->first; m < g->end; m++) {
+        member_finish(b->switching, m);
     }
-    op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
-    verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
-    return job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made local");
+    g->finished = true;
 }
 
-static void batch_finish(struct switch_batch *b)
+/* A group is switched as soon as it is quiet, so that its users do not wait for the other groups. */
+static void batch_run(const struct switch_batch *b)
 {
-    for (struct member *m = b->members; m < b->members + b->n; m++) {
-        if (member_goes_on(m)) {
-            m->failed = member_make_local(b->switching, &m->job) != OK;
-            run_count(&b->switching->run->counts.switched, !m->failed);
+    for (size_t i = 0; i < b->n_groups; i++) {
+        group_hold(b, &b->groups[i]);
+    }
+    for (;; backend_pause(HOLD_POLL_MS)) { /* hold_poll fails in the end */
+        bool waits = false;
+        for (struct switch_group *g = b->groups; g < b->groups + b->n_groups; g++) {
+            if (!g->finished && group_is_quiet(g)) {
+                group_switch(b, g);
+            }
+            waits |= !g->finished;
         }
-        if (m->failed && m->job.hold_id != 0) {
-            hold_release(&m->job);
+        if (!waits) {
+            return;
         }
-        job_count(&m->job, m->failed);
-        arena_reset(&m->job.verb->arena);
-        job_fini(&m->job);
     }
 }
 
@@ -217,20 +280,22 @@ static void batch_switch(struct run_worker *w, size_t i, void *user)
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     struct switch_batch b = {.switching = s, .n = s->starts[i + 1] - s->starts[i]};
     b.members = arena_calloc(&arena, b.n, sizeof(*b.members));
-    if (b.members == NULL) {
+    b.groups = arena_calloc(&arena, b.n, sizeof(*b.groups));
+    if (b.members == NULL || b.groups == NULL) {
         run_finding_add(s->run, s->run->selection.accounts[places->account].name, READER_PROBLEM, err_text(ERR_NOMEM));
         run_count(&s->run->counts.failed, b.n);
         return;
     }
     for (size_t k = 0; k < b.n; k++) {
-        b.members[k] = (struct member){.group = places[k].group, .failed = s->refused[places[k].account]};
-        job_init(&b.members[k].job, w, &s->run->selection.accounts[places[k].account]);
+        struct selected_account *account = &s->run->selection.accounts[places[k].account];
+        b.members[k] = (struct member){.wanted = account->state.remote, .failed = s->refused[places[k].account]};
+        job_init(&b.members[k].job, w, account);
+        if (k == 0 || places[k].group != places[k - 1].group) {
+            b.groups[b.n_groups++].first = &b.members[k];
+        }
+        b.groups[b.n_groups - 1].end = &b.members[k + 1];
     }
-    groups_fail_together(&b);
-    batch_hold(&b);
-    batch_import(&b);
-    groups_fail_together(&b);
-    batch_finish(&b);
+    batch_run(&b);
 }
 
 /* --- all --- */

@@ -4,7 +4,8 @@
 
 #include "deploy/program/migration/run.h"
 
-/* An account that fails is counted and named, and stays remote. One that is local already loses only its hold. */
+/* An account that fails is counted and named, and stays remote, with its lasting hold if it had one. One that is local
+ * already loses only its hold. */
 MUST_CHECK enum err switch_accounts(struct run *r);
 
 #endif /* DEPLOY_PROGRAM_MIGRATION_SWITCH_H */
