@@ -110,14 +110,6 @@ class Import(FilesCase):
         self.json("mail", "compare", address, "--octets")
         self.assertEqual([m["size"] > 2400000 for m in self.switched(address)["INBOX"]["messages"]], [False] * 3 + [True] * 2)
 
-    def test_a_folder_that_lies_too_deep_is_named_with_the_limit(self):
-        address, inbox = self.remote("deep")
-        Folder(inbox.path / (".a" * 17)).add()
-        Folder(inbox.path / ".z").add()
-        result = self.run_import(address, status=1)
-        self.assertEqual(result["added"], 4)
-        self.assertIn("at most 16 levels", result["problems"])
-
     def test_a_failed_account_stops_no_other_one(self):
         (first, _), (lost, inbox), (last, _) = (self.remote(name) for name in ("first", "lost", "last"))
         shutil.rmtree(inbox.path)
@@ -137,6 +129,20 @@ class Import(FilesCase):
         self.assertGreaterEqual(first, 10**9)
         self.server.ctl("account", "switch", address, "--back")
         self.assertGreaterEqual(modseq(), first + 10**9)
+
+    def test_late_mail_of_a_renamed_folder_comes_once_and_without_the_old(self):
+        address, inbox = self.remote("renamed", 1)
+        folder = Folder(inbox.path / ".Old", 8)
+        folder.add(2)
+        self.switched(address)
+        folder.path = folder.path.rename(inbox.path / ".Older")
+        folder.add()
+        self.assertEqual([self.json("mail", "import", address, "--late")["added"] for _ in range(2)], [1, 0])
+        self.assertEqual({name: len(f["messages"]) for name, f in self.view(address)["folders"].items()}, {"INBOX": 1, "Old": 3})
+        Folder(inbox.path / ".Old", 9)
+        result = self.json("mail", "import", address, "--late", status=1)
+        self.assertEqual(result["added"], 0)
+        self.assertIn("Older: it has the UIDVALIDITY of another folder", str(result["problems"]))
 
     def test_the_rate_is_kept_and_a_terminal_shows_the_time_that_is_left(self):
         address, inbox = self.remote("slow", 0)

@@ -1,6 +1,7 @@
 /* `mail import --late`. The shard keeps a mark for each folder of the source: the UID from which on it has not seen the
  * folder's messages. The entry that stores a message moves the mark, so a repeated run doubles nothing. */
 #include "deploy/program/migration/import.h"
+#include "deploy/program/migration/lists.h"
 #include "proto/base/scope.h"
 
 /* One by one, and not past a failure: the mark would pass over that message for good. */
@@ -17,14 +18,39 @@ static enum err late_messages_send(struct account_job *j, const struct import_ta
     return OK;
 }
 
-static enum err late_folder_import(struct account_job *j, const struct reader_folder *folder,
-                                   const Pb__ImportedFolder *known)
+/* A folder that was renamed at the source has kept its UIDVALIDITY, and the mark of its old name. False: it cannot be
+ * told whether this one is new. */
+static bool renamed_folder_find(struct account_job *j, const struct job_folders *marks, uint32_t uidvalidity,
+                                const Pb__ImportedFolder **out)
 {
+    size_t n = 0;
+    for (size_t i = 0; i < marks->n && uidvalidity != 0; i++) {
+        if (marks->list[i]->uidvalidity == uidvalidity) {
+            *out = marks->list[i];
+            n++;
+        }
+    }
+    if (n == 0 || (n == 1 && lists_mailbox_find(&j->at_source, (*out)->name) == NULL)) {
+        return true;
+    }
+    *out = NULL;
+    return j->run->force;
+}
+
+static enum err late_folder_import(struct account_job *j, const struct reader_folder *folder,
+                                   const struct job_folders *marks)
+{
+    const Pb__ImportedFolder *known = job_folder_find(marks, folder->name);
     Pb__Late late = PB__LATE__INIT;
     struct reader_list list;
     SCOPED_ARENA(arena, JOB_LIST_BYTES_MAX);
     SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
     if (job_fail_why(j, j->source->ops->list(j->source, folder, &arena, &list, &why), folder->name, &why) != OK) {
+        return OK;
+    }
+    if (known == NULL && !renamed_folder_find(j, marks, list.uidvalidity, &known)) {
+        job_problem(j, "%s: it has the UIDVALIDITY of another folder, and may hold old mail; --force appends all of it",
+                    folder->name);
         return OK;
     }
     late.name = (char *)(uintptr_t)folder->name;
@@ -37,6 +63,7 @@ static enum err late_folder_import(struct account_job *j, const struct reader_fo
                 folder->name);
             return OK;
         }
+        late.name = known->name;
         late.uidvalidity = known->uidvalidity;
         late.mark = known->uidnext;
     }
@@ -51,7 +78,7 @@ void import_late(struct account_job *j)
     }
     for (size_t i = 0; i < j->at_source.n_folders; i++) {
         const struct reader_folder *f = &j->at_source.folders[i];
-        if (!f->noselect && late_folder_import(j, f, job_folder_find(&marks, f->name)) != OK) {
+        if (!f->noselect && late_folder_import(j, f, &marks) != OK) {
             return;
         }
     }
