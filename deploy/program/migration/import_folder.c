@@ -84,7 +84,7 @@ static bool source_has(const struct folder_import *f, const struct reader_messag
 static bool export_was_installed(const struct folder_import *f)
 {
     bool found = f->source.uidvalidity == f->copy.uidvalidity && f->source.highestmodseq >= f->imported->modseq &&
-                 f->source.highestmodseq >= MODSEQ_HEAD_START;
+                 f->source.highestmodseq >= IMPORT_MODSEQ_HEAD_START;
     for (size_t i = f->copy.n; i > 0 && !found; i--) {
         const struct reader_message *m = &f->copy.messages[i - 1];
         found = m->saved_s > (int64_t)(f->job->account->state.switched_ms / 1000) && source_has(f, m);
