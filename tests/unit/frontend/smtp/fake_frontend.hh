@@ -439,6 +439,9 @@ err backend_call(backend *, const backend_request *req, arena *, backend_reply *
     case METHOD_BODY:
         d = &pb__read_body_result__descriptor;
         break;
+    case METHOD_STORE:
+        d = &pb__op_store_result__descriptor;
+        break;
     case METHOD_EXPUNGE:
         d = &pb__op_expunge_result__descriptor;
         break;
