@@ -15,7 +15,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("tidy_clang", 4, 85),
     ("bench_growth", 1, 40),
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
-    ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports)", 1, 45),
+    ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports|moving)", 1, 45),
     ("e2e_(sieve|ctl|ctl_record|undelete|dkim|relay|disk|index|accounts|audit|acme_faults)$", 1, 55),
     ("e2e_", 1, 30),
     ("unit_frontend_(net|session)", 1, 60),

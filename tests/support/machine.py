@@ -149,14 +149,14 @@ class PageCase(unittest.TestCase):
         assert not pillarbox.DEFECT.search(journal("pillarbox"))
 
     @classmethod
-    def follow(cls, heading: str, check: bool = True) -> str:
-        """Does what the blocks below this heading say, and returns what the commands print."""
+    def follow(cls, heading: str, check: bool = True, edit: Callable[[str], str] = str) -> str:
+        """Does what the blocks below this heading say, and returns what the commands print. `edit` changes commands as the text asks."""
         printed = ""
         for block in sections(cls.page)[heading]:
             if path := re.match(r"# (/\S+)\n", block):
                 add_lines(path[1], block)
             else:
-                printed += sh(block, check)
+                printed += sh(edit(block), check)
         return printed
 
     @classmethod

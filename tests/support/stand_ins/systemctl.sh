@@ -14,6 +14,7 @@ daemon() {
   case $unit in
     pillarbox) exec "${run[@]}" pillarbox all --config /etc/pillarbox/pillarbox.yaml ;;
     rspamd) exec "${run[@]}" setpriv --reuid _rspamd --regid _rspamd --init-groups rspamd -f ;;
+    dovecot) exec "${run[@]}" dovecot -F ;;
     fail2ban) mkdir -p /run/fail2ban && exec "${run[@]}" fail2ban-server -xf start ;;
     haproxy) exec "${run[@]}" haproxy -W -db -f /etc/haproxy/haproxy.cfg ;;
     prometheus)
