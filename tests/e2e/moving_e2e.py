@@ -94,7 +94,7 @@ class Move(machine.PageCase):
     page = "moving.md"
     packages = ("dovecot-imapd", "dovecot-pop3d", "dovecot-lmtpd", "dovecot-managesieved", "isync", "mpop")
     location = prefix = separator = ""
-    export_options = ""  # that the page's text asks for
+    source_options = export_options = ""  # that the page's text asks for
 
     def setUp(self):
         self.numbers = itertools.count(1)
@@ -246,7 +246,8 @@ class Move(machine.PageCase):
     def prepare(self):
         self.follow("Prepare Dovecot")
         machine.wait_port(OLD_PORTS["imap"])
-        self.assertNotIn("pillarbox ctl", self.follow("Add the source"))
+        printed = self.follow("Add the source", edit=lambda commands: commands.replace("--try", f"{self.source_options} --try"))
+        self.assertNotIn("pillarbox ctl", printed, "a warning")
         self.follow("Import the accounts")
         self.assertIn("MX", self.follow("Point the names and the MX"))
         self.point_names_at(NEW)
@@ -348,6 +349,7 @@ class MaildirPlusPlus(Move):
 
 class Fs(Move):
     location, separator, export_options = "maildir:~/Maildir:LAYOUT=fs", "/", "--layout fs"
+    source_options = "--maildir /srv/vmail/%u/Maildir --layout fs"
 
 
 class Mdbox(Move):
