@@ -1,7 +1,6 @@
 #include "frontend/imap/imap_capability.h"
 
 #include "frontend/imap/imap_fetch_item.h"
-#include "frontend/imap/imap_login.h"
 #include "frontend/imap/imap_session.h"
 #include "frontend/imap/imap_status.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -171,7 +170,8 @@ static bool imapsieve_capable(const struct imap_session *s)
 
 static bool tokens_capable(const struct imap_session *s)
 {
-    return s->state == IMAP_STATE_NOT_AUTHENTICATED && auth_takes_tokens(s->cfg->auth) && imap_login_allowed(s);
+    return s->state == IMAP_STATE_NOT_AUTHENTICATED && auth_takes_tokens(s->cfg->auth) &&
+           auth_allowed(s->cfg->auth, s->conn);
 }
 
 static enum err walk_all(const struct walk *w)
@@ -247,8 +247,8 @@ enum err imap_hidden_check(const char *hidden, struct buf *why)
             fault = "is no capability of this program";
         }
         if (fault != NULL) {
-            return EXPLAIN(why, ERR_INVAL, "imap.hide_capabilities: '%.*s' %s", (int)word.n,
-                           (const char *)word.p, fault);
+            return EXPLAIN(why, ERR_INVAL, "imap.hide_capabilities: '%.*s' %s", (int)word.n, (const char *)word.p,
+                           fault);
         }
     }
     return OK;
