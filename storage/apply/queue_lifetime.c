@@ -2,7 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "storage/apply/queue_failure.h"
-#include "storage/apply/source_mail.h"
+#include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
 #define HELD_FORWARD_EXTRA_MS (5u * 24 * 3600 * 1000)
@@ -60,7 +60,7 @@ static enum err delay_reason(const struct queue_parcel *p, Pb__QueueReply **out)
         return queue_reply_new(ox, QUEUE_STATUS_HELD, hold.reason, out);
     }
     if (p->content->reply == NULL && parcel_is_source_mail(&p->row)) {
-        return source_mail_delay_reason(p, out);
+        return queue_reply_new(ox, "4.3.2", "the recipient's mailbox is moving, and cannot take mail now", out);
     }
     if (p->content->reply == NULL) {
         return queue_reply_new(ox, "4.4.5", "the message has not had its turn in the queue", out);
@@ -129,7 +129,7 @@ enum err queue_parcel_age(struct queue_parcel *p)
 {
     uint64_t now_ms = p->mail.q->now_ms;
     if (p->left.bits != 0 && now_ms >= p->row.expires_ms && parcel_is_source_mail(&p->row)) {
-        TRY(source_mail_extend(p));
+        TRY(source_turn_extend(p));
     }
     if (p->left.bits == 0 || now_ms < parcel_aged_ms(&p->row)) {
         return OK;

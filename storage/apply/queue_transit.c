@@ -3,7 +3,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
-#include "storage/apply/source_mail.h"
+#include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/future_release.h"
 #include "storage/queue/send_counter.h"
@@ -96,7 +96,7 @@ static enum err purge_parcel(struct queue_work *q, const struct op_account *a, b
     }
     TRY(queue_row_delete(q, found.id, &found.row));
     if (removed && parcel_is_source_mail(&found.row)) { /* the account may be brought back between two steps */
-        return source_mail_changed(q, found.id);
+        return source_turn_changed(q, found.id);
     }
     return OK;
 }

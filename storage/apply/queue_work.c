@@ -5,7 +5,7 @@
 #include "storage/apply/event_log.h"
 #include "storage/queue/queue_index.h"
 #include "storage/apply/queue_lifetime.h"
-#include "storage/apply/source_mail.h"
+#include "storage/apply/source_turn.h"
 
 /* Parcels of a message that queue_mail_close looks at. The notices of a larger message wait until they are due. */
 #define SURVEY_PARCELS_MAX 64
@@ -42,60 +42,13 @@ enum err queue_announce_account(struct op_context *ox, struct account_id a)
     return queue_events_push(&ox->events->queue, (struct queue_event){.site = QUEUE_EVENT_ANY_SITE, .account = a});
 }
 
-/* --- rows as they are stored --- */
-
-enum err queue_index_add(struct queue_work *q, struct parcel_id id, const struct parcel_row *row)
-{
-    struct queue_index_entry entry = queue_index_entry_of(id, row);
-    struct queue_event ev = {.site = entry.site, .due_ms = entry.due_ms, .account = id.account};
-    if (row->state == PARCEL_HELD) {
-        ev.due_ms = UINT64_MAX;
-    }
-    queue_totals_add(&q->totals, row);
-    q->dirty = true;
-    q->announced = true;
-    TRY(queue_events_push(&q->ox->events->queue, ev));
-    return queue_index_put(q->store, id, row);
-}
-
-static enum err index_remove(struct queue_work *q, struct parcel_id id, const struct parcel_row *row)
-{
-    queue_totals_remove(&q->totals, row);
-    q->dirty = true;
-    return queue_index_del(q->store, id, row);
-}
-
-enum err queue_row_update(struct queue_work *q, const struct parcel *p, const struct parcel_row *row)
-{
-    TRY(parcel_put_head(q->store, p, row));
-    TRY(index_remove(q, p->id, &p->row));
-    return queue_index_add(q, p->id, row);
-}
-
-enum err queue_row_delete(struct queue_work *q, struct parcel_id id, const struct parcel_row *row)
-{
-    struct key k;
-    parcel_key(&k, q->store, id);
-    TRY(store_del_must(q->store, &k));
-    return index_remove(q, id, row);
-}
-
-static enum err row_insert(struct queue_work *q, struct parcel_id id, struct parcel_row row,
-                           const Pb__QueueParcel *content)
-{
-    row.version = ROW_VERSION;
-    row.recipients = (uint16_t)content->n_rcpts;
-    TRY(parcel_put(q->store, id, &row, content));
-    return queue_index_add(q, id, &row);
-}
-
 /* --- messages --- */
 
 enum err queue_mail_add(struct queue_mail *m, struct parcel_row row, const Pb__QueueParcel *content)
 {
     struct parcel_id id = {m->account, m->email, m->row.next_parcel++};
     m->dirty = true;
-    return row_insert(m->q, id, row, content);
+    return queue_row_insert(m->q, id, row, content);
 }
 
 struct survey {
@@ -208,8 +161,8 @@ static enum err parcel_store(struct queue_parcel *p)
         p->row.attempt++; /* a scheduler that has read the recipients before must not get the lease */
     }
     c->n_rcpts = n;
-    TRY(index_remove(p->mail.q, p->id, &p->stored));
-    return row_insert(p->mail.q, p->id, p->row, c);
+    TRY(queue_index_remove(p->mail.q, p->id, &p->stored));
+    return queue_row_insert(p->mail.q, p->id, p->row, c);
 }
 
 enum err queue_parcel_close(struct queue_parcel *p)
@@ -220,7 +173,7 @@ enum err queue_parcel_close(struct queue_parcel *p)
         TRY(parcel_store(p));
     }
     if (parcel_is_source_mail(&p->stored)) {
-        TRY(source_mail_changed(p->mail.q, p->id));
+        TRY(source_turn_changed(p->mail.q, p->id));
     }
     return queue_mail_close(&p->mail);
 }

@@ -1,9 +1,9 @@
-/* The queue's rows while an entry changes them. Parcels are written only here, which keeps the index, the totals and
- * the node's events in step with them. For commit: only the store can fail. */
+/* The queue's rows while an entry changes them. For commit: only the store can fail. */
 #ifndef STORAGE_APPLY_QUEUE_WORK_H
 #define STORAGE_APPLY_QUEUE_WORK_H
 
 #include "storage/apply/op.h"
+#include "storage/apply/queue_row.h"
 #include "storage/queue/parcel.h"
 #include "storage/queue/queue_totals.h"
 #include "storage/queue/queued.h"
@@ -29,14 +29,6 @@ MUST_CHECK enum err queue_work_end(struct queue_work *q);
 MUST_CHECK enum err queue_account(struct op_context *ox, uint64_t account, struct op_account **out);
 /* Tells the node that any mail of the account may be due now; with account 0, any of the shard. */
 MUST_CHECK enum err queue_announce_account(struct op_context *ox, struct account_id a);
-
-/* --- rows as they are stored --- */
-
-/* Enters a parcel, whose own row is the caller's, into the index and the totals. */
-MUST_CHECK enum err queue_index_add(struct queue_work *q, struct parcel_id id, const struct parcel_row *row);
-/* Gives a parcel that has just been read another head. */
-MUST_CHECK enum err queue_row_update(struct queue_work *q, const struct parcel *p, const struct parcel_row *row);
-MUST_CHECK enum err queue_row_delete(struct queue_work *q, struct parcel_id id, const struct parcel_row *row);
 
 /* --- messages --- */
 

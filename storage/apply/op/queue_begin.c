@@ -2,7 +2,7 @@
  * held, have had another attempt meanwhile, or whose account is moving. ERR_INVAL, ERR_LIMIT. */
 #include "proto/rpc/queue_lease.h"
 #include "storage/apply/queue_lifetime.h"
-#include "storage/apply/source_mail.h"
+#include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
 static enum err queue_begin_prepare(struct op_context *ox, const void *request, void *plan)
@@ -64,7 +64,7 @@ static enum err keep_back(struct queue_work *q, const struct parcel *p, bool *ou
         return OK;
     }
     if (parcel_is_source_mail(&p->row)) { /* it is not the account's own mail, which a hold of sending stops */
-        return source_mail_keep_back(q, p, out_kept);
+        return source_turn_keep_back(q, p, out_kept);
     }
     TRY(hold_get(q->store, p->id.account, &hold));
     if (hold.on) {

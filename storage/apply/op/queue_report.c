@@ -1,12 +1,13 @@
 /* OpQueueReport: the results of leased parcels, from their relay; and from the leader, which parcels have aged and
  * which leases have lapsed. Each result has a receipt of its own, so that none keeps the others from being taken. A
- * delivery counts however late its result comes; all else only while its lease is open. ERR_LIMIT. */
+ * delivery counts however late its result comes, but see source_turn_check_late; all else only while its lease is
+ * open. ERR_LIMIT. */
 #include "proto/base/minmax.h"
 #include "proto/base/plant.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/queue_limits.h"
-#include "storage/apply/source_mail.h"
+#include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
@@ -160,6 +161,9 @@ static enum err result_tried_late(const struct result_step *r)
         return ERR_STALE;
     }
     TRY(queue_parcel_open(r->q, &r->found, &p));
+    if (parcel_is_source_mail(&p.row)) {
+        TRY(source_turn_check_late(&p));
+    }
     TRY(take_outcomes(r, &p));
     TRY(queue_parcel_close(&p));
     return ERR_STALE;
@@ -184,7 +188,7 @@ static enum err result_tried(const struct result_step *r)
     }
     p.content->in_doubt = p.content->in_doubt || r->result->in_doubt;
     TRY(catch_up(&p));
-    return source_mail_tried(r->q, r->result);
+    return source_turn_tried(r->q, r->result);
 }
 
 /* The end moves forward whatever the clock does: the leader tells a renewed lease from a lapsed one by it. */

@@ -26,8 +26,8 @@ inline std::string remote_op(uint64_t account, Pb__OpRemoteSet__Action action, u
 
 enum class Deferral { kAll, kPassable, kInDoubt };
 
-/* The next attempt is due in a minute. The lifetime is a day, and the sender is warned after an hour. */
-inline std::string deferral_op(const Ref &ref, Deferral kind)
+/* The lifetime is a day, and the sender is warned after an hour. */
+inline std::string deferral_op(const Ref &ref, Deferral kind, uint32_t retry_ms = 60000)
 {
     Parts parts;
     Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
@@ -35,7 +35,7 @@ inline std::string deferral_op(const Ref &ref, Deferral kind)
     Pb__QueueResult *result = parts.add(op.results, op.n_results, pb__queue_result__init);
     result->ref = parts.make(pb__queue_ref__init);
     fill(result->ref, ref);
-    result->retry_ms = 60000;
+    result->retry_ms = retry_ms;
     result->lifetime_ms = kDayMs;
     result->warn_ms = kHourMs;
     result->passable = kind == Deferral::kPassable;

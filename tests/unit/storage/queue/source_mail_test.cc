@@ -197,6 +197,23 @@ TEST_F(SourceMail, the_switch_waits_for_an_attempt_and_remembers_that_it_had_no_
     EXPECT_FALSE(in_doubt(parcel(1).ref));
 }
 
+TEST_F(SourceMail, a_late_delivery_counts_only_if_no_switch_has_begun_since)
+{
+    remote_with({"a@here", "b@here"});
+    Ref stalled = lease();
+    lapse(parcel());
+    report({stalled, {{kDelivered, {0}}}});
+    EXPECT_EQ("ready b@here", queue());
+    stalled = lease();
+    lapse(parcel());
+    for (const auto action : {kHoldAccount, kMakeLocal, kMakeRemote}) {
+        ASSERT_EQ(OK, set(action));
+        report({stalled, {{kDelivered, {0}}}});
+        ASSERT_EQ(1u, parcels().size()) << "after action " << action;
+        EXPECT_TRUE(in_doubt(stalled));
+    }
+}
+
 TEST_F(SourceMail, after_the_switch_the_oldest_is_due_at_once_and_no_quota_applies)
 {
     set_quota(user, 1);
