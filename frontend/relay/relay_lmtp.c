@@ -1,55 +1,29 @@
 #include "frontend/relay/relay_lmtp.h"
 
+#include "frontend/mail/source_envelope.h"
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_commit.h"
 #include "frontend/source/source.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/utf8.h"
 
 #define REPLY_MS_MAX 30000 /* a switch waits for the attempt; twice this for the reply to the final dot */
 #define RETURN_PATH "Return-Path:"
+#define SENDER_REFUSALS "5.1.7 5.5.2 5.5.4 "                 /* of the syntax of an address that we have accepted */
+#define NAME_REFUSALS "5.0.0 5.1.1 5.1.2 5.1.3 5.5.2 5.5.4 " /* the source does not know such a recipient */
 
 struct lmtp_delivery {
     struct relay_parcel *parcel;
     const Pb__Source *source;
     struct relay_session *session;
-    Pb__QueueMessage info;
-    Pb__QueueRcpt rcpt;
-    Pb__QueueRcpt *rcpts[1];
+    struct source_envelope envelope;
     struct relay_delivery delivery;
     uint32_t return_path_bytes; /* of the stored message's first line */
     bool dot_sent;
 };
 
 /* --- the envelope --- */
-
-static bool is_ascii(struct slice text)
-{
-    for (size_t i = 0; i < text.n; i++) {
-        if (text.p[i] > 0x7f) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* The source may not know the alias that was accepted. A detail is left out if it needs quotes or SMTPUTF8. */
-static enum err address_at_source(struct relay_parcel *p, char **out)
-{
-    const char *user = p->account_name;
-    const char *plus = "";
-    const char *detail = "";
-    if (mail_local_is_dot_string(slice_str(p->detail)) && is_ascii(slice_str(p->detail))) {
-        plus = "+";
-        detail = p->detail;
-    }
-    const size_t local_bytes = mail_address_split_str(user).local.n;
-    *out = arena_printf(&p->arena, "%.*s%s%s%s", (int)local_bytes, user, plus, detail, user + local_bytes);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
 
 static enum err measure_return_path(void *user, struct slice start)
 {
@@ -65,15 +39,15 @@ static enum err measure_return_path(void *user, struct slice start)
 static void set_reverse_path(struct lmtp_delivery *d, bool null)
 {
     Pb__QueueMessage *queued = d->parcel->work->message;
-    d->info.reverse_path = queued->reverse_path;
+    d->envelope.info.reverse_path = queued->reverse_path;
     queued->skip = d->return_path_bytes;
     if (null) {
-        d->info.reverse_path += strlen(d->info.reverse_path);
+        d->envelope.info.reverse_path += strlen(d->envelope.info.reverse_path);
         queued->skip = 0;
     }
     d->delivery.message = relay_parcel_message(d->parcel);
-    d->delivery.message.info = &d->info;
-    d->delivery.message.rcpts = d->rcpts;
+    d->delivery.message.info = &d->envelope.info;
+    d->delivery.message.rcpts = d->envelope.rcpts;
 }
 
 /* --- the callbacks of the SMTP client --- */
@@ -115,7 +89,7 @@ static bool lmtp_after_open(void *user, const struct route_hop *hop, bool opened
     struct lmtp_delivery *d = user;
     (void)hop;
     if (opened && !relay_supports(&d->session->capabilities, RELAY_SMTPUTF8) &&
-        !is_ascii(mail_address_split_str(d->info.reverse_path).local)) {
+        !utf8_is_ascii(mail_address_split_str(d->envelope.info.reverse_path).local)) {
         set_reverse_path(d, true);
     }
     return false;
@@ -155,12 +129,11 @@ static enum route_tls lmtp_tls(const Pb__Source *source)
     return ROUTE_TLS_MUST;
 }
 
-/* Whether the source has refused the syntax of the sender's address, which we have accepted. */
-static bool sender_is_refused(const struct lmtp_delivery *d)
+/* Whether the source has refused MAIL or RCPT with one of these statuses. */
+static bool envelope_is_refused(const struct lmtp_delivery *d, const char *statuses)
 {
     const struct relay_rcpt_status *status = &d->parcel->statuses.rcpts[0];
-    return !d->dot_sent && d->info.reverse_path[0] != '\0' && status->result == RELAY_FAILED &&
-           slice_iamong(slice_str(status->reply->status), "5.1.7 5.5.2 5.5.4 ");
+    return !d->dot_sent && status->result == RELAY_FAILED && slice_iamong(slice_str(status->reply->status), statuses);
 }
 
 /* Only the source's own refusal returns the mail. What our client cannot write for it waits for the switch. */
@@ -180,9 +153,10 @@ static void read_result(const struct lmtp_delivery *d)
     }
 }
 
-static void lmtp_attempt(struct lmtp_delivery *d)
+static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user)
 {
-    const struct relay *r = d->parcel->relay;
+    struct relay_parcel *p = d->parcel;
+    const struct relay *r = p->relay;
     const struct route_hop hop = {.host = d->source->lmtp->host,
                                   .helo = r->config.hostname,
                                   .tls = lmtp_tls(d->source),
@@ -196,40 +170,50 @@ static void lmtp_attempt(struct lmtp_delivery *d)
                                                 .connect = lmtp_connect,
                                                 .start_tls = lmtp_start_tls,
                                                 .user = d};
+    TRY(source_envelope_init(&d->envelope, p->work->message, user, p->detail, &p->arena));
+    set_reverse_path(d, false);
     d->session->config = &config;
     d->delivery.query = &query;
     d->delivery.route = &route;
     (void)relay_client_deliver(d->session, &d->delivery);
-    if (sender_is_refused(d)) {
-        relay_status_clear(&d->parcel->statuses);
+    if (d->envelope.info.reverse_path[0] != '\0' && envelope_is_refused(d, SENDER_REFUSALS)) {
+        relay_status_clear(&p->statuses);
         set_reverse_path(d, true);
         (void)relay_client_deliver(d->session, &d->delivery);
     }
     d->session->config = NULL;
     d->delivery.query = NULL;
     d->delivery.route = NULL;
+    return OK;
 }
 
-enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, struct relay_session *session)
+/* The login name comes first: a source that ignores domains may have the address's local part as another user. */
+static enum err lmtp_attempts(struct lmtp_delivery *d, const char *user)
 {
-    struct lmtp_delivery d = {.parcel = p,
-                              .source = source,
-                              .session = session,
-                              .info = PB__QUEUE_MESSAGE__INIT,
-                              .rcpt = PB__QUEUE_RCPT__INIT};
+    struct relay_parcel *p = d->parcel;
+    if (strcmp(user, p->account_name) != 0 && source_envelope_takes_name(user)) {
+        TRY(lmtp_attempt(d, user));
+        if (!envelope_is_refused(d, NAME_REFUSALS)) {
+            return OK;
+        }
+        relay_status_clear(&p->statuses);
+    }
+    return lmtp_attempt(d, p->account_name);
+}
+
+enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, const char *user,
+                            struct relay_session *session)
+{
+    struct lmtp_delivery d = {.parcel = p, .source = source, .session = session};
     const struct relay_message stored = relay_parcel_message(p);
     uint32_t offset = 0;
-    TRY(address_at_source(p, &d.rcpt.address));
     if (stored.body.n == stored.body_bytes) {
         TRY(measure_return_path(&d, stored.body));
     } else {
         TRY(relay_parcel_read_body(p, &offset, measure_return_path, &d));
     }
-    d.info.prefix = p->work->message->prefix;
-    d.rcpts[0] = &d.rcpt;
     d.delivery = (struct relay_delivery){.hooks = &lmtp_hooks, .user = &d, .statuses = &p->statuses};
-    set_reverse_path(&d, false);
-    lmtp_attempt(&d);
+    TRY(lmtp_attempts(&d, user));
     read_result(&d);
     return OK;
 }

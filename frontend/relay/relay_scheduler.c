@@ -9,7 +9,6 @@
 #include "frontend/relay/relay_ownership.h"
 #include "frontend/relay/relay_result.h"
 #include "frontend/relay/relay_slowdown.h"
-#include "frontend/relay/relay_source.h"
 
 #define KEEP_IDLE_MS 5000
 #define REQUEUES_MAX 2
@@ -351,6 +350,18 @@ static void check_waiting(struct relay_parcel *p, bool memory_full)
     }
 }
 
+/* Ends the parcel's session with its source when its lease is over, or the time of a drain. */
+static void source_session_tick(struct relay_parcel *p)
+{
+    const struct relay *r = p->relay;
+    const uint64_t now_ms = relay_mono_ms(r);
+    const enum relay_stage stage = p->source_session->stage;
+    bool drained = r->draining && (stage == RELAY_OPENING || now_ms >= r->drain_deadline_ms);
+    if (drained || (stage != RELAY_DOT_SENT && queue_lease_is_over(&p->lease, now_ms))) {
+        relay_session_cancel(p->source_session);
+    }
+}
+
 static void parcels_tick(struct relay *r)
 {
     bool memory_full = relay_parcels_credit(r) < QUEUE_BATCH_MAX;
@@ -359,7 +370,7 @@ static void parcels_tick(struct relay *r)
         if (p->connection != NULL) {
             relay_connection_tick(p->connection);
         } else if (p->source_session != NULL) {
-            relay_source_tick(p);
+            source_session_tick(p);
         } else if (p->waits_since_ms != 0) {
             check_waiting(p, memory_full);
         } else if (p->in_router && p->work->parcel->site != queue_site_of(slice_str(p->query.domain))) {

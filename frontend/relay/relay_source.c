@@ -104,12 +104,10 @@ static enum err look_here(struct source_delivery *d)
 }
 
 /* A source without IMAP cannot be asked before the switch, so the account's other mail may pass meanwhile. */
-static enum err look_at_source(struct source_delivery *d, const Pb__Source *source)
+static enum err look_at_source(struct source_delivery *d, const Pb__Source *source, const char *user)
 {
     const struct header_search search = search_for(d->parcel);
-    const char *user;
     bool found = false;
-    TRY(source_user(d->backend, d->parcel->account_name, d->arena, &user));
     TRY(buf_append_str(&d->why, "the source may have it from an earlier attempt, and cannot be asked: "));
     enum err e =
         source_search(d->parcel->relay->config.sources, source, user, &search, &d->session.dial, &found, &d->why);
@@ -129,6 +127,7 @@ static enum err pass_to_source(struct source_delivery *d, const char *source_nam
 {
     struct relay_parcel *p = d->parcel;
     const Pb__Source *source;
+    const char *user;
     p->route.site_name = arena_printf(&p->arena, "source %s", source_name);
     if (p->route.site_name == NULL) {
         p->route.site_name = QUEUE_SITE_REMOTE_NAME;
@@ -138,13 +137,14 @@ static enum err pass_to_source(struct source_delivery *d, const char *source_nam
         return EXPLAIN(&d->why, ERR_UNSUPPORTED, "the mailbox is moving, and its source takes no mail by LMTP");
     }
     TRY(e);
+    TRY(source_user(d->backend, p->account_name, d->arena, &user));
     if (p->work->parcel->in_doubt) {
-        TRY(look_at_source(d, source));
+        TRY(look_at_source(d, source, user));
     }
     if (p->statuses.delivered) {
         return OK;
     }
-    return relay_lmtp_deliver(p, source, &d->session);
+    return relay_lmtp_deliver(p, source, user, &d->session);
 }
 
 static enum err try_source_delivery(struct source_delivery *d)
@@ -221,15 +221,4 @@ void relay_source_deliver(struct list *job)
     }
     buf_fini(&d.why);
     relay_session_close(&d.session); /* after the result is on its way, since QUIT waits */
-}
-
-void relay_source_tick(struct relay_parcel *p)
-{
-    const struct relay *r = p->relay;
-    const uint64_t now_ms = relay_mono_ms(r);
-    const enum relay_stage stage = p->source_session->stage;
-    bool drained = r->draining && (stage == RELAY_OPENING || now_ms >= r->drain_deadline_ms);
-    if (drained || (stage != RELAY_DOT_SENT && queue_lease_is_over(&p->lease, now_ms))) {
-        relay_session_cancel(p->source_session);
-    }
 }

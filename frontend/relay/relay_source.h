@@ -12,8 +12,6 @@ extern "C" {
 
 /* The work of the pool relay.passing. job: a parcel's node. */
 void relay_source_deliver(struct list *job);
-/* Ends the parcel's session with the source when its lease is over, or the time of a drain. */
-void relay_source_tick(struct relay_parcel *p);
 
 #ifdef __cplusplus
 }

@@ -90,10 +90,12 @@ class SourceCase(QueueCase):
         super().setUpClass()
         cls.server.ctl("source", "add", "old", *cls.old.source_options())
 
-    def remote_user(self, name: str, source: str = "old", script: str = "") -> str:
-        user = self.old.add_user(name)
+    def remote_user(self, name: str, source: str = "old", script: str = "", login: str | None = None) -> str:
+        user = self.old.add_user(name, login=login)
         self.server.passwords[user] = self.old.passwords[user]
         self.server.ctl("account", "import", self.old.passwd(user), "--source", source)
+        if login:
+            self.server.ctl("user", "login", user, login)
         if script:
             with self.old.managesieve(user) as client:
                 client.install(script)
@@ -151,6 +153,19 @@ class Passing(SourceCase):
         self.assertEqual(self.subjects_at_source(user), ["greetings"])
         self.assertIn("Return-Path: <jürgen@far.test>", self.old.doveadm("fetch", "-u", user, "hdr", "all"))
 
+    def test_the_login_name_is_tried_before_an_address_that_may_be_anothers(self) -> None:
+        user, other = self.remote_user("olga", login="web12p3"), self.old.add_user("other")
+        with open(f"{self.old.folder}/users/{other}") as row, open(f"{self.old.folder}/users/{user}", "w") as f:
+            f.write(row.read().replace(other + ":", user + ":"))
+        unknown, plus = self.remote_user("paul", login="web12p4"), self.remote_user("rita", login="web12p3+x")
+        os.rename(f"{self.old.folder}/users/web12p4", f"{self.old.folder}/web12p4")
+        for to in "olga+detail@example.test", unknown, plus:
+            self.write(to, to)
+        self.assertEqual(self.subjects_at_source(user), ["olga+detail@example.test"])
+        self.assertEqual(self.subjects_at_source(other), [])
+        for to in unknown, plus:
+            self.assertIn(to, self.old.doveadm("fetch", "-u", to, "hdr.subject", "all"))
+
     def test_mail_waits_in_order_while_the_source_is_down(self) -> None:
         user = self.remote_user("cleo")
         self.old.halt()
@@ -189,6 +204,41 @@ class Passing(SourceCase):
         self.wait_why("the end of its hold")
         self.server.ctl("account", "switch", user, "--back")
         self.assertEqual(self.subjects_at_source(user), ["meanwhile"])
+
+
+class WaysIn(SourceCase):
+    """Each kind of mail that we make reaches the source once, from either shard."""
+
+    def test_submission_aliases_and_redirects(self) -> None:
+        users = [self.remote_user(name) for name in ("uma", "udo", "ulf", "ute")]
+        writer, redirector = self.new_user("writer"), self.new_user("redirector")
+        self.server.ctl("alias", "add", "all@example.test", *users, writer)
+        self.server.ctl("sieve", "put", redirector, "--activate", stdin="".join(f'redirect "{user}";' for user in users[:2]))
+        self.submission(writer).sendmail(writer, [*users, "all@example.test"], f"From: {writer}\r\nSubject: submitted\r\n\r\n")
+        self.write("all@example.test", "by an alias")
+        self.write(redirector, "redirected")
+        for n, user in enumerate(users):
+            expected = ["by an alias", "submitted"] + ["redirected"] * (n < 2)
+            eventually(lambda: len(self.at_source(user)) >= len(expected), "the mail at the source")
+            self.assertCountEqual(self.subjects_at_source(user), expected)
+
+    def test_a_remote_sender_gets_replies_and_notices(self) -> None:
+        user, away, strict = self.remote_user("vera"), self.new_user("away"), self.new_user("strict")
+        self.server.ctl("sieve", "put", away, "--activate", stdin='require "vacation"; vacation :subject "away" "Back soon.";')
+        self.server.ctl("sieve", "put", strict, "--activate", stdin='require "reject"; reject "No.";')
+        self.submission(user).sendmail(user, [away, strict], f"From: {user}\r\nTo: {away}\r\nSubject: hello\r\n\r\n")
+        eventually(lambda: len(self.at_source(user)) >= 2, "both at the source")
+        self.wait_queued([])
+        self.assertCountEqual([mail.get_content_type() for mail in self.at_source(user)], ["text/plain", "multipart/report"])
+
+    def test_waiting_mail_follows_its_account_into_another_shard(self) -> None:
+        user = self.remote_user("walt")
+        self.old.halt()
+        for n in range(3):
+            self.write(user, str(n))
+            self.server.ctl("account", "move", user, "--to-shard", str(2 - n % 2))
+        self.old.start()
+        self.assertEqual(self.subjects_at_source(user), list("012"))
 
 
 class Expiry(SourceCase):
