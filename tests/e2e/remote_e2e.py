@@ -40,7 +40,7 @@ class ProxyCase(unittest.TestCase):
         path = self.old.passwd(name)
         if not with_hash:
             with open(path, "w") as f:
-                f.write(f"{address}:::::::\n")
+                f.write(f"{address}:*::::::\n")
         self.server.ctl("account", "import", path, "--source", source)
         return address, self.old.passwords[address]
 
@@ -56,7 +56,8 @@ class ProxyCase(unittest.TestCase):
 
     def imap_answer(self, address, password):
         """The status, and the first word of the code."""
-        status, text, _ = self.connect(Imap, "imap").ask(f'LOGIN "{address}" "{password}"')
+        with Imap(self.server.ports["imap"]) as client:
+            status, text, _ = client.ask(f'LOGIN "{address}" "{password}"')
         return f"{status} {text.split()[0].strip('[]')}"
 
     def pop3_login(self, address, password, **more):
@@ -126,6 +127,16 @@ class Sessions(ProxyCase):
         self.server.ctl("user", "login", user[0], "web12p3")
         self.imap(*user).must("SELECT INBOX")
         self.assertTrue(self.at_source("web12p3"))
+
+    def test_no_rename_leads_a_remote_user_to_another_customer_of_the_source(self):
+        self.server.ctl("domain", "add", "old.test")
+        user = self.remote_user("first@old.test")
+        for command in ("user", "rename", user[0], self.old.add_user("second")), ("domain", "rename", "old.test", "example.test"):
+            with self.assertRaisesRegex(pillarbox.ServerError, "the source old knows first@old.test by this address"):
+                self.server.ctl(*command)
+        self.imap(*user).must("LOGOUT")
+        self.server.ctl("user", "add", "local@example.test", stdin="pw-local\n")
+        self.server.ctl("user", "rename", "local@example.test", "renamed@example.test")
 
     def test_a_wrong_password_never_reaches_the_source(self):
         user = self.remote_user("wrong")

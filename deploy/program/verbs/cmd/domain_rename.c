@@ -354,6 +354,7 @@ static enum err leftover_drop(struct verb *v, size_t i, void *user)
 static enum err domain_rename(struct verb *v, struct renaming *r)
 {
     TRY(verb_require(v, FEATURE_ACCOUNTS));
+    TRY(verb_rename_check_domain(v, r->old_domain));
     if (r->merges) {
         TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
         TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));

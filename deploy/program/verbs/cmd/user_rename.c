@@ -49,7 +49,8 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     r->shard.v = user->shard;
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
-    return verb_rename_in_directory(v, r->names.from, r->names.to, user->account);
+    TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
+    return verb_rename_in_directory(v, r->names.from, r->names.to, r->account.v);
 }
 
 static enum err user_rename(struct verb *v, struct renaming *r)

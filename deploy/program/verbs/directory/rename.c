@@ -9,6 +9,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/walk.h"
 
 /* --- names --- */
 
@@ -103,6 +104,67 @@ enum err verb_rename_address(struct verb *v, const struct verb_rename *r, const 
 bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, const char *address)
 {
     return alias->n == 1 && verb_targets_find(v, alias, address) == 0;
+}
+
+/* --- accounts that a source serves --- */
+
+static enum err source_note(struct verb *v, const Pb__Setting *setting, void *any)
+{
+    (void)v;
+    (void)setting;
+    *(bool *)any = true;
+    return OK;
+}
+
+static enum err sources_exist(struct verb *v, bool *io_any)
+{
+    enum err e = verb_require(v, FEATURE_MIGRATION);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_SOURCE, source_note, io_any);
+}
+
+static enum err source_refuse(struct verb *v, const char *name, const char *source)
+{
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "the source %s knows %s by this address; rename it after `pillarbox ctl account switch`", source,
+                     verb_safe(&v->arena, name));
+}
+
+enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
+{
+    const Pb__ReadAccountResult *row;
+    bool any = false;
+    TRY(sources_exist(v, &any));
+    if (!any) {
+        return OK;
+    }
+    TRY(verb_account_read(v, shard, account, &row));
+    if (row->remote != NULL && (row->remote->remote || row->remote->held) && row->remote->source[0] != '\0') {
+        return source_refuse(v, name, row->remote->source);
+    }
+    return OK;
+}
+
+static enum err source_user_refuse(struct verb *v, const struct verb_user *u, void *user)
+{
+    (void)user;
+    if (u->needed_source[0] != '\0') {
+        return source_refuse(v, u->name, u->needed_source);
+    }
+    return OK;
+}
+
+enum err verb_rename_check_domain(struct verb *v, const char *domain)
+{
+    bool any = false;
+    TRY(sources_exist(v, &any));
+    if (!any) {
+        return OK;
+    }
+    return verb_users_walk(v, domain, source_user_refuse, NULL);
 }
 
 /* --- the user --- */
