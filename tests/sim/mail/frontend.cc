@@ -138,12 +138,12 @@ static bool try_again(enum err e)
     return not_taken(e) || e == ERR_MOVED || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_TIMEOUT || e == ERR_IO;
 }
 
-/* Whether every attempt gets the same answer, whatever it is. Steps of an upload, reports of relays and the end of a
- * cross copy do not: they are carried out again. */
+/* Whether every attempt gets the same answer, whatever it is. Steps of an upload, leases, reports of relays and the end
+ * of a cross copy do not: they are carried out again. */
 static bool is_recorded(const Call &c)
 {
     return c.method <= METHOD_WRITE_MAX && c.method != METHOD_STAGE_BEGIN && c.method != METHOD_STAGE_CHUNK &&
-           c.method != METHOD_QUEUE_REPORT && c.method != METHOD_CROSS_COPY_END;
+           c.method != METHOD_QUEUE_BEGIN && c.method != METHOD_QUEUE_REPORT && c.method != METHOD_CROSS_COPY_END;
 }
 
 /* The answer without the names of the mailbox's keywords, which may differ between attempts. */
