@@ -241,6 +241,22 @@ static enum err import_source_find(struct verb *v, struct verb_import *job)
     return OK;
 }
 
+/* `source remove` may have overtaken the run, and found none of its accounts yet. */
+static enum err import_source_confirm(struct verb *v, const struct verb_import *job)
+{
+    Pb__Setting *source;
+    if (job->source == NULL) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
+    if (source == NULL) {
+        return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
+                            "the accounts are imported, but their source was removed meanwhile; their logins fail "
+                            "and their mail waits until `pillarbox ctl source add` makes it again");
+    }
+    return OK;
+}
+
 static void job_fini(struct verb_import *job)
 {
     explicit_bzero(&job->key, sizeof(job->key));
@@ -276,6 +292,7 @@ static enum err account_import_run(struct verb *v)
         return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
                          job.progress.what, err_text(e));
     }
+    TRY(import_source_confirm(v, &job));
     import_summary_give(v, &job, true);
     return OK;
 }
