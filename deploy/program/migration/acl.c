@@ -2,6 +2,8 @@
 
 #include "proto/rpc/rights.h"
 
+/* --- one entry --- */
+
 static enum acl_kind acl_kind_of(struct slice name)
 {
     if (slice_iamong(name, "anyone authenticated ")) {
@@ -10,10 +12,7 @@ static enum acl_kind acl_kind_of(struct slice name)
     if (slice_eq_str(name, "owner")) {
         return ACL_OWNER;
     }
-    if (slice_istarts_with(name, "!")) {
-        return ACL_GROUP_OVERRIDE;
-    }
-    if (slice_istarts_with(name, "$") || slice_istarts_with(name, "group:")) {
+    if (slice_istarts_with(name, "!") || slice_istarts_with(name, "$") || slice_istarts_with(name, "group:")) {
         return ACL_GROUP;
     }
     if (name.n == 0 || slice_ieq_str(name, "anonymous")) {
@@ -22,17 +21,29 @@ static enum acl_kind acl_kind_of(struct slice name)
     return ACL_USER;
 }
 
-/* A server of RFC 4314 adds the old letter c or d as soon as one of the rights that it stands for is there. So those
- * two count only where the ACL has none of their new letters. */
-static uint32_t acl_letters_parse(const char *letters)
+/* A server of RFC 4314 adds the old letter c or d as soon as one of the rights that it stands for is there, so it then
+ * means nothing more. Servers disagree on which of the two includes x: neither gives it, and both take it away. */
+static uint32_t acl_old_letters_parse(const char *letters, bool negative)
 {
     uint32_t rights = 0;
+    if (strchr(letters, 'c') != NULL && strpbrk(letters, "kx") == NULL) {
+        rights |= RIGHT_CREATE;
+    }
+    if (strchr(letters, 'd') != NULL && strpbrk(letters, "tex") == NULL) {
+        rights |= RIGHT_MARK_DELETED | RIGHT_EXPUNGE;
+    }
+    if (negative && rights != 0) {
+        rights |= RIGHT_DELETE;
+    }
+    return rights;
+}
+
+static uint32_t acl_letters_parse(const char *letters, bool negative)
+{
+    uint32_t rights = acl_old_letters_parse(letters, negative);
     for (const char *c = letters; *c != '\0'; c++) {
         uint32_t bits;
-        if ((*c == 'c' || *c == 'd') && strpbrk(letters, "kxte") != NULL) {
-            continue;
-        }
-        if (rights_parse(slice_make(c, 1), &bits)) {
+        if (*c != 'c' && *c != 'd' && rights_parse(slice_make(c, 1), &bits)) {
             rights |= bits;
         }
     }
@@ -43,40 +54,80 @@ struct acl_entry acl_entry_parse(const struct reader_right *line)
 {
     struct acl_entry e = {.identifier = line->identifier, .negative = line->identifier[0] == '-'};
     e.user = line->identifier + e.negative;
+    e.global = e.user[0] == '#';
+    e.user += e.global;
+    e.overrides = e.global || e.user[0] == '!';
     e.kind = acl_kind_of(slice_str(e.user));
-    e.rights = acl_letters_parse(line->letters);
+    e.rights = acl_letters_parse(line->letters, e.negative);
     return e;
 }
 
-static bool acl_entry_concerns(const struct acl_entry *e, const struct acl_entry *grantee)
+bool acl_entry_gives(const struct acl_entry *e)
 {
-    switch (e->kind) {
-    case ACL_USER:
-        return grantee->kind == ACL_ANYONE || strcmp(e->user, grantee->user) == 0;
-    case ACL_ANYONE:
-    case ACL_GROUP:
-        return e->negative || grantee->kind == ACL_ANYONE;
-    case ACL_GROUP_OVERRIDE:
-        return true;
-    case ACL_STRANGER:
-    case ACL_OWNER:
-        break;
+    return (e->kind == ACL_USER || e->kind == ACL_ANYONE) && !e->negative && !e->global;
+}
+
+/* --- the whole ACL --- */
+
+static uint32_t acl_entry_allows(const struct acl_entry *e)
+{
+    if (e->negative) {
+        return ~e->rights;
+    }
+    return e->rights;
+}
+
+static uint32_t acl_user_rights(const struct acl_entry *entries, size_t n, const char *user)
+{
+    uint32_t rights = RIGHTS_ALL;
+    for (const struct acl_entry *e = entries; e < entries + n; e++) {
+        const bool of_many = e->kind == ACL_ANYONE || e->kind == ACL_GROUP;
+        if ((of_many && (e->negative || e->overrides)) || (e->kind == ACL_USER && strcmp(e->user, user) == 0)) {
+            rights &= acl_entry_allows(e);
+        }
+    }
+    return rights;
+}
+
+static bool acl_user_is_granted(const struct acl_entry *entries, size_t n, const char *user)
+{
+    for (const struct acl_entry *e = entries; e < entries + n; e++) {
+        if (e->kind == ACL_USER && e->granted != 0 && strcmp(e->user, user) == 0) {
+            return true;
+        }
     }
     return false;
 }
 
+/* They reach every user of the domain who gets no rights of its own. */
+static uint32_t acl_anyone_rights(const struct acl_entry *entries, size_t n)
+{
+    uint32_t rights = RIGHTS_ALL;
+    for (const struct acl_entry *e = entries; e < entries + n; e++) {
+        if (e->kind != ACL_STRANGER && e->kind != ACL_OWNER &&
+            !(e->kind == ACL_USER && acl_user_is_granted(entries, n, e->user))) {
+            rights &= acl_entry_allows(e);
+        }
+    }
+    /* Cyrus needs "anyone p" for mail to user+folder. We do not, and only few owners may share with anyone. */
+    if (rights == RIGHT_POST) {
+        return 0;
+    }
+    return rights;
+}
+
 void acl_narrow(struct acl_entry *io_entries, size_t n)
 {
-    for (struct acl_entry *grantee = io_entries; grantee < io_entries + n; grantee++) {
-        grantee->granted = 0;
-        if (grantee->negative || (grantee->kind != ACL_USER && grantee->kind != ACL_ANYONE)) {
-            continue;
+    for (struct acl_entry *e = io_entries; e < io_entries + n; e++) {
+        e->granted = 0;
+        if (e->kind == ACL_USER && acl_entry_gives(e)) {
+            e->granted = acl_user_rights(io_entries, n, e->user);
         }
-        grantee->granted = grantee->rights;
-        for (const struct acl_entry *e = io_entries; e < io_entries + n; e++) {
-            if (acl_entry_concerns(e, grantee)) {
-                grantee->granted &= e->negative ? ~e->rights : e->rights;
-            }
+    }
+    const uint32_t of_anyone = acl_anyone_rights(io_entries, n);
+    for (struct acl_entry *e = io_entries; e < io_entries + n; e++) {
+        if (e->kind == ACL_ANYONE && acl_entry_gives(e)) {
+            e->granted = of_anyone;
         }
     }
 }

@@ -1,7 +1,7 @@
 /* The rights of an import. What the source does not tell stays as it is. */
 #include "deploy/program/migration/acl.h"
 #include "deploy/program/migration/import.h"
-#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/logins/login_names.h"
 #include "frontend/backend/shares.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -19,42 +19,19 @@ struct folder_rights {
 
 /* --- who is meant --- */
 
-static enum err login_name_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
-{
-    Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
-    ProtobufCMessage *reply;
-    req.address = (char *)(uintptr_t)name;
-    req.login_name = true;
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_RESOLVE, &req.base, &reply));
-    const Pb__ReadResolveResult *found = (const Pb__ReadResolveResult *)(const void *)reply;
-    if (found->n_targets == 0 || found->targets[0]->account == 0) {
-        return ERR_NOTFOUND;
-    }
-    *out = found->targets[0];
-    return OK;
-}
-
 /* A name without a domain is a login name at the source. It may be any customer's, so it is never taken for a local
- * part in the owner's domain. ERR_NOTFOUND. */
-static enum err grantee_find(struct verb *v, const char *name, const char **out_address)
-{
-    const Pb__ResolvedTarget *user;
-    if (mail_address_has_at(slice_str(name))) {
-        TRY(verb_account_find(v, name, &user));
-    } else {
-        TRY(login_name_find(v, name, &user));
-    }
-    *out_address = user->name;
-    return OK;
-}
-
+ * part in the owner's domain. */
 static enum err entry_resolve(struct account_job *j, struct acl_entry *io)
 {
-    const enum err e = grantee_find(j->verb, io->user, &io->user);
-    if (e != OK && e != ERR_NOTFOUND && e != ERR_INVAL) {
-        return e;
+    const Pb__ResolvedTarget *user;
+    const enum err e = verb_login_user_find(j->verb, io->user, &user);
+    if (e == ERR_NOTFOUND || e == ERR_INVAL) {
+        io->kind = ACL_UNKNOWN;
+        return OK;
     }
-    if (e != OK || strcmp(mail_address_domain(io->user), mail_address_domain(j->ref.name)) != 0) {
+    TRY(e);
+    io->user = user->name;
+    if (strcmp(mail_address_domain(io->user), mail_address_domain(j->ref.name)) != 0) {
         io->kind = ACL_STRANGER;
     } else if (strcmp(io->user, j->ref.name) == 0) {
         io->kind = ACL_OWNER;
@@ -77,46 +54,27 @@ static enum err entries_make(struct folder_rights *f, const struct reader_right 
             TRY(entry_resolve(f->job, &f->entries[f->n]));
         }
     }
-    acl_narrow(f->entries, f->n);
     return OK;
-}
-
-static void entry_loss_tell(const struct folder_rights *f, const struct acl_entry *e)
-{
-    char has[RIGHTS_TEXT_BYTES];
-    char gets[RIGHTS_TEXT_BYTES];
-    const char *why = "there are no groups here";
-    if (e->kind == ACL_OWNER || (!e->negative && e->granted == e->rights)) {
-        return;
-    }
-    rights_format(e->rights, false, has);
-    if (e->negative) {
-        why = "there are no negative rights here, so those whom it may concern get less";
-    } else if (e->kind == ACL_STRANGER) {
-        why = "that is no user of the owner's domain";
-    } else if (e->kind == ACL_USER || e->kind == ACL_ANYONE) {
-        job_note(f->job, "%s: of the rights '%s' of %s only '%s' are kept, since another entry takes some away",
-                 f->folder, has, e->identifier, rights_format(e->granted, false, gets));
-        return;
-    }
-    job_note(f->job, "%s: the rights '%s' of %s are not kept: %s", f->folder, has, e->identifier, why);
 }
 
 /* --- the difference --- */
 
 static const char *entry_grantee(const struct acl_entry *e)
 {
-    return e->kind == ACL_ANYONE ? GRANTEE_ANYONE_NAME : e->user;
+    if (e->kind == ACL_ANYONE) {
+        return GRANTEE_ANYONE_NAME;
+    }
+    return e->user;
 }
 
-static uint32_t rights_wanted(const struct folder_rights *f, const char *grantee)
+static bool acl_has_grantee(const struct folder_rights *f, const char *grantee)
 {
-    for (size_t i = 0; i < f->n; i++) {
-        if (f->entries[i].granted != 0 && strcmp(entry_grantee(&f->entries[i]), grantee) == 0) {
-            return f->entries[i].granted;
+    for (const struct acl_entry *e = f->entries; e < f->entries + f->n; e++) {
+        if (acl_entry_gives(e) && strcmp(entry_grantee(e), grantee) == 0) {
+            return true;
         }
     }
-    return 0;
+    return false;
 }
 
 static uint32_t rights_stored(const struct folder_rights *f, const char *grantee)
@@ -129,40 +87,110 @@ static uint32_t rights_stored(const struct folder_rights *f, const char *grantee
     return 0;
 }
 
-static enum err grantee_sync(const struct folder_rights *f, const char *grantee)
+static enum err rights_store(const struct folder_rights *f, const char *grantee, uint32_t rights)
 {
     struct account_job *j = f->job;
-    const struct share_change change = {
-        .folder = f->folder, .identifier = grantee, .rights = rights_wanted(f, grantee)};
-    if (j->run->dry_run || change.rights == rights_stored(f, grantee)) {
+    const struct share_change change = {.folder = f->folder, .identifier = grantee, .rights = rights};
+    if (j->run->dry_run || rights == rights_stored(f, grantee)) {
         return OK;
     }
     const enum err e = shares_set(j->verb->backend, &j->ref, &change, &j->verb->arena);
-    if (change.rights != 0 && (e == ERR_LOCKED || e == ERR_LIMIT)) {
-        job_note(j, "%s: the rights of %s are not kept: they exceed a limit (see `pillarbox ctl share anyone`)",
-                 f->folder, grantee);
-        return OK;
-    }
     if (e == ERR_NOTFOUND) { /* the folder could not be stored, which is a problem already */
         return OK;
     }
     return e;
 }
 
-static enum err folder_rights_sync(struct folder_rights *f, const struct reader_right *lines, size_t n)
+/* A grantee whose rights are refused loses those of earlier runs, which may be more. */
+static enum err entries_store(struct folder_rights *f, enum acl_kind kind)
 {
-    TRY(entries_make(f, lines, n));
+    acl_narrow(f->entries, f->n);
+    for (struct acl_entry *entry = f->entries; entry < f->entries + f->n; entry++) {
+        if (entry->kind != kind || !acl_entry_gives(entry)) {
+            continue;
+        }
+        enum err e = rights_store(f, entry_grantee(entry), entry->granted);
+        if (e == ERR_LOCKED || e == ERR_LIMIT) {
+            e = rights_store(f, entry_grantee(entry), 0);
+            entry->kind = ACL_REFUSED;
+            entry->granted = 0;
+        }
+        TRY(e);
+    }
+    return OK;
+}
+
+static enum err withdrawn_rights_remove(const struct folder_rights *f)
+{
     for (size_t i = 0; i < f->n_copy; i++) {
-        if (rights_wanted(f, f->copy[i].identifier) == 0) {
-            TRY(grantee_sync(f, f->copy[i].identifier));
+        if (!acl_has_grantee(f, f->copy[i].identifier)) {
+            TRY(rights_store(f, f->copy[i].identifier, 0));
+        }
+    }
+    return OK;
+}
+
+/* --- what is lost --- */
+
+static const char *entry_loss_reason(const struct acl_entry *e)
+{
+    static const char *const reasons[] = {
+        [ACL_USER] = "another entry takes them away",
+        [ACL_ANYONE] = "another entry takes them away from some users",
+        [ACL_GROUP] = "there are no groups here",
+        [ACL_UNKNOWN] = "no user has that address or login name",
+        [ACL_REFUSED] = "they exceed a limit of sharing (for anyone, see `pillarbox ctl share anyone`)",
+        [ACL_STRANGER] = "that is no user of the owner's domain",
+        [ACL_OWNER] = "the owner has all rights here",
+    };
+    if (e->negative) {
+        return "there are no negative rights here, so those whom they may concern get less";
+    }
+    if (e->global) {
+        return "there are no global ACLs here";
+    }
+    if (e->kind == ACL_ANYONE && e->rights == RIGHT_POST) {
+        return "mail to user+folder needs none here";
+    }
+    return reasons[e->kind];
+}
+
+static void entry_loss_tell(const struct folder_rights *f, const struct acl_entry *e, uint32_t of_anyone)
+{
+    char letters[RIGHTS_TEXT_BYTES];
+    if (e->kind != ACL_OWNER && e->granted != e->rights) {
+        job_note(f->job, "%s: the rights '%s' of %s are not kept: %s", f->folder,
+                 rights_format(e->rights & ~e->granted, false, letters), e->identifier, entry_loss_reason(e));
+    }
+    if (e->kind == ACL_USER && e->granted != 0 && (of_anyone & ~e->granted) != 0) {
+        job_note(f->job, "%s: %s does not get the rights '%s' of anyone, since a user's own rights replace them",
+                 f->folder, e->identifier, rights_format(of_anyone & ~e->granted, false, letters));
+    }
+}
+
+static void losses_tell(const struct folder_rights *f)
+{
+    uint32_t of_anyone = 0;
+    for (size_t i = 0; i < f->n; i++) {
+        if (f->entries[i].kind == ACL_ANYONE) {
+            of_anyone |= f->entries[i].granted;
         }
     }
     for (size_t i = 0; i < f->n; i++) {
-        entry_loss_tell(f, &f->entries[i]);
-        if (f->entries[i].granted != 0) {
-            TRY(grantee_sync(f, entry_grantee(&f->entries[i])));
-        }
+        entry_loss_tell(f, &f->entries[i], of_anyone);
     }
+}
+
+/* --- the folders --- */
+
+/* Anyone comes last, because its rights also reach the users whose own were refused. */
+static enum err folder_rights_sync(struct folder_rights *f, const struct reader_right *lines, size_t n)
+{
+    TRY(entries_make(f, lines, n));
+    TRY(withdrawn_rights_remove(f));
+    TRY(entries_store(f, ACL_USER));
+    TRY(entries_store(f, ACL_ANYONE));
+    losses_tell(f);
     return OK;
 }
 

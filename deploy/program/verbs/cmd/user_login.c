@@ -26,21 +26,10 @@ static const struct verb_cell fields[] = {
 };
 
 /* A login looks for the address first, so a name that is another user's address would never count. */
-static enum err name_owner_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
-{
-    if (mail_address_valid(slice_str(name), MAIL_ADDRESS_STORED)) {
-        enum err e = verb_account_find(v, name, out);
-        if (e != ERR_NOTFOUND) {
-            return e;
-        }
-    }
-    return verb_login_name_find(v, name, out);
-}
-
 static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user, const char *name)
 {
     const Pb__ResolvedTarget *owner;
-    enum err e = name_owner_find(v, name, &owner);
+    enum err e = verb_login_user_find(v, name, &owner);
     if (e == ERR_NOTFOUND) {
         return OK;
     }

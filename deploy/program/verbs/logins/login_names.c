@@ -1,8 +1,10 @@
 #include "deploy/program/verbs/logins/login_names.h"
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/logins/options.h"
+#include "proto/message/mail_address.h"
 
 static struct verb_texts login_names_of(const Pb__Setting *setting)
 {
@@ -23,7 +25,7 @@ enum err verb_login_names_get(struct verb *v, const char *user, struct verb_text
     return OK;
 }
 
-enum err verb_login_name_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
+static enum err login_name_resolve(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
 {
     Pb__ReadResolve req = PB__READ_RESOLVE__INIT;
     ProtobufCMessage *reply;
@@ -38,6 +40,17 @@ enum err verb_login_name_find(struct verb *v, const char *name, const Pb__Resolv
     }
     *out = r->targets[0];
     return OK;
+}
+
+enum err verb_login_user_find(struct verb *v, const char *name, const Pb__ResolvedTarget **out)
+{
+    if (mail_address_valid(slice_str(name), MAIL_ADDRESS_STORED)) {
+        enum err e = verb_account_find(v, name, out);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    return login_name_resolve(v, name, out);
 }
 
 static enum err login_names_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
