@@ -11,7 +11,8 @@
 struct mixed_reader {
     struct mail_reader base;
     struct mail_reader *server;
-    Pb__Source source; /* with the server's namespace, by which the files' names are translated */
+    const Pb__Source *given;
+    Pb__Source source; /* without scripts, and with the server's namespace, which translates the files' names */
     char separator[2];
     struct reader_options options;
     uint32_t uidvalidity; /* of the folder that was listed last */
@@ -37,7 +38,10 @@ static enum err mixed_account(struct mail_reader *base, struct arena *arena, str
     r->separator[0] = out->separator;
     r->source.separator = r->separator;
     r->source.prefix = (char *)(uintptr_t)out->prefix;
-    return OK;
+    if (out->has_scripts) {
+        return OK;
+    }
+    return maildir_scripts_read(r->given, &r->options, arena, out);
 }
 
 static enum err mixed_list(struct mail_reader *base, const struct reader_folder *folder, struct arena *arena,
@@ -117,7 +121,8 @@ static enum err file_body_give(void *user, const struct reader_body *file)
     struct mixed_bodies *b = user;
     const size_t i = b->index_of[file->message - b->files.messages];
     const struct reader_body body = {.message = b->wanted[i], .octets = file->octets};
-    if (file->err != OK || file->octets.n != body.message->size) {
+    /* A server gives another byte in the place of a NUL. */
+    if (file->err != OK || file->octets.n != body.message->size || slice_find(file->octets, '\0') < file->octets.n) {
         return OK;
     }
     b->wanted[i] = NULL;
@@ -198,7 +203,8 @@ enum err mixed_reader_wrap(const Pb__Source *source, const struct reader_options
     if (r == NULL) {
         return ERR_NOMEM;
     }
-    *r = (struct mixed_reader){.base = {&ops}, .server = *io_reader, .source = *source, .options = *options};
+    *r = (struct mixed_reader){
+        .base = {&ops}, .server = *io_reader, .given = source, .source = *source, .options = *options};
     r->source.scripts = r->source.active_script = (char *)(uintptr_t) "";
     arena_init(&r->arena, SIZE_MAX / 2);
     *io_reader = &r->base;

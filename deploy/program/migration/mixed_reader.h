@@ -1,5 +1,6 @@
 /* A source that has both IMAP and Maildir files. The protocols say what is true, and the files spare the server the
- * reading of bodies. A file is taken only if its UIDVALIDITY, UID, date and size are what the server has said. */
+ * reading of bodies. A file is taken only if its UIDVALIDITY, UID, date and size are what the server has said.
+ * Scripts come from files if the source has no ManageSieve. */
 #ifndef DEPLOY_PROGRAM_MIGRATION_MIXED_READER_H
 #define DEPLOY_PROGRAM_MIGRATION_MIXED_READER_H
 

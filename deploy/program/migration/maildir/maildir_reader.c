@@ -70,6 +70,13 @@ enum err maildir_reader_open(const Pb__Source *source, const struct reader_optio
     return OK;
 }
 
+enum err maildir_scripts_read(const Pb__Source *source, const struct reader_options *options, struct arena *arena,
+                              struct reader_account *io)
+{
+    struct reading r = {.source = source, .options = *options};
+    return maildir_read_scripts(&r, arena, io);
+}
+
 /* --- the options of a source --- */
 
 static enum err blame_option(const char *option, enum err e, const struct buf *reason, struct buf *why)
