@@ -134,7 +134,7 @@ static enum err presence_ask(struct imap_client *c, uint32_t uid, bool *out, str
 
 static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
 {
-    char reason[2 * LINK_WORDS_BYTES] = "the IMAP server does not give it";
+    char reason[2 * LINK_WORDS_BYTES] = "the IMAP server does not give it; its log may say why";
     bool present;
     TRY(batch_ask(b, i, i + 1, why));
     if (!b->done[i] && b->client->link.dial == NULL) {

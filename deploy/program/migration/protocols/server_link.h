@@ -13,6 +13,9 @@
 extern "C" {
 #endif
 
+/* It follows the reason why an INBOX cannot be opened. */
+#define MASTER_RIGHTS_HINT "; the master user may lack rights (see acl_user, for Dovecot)"
+
 #define LINK_MESSAGES_MAX 10000000 /* of one folder */
 #define LINK_WORDS_BYTES 200
 

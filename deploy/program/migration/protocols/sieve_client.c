@@ -10,6 +10,21 @@
 #define SOURCE_SCRIPTS_BYTES_MAX (64 * 1024 * 1024)
 #define SOURCE_SCRIPT_NAME_BYTES_MAX 4096
 
+/* Cyrus puts a script's name between quotes without escaping anything, so the name reaches to the last quote. */
+static enum err sieve_unescaped_name_parse(struct slice text, struct sieve_line *out)
+{
+    const struct slice mark = slice_str(" ACTIVE");
+    const bool active = text.n > mark.n && slice_ieq(slice_sub(text, text.n - mark.n, text.n), mark);
+    if (active) {
+        text.n -= mark.n;
+    }
+    if (text.n < 3 || text.p[0] != '"' || text.p[text.n - 1] != '"') {
+        return ERR_PROTOCOL;
+    }
+    *out = (struct sieve_line){SIEVE_LINE_STRING, slice_sub(text, 1, text.n - 1), active, .unescaped = true};
+    return OK;
+}
+
 /* ManageSieve writes its strings as IMAP does. */
 enum err sieve_client_parse(struct slice text, struct arena *arena, struct sieve_line *out)
 {
@@ -26,11 +41,11 @@ enum err sieve_client_parse(struct slice text, struct arena *arena, struct sieve
     }
     imap_cursor_init(&c, text, arena, NULL);
     if (!imap_parse_string(&c, &line.text)) {
-        return ERR_PROTOCOL;
+        return sieve_unescaped_name_parse(text, out);
     }
     line.active = imap_take(&c, ' ') && imap_take_word(&c, "ACTIVE");
     if (!imap_parse_end(&c)) {
-        return ERR_PROTOCOL;
+        return sieve_unescaped_name_parse(text, out);
     }
     *out = line;
     return OK;
@@ -104,7 +119,7 @@ static enum err sieve_text_read(struct sieve_reading *s, struct reader_script *s
     struct slice text = {NULL, 0};
     TRY(server_link_printf(&s->link, "GETSCRIPT {%zu+}\r\n%s\r\n", strlen(script->name), script->name));
     TRY(sieve_line_read(s, &line, why));
-    if (line.kind == SIEVE_LINE_STRING) {
+    if (line.kind == SIEVE_LINE_STRING && !line.unescaped) {
         text = line.text;
         TRY(sieve_line_read(s, &line, why));
     }

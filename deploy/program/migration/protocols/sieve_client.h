@@ -14,6 +14,7 @@ struct sieve_line {
     enum sieve_line_kind kind;
     struct slice text; /* the string, or what follows the status */
     bool active;       /* ACTIVE follows the string */
+    bool unescaped;    /* the string is not valid, and can only be a name from Cyrus */
 };
 
 /* Parses one response to LISTSCRIPTS or GETSCRIPT. The result points into the text or the arena. ERR_PROTOCOL. */

@@ -208,6 +208,16 @@ static enum err probe_secure(struct probing *p, struct buf *why)
     return probe_exchange(p, p->protocol->ask, "", why);
 }
 
+/* An ACL plugin lets a master user log in, and then hides all folders from it. */
+static enum err probe_inbox_open(struct probing *p, struct buf *why)
+{
+    const enum err e = probe_exchange(p, "p EXAMINE INBOX", "p OK", why);
+    if (e == ERR_PROTOCOL) {
+        return EXPLAIN(why, e, MASTER_RIGHTS_HINT);
+    }
+    return e;
+}
+
 /* Most IMAP servers name their extensions only after a login. */
 static enum err probe_log_in(struct probing *p, struct buf *why)
 {
@@ -216,10 +226,13 @@ static enum err probe_log_in(struct probing *p, struct buf *why)
     SCOPED_BUF(reason, SOURCE_WHY_BYTES);
     enum err e = source_log_in(p->probe->sources, p->probe->source, &login, &p->link.dial, &answer, &reason);
     TRY(probe_step_end(p, e, &reason, why));
-    for (struct slice rest = buf_slice(&answer); p->protocol == &probed_imap && rest.n > 0;) {
+    if (p->protocol != &probed_imap) {
+        return OK;
+    }
+    for (struct slice rest = buf_slice(&answer); rest.n > 0;) {
         imap_offer_take(piece_take(&rest, '\n'), &p->offer);
     }
-    return OK;
+    return probe_inbox_open(p, why);
 }
 
 static enum err probe_talk(struct probing *p, struct buf *why)

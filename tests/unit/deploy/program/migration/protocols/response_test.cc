@@ -206,7 +206,23 @@ TEST(SieveClient, AStringIsNeverAStatus)
     EXPECT_FALSE(line.active);
     ASSERT_EQ(sieve_client_parse(slice_str("no (NONEXISTENT) \"x\""), &arena, &line), OK);
     EXPECT_EQ(line.kind, SIEVE_LINE_NO);
-    EXPECT_EQ(sieve_client_parse(slice_str("\"a\" \"b\""), &arena, &line), ERR_PROTOCOL);
+    EXPECT_EQ(sieve_client_parse(slice_str("\"a\" b"), &arena, &line), ERR_PROTOCOL);
+}
+
+TEST(SieveClient, ANameThatCyrusHasNotEscapedReachesToTheLastQuote)
+{
+    SCOPED_ARENA(arena, 1000);
+    struct sieve_line line;
+    ASSERT_EQ(sieve_client_parse(slice_str(R"("a "b" c" ACTIVE)"), &arena, &line), OK);
+    EXPECT_EQ(text_of(line.text), R"(a "b" c)");
+    EXPECT_TRUE(line.active && line.unescaped);
+    ASSERT_EQ(sieve_client_parse(slice_str(R"("a\")"), &arena, &line), OK);
+    EXPECT_EQ(text_of(line.text), R"(a\)");
+    EXPECT_FALSE(line.active);
+    ASSERT_EQ(sieve_client_parse(slice_str(R"("a \"b\"")"), &arena, &line), OK);
+    EXPECT_EQ(text_of(line.text), R"(a "b")");
+    EXPECT_FALSE(line.unescaped);
+    EXPECT_EQ(sieve_client_parse(slice_str(R"(" ACTIVE)"), &arena, &line), ERR_PROTOCOL);
 }
 
 } // namespace
