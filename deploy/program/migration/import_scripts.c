@@ -2,6 +2,7 @@
  * repair it, and is never made active. */
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
+#include "deploy/program/migration/shared_names.h"
 #include "frontend/sieve_host/script_store.h"
 #include "proto/base/scope.h"
 
@@ -79,6 +80,7 @@ enum err import_scripts(struct import *im)
     if (!j->at_source.has_scripts) {
         return OK;
     }
+    shared_names_scripts_check(j);
     for (size_t i = 0; i < j->at_source.n_scripts; i++) {
         TRY(script_import(im, &j->at_source.scripts[i], &active));
     }

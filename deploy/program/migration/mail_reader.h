@@ -40,6 +40,7 @@ struct reader_script {
 struct reader_account {
     const char *prefix; /* what clients see: "" or "INBOX." */
     char separator;
+    const char *shared_prefix;     /* what they see before other users' folders, such as "shared.". NULL: not known */
     struct reader_folder *folders; /* its own, each once and in any order; INBOX is among them */
     size_t n_folders;
     const char **subscriptions; /* stored names */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "deploy/program/migration/shared_names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/parallel.h"
 #include "proto/base/clock.h"
@@ -59,6 +60,10 @@ static enum err run_sources_load(struct run *r)
             TRY(run_source_load(r, name));
         }
         last = name;
+    }
+    r->shared_prefix = shared_names_prefix(r->verb, &r->arena);
+    if (r->shared_prefix == NULL) {
+        return ERR_NOMEM;
     }
     return verb_sources_open(r->verb, &r->sources);
 }

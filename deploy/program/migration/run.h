@@ -58,6 +58,7 @@ struct run {
 
     struct verb_sources sources;
     struct buf settings; /* the sources that the accounts have, as pointers to Pb__Setting */
+    const char *shared_prefix;
     struct verb_progress progress;
     struct run_pace pace;
 

@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
+#include "proto/rpc/flags.h"
 #include "proto/rpc/namespace.h"
 
 #define NAMES_MAX 100000 /* of one LIST or LSUB */
@@ -19,7 +20,8 @@
 struct listed_name {
     struct reader_folder folder;
     struct imap_client_folder own;
-    bool renamed; /* clients will see another name */
+    bool renamed;       /* clients will see another name */
+    bool maybe_virtual; /* the server may make it up from the messages of other folders */
 };
 
 struct folder_walk {
@@ -112,7 +114,7 @@ static bool namespace_has(const struct imap_namespace *n, struct slice name)
 }
 
 /* The longest prefix decides. Personal namespaces come first, and so win a tie. */
-static enum imap_namespace_kind namespace_kind_of(const struct folder_walk *w, struct slice name)
+static const struct imap_namespace *namespace_of_name(const struct folder_walk *w, struct slice name)
 {
     const struct imap_namespace *best = NULL;
     for (const struct imap_namespace *n = w->namespaces; n < w->namespaces + w->n_namespaces; n++) {
@@ -121,9 +123,9 @@ static enum imap_namespace_kind namespace_kind_of(const struct folder_walk *w, s
         }
     }
     if (best == NULL || slice_ieq_str(name, "INBOX")) {
-        return IMAP_NAMESPACE_PERSONAL;
+        return main_namespace(w);
     }
-    return best->kind;
+    return best;
 }
 
 /* --- names --- */
@@ -148,6 +150,25 @@ static enum err client_name_decode(struct slice sent, char separator, struct buf
     }
     TRY(e);
     return buf_append_u8(out, '\0');
+}
+
+/* That of the first namespace of other users, if it is a level of its own. */
+static enum err shared_prefix_find(const struct folder_walk *w, struct reader_account *io)
+{
+    SCOPED_BUF(decoded, NAME_BYTES_MAX);
+    for (const struct imap_namespace *n = w->namespaces; n < w->namespaces + w->n_namespaces; n++) {
+        if (n->kind == IMAP_NAMESPACE_OTHER_USERS && n->prefix.n > 1 &&
+            n->prefix.p[n->prefix.n - 1] == (uint8_t)io->separator &&
+            client_name_decode(n->prefix, io->separator, &decoded) == OK) {
+            io->shared_prefix = arena_printf(w->arena, "%s%c", (const char *)buf_slice(&decoded).p, io->separator);
+            if (io->shared_prefix == NULL) {
+                return ERR_NOMEM;
+            }
+            break;
+        }
+        buf_reset(&decoded);
+    }
+    return OK;
 }
 
 /* ERR_INVAL: no folder can have the name. */
@@ -185,7 +206,8 @@ static enum err listed_name_take(void *user, const struct imap_response *r)
     if (r->kind != IMAP_RESPONSE_LIST) {
         return OK;
     }
-    enum imap_namespace_kind kind = namespace_kind_of(w, r->mailbox);
+    const struct imap_namespace *within = namespace_of_name(w, r->mailbox);
+    const enum imap_namespace_kind kind = within->kind;
     w->n_public += kind == IMAP_NAMESPACE_PUBLIC && !w->subscriptions && !r->listed.noselect;
     if (kind == IMAP_NAMESPACE_PUBLIC || (kind == IMAP_NAMESPACE_OTHER_USERS && !w->subscriptions)) {
         return OK;
@@ -199,6 +221,8 @@ static enum err listed_name_take(void *user, const struct imap_response *r)
         return OK;
     }
     TRY(e);
+    name.maybe_virtual = within != main_namespace(w) || r->listed.special_use == SPECIAL_USE_ALL ||
+                         r->listed.special_use == SPECIAL_USE_FLAGGED;
     return buf_append(&w->listed, &name, sizeof(name));
 }
 
@@ -254,6 +278,11 @@ static void folder_add(const struct folder_walk *w, struct listed_name *name, st
     }
     if (name->renamed && !name->folder.noselect) {
         source_account_report(account, READER_NOTE, "the folder %s gets the prefix %s", sent.text, a->prefix);
+    }
+    if (name->maybe_virtual && !name->folder.noselect) { /* only the operator knows that leaving it out loses nothing */
+        source_account_report(account, READER_NOTE,
+                              "the folder %s may be virtual; if so, hide it at the source, or its mail is stored twice",
+                              sent.text);
     }
     name->folder.own = &name->own;
     a->folders[a->n_folders++] = name->folder;
@@ -371,9 +400,13 @@ static enum err inbox_try(struct imap_client *c, struct reader_account *a, struc
         }
     }
     if (inbox == NULL) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "IMAP: the server lists no INBOX; the master user may lack rights");
+        return EXPLAIN(why, ERR_UNAVAILABLE, "IMAP: the server lists no INBOX" MASTER_RIGHTS_HINT);
     }
-    TRY(imap_client_examine(c, inbox->quoted_name, why));
+    const enum err e = imap_client_examine(c, inbox->quoted_name, why);
+    if (e == ERR_UNAVAILABLE && c->refused) {
+        return EXPLAIN(why, e, MASTER_RIGHTS_HINT);
+    }
+    TRY(e);
     for (size_t i = 0; c->folder.counts.highestmodseq == 0 && i < a->n_folders; i++) {
         a->folders[i].stamp.n = 0;
     }
@@ -389,6 +422,7 @@ enum err imap_client_folders(struct imap_client *c, struct arena *arena, struct 
     TRY(namespaces_read(&w, why));
     a.prefix = namespace_prefix(w.names);
     a.separator = namespace_separator(w.names)[0];
+    TRY(shared_prefix_find(&w, &a));
     TRY(own_folders_read(&w, &a, why));
     TRY(subscribed_names_read(&w, &a, why));
     for (size_t i = 0; i < a.n_folders; i += IMAP_CLIENT_PIPELINE_MAX) {
@@ -403,18 +437,20 @@ enum err imap_client_folders(struct imap_client *c, struct arena *arena, struct 
 /* --- GETACL --- */
 
 struct acl_answer {
-    const struct reader_options *options;
+    const struct source_account *account;
     struct arena *arena;
     struct reader_right *rights; /* NULL until the response has come */
     size_t n;
 };
 
-/* Dovecot also calls the owner "owner", and Cyrus leaves out its default domain. */
-static bool names_the_owner(const struct reader_options *o, const char *identifier)
+/* Dovecot also calls the owner "owner", and marks global entries by "#". Cyrus leaves out its default domain. */
+static bool names_owner_or_master(const struct source_account *a, const char *identifier)
 {
-    struct slice name = slice_str(identifier);
+    const struct reader_options *o = &a->options;
+    struct slice name = slice_str(identifier + (identifier[0] == '#'));
     return slice_eq_str(name, "owner") || slice_ieq_str(name, o->login) || slice_ieq_str(name, o->address) ||
-           slice_ieq(name, mail_address_split(slice_str(o->login)).local);
+           slice_ieq(name, mail_address_split(slice_str(o->login)).local) ||
+           (slice_eq_str(name, a->source->user) && !mail_address_has_at(name));
 }
 
 static enum err acl_take(void *user, const struct imap_response *r)
@@ -428,7 +464,7 @@ static enum err acl_take(void *user, const struct imap_response *r)
         return ERR_NOMEM;
     }
     for (const struct reader_right *right = r->rights; right < r->rights + r->n; right++) {
-        if (names_the_owner(a->options, right->identifier)) {
+        if (names_owner_or_master(a->account, right->identifier)) {
             continue;
         }
         struct reader_right *copy = &a->rights[a->n++];
@@ -445,7 +481,7 @@ enum err imap_client_rights(struct imap_client *c, const struct reader_folder *f
                             struct reader_right **out_rights, size_t *out_n, struct buf *why)
 {
     const struct imap_client_folder *own = folder->own;
-    struct acl_answer a = {.options = &c->account->options, .arena = arena};
+    struct acl_answer a = {.account = c->account, .arena = arena};
     if (c->link.dial == NULL) {
         c->folder.name = NULL; /* the new connection has no open folder */
     }
