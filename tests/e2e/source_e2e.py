@@ -8,6 +8,7 @@ import re
 import case
 import dovecot
 from moving_case import MovingCase, letter
+from queue_case import eventually
 
 
 class DovecotCase(MovingCase):
@@ -134,8 +135,50 @@ class MasterWithoutRights(DovecotCase):
     def test_the_account_does_not_count_as_empty(self):
         address = self.remote_user("ann")
         self.old.deliver(address, letter("one"))
-        self.assertIn("IMAP: the server", self.run_import(address, status=1)["problems"])
+        self.assertIn("acl_user", self.server.ctl("source", "add", "tried", *self.old.source_options(), "--try", address).stderr)
+        self.assertRegex(self.run_import(address, status=1)["problems"], "IMAP: the server .*acl_user")
         self.assertEqual(self.server.ctl("account", "switch", address, check=False).returncode, 1)
+
+
+class Virtual(DovecotCase):
+    options = {"layout": "mdbox", "plugins": ("virtual",),
+               "config": "namespace virtual {\n  prefix = Virtual/\n  separator = /\n  location = virtual:~/virtual\n}\n"}
+
+    def test_a_virtual_folder_is_noted_and_goes_when_the_source_hides_it(self):
+        address = self.remote_user("ann")
+        self.old.deliver(address, letter("one"))
+        folder = f"{self.old.home(address)}/virtual/All"
+        os.makedirs(folder)
+        with open(f"{folder}/dovecot-virtual", "w") as f:
+            f.write("INBOX\n  all\n")
+        for path in folder, os.path.dirname(folder):
+            os.chown(path, dovecot.NOBODY, dovecot.NOBODY)
+        result = self.run_import(address)
+        self.assertEqual((result["added"], re.findall(r"(\S+) may be virtual", result["notes"])), (2, ['"Virtual/All"']))
+        self.old.halt()
+        with open(self.old.config_file, "a") as f:
+            f.write("namespace virtual {\n  hidden = yes\n  list = no\n}\n")
+        self.old.start()
+        self.assertEqual(self.changes(address), (0, 0, 1))
+
+
+class WithFiles(DovecotCase):
+    def test_the_files_give_the_bodies_and_without_managesieve_the_scripts(self):
+        old, address = self.old, self.old.add_user("ann")
+        home = f"{old.vmail}/%d/%n"
+        files = ["--maildir", f"{home}/Maildir", "--scripts", f"{home}/sieve", "--active-script", f"{home}/.dovecot.sieve"]
+        self.make_remote("old", old.source_options("imap", "pop3") + files, old.passwd())
+        with old.managesieve(address) as c:
+            c.install("keep;")
+        with old.imap(address) as c:
+            c.must(f"CREATE {old.name('Lists', 'News')}")
+            for folder in "INBOX", old.name("Lists", "News"):
+                for n in range(3):
+                    c.append(folder, letter(f"n{n}"))
+        old.deliver(address, letter("with a NUL", "a\0b"))
+        self.assertEqual(self.changes(address), (7, 0, 0))
+        eventually(lambda: " body_count=1 " in old.log(), "a session that has fetched only the message with a NUL")
+        self.assert_moves_whole(address)
 
 
 if __name__ == "__main__":

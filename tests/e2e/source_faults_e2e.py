@@ -1,15 +1,19 @@
 #!/usr/bin/env python3
 """`mail import` reads a scripted old server that misbehaves. The run fails, says why, and leaves the copy as it was."""
 
+import os
 import re
 import socketserver
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
+import account_view
 import case
 from moving_case import MovingCase, letter
 
 CUT = "\0cut"  # at the end of an answer: the connection ends there
 OK = "TAG OK done\r\n"
+DATE_S = 1577836800  # of all messages
 
 
 class Session(socketserver.StreamRequestHandler):
@@ -37,7 +41,7 @@ class Scripted:
 
     def __init__(self):
         self.messages = {uid: letter(f"n{uid}").decode() for uid in (1, 2, 3)}
-        self.faults, self.commands, self.servers = {}, [], {}
+        self.faults, self.commands, self.servers, self.pop3_order = {}, [], {}, sorted
         for protocol in self.GREETINGS:
             server = self.servers[protocol] = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Session)
             server.site, server.protocol, server.daemon_threads = self, protocol, True
@@ -74,15 +78,28 @@ class Scripted:
                 "EXAMINE": f"* {len(self.messages)} EXISTS\r\n* OK [UIDVALIDITY 7] .\r\n* OK [UIDNEXT 99] .\r\n"}.get(command.split()[0], "") + OK
 
     def pop3(self, command: str) -> str:
-        texts = list(self.messages.values())
+        uids = list(self.pop3_order(self.messages))
+        texts = [self.messages[uid] for uid in uids]
         if command.startswith("TOP "):
             return "+OK\r\n" + texts[int(command.split()[1]) - 1].split("\r\n\r\n")[0] + "\r\n\r\n.\r\n"
         return {"CAPA": "+OK\r\nSASL PLAIN\r\n.\r\n", "AUTH PLAIN": "+ \r\n", "STAT": f"+OK {len(texts)} 0\r\n",
-                "UIDL": "+OK\r\n" + "".join(f"{n} old-{uid}\r\n" for n, uid in enumerate(self.messages, 1)) + ".\r\n",
+                "UIDL": "+OK\r\n" + "".join(f"{n} old-{uid}\r\n" for n, uid in enumerate(uids, 1)) + ".\r\n",
                 "LIST": "+OK\r\n" + "".join(f"{n} {len(text)}\r\n" for n, text in enumerate(texts, 1)) + ".\r\n"}.get(command, "+OK\r\n")
 
     def managesieve(self, command: str) -> str:
         return {"LISTSCRIPTS": '"main" ACTIVE\r\n', "GETSCRIPT": "{5}\r\nkeep;\r\n"}.get(command.split()[0], "") + "OK\r\n"
+
+
+def write_maildir(path: str, uidvalidity: int, files: dict[int, tuple[str, int]]) -> None:
+    """`files` has the text and the date of each UID."""
+    for name in "cur", "new", "tmp":
+        os.makedirs(f"{path}/{name}")
+    with open(f"{path}/dovecot-uidlist", "w") as f:
+        f.write(f"3 V{uidvalidity} N99\n" + "".join(f"{uid} :m{uid}\n" for uid in files))
+    for uid, (text, date_s) in files.items():
+        with open(f"{path}/cur/m{uid}:2,", "w") as f:
+            f.write(text.replace("\r", ""))
+        os.utime(f.name, (date_s, date_s))
 
 
 FIRST = "* 1 FETCH (UID 1 FLAGS ())\r\n"
@@ -113,13 +130,13 @@ class Faults(MovingCase):
         self.old = Scripted()
         self.addCleanup(self.old.close)
 
-    def remote_user(self, name: str) -> str:
+    def remote_user(self, name: str, *options: str) -> str:
         passwd, secret = f"{self.server.folder}/passwd", f"{self.server.folder}/secret"
         for path, text in (passwd, f"{self.address(name)}:{{PLAIN}}pw::::::\n"), (secret, "secret\n"):
             with open(path, "w") as f:
                 f.write(text)
         servers = [w for protocol, s in self.old.servers.items() for w in (f"--{protocol}", f"127.0.0.1:{s.server_address[1]}")]
-        self.make_remote(name, servers + ["--tls", "off", "--user", "mover", "--password-file", secret], passwd)
+        self.make_remote(name, servers + ["--tls", "off", "--user", "mover", "--password-file", secret, *options], passwd)
         return self.address(name)
 
     def test_no_fault_changes_the_copy(self):
@@ -160,6 +177,55 @@ class Faults(MovingCase):
         self.assertEqual(self.changes(address), (1, 0, 0))
         self.assertEqual([c for c in self.old.commands if re.search("TOP|RETR|BODY|SELECT", c)],
                          ["pop3 TOP 4 0", "imap UID FETCH 9 (BODY.PEEK[HEADER])", "imap UID FETCH 9 (BODY.PEEK[])"])
+
+    def test_a_message_whose_size_or_body_the_server_does_not_give_keeps_its_copy(self):
+        address = self.remote_user("dan")
+        self.assertEqual(self.changes(address), (3, 0, 0))
+        for items in "RFC822.SIZE", "BODY":
+            def without_2(command: str) -> str:
+                return self.old.fetched(command.split()[2], command, without=2) + "TAG NO cannot read\r\n"
+            self.old.faults = {f"imap UID FETCH .*{items}": without_2}
+            self.assertEqual(self.changes(address), (0, 0, 0))
+            self.old.faults = {}
+            self.server.ctl("mail", "compare", address, "--octets")
+
+    def test_without_pop3_the_mail_comes_and_the_uidls_and_their_order_stay(self):
+        address = self.remote_user("eve")
+        self.old.pop3_order = reversed
+        self.assertEqual(self.changes(address), (3, 0, 0))
+        del self.old.messages[2]
+        self.old.messages[4], self.old.faults = letter("n4").decode(), {"pop3 AUTH": "-ERR [SYS/TEMP] later\r\n"}
+        result = self.run_import(address, status=1)
+        self.assertEqual((result["added"], result["updated"], result["removed"]), (1, 0, 1))
+        self.assertIn("POP3", result["problems"])
+        self.server.ctl("account", "switch", address, "--force")
+        uidls = account_view.view({"pop3": self.server.ports["pop3"]}, address, "pw")["pop3"]
+        self.assertEqual([uidl.startswith("old-") and uidl for uidl, _ in uidls], ["old-3", "old-1", False])
+
+    def test_a_file_is_taken_only_if_it_is_what_the_server_has_listed(self):
+        self.old.messages = {uid: letter(f"n{uid}").decode() for uid in range(1, 7)}
+        files = {uid: (text, DATE_S) for uid, text in self.old.messages.items() if uid != 3}
+        files[4], files[5] = (letter("longer").decode(), DATE_S), (letter("nx").decode(), DATE_S + 1)
+        for name, uidvalidity, asked in ("fay", 7, "3:5"), ("gus", 8, "1:6"), ("hal", None, "1:6"):
+            maildir = f"{self.server.folder}/{name}"
+            if uidvalidity is not None:
+                write_maildir(maildir, uidvalidity, files)
+            address, self.old.commands = self.remote_user(name, "--maildir", f"{self.server.folder}/%n"), []
+            result = self.run_import(address)
+            self.assertEqual((result["added"], "read by IMAP" in result["notes"]), (6, uidvalidity is None))
+            self.assertEqual([c.split()[3] for c in self.old.commands if "PEEK[]" in c], [asked])
+
+    def test_an_account_import_notices_that_its_source_was_removed_meanwhile(self):
+        pipe = f"{self.server.folder}/pipe"
+        os.mkfifo(pipe)
+        self.server.ctl("source", "add", "brief", "--maildir", f"{self.server.folder}/%n")
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(self.server.ctl, "account", "import", pipe, "--format", "passwd", "--source", "brief", check=False)
+            with open(pipe, "w") as f:  # the import has found the source before it opens its file
+                self.server.ctl("source", "remove", "brief")
+                f.write(f"{self.address('ida')}:{{PLAIN}}pw::::::\n")
+        self.assertNotEqual(run.result().returncode, 0)
+        self.assertIn("removed meanwhile", run.result().stderr)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Debian's Cyrus on loopback, as an old server from which accounts move in by IMAP, POP3 and ManageSieve. It needs root.
+"""Debian's Cyrus on loopback, as an old server from which accounts move in. It speaks IMAP, POP3, ManageSieve and LMTP, and needs root.
 
 Its packages conflict with Dovecot's, so they are not installed. Run as a program, this file unpacks them into build/cyrus."""
 
@@ -22,7 +22,7 @@ UNPACKED = os.path.join(pillarbox.ROOT, "build", "cyrus")
 PACKAGES = ["cyrus-common", "cyrus-imapd", "cyrus-pop3d", "sasl2-bin"]
 ADMIN, ADMIN_PASSWORD = "mover", "pw-mover"
 HOST = "old.test"
-SERVICES = {"imap": "imapd", "pop3": "pop3d", "managesieve": "timsieved"}
+SERVICES = {"imap": "imapd", "pop3": "pop3d", "managesieve": "timsieved", "lmtp": "lmtpd -a"}
 CONFIG = """
 cyrus_user: nobody
 cyrus_group: nogroup
@@ -133,6 +133,10 @@ class Cyrus:
 
     def name(self, *parts: str) -> str:
         return self.prefix + self.separator.join(parts)
+
+    def shared_name(self, owner: str, folder: str) -> str:
+        """What a guest calls a folder of the user who has this local part in the guest's domain."""
+        return self.separator.join(["user" if self.prefix else "Other Users", owner, folder])
 
     @contextlib.contextmanager
     def imap(self, address: str) -> Iterator[Imap]:

@@ -32,6 +32,11 @@ class MovingCase(case.ServerCase):
         result = self.run_import(address)
         return result["added"], result["updated"], result["removed"]
 
+    def rights(self, owner: str) -> dict[str, str]:
+        """What the account shares: the letters for each "FOLDER GRANTEE", with the local part for a grantee."""
+        rows = json.loads(self.server.ctl("share", "list", owner, "--json").stdout)
+        return {f"{r['folder']} {r['grantee'].split('@')[0]}": r["rights"] for r in rows if r["owner"] == owner}
+
     def view(self, address: str) -> account_view.View:
         """The password must be in server.passwords."""
         return account_view.view(self.server.ports, address, self.password(address))
