@@ -125,7 +125,7 @@ FAULTS = [
 ]
 
 
-class Faults(MovingCase):
+class ScriptedCase(MovingCase):
     def setUp(self):
         self.old = Scripted()
         self.addCleanup(self.old.close)
@@ -139,6 +139,8 @@ class Faults(MovingCase):
         self.make_remote(name, servers + ["--tls", "off", "--user", "mover", "--password-file", secret, *options], passwd)
         return self.address(name)
 
+
+class Faults(ScriptedCase):
     def test_no_fault_changes_the_copy(self):
         address = self.remote_user("ann")
         self.assertEqual(self.changes(address), (3, 0, 0))
@@ -202,6 +204,20 @@ class Faults(MovingCase):
         uidls = account_view.view({"pop3": self.server.ports["pop3"]}, address, "pw")["pop3"]
         self.assertEqual([uidl.startswith("old-") and uidl for uidl, _ in uidls], ["old-3", "old-1", False])
 
+    def test_an_account_import_notices_that_its_source_was_removed_meanwhile(self):
+        pipe = f"{self.server.folder}/pipe"
+        os.mkfifo(pipe)
+        self.server.ctl("source", "add", "brief", "--maildir", f"{self.server.folder}/%n")
+        with ThreadPoolExecutor() as pool:
+            run = pool.submit(self.server.ctl, "account", "import", pipe, "--format", "passwd", "--source", "brief", check=False)
+            with open(pipe, "w") as f:  # the import has found the source before it opens its file
+                self.server.ctl("source", "remove", "brief")
+                f.write(f"{self.address('ida')}:{{PLAIN}}pw::::::\n")
+        self.assertNotEqual(run.result().returncode, 0)
+        self.assertIn("removed meanwhile", run.result().stderr)
+
+
+class Files(ScriptedCase):
     def test_a_file_is_taken_only_if_it_is_what_the_server_has_listed(self):
         self.old.messages = {uid: letter(f"n{uid}").decode() for uid in range(1, 7)}
         files = {uid: (text, DATE_S) for uid, text in self.old.messages.items() if uid != 3}
@@ -214,18 +230,6 @@ class Faults(MovingCase):
             result = self.run_import(address)
             self.assertEqual((result["added"], "read by IMAP" in result["notes"]), (6, uidvalidity is None))
             self.assertEqual([c.split()[3] for c in self.old.commands if "PEEK[]" in c], [asked])
-
-    def test_an_account_import_notices_that_its_source_was_removed_meanwhile(self):
-        pipe = f"{self.server.folder}/pipe"
-        os.mkfifo(pipe)
-        self.server.ctl("source", "add", "brief", "--maildir", f"{self.server.folder}/%n")
-        with ThreadPoolExecutor() as pool:
-            run = pool.submit(self.server.ctl, "account", "import", pipe, "--format", "passwd", "--source", "brief", check=False)
-            with open(pipe, "w") as f:  # the import has found the source before it opens its file
-                self.server.ctl("source", "remove", "brief")
-                f.write(f"{self.address('ida')}:{{PLAIN}}pw::::::\n")
-        self.assertNotEqual(run.result().returncode, 0)
-        self.assertIn("removed meanwhile", run.result().stderr)
 
 
 if __name__ == "__main__":
