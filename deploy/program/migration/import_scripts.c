@@ -2,8 +2,8 @@
  * repair it, and is never made active. */
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
-#include "deploy/program/migration/shared_names.h"
 #include "frontend/sieve_host/script_store.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 /* A refusal of one script stops nothing else. */
@@ -73,6 +73,29 @@ static enum err scripts_remove(struct import *im)
     return OK;
 }
 
+static bool has_string_with_prefix(struct slice script, const char *prefix)
+{
+    for ((void)piece_cut(&script, '"'); script.n > 0; (void)piece_cut(&script, '"')) {
+        if (slice_istarts_with(script, prefix)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Such a script's text is not changed. */
+static void shared_names_in_scripts_tell(struct account_job *j)
+{
+    const struct reader_account *a = &j->at_source;
+    for (size_t i = 0; a->shared_prefix != NULL && i < a->n_scripts; i++) {
+        if (has_string_with_prefix(a->scripts[i].text, a->shared_prefix)) {
+            job_note(
+                j, "the script '%s' seems to name a folder below '%s'; here other users' folders are %s/ADDRESS/FOLDER",
+                a->scripts[i].name, a->shared_prefix, j->run->shared_prefix);
+        }
+    }
+}
+
 enum err import_scripts(struct import *im)
 {
     struct account_job *j = im->job;
@@ -80,7 +103,7 @@ enum err import_scripts(struct import *im)
     if (!j->at_source.has_scripts) {
         return OK;
     }
-    shared_names_scripts_check(j);
+    shared_names_in_scripts_tell(j);
     for (size_t i = 0; i < j->at_source.n_scripts; i++) {
         TRY(script_import(im, &j->at_source.scripts[i], &active));
     }

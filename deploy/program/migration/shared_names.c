@@ -1,5 +1,7 @@
 #include "deploy/program/migration/shared_names.h"
 
+#include <stdio.h>
+
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/logins/login_names.h"
 #include "proto/base/piece.h"
@@ -16,8 +18,6 @@ const char *shared_names_prefix(struct verb *v, struct arena *arena)
     }
     return arena_strdup(arena, config.imap_shared_prefix);
 }
-
-/* --- subscriptions --- */
 
 /* ERR_NOTFOUND: the guest's domain has no such user. */
 static enum err shared_owner_try(struct account_job *j, const char *name, const char **out_address)
@@ -52,12 +52,16 @@ static enum err shared_owner_take(struct account_job *j, struct slice *io_name, 
 }
 
 /* `rest` follows the source's prefix. Where nothing follows the owner, its INBOX is meant. */
-static enum err subscription_translate(struct account_job *j, struct slice rest, const char **io_name)
+static enum err subscription_translate(struct account_job *j, const struct reader_options *options, struct slice rest,
+                                       const char **io_name)
 {
     const char *owner;
     const enum err e = shared_owner_take(j, &rest, &owner);
     if (e == ERR_NOTFOUND) {
-        job_note(j, "%s: the subscription leads nowhere, since the folder's owner is no user of this domain", *io_name);
+        char text[JOB_WHY_BYTES_MAX];
+        (void)snprintf(text, sizeof(text),
+                       "%s: the subscription leads nowhere, since its owner is no user of this domain", *io_name);
+        options->report(options->user, READER_NOTE, text);
         return OK;
     }
     TRY(e);
@@ -71,7 +75,7 @@ static enum err subscription_translate(struct account_job *j, struct slice rest,
     return OK;
 }
 
-enum err shared_names_translate(struct account_job *j)
+enum err shared_names_translate(struct account_job *j, const struct reader_options *options)
 {
     const struct reader_account *a = &j->at_source;
     struct folder_namespace names;
@@ -87,33 +91,9 @@ enum err shared_names_translate(struct account_job *j)
     const size_t bytes = strlen(prefix);
     for (const char **name = a->subscriptions; name < a->subscriptions + a->n_subscriptions; name++) {
         if (strncmp(*name, prefix, bytes) == 0) {
-            TRY(subscription_translate(j, slice_str(*name + bytes), name));
+            TRY(subscription_translate(j, options, slice_str(*name + bytes), name));
             arena_reset(&j->verb->arena);
         }
     }
     return OK;
-}
-
-/* --- scripts --- */
-
-static bool has_string_with_prefix(struct slice script, const char *prefix)
-{
-    for ((void)piece_cut(&script, '"'); script.n > 0; (void)piece_cut(&script, '"')) {
-        if (slice_istarts_with(script, prefix)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void shared_names_scripts_check(struct account_job *j)
-{
-    const struct reader_account *a = &j->at_source;
-    for (size_t i = 0; a->shared_prefix != NULL && i < a->n_scripts; i++) {
-        if (has_string_with_prefix(a->scripts[i].text, a->shared_prefix)) {
-            job_note(
-                j, "the script '%s' seems to name a folder below '%s'; here other users' folders are %s/ADDRESS/FOLDER",
-                a->scripts[i].name, a->shared_prefix, j->run->shared_prefix);
-        }
-    }
 }

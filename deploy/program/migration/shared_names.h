@@ -7,9 +7,8 @@
 
 /* imap.shared_prefix as the verb's caller knows it, in the arena. NULL without memory. */
 const char *shared_names_prefix(struct verb *v, struct arena *arena);
-/* Translates the subscriptions of `at_source`, which then need sorting. One whose owner is not found keeps its name. */
-MUST_CHECK enum err shared_names_translate(struct account_job *j);
-/* Notes the scripts that seem to use the source's names. Their text is never changed. */
-void shared_names_scripts_check(struct account_job *j);
+/* Translates the subscriptions of `at_source`, which then need sorting. One whose owner is not found keeps its name,
+ * and is reported through the options. */
+MUST_CHECK enum err shared_names_translate(struct account_job *j, const struct reader_options *options);
 
 #endif /* DEPLOY_PROGRAM_MIGRATION_SHARED_NAMES_H */
