@@ -1,4 +1,4 @@
-pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap)
+pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)
 
 pb_library(pb_ldap SOURCES ldapd_config.c ldapd_directory.c ldapd_filter.c ldapd_request.c ldapd_server.c
            LINK pb_base pb_message PkgConfig::LDAP PkgConfig::JANSSON PkgConfig::YAML)

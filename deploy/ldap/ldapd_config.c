@@ -9,6 +9,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 
 #define AT(member) offsetof(struct ldapd_config, member)
 
@@ -26,6 +27,7 @@ static const struct ldapd_key {
     {"bind_password", AT(bind_password), ""},
     {"base", AT(base), NULL},
     {"filter", AT(filter), "(mail=%u)"},
+    {"domains", AT(domains), ""},
 };
 #define N_KEYS (sizeof(keys) / sizeof(keys[0]))
 
@@ -52,7 +54,10 @@ static enum err pair_store(const yaml_node_t *name, const yaml_node_t *value, st
     for (const struct ldapd_key *key = keys; key < keys + N_KEYS; key++) {
         if (slice_eq_str(scalar_text(name), key->name) && *key_value(io, key) == NULL) {
             *key_value(io, key) = arena_slice_str(arena, scalar_text(value));
-            return *key_value(io, key) == NULL ? ERR_NOMEM : OK;
+            if (*key_value(io, key) == NULL) {
+                return ERR_NOMEM;
+            }
+            return OK;
         }
     }
     return EXPLAIN(why, ERR_INVAL, "line %zu: this key is unknown, or is there twice", line);
@@ -144,6 +149,9 @@ static enum err values_check(struct ldapd_config *c, struct arena *arena, struct
     if (!ldapd_filter_valid(c->filter)) {
         return EXPLAIN(why, ERR_INVAL, "filter must have %%u or %%n, and may have %%d and %%%%");
     }
+    if (ldapd_filter_ignores_domain(c->filter) && c->domains[0] == '\0') {
+        return EXPLAIN(why, ERR_INVAL, "a filter with %%n and without %%d needs the key domains");
+    }
     return OK;
 }
 
@@ -163,4 +171,15 @@ enum err ldapd_config_parse(struct slice yaml, struct arena *arena, struct ldapd
     TRY(values_check(&c, arena, why));
     *out = c;
     return OK;
+}
+
+bool ldapd_config_has_domain_of(const struct ldapd_config *c, const char *user)
+{
+    const struct slice domain = mail_address_split(slice_str(user)).domain;
+    for (struct slice rest = slice_str(c->domains); rest.n > 0 && domain.n > 0;) {
+        if (slice_ieq(piece_cut(&rest, ' '), domain)) {
+            return true;
+        }
+    }
+    return c->domains[0] == '\0';
 }

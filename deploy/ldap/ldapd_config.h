@@ -22,6 +22,7 @@ struct ldapd_config {
     const char *bind_password;
     const char *base;
     const char *filter;
+    const char *domains; /* with blanks between them; empty: all */
 
     struct sockaddr_storage address; /* of `listen` */
 };
@@ -29,6 +30,8 @@ struct ldapd_config {
 /* ERR_INVAL, with the reason in why. ERR_NOMEM. */
 MUST_CHECK enum err ldapd_config_parse(struct slice yaml, struct arena *arena, struct ldapd_config *out,
                                        struct buf *why);
+/* Whether the directory may be asked about this address. */
+bool ldapd_config_has_domain_of(const struct ldapd_config *c, const char *user);
 
 #ifdef __cplusplus
 }

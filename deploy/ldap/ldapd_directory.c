@@ -1,15 +1,18 @@
 #include "deploy/ldap/ldapd_directory.h"
 
+#include <fcntl.h>
 #include <ldap.h>
+#include <unistd.h>
 
 #include "deploy/ldap/ldapd_filter.h"
 #include "proto/base/explain.h"
+#include "proto/base/job.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 /* A frontend waits for five seconds, which leaves time for a second server if the first is silent. */
 #define CONNECT_S 2
-#define OPERATION_S 3
+#define DIALOGUE_S 3 /* all that follows the connect */
 #define FILTER_BYTES_MAX (64 * 1024)
 #define URL_BYTES_MAX 4096
 
@@ -38,26 +41,78 @@ enum err ldapd_directory_init(const struct ldapd_config *c, struct buf *why)
     static const int demand = LDAP_OPT_X_TLS_DEMAND;
     static const int as_client = 0;
     static const struct timeval connect = {.tv_sec = CONNECT_S};
-    static const struct timeval operation = {.tv_sec = OPERATION_S};
+    const char *ca_file = NULL;
+    if (c->ca_file[0] != '\0') {
+        ca_file = c->ca_file;
+    }
     const struct {
         int option;
         const void *value; /* NULL: it is not set */
     } options[] = {
-        {LDAP_OPT_PROTOCOL_VERSION, &version},
-        {LDAP_OPT_NETWORK_TIMEOUT, &connect},
-        {LDAP_OPT_TIMEOUT, &operation},
-        {LDAP_OPT_X_TLS_REQUIRE_CERT, &demand},
-        {LDAP_OPT_X_TLS_CACERTFILE, c->ca_file[0] != '\0' ? c->ca_file : NULL},
+        {LDAP_OPT_PROTOCOL_VERSION, &version},  {LDAP_OPT_NETWORK_TIMEOUT, &connect},
+        {LDAP_OPT_X_TLS_REQUIRE_CERT, &demand}, {LDAP_OPT_X_TLS_CACERTFILE, ca_file},
         {LDAP_OPT_X_TLS_NEWCTX, &as_client},
     };
     bool good = ldap_set_option(NULL, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == LDAP_OPT_SUCCESS;
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]) && good; i++) {
-        good = options[i].value == NULL || ldap_set_option(NULL, options[i].option, options[i].value) == LDAP_OPT_SUCCESS;
+        good =
+            options[i].value == NULL || ldap_set_option(NULL, options[i].option, options[i].value) == LDAP_OPT_SUCCESS;
     }
     if (!good) {
         return EXPLAIN(why, ERR_TLS, "TLS cannot be set up; ca_file must be readable, and have certificates in PEM");
     }
     return OK;
+}
+
+/* --- the time limit --- */
+
+/* libldap's own limits do not end a TLS handshake, so a thread shuts the socket down. */
+struct deadline {
+    struct ldap_conncb callbacks;
+    struct job watch;
+    int fd; /* a copy, since libldap may close its own; -1: none */
+};
+
+static void deadline_watch(void *arg)
+{
+    struct deadline *d = arg;
+    if (job_sleep(&d->watch, DIALOGUE_S * 1000) == OK) {
+        shutdown(d->fd, SHUT_RDWR);
+    }
+}
+
+/* With a network timeout, libldap 2.5 spins while it waits in the handshake. */
+static int deadline_connected(LDAP *ld, Sockbuf *socket, LDAPURLDesc *url, struct sockaddr *peer,
+                              struct ldap_conncb *callbacks)
+{
+    static const struct timeval none = {.tv_sec = -1};
+    struct deadline *d = callbacks->lc_arg;
+    int fd;
+    (void)url;
+    (void)peer;
+    if (d->fd >= 0 || ber_sockbuf_ctrl(socket, LBER_SB_OPT_GET_FD, &fd) != 1) {
+        return -1;
+    }
+    d->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (d->fd < 0 || job_start(&d->watch, "pb-ldap-limit", deadline_watch, d) != OK) {
+        return -1;
+    }
+    return ldap_set_option(ld, LDAP_OPT_NETWORK_TIMEOUT, &none);
+}
+
+static void deadline_closed(LDAP *ld, Sockbuf *socket, struct ldap_conncb *callbacks)
+{
+    (void)ld;
+    (void)socket;
+    (void)callbacks;
+}
+
+static void deadline_fini(struct deadline *d)
+{
+    job_stop(&d->watch);
+    if (d->fd >= 0) {
+        close(d->fd);
+    }
 }
 
 /* --- a connection --- */
@@ -70,13 +125,21 @@ static int simple_bind(LDAP *ld, const char *dn, const char *password)
 
 static enum err step_failed(const char *url, const char *step, int result, struct buf *why)
 {
-    return EXPLAIN(why, ERR_UNAVAILABLE, "%s%s: %s: %s", why->len > 0 ? "; " : "", url, step, ldap_err2string(result));
+    if (why->len > 0) {
+        TRY(buf_append_str(why, "; "));
+    }
+    return EXPLAIN(why, ERR_UNAVAILABLE, "%s: %s: %s", url, step, ldap_err2string(result));
 }
 
 /* Without a bind_dn the bind is anonymous. */
-static enum err server_connect(const struct ldapd_config *c, const char *url, LDAP **io, struct buf *why)
+static enum err server_connect(const struct ldapd_config *c, const char *url, struct deadline *d, LDAP **io,
+                               struct buf *why)
 {
+    d->callbacks = (struct ldap_conncb){deadline_connected, deadline_closed, d};
     int result = ldap_initialize(io, url);
+    if (result == LDAP_SUCCESS) {
+        result = ldap_set_option(*io, LDAP_OPT_CONNECT_CB, &d->callbacks);
+    }
     if (result != LDAP_SUCCESS) {
         return step_failed(url, "the URL", result, why);
     }
@@ -101,9 +164,10 @@ static enum err entry_find(LDAP *ld, const struct ldapd_config *c, const char *u
 {
     char none[] = LDAP_NO_ATTRS;
     char *attributes[] = {none, NULL};
-    struct timeval limit = {.tv_sec = OPERATION_S};
+    struct timeval limit = {.tv_sec = DIALOGUE_S};
     SCOPED(message_drop) LDAPMessage *found = NULL;
-    int result = ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL, NULL, &limit, 2, &found);
+    int result =
+        ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL, NULL, &limit, 2, &found);
     if (result != LDAP_SUCCESS) {
         return step_failed(url, "the search", result, why);
     }
@@ -125,9 +189,10 @@ static enum err entry_find(LDAP *ld, const struct ldapd_config *c, const char *u
 static enum err server_ask(const struct ldapd_config *c, const char *url, const char *filter, const char *password,
                            struct buf *why)
 {
+    SCOPED(deadline_fini) struct deadline deadline = {.fd = -1};
     SCOPED(connection_drop) LDAP *ld = NULL;
     SCOPED(dn_drop) char *dn = NULL;
-    TRY(server_connect(c, url, &ld, why));
+    TRY(server_connect(c, url, &deadline, &ld, why));
     TRY(entry_find(ld, c, url, filter, &dn, why));
     const int result = simple_bind(ld, dn, password);
     if (result == LDAP_INVALID_CREDENTIALS || result == LDAP_INAPPROPRIATE_AUTH) { /* the entry may have no password */

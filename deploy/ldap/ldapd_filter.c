@@ -14,6 +14,20 @@ bool ldapd_filter_valid(const char *pattern)
     return has_user;
 }
 
+static bool filter_has_code(const char *pattern, char code)
+{
+    const char *p = strchr(pattern, '%');
+    while (p != NULL && p[1] != code) {
+        p = strchr(p + 2, '%');
+    }
+    return p != NULL;
+}
+
+bool ldapd_filter_ignores_domain(const char *pattern)
+{
+    return filter_has_code(pattern, 'n') && !filter_has_code(pattern, 'd');
+}
+
 /* Any octet may be escaped. Doing so with all but the usual ones also covers a pattern that has %u outside a value. */
 static enum err filter_value_write(struct slice value, struct buf *out)
 {

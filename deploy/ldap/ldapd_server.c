@@ -22,7 +22,7 @@
 #define STATUS_RIGHT "200 OK"
 #define STATUS_WRONG "401 Unauthorized"
 #define STATUS_BAD_REQUEST "400 Bad Request"
-#define STATUS_BAD_TOKEN "403 Forbidden"
+#define STATUS_FORBIDDEN "403 Forbidden"
 #define STATUS_FAILED "503 Service Unavailable"
 
 /* `input` has LDAPD_REQUEST_BYTES_MAX. ERR_CLOSED, ERR_TIMEOUT, and those of the parser. */
@@ -57,12 +57,16 @@ static bool bearer_is_right(struct slice given, const char *token)
     return wanted.n == 0 || difference == 0;
 }
 
-static const char *request_judge(const struct ldapd_config *c, const struct ldapd_request *r)
+static const char *request_status(const struct ldapd_config *c, const struct ldapd_request *r)
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (!bearer_is_right(r->bearer, c->token)) {
         log_warn("ldap.token", "a request has another token than the configuration");
-        return STATUS_BAD_TOKEN;
+        return STATUS_FORBIDDEN;
+    }
+    if (!ldapd_config_has_domain_of(c, r->user)) {
+        log_warn("ldap.domain", "the configuration does not list the user's domain", LOG_STR("user", r->user));
+        return STATUS_FORBIDDEN;
     }
     enum err e = ldapd_directory_check(c, r->user, r->password, &why);
     if (e == OK) {
@@ -80,11 +84,15 @@ static const char *request_judge(const struct ldapd_config *c, const struct ldap
 /* It fits into the socket's buffer. A client that has gone needs no answer. */
 static void answer_send(int fd, const char *status)
 {
-    const char *body = strcmp(status, STATUS_RIGHT) == 0 ? "{\"ok\":true}\n" : "{\"ok\":false}\n";
+    const char *body = "{\"ok\":false}\n";
+    if (strcmp(status, STATUS_RIGHT) == 0) {
+        body = "{\"ok\":true}\n";
+    }
     SCOPED_BUF(answer, ANSWER_BYTES_MAX);
-    if (buf_printf(&answer,
-                   "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s",
-                   status, strlen(body), body) == OK) {
+    if (buf_printf(
+            &answer,
+            "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s",
+            status, strlen(body), body) == OK) {
         (void)send(fd, buf_slice(&answer).p, answer.len, MSG_NOSIGNAL);
     }
 }
@@ -95,7 +103,7 @@ static void connection_serve(const struct ldapd_config *c, int fd)
     struct ldapd_request request;
     SCOPED_ARENA(arena, 2 * LDAPD_REQUEST_BYTES_MAX);
     if (request_receive(fd, input, &arena, &request) == OK) {
-        answer_send(fd, request_judge(c, &request));
+        answer_send(fd, request_status(c, &request));
         explicit_bzero((char *)(uintptr_t)request.password, strlen(request.password));
     } else {
         answer_send(fd, STATUS_BAD_REQUEST);
