@@ -46,9 +46,6 @@ enum err auth_external_password_check(struct attempt *t)
 
 enum err auth_token_take(struct attempt *t, struct slice token, struct slice *io_user)
 {
-    if (token.n > EXTERNAL_TOKEN_BYTES_MAX) {
-        return ERR_AUTH;
-    }
     t->token_text = arena_dup(&t->arena, token.p, token.n);
     if (t->token_text == NULL) {
         return ERR_OVERLOAD;
