@@ -1,11 +1,11 @@
 #include "deploy/program/verbs/domains/external_login.h"
 
+#include "frontend/route/smarthost.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "frontend/external/external_url.h"
 #include "frontend/net/tls_client.h"
 #include "proto/base/scope.h"
 
-#define SECRET_BYTES_MAX 1024
 #define AUTHORITIES_BYTES_MAX (24 * 1024)
 #define REASON_BYTES_MAX 4096
 
@@ -27,18 +27,15 @@ enum err verb_external_secret_read(struct verb *v, const char *param, char **io)
 {
     SCOPED_BUF(why, REASON_BYTES_MAX);
     SCOPED(buf_wipe) struct buf file;
-    buf_init(&file, SECRET_BYTES_MAX);
+    buf_init(&file, PASSWORD_FILE_BYTES_MAX);
     if (!verb_given(v, param)) {
         return OK;
     }
     TRY(verb_fail_why(v, verb_read(v, param, &file, &why), &why));
-    struct slice line = slice_trim(buf_slice(&file));
-    *io = arena_slice_str(&v->arena, line);
+    TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, param), &file, &why), &why));
+    *io = arena_slice_str(&v->arena, buf_slice(&file));
     if (*io == NULL) {
         return ERR_NOMEM;
-    }
-    if (line.n == 0 || strlen(*io) != line.n || !verb_printable(*io)) {
-        return verb_fail(v, ERR_INVAL, param, "%s must have one line of text", verb_input_label(v, param));
     }
     return OK;
 }
