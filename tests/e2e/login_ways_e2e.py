@@ -396,6 +396,8 @@ class Import(Ways):
         self.assertEqual((result["users_added"], result["users_updated"]), (1, 1))
         self.assertEqual([state(row[:-2]) for row in rows], [("old", "remote")] * 2 + [(None, "local")] * 2)
         self.assertEqual(self.run_import(rows, "--source", "old")["users_updated"], 0)
+        self.assertIn("web7 at the source old", self.server.ctl("user", "login", empty, "web7").stderr)
+        self.assertEqual([self.server.ctl("user", "login", *words).stderr for words in ((empty, "web7", "web8"), (used, "web9"))], ["", ""])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/logins/login_names.h"
+#include "deploy/program/verbs/users/account.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/login.h"
 
@@ -40,6 +41,30 @@ static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user
     return OK;
 }
 
+static const char *name_at_source(const Pb__ResolvedTarget *user, struct verb_texts names)
+{
+    if (names.n == 0) {
+        return user->name;
+    }
+    return names.list[0];
+}
+
+static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts before,
+                                 struct verb_texts after)
+{
+    const Pb__ReadAccountResult *r;
+    const char *name = name_at_source(user, after);
+    if (strcmp(name_at_source(user, before), name) == 0) {
+        return OK;
+    }
+    TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
+    if (r->remote != NULL && r->remote->remote) {
+        verb_warn(v, "the account is remote, so its sessions now open the mailbox of %s at the source %s",
+                  verb_safe(&v->arena, name), r->remote->source);
+    }
+    return OK;
+}
+
 static enum err login_names_replace(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
 {
     if (names.n > LOGIN_NAMES_MAX) {
@@ -61,6 +86,7 @@ static enum err user_login_run(struct verb *v)
     TRY(verb_login_names_get(v, user->name, &names));
     if ((wanted.n > 0 || verb_given(v, "off")) && !verb_login_names_same(names, wanted)) {
         TRY(login_names_replace(v, user, wanted));
+        TRY(source_name_warn(v, user, names, wanted));
         names = wanted;
     }
     VERB_FIELDS(v, {"user", .text = user->name}, {"login_names", .texts = names.list, .n = names.n});
