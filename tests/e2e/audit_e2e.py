@@ -43,6 +43,7 @@ NO_QUOTA = "quota_bytes=0 quota_messages=0"
 SHARDS = [f"shard {n}" for n in range(1, 5)]
 KEYS = "rsa-*=signing ed25519-*=signing"
 NODE_2 = "peer={peer} rpc=* events=* zone="
+ISSUER = "--issuer http://127.0.0.1:9 --audience mail --domains other.test --claim email --introspect http://127.0.0.1:9/check --client me"
 
 # A new verb gets a step here, or an entry in one of the two sets below. The steps run in this order, on one cluster.
 STEPS = [
@@ -72,6 +73,11 @@ STEPS = [
     Step(f"password remove {NEW} phone", [(NEW, "name=phone protocols=imap expires=0", "")]),
     Step("master add support --domains other.test --protocols imap", [("support", "", "protocols=imap networks= domains=other.test")], SECRET),
     Step("master remove support", [("support", "protocols=imap networks= domains=other.test", "")]),
+    Step("domain login other.test --url http://127.0.0.1:9 --token-file {password}", [("other.test", "", "url=http://127.0.0.1:9")]),
+    Step("domain login other.test", []),
+    Step("domain login other.test --off", [("other.test", "url=http://127.0.0.1:9", "")]),
+    Step(f"issuer add sso {ISSUER} --password-file {{password}}", [("sso", "", ISSUER)]),
+    Step("issuer remove sso", [("sso", ISSUER, "")]),
     Step("user disable NEW@example.test", [(NEW, "disabled=no", "disabled=yes")]),
     Step(f"user enable {NEW}", [(NEW, "disabled=yes", "disabled=no")]),
     Step(f"user namespace {NEW} --prefix INBOX.", [(NEW, "prefix= separator=/", "prefix=INBOX. separator=.")]),
@@ -159,7 +165,7 @@ STEPS = [
     Step("shard spread --no-wait", [("shard 4", "", "split_to=*")] * 2),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"master list", "password list",
+CHANGES_NOTHING = {"master list", "issuer list", "password list",
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",

@@ -1,5 +1,5 @@
 """deploy/docs/operating/roundcube.md, followed as it stands: Debian's Roundcube under PHP's own web server.
-`Webmail` uses it by HTTP as a browser does, and `InChromium` with the mouse."""
+`Webmail` uses it by HTTP as a browser does, `SingleSignOn` also with an OAuth issuer, and `InChromium` with the mouse."""
 
 import email.message
 import http.client
@@ -8,9 +8,12 @@ import json
 import re
 import smtplib
 import subprocess
+import tempfile
 import urllib.parse
 
+import issuer
 import machine
+from certificates import Authority
 from chromium import Chromium
 from machine import PASSWORD, add_lines, eventually, sh
 from reports import wait_inbox
@@ -26,16 +29,18 @@ class Browser:
     def __init__(self, source):
         self.source, self.cookies, self.token = source, http.cookies.SimpleCookie(), ""
 
-    def ask(self, query, form=None, headers=()):
-        """The page, after redirects."""
+    def ask(self, query, form=None, headers=(), path="/"):
+        """The page, after redirects; or the URL of another site to which they lead."""
         c = http.client.HTTPConnection("::1" if ":" in self.source else "127.0.0.1", PORT, source_address=(self.source, 0))
-        c.request("POST" if form else "GET", "/?" + query, form and urllib.parse.urlencode(form | {"_token": self.token}),
+        c.request("POST" if form else "GET", f"{path}?{query}", form and urllib.parse.urlencode(form | {"_token": self.token}),
                   {"Cookie": "; ".join(f"{k}={v.value}" for k, v in self.cookies.items()), "X-Roundcube-Request": self.token,
                    "Content-Type": "application/x-www-form-urlencoded", **dict(headers)})
         with c.getresponse() as r:
             page = r.read().decode()
         for cookie in r.headers.get_all("Set-Cookie", []):
             self.cookies.load(cookie)
+        if r.status == 302 and r.headers["Location"].startswith("https:"):
+            return r.headers["Location"]
         if r.status == 302:
             return self.ask(r.headers["Location"].partition("?")[2])
         if token := re.search(r'"request_token":"(\w+)"', page):
@@ -174,6 +179,40 @@ class Webmail(Roundcube):
         self.logged_in("dave")
 
 
+class SingleSignOn(Roundcube):
+    users = ("alice", "bob")
+
+    @classmethod
+    def setUpClass(cls):
+        issuer.skip_unless_available()
+        super().setUpClass()
+        authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        sh(f"echo 127.0.0.1 sso.example.test >>/etc/hosts; cat {authority.ca} >>/etc/ssl/certs/ca-certificates.crt; systemctl restart pillarbox")
+        cls.issuer = issuer.Issuer(authority, "sso.example.test", 443, "SECRET")
+        cls.follow("Single sign-on")
+
+    def sign_on(self, address):
+        browser = Browser(HOME)
+        self.assertIn("_action=oauth", browser.ask("_task=login"))
+        back = self.issuer.authorize(browser.ask("_task=login&_action=oauth"), address)
+        return browser, browser.ask(back.partition("?")[2], path=urllib.parse.urlsplit(back).path)
+
+    def test_a_user_without_a_password_reads_sends_and_filters(self):
+        sh("pillarbox ctl user passwd alice@example.test --none")
+        alice, page = self.sign_on("alice@example.test")
+        self.assertIn('"task":"mail"', page)
+        self.assertIn("Message sent successfully", alice.send("bob@example.test", "by token", "text"))
+        self.assertEqual(wait_inbox(self.imap("bob"))[0]["From"], "alice@example.test")
+        self.assertEqual(alice.subjects("Sent"), ["by token"])
+        forward = {"forward_status": "on", "forward_action": "copy", "action_target": "bob@example.test"}
+        self.assertIn("saved successfully", alice.save_filter("forward&_remote=1", forward))
+
+    def test_a_user_of_another_domain_stays_out(self):
+        sh("pillarbox ctl domain add other.test --no-dkim; pillarbox ctl user add carol@other.test")
+        self.assertNotIn('"task":"mail"', self.sign_on("carol@other.test")[1])
+        eventually(lambda: "has no issuer" in machine.journal("pillarbox"), "the log line")
+
+
 class InChromium(Roundcube):
     packages = Roundcube.packages + ("chromium",)
     users = ("alice", "bob", "carol")
@@ -285,4 +324,4 @@ class InChromium(Roundcube):
 
 
 if __name__ == "__main__":
-    machine.main(Webmail, InChromium)
+    machine.main(Webmail, SingleSignOn, InChromium)

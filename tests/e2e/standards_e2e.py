@@ -8,7 +8,7 @@ import subprocess
 import case
 import pillarbox
 from queue_case import eventually
-from wire import Imap
+from wire import Imap, Smtp
 
 PAGES = os.path.join(pillarbox.ROOT, "deploy", "docs", "operating")
 
@@ -45,6 +45,13 @@ class Standards(case.ServerCase):
     def setUpClass(cls) -> None:
         super().setUpClass()
         eventually(lambda: "REPLACE" in capabilities(Imap(cls.server.ports["imap"])), "the cluster's level")
+        cls.server.ctl("issuer", "add", "sso", "--issuer", "http://127.0.0.1:9", "--audience", "mail", "--domains", "example.test")
+        eventually(lambda: "AUTH XOAUTH2" in cls.submission_words(), "the issuer's mechanisms")
+
+    @classmethod
+    def submission_words(cls) -> set[str]:
+        with Smtp.greeted(cls.server.ports["submissions"], tls=cls.tls()) as c:
+            return keywords(c.capabilities)
 
     def imap_words(self) -> tuple[set[str], Imap]:
         c = self.wire_imap()

@@ -1,5 +1,6 @@
 """`cmake --install` with other prefixes than the package's, and the package's version."""
 
+import glob
 import gzip
 import os
 import shutil
@@ -49,6 +50,26 @@ class Install(Case):
             f.write("hostname: mine.example\n")
         output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
         self.assertIn("mine.example", text(config))
+
+
+class Ldap(Case):
+    def test_only_its_component_installs_it(self):
+        output("cmake", "--install", BUILD, "--prefix", self.folder)
+        self.assertEqual(os.listdir(self.folder + "/bin"), ["pillarbox"])
+
+    def test_its_package_has_only_its_own_files(self):
+        output("cpack", "--config", BUILD + "/CPackConfig.cmake", "-P", "pillarbox-ldap", "-B", self.folder)
+        [deb] = glob.glob(self.folder + "/pillarbox-ldap_*.deb")
+        root = self.folder + "/root"
+        output("dpkg-deb", "--extract", deb, root)
+        self.assertEqual(sorted(output("find", root, "-type", "f", "-printf", "%P\\n").split()),
+                         ["usr/bin/pillarbox-ldap", "usr/lib/systemd/system/pillarbox-ldap.service",
+                          *(f"usr/share/doc/pillarbox-ldap/{name}" for name in ("changelog.gz", "copyright", "ldap.md")),
+                          "usr/share/lintian/overrides/pillarbox-ldap"])
+        self.assertIn('ExecStart="/usr/bin/pillarbox-ldap" ', text(root + "/usr/lib/systemd/system/pillarbox-ldap.service"))
+        depends = output("dpkg-deb", "--field", deb, "Depends")
+        self.assertRegex(depends, r"libldap-?\d")
+        self.assertNotIn("boringssl", depends)
 
 
 class Version(Case):

@@ -20,6 +20,7 @@ AREAS = (("frontend/imap/", "e2e_(imap|two_sessions|corpus)"), ("frontend/pop3/"
          ("frontend/managesieve/", "e2e_(managesieve|roundcube)"),
          ("frontend/smtp/", "e2e_(smtp|corpus|swaks)"), ("frontend/net/", "e2e_(tls|corpus|hostile_(slow|connections))"),
          ("frontend/auth/", "e2e_(logins|hostile_logins)"), ("frontend/limits/", "e2e_(logins|hostile_logins)"),
+         ("frontend/external/", "e2e_(oauth|ldap)$"), ("deploy/ldap/", "e2e_ldap"),
          ("frontend/backend/", "e2e_(roles|smtp)"), ("frontend/admin/", "e2e_operate"),
          ("storage/backup/", "cluster_backup"), ("storage/", "e2e_(disk|undelete|imap_io)|cluster_crash_kill9"),
          ("replication/", "e2e_members|cluster_nodes_undelete"), ("deploy/program/import/", "e2e_import"),
@@ -100,7 +101,7 @@ def select(build: str) -> tuple[list[str], list[str]]:
     changed = changes()
     code = touched(changed, code_uses())
     scripts = touched(changed, script_uses())
-    program = bool(code & built_from(build, "pillarbox"))
+    program = bool(code & (built_from(build, "pillarbox") | built_from(build, "pillarbox-ldap")))
     clients = "|".join(pattern for folder, pattern in AREAS if program and any(path.startswith(folder) for path in changed)) or "^$"
     targets, names = [], []
     for test in json.loads(output("ctest", "--test-dir", build, "--show-only=json-v1"))["tests"]:
@@ -114,6 +115,8 @@ def select(build: str) -> tuple[list[str], list[str]]:
             names.append(name)
     if any(re.match("e2e_|cluster_", name) for name in names):
         targets.append("pillarbox")
+    if {"e2e_ldap", "package_install"} & set(names):
+        targets.append("pillarbox-ldap")
     return targets, names
 
 

@@ -1,0 +1,216 @@
+#!/usr/bin/env python3
+"""Passwords that a domain's login URL checks: by a panel's few lines, and by pillarbox-ldap with Debian's slapd."""
+
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+
+import case
+import pillarbox
+import ports
+from certificates import Authority
+from login_ways_e2e import ALL, Ways, plain
+from queue_case import eventually
+
+SLAPD = "/usr/sbin/slapd"
+PROGRAM = os.path.join(os.path.dirname(pillarbox.binary()), "pillarbox-ldap")
+BASE = "dc=example,dc=test"
+# A name without a password binds anonymously, as it does in Active Directory.
+SLAPD_CONFIG = """
+include /etc/ldap/schema/core.schema
+include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/inetorgperson.schema
+modulepath /usr/lib/ldap
+moduleload back_mdb
+allow bind_anon_dn
+TLSCertificateFile {certificate}
+TLSCertificateKeyFile {key}
+database mdb
+suffix {base}
+directory {folder}
+dbnosync
+access to attrs=userPassword by * auth
+access to * by users read
+"""
+# For each uid: the address and the password.
+PEOPLE = {"reader": ("reader@nowhere.test", "pw-reader"), "ann": ("ann@example.test", 'gehéim "\\'), "bob": ("bob@example.test", "ldap-bob"),
+          "double1": ("double@example.test", "ldap-double"), "double2": ("double@example.test", "ldap-double")}
+
+
+class Answers(Ways):
+    def answer(self, user, password):
+        """The response code of IMAP, or "ok"."""
+        status, text, _ = self.wire_imap().ask("AUTHENTICATE PLAIN " + plain(user, password))
+        return "ok" if status == "OK" else text[1:text.index("]")]
+
+
+class Panel(Answers):
+    """Its answer depends on the password."""
+    settings = Answers.settings | {"auth.failures_per_minute_user": "5"}
+    ANSWERS = {"right": (200, '{"ok":true}'), "no": (200, '{"ok":false}'), "page": (200, "<html>"), "text": (200, '{"ok":"true"}'),
+               "moved": (302, '{"ok":true}'), "forbidden": (403, ""), "broken": (500, '{"ok":true}'), "long": (200, " " * 200000 + '{"ok":true}')}
+
+    @classmethod
+    def setUpClass(cls):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                question = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                cls.asked.append(question | {"authorization": self.headers["Authorization"]})
+                if question["password"] == "silent":
+                    self.rfile.read(1)
+                    return
+                status, body = cls.ANSWERS.get(question["password"], (401, ""))
+                self.wfile.write(f"HTTP/1.1 {status} X\r\nLocation: /\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        super().setUpClass()
+        cls.asked = []
+        authority = Authority(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*authority.issue("panel"))
+        panel = cls.enterClassContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        panel.socket = context.wrap_socket(panel.socket, server_side=True)
+        threading.Thread(target=panel.serve_forever, daemon=True).start()
+        cls.addClassCleanup(panel.shutdown)
+        cls.options = ["--url", f"https://localhost:{panel.server_port}/login", "--token-file", "-", "--ca-file", authority.ca]
+        cls.server.ctl("domain", "login", "example.test", *cls.options, stdin="t0ken\n")
+
+    def setUp(self):
+        self.asked.clear()
+
+    def test_a_right_password_is_asked_for_once_and_the_stored_one_does_not_count(self):
+        ann, bob = self.new_user("ann"), self.new_user("bob")
+        self.ctl("user", "login", ann, "web1")
+        self.assertEqual((self.entered("web1", "right"), self.entered(ann.upper(), "right")), (ALL, ALL))
+        self.assertCountEqual(self.asked, [{"user": ann, "password": "right", "protocol": p, "client": "127.0.0.1", "authorization": "Bearer t0ken"}
+                                           for p in ALL])
+        self.assertEqual((self.answer(bob, "right"), self.asked[-1]["user"]), ("ok", bob))
+        self.assertEqual(self.answer(ann, self.password(ann)), "AUTHENTICATIONFAILED")
+        self.ctl("user", "disable", ann)
+        self.assertEqual(self.entered(ann, "right"), set())
+
+    def test_only_401_says_that_a_password_is_wrong(self):
+        cy = self.new_user("cy")
+        for password in self.ANSWERS.keys() - {"right"} | {"silent"}:
+            self.assertEqual(self.answer(cy, password), "UNAVAILABLE", password)
+        self.assertEqual(self.answer(cy, "right"), "ok")
+        self.assertNotIn("t0ken", self.server.logs())
+
+    def test_the_limit_on_wrong_passwords_comes_first(self):
+        di = self.new_user("di")
+        for n in range(8):
+            self.answer(di, f"guess{n}")
+        self.assertIn("Too many failed logins", self.imap_answer(di, "right"))
+        self.assertLess(len(self.asked), 8)
+
+    def test_it_never_sees_secrets_that_are_not_its_own(self):
+        eve, off, stranger = self.new_user("eve"), self.new_user("off"), self.new_user("eve@" + self.domain("other.test"))
+        self.ctl("user", "passwd", off, "--none")
+        self.assertEqual(self.answer(eve, self.app_password(eve, "phone")), "ok")
+        self.assertEqual(self.answer(eve + "*" + self.master("support"), "right"), "AUTHENTICATIONFAILED")
+        self.assertEqual(self.answer(stranger, self.password(stranger)), "ok")
+        self.assertEqual({self.answer(user, "right") for user in (off, stranger, "nobody@example.test")}, {"AUTHENTICATIONFAILED"})
+        self.assertEqual(self.wire_imap().ask(f'LOGIN {eve} ""')[0], "NO")
+        self.assertEqual(self.asked, [])
+
+    def test_a_url_follows_a_rename_but_not_to_other_users_and_can_be_turned_off(self):
+        fay, stranger = self.new_user("fay@" + self.domain("one.test")), self.new_user("gus@" + self.domain("third.test"))
+        self.assertEqual(self.answer(fay, "pw-fay"), "ok")
+        self.ctl("domain", "login", "one.test", *self.options, stdin="t0ken\n")
+        self.assertEqual([self.answer(fay, password) for password in ("pw-fay", "right")], ["AUTHENTICATIONFAILED", "ok"])
+        self.ctl("domain", "rename", "one.test", "two.test")
+        self.assertEqual(self.answer("fay@two.test", "right"), "ok")
+        self.ctl("domain", "login", "two.test", "--off")
+        self.assertEqual([self.answer("fay@two.test", password) for password in ("pw-fay", "right")], ["ok", "AUTHENTICATIONFAILED"])
+        self.ctl("domain", "login", "two.test", *self.options, stdin="t0ken\n")
+        self.assertIn("does not get the login URL", self.server.ctl("domain", "rename", "two.test", "third.test").stderr)
+        self.assertEqual(self.answer(stranger, "right"), "AUTHENTICATIONFAILED")
+
+
+class Ldap(Answers):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.ports = ports.block()
+        authority = Authority(str(cls.folder))
+        certificate, key = authority.issue("slapd", hosts=("IP:127.0.0.1",))
+        cls.ca, cls.ldap, cls.ldaps = authority.ca, f"ldap://127.0.0.1:{cls.ports.pop()}", f"ldaps://127.0.0.1:{cls.ports.pop()}"
+        (cls.folder / "slapd.conf").write_text(SLAPD_CONFIG.format(certificate=certificate, key=key, base=BASE, folder=cls.folder))
+        entries = [f"dn: {BASE}\nobjectClass: domain\ndc: example\n"]
+        entries += [f"dn: uid={uid},{BASE}\nobjectClass: inetOrgPerson\nuid: {uid}\ncn: {uid}\nsn: {uid}\nmail: {mail}\nuserPassword: {password}\n"
+                    for uid, (mail, password) in PEOPLE.items()]
+        subprocess.run(["/usr/sbin/slapadd", "-f", "slapd.conf"], input="\n".join(entries).encode(), cwd=cls.folder, check=True, timeout=60)
+        cls.slapd = pillarbox.Process("slapd", [SLAPD, "-d", "none", "-f", "slapd.conf", "-h", f"{cls.ldap} {cls.ldaps}"], str(cls.folder))
+        cls.addClassCleanup(cls.slapd.kill)
+        eventually(lambda: "slapd starting" in cls.slapd.log(), "slapd")
+        super().setUpClass()
+
+    def start(self, **changes):
+        """A pillarbox-ldap for this test. Returns its port."""
+        port = self.ports.pop()
+        config = {"listen": f"127.0.0.1:{port}", "token": "t0ken", "url": self.ldap, "ca_file": self.ca, "base": BASE,
+                  "bind_dn": "uid=reader," + BASE, "bind_password": "pw-reader"} | changes
+        (self.folder / f"{port}.yaml").write_text("".join(f"{key}: '{value}'\n" for key, value in config.items()))
+        self.program = program = pillarbox.Process(f"ldap-{port}", [PROGRAM, "--config", f"{port}.yaml"], str(self.folder))
+        self.addCleanup(lambda: self.assertEqual((program.terminate(), pillarbox.DEFECT.search(program.log())), (0, None), program.log()))
+        eventually(lambda: "ldap.ready" in program.log() or not program.alive(), "pillarbox-ldap")
+        return port
+
+    def status(self, port, user, password, token="t0ken"):
+        c = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+        self.addCleanup(c.close)
+        c.request("POST", "/", json.dumps({"user": user, "password": password}), {"Authorization": "Bearer " + token})
+        return c.getresponse().status
+
+    def test_the_directorys_password_logs_in_everywhere(self):
+        ann, bob, double, starred = (self.new_user(name) for name in ("ann", "bob", "double", "b*"))
+        self.ctl("domain", "login", "example.test", "--url", f"http://127.0.0.1:{self.start()}", "--token-file", "-", stdin="t0ken\n")
+        self.assertEqual(self.entered(bob, "ldap-bob"), ALL)
+        self.assertEqual(self.answer(*PEOPLE["ann"]), "ok")
+        self.assertEqual(self.entered(ann, "ldap-bob"), set())
+        self.assertEqual(self.answer(starred, "ldap-bob"), "AUTHENTICATIONFAILED")
+        self.assertEqual(self.answer(double, "ldap-double"), "UNAVAILABLE")
+        self.assertNotIn("ldap-bob", self.program.log() + self.server.logs())
+        self.program.terminate()
+        self.assertEqual((self.answer(bob, "ldap-bob"), self.answer(ann, "another")), ("ok", "UNAVAILABLE"))
+
+    def test_names_stay_values_and_an_empty_password_is_wrong(self):
+        subprocess.run(["ldapwhoami", "-x", "-H", self.ldap, "-D", "uid=bob," + BASE, "-w", ""], check=True, capture_output=True, timeout=60)
+        port = self.start(filter="(&(uid=%n)(objectClass=person))", domains="example.test")
+        self.assertEqual(self.status(port, *PEOPLE["bob"]), 200)
+        self.assertEqual([self.status(port, "bob@example.test", password) for password in ("", "\0", "ldap-bob\0")], [401, 400, 400])
+        for local in ("b*", "bob)(uid=*", "bo\\62"):
+            self.assertEqual(self.status(port, local + "@example.test", "ldap-bob"), 401, local)
+        self.assertEqual([self.status(port, "bob@other.test", "ldap-bob"), self.status(port, *PEOPLE["bob"], token="t0ke")], [403, 403])
+
+    def test_tls_is_verified_and_faults_of_the_directory_are_no_wrong_passwords(self):
+        other = Authority(self.enterContext(tempfile.TemporaryDirectory())).ca
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        for changes, status in (({"url": self.ldaps}, 200), ({"url": self.ldaps, "ca_file": other}, 503), ({"ca_file": other}, 503),
+                                ({"ca_file": ""}, 503), ({"ca_file": other, "tls": "off"}, 200), ({"bind_password": "old"}, 503),
+                                ({"base": "dc=nowhere"}, 503), ({"url": f"ldap://127.0.0.1:{self.ports[0]} {self.ldap}"}, 200),
+                                ({"url": f"ldaps://127.0.0.1:{silent} ldap://127.0.0.1:{silent} {self.ldap}"}, 200)):
+            self.assertEqual(self.status(self.start(**changes), *PEOPLE["bob"]), status, (changes, self.program.log()))
+
+    def test_a_refused_configuration_ends_it_with_2(self):
+        r = subprocess.run([PROGRAM, "--config", "/dev/stdin"], input="url: ldap://127.0.0.1\n", capture_output=True, text=True, timeout=60)
+        self.assertEqual((r.returncode, "the key base is required" in r.stderr), (2, True), r.stderr)
+
+    def test_each_program_has_one_tls_library(self):
+        ours, ldap = (subprocess.run(["ldd", p], capture_output=True, text=True, check=True).stdout for p in (pillarbox.binary(), PROGRAM))
+        self.assertNotRegex(ours, r"libldap|libgnutls|libssl\.so\.3|libcrypto\.so\.3")
+        self.assertIn("/android/", ours)
+        self.assertNotIn("/android/", ldap)
+
+
+if __name__ == "__main__":
+    if not os.path.exists(SLAPD):
+        print("skipped: slapd is not installed")
+        sys.exit(pillarbox.SKIP)
+    case.main()
