@@ -7,10 +7,12 @@ import json
 import subprocess
 import tempfile
 import time
+from unittest import mock
 
 import case
 import issuer
 from certificates import Authority
+from cluster_tls_e2e import TlsServer
 from login_ways_e2e import PROTOCOLS, Ways
 from queue_case import eventually
 
@@ -211,6 +213,13 @@ class Introspected(Tokens):
 
 
 class Domains(Tokens):
+    """Its frontend has a certificate, and so may read only some settings."""
+
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch("pillarbox.Server", lambda settings: TlsServer()):
+            super().setUpClass()
+
     def test_an_issuer_follows_a_rename_and_is_not_inherited(self):
         def verdict(user):
             return self.verdict(user, self.issuer.token(user))
