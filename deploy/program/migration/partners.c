@@ -77,20 +77,23 @@ struct partner_place *partners_order(struct partners *p)
 
 /* --- finding them --- */
 
-static enum err partner_is_remote(struct verb *v, const char *address, bool *out)
+/* Whether a partner who is not selected is on the side that the selected accounts leave. */
+static enum err partner_stays_behind(const struct partners *p, struct verb *v, const char *address, bool *out)
 {
     const Pb__ReadAccountResult *row;
     struct shard_id shard;
     struct account_id account;
     TRY(verb_account(v, address, &shard, &account));
     TRY(verb_account_read(v, shard, account, &row));
-    *out = row->remote != NULL && row->remote->remote;
+    *out = (row->remote != NULL && row->remote->remote) != p->going_back;
     return OK;
 }
 
-static void partner_name(struct account_job *j, const char *relation, const char *partner)
+static void partner_name(const struct partners *p, struct account_job *j, const char *relation, const char *partner)
 {
-    if (j->run->force) {
+    if (p->going_back) {
+        job_note(j, "it %s %s, who stays local; a local and a remote account cannot share", relation, partner);
+    } else if (j->run->force) {
         job_note(j, "it %s %s, who stays remote", relation, partner);
     } else {
         job_problem(j, "it %s %s, who would stay remote; switch them together (by their domain, or --file), or --force",
@@ -101,16 +104,16 @@ static void partner_name(struct account_job *j, const char *relation, const char
 static enum err grantee_add(struct partners *p, struct account_job *j, const char *address)
 {
     const struct selected_account *selected = selection_find(&p->run->selection, address);
-    bool remote;
+    bool behind;
     if (selected != NULL) {
         if (selected->state.remote) {
             groups_join(p, j->account, selected);
         }
         return OK;
     }
-    TRY(partner_is_remote(j->verb, address, &remote));
-    if (remote) {
-        partner_name(j, "shares folders with", address);
+    TRY(partner_stays_behind(p, j->verb, address, &behind));
+    if (behind) {
+        partner_name(p, j, "shares folders with", address);
     }
     return OK;
 }
@@ -137,7 +140,9 @@ static enum err grantees_add(struct partners *p, struct account_job *j)
             continue;
         }
         bool *known = &p->shares_anyone[j->account - p->run->selection.accounts];
-        if (j->account->named && !*known) {
+        if (j->account->named && !*known && p->going_back) {
+            job_note(j, "it shares folders with anyone; users who stay local do not see them while it is remote");
+        } else if (j->account->named && !*known) {
             job_note(j, "it shares folders with anyone; users who stay remote go on seeing the source's copy of them");
         }
         *known = true;
@@ -150,24 +155,24 @@ static enum err owner_add(struct partners *p, struct account_job *j, struct acco
 {
     struct share_right *rights;
     size_t n = 0;
-    bool remote = false;
+    bool behind = false;
     bool by_anyone = false;
     SCOPED_ARENA(arena, j->arena.limit_bytes);
     owner.actor = NULL;
     if (selection_find(&p->run->selection, owner.name) == NULL) {
-        TRY(partner_is_remote(j->verb, owner.name, &remote));
+        TRY(partner_stays_behind(p, j->verb, owner.name, &behind));
     }
-    if (remote) {
+    if (behind) {
         TRY(shares_get(j->verb->backend, &owner, NULL, &arena, &rights, &n));
     }
     for (size_t i = 0; i < n; i++) {
         if (strcmp(rights[i].identifier, j->ref.name) == 0) {
-            partner_name(j, "has rights on folders of", owner.name);
+            partner_name(p, j, "has rights on folders of", owner.name);
             return OK;
         }
         by_anyone |= strcmp(rights[i].identifier, GRANTEE_ANYONE_NAME) == 0;
     }
-    if (by_anyone) {
+    if (by_anyone && !p->going_back) {
         job_note(j, "it does not see what %s shares with anyone until that account is switched", owner.name);
     }
     return OK;

@@ -8,6 +8,7 @@
 /* Sorts a run's accounts into groups, by their places in its selection. */
 struct partners {
     struct run *run;
+    bool going_back;     /* the accounts are to become remote: their local partners are named, in notes */
     size_t *parent;      /* a forest; each tree is a group. Under the run's lock */
     bool *shares_anyone; /* of each account */
     struct arena arena;

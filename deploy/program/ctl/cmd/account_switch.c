@@ -1,5 +1,6 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/migration/hold.h"
+#include "deploy/program/migration/partners.h"
 #include "deploy/program/migration/switch.h"
 #include "deploy/program/verbs/audit.h"
 #include "proto/base/scope.h"
@@ -114,7 +115,6 @@ static void account_take_back(struct account_job *j)
 static void hold_or_back_step(struct run_worker *w, size_t i, void *user)
 {
     SCOPED(job_fini) struct account_job j;
-    (void)user;
     job_init(&j, w, &w->run->selection.accounts[i]);
     if (j.ref.id.v == 0) {
         job_problem(&j, VERB_NO_USER);
@@ -123,6 +123,9 @@ static void hold_or_back_step(struct run_worker *w, size_t i, void *user)
     } else {
         account_take_back(&j);
     }
+    if (j.problems == 0 && selection_is_switched(&j.account->state)) {
+        partners_find(user, &j);
+    }
     job_count(&j, j.problems > 0);
 }
 
@@ -130,7 +133,10 @@ static enum err switch_hold_or_back(struct verb *v)
 {
     SCOPED(run_close) struct run r;
     TRY(run_open(v, selection_has_source, &r));
-    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, hold_or_back_step, NULL));
+    SCOPED(partners_close) struct partners partners;
+    TRY(partners_open(&r, &partners));
+    partners.going_back = true;
+    TRY(run_each(&r, "accounts", r.selection.n, r.selection.n, hold_or_back_step, &partners));
     run_give_accounts(&r);
     return run_give_findings(&r);
 }
