@@ -38,7 +38,7 @@ class Step(NamedTuple):
 
 SECRET = "s3cret-of-the-walk"
 HASH = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"
-A, B, NEW = "alice@example.test", "bob@example.test", "new@example.test"
+A, B, NEW, CSV = (f"{name}@example.test" for name in ("alice", "bob", "new", "csv"))
 NO_QUOTA = "quota_bytes=0 quota_messages=0"
 SHARDS = [f"shard {n}" for n in range(1, 5)]
 KEYS = "rsa-*=signing ed25519-*=signing"
@@ -128,6 +128,16 @@ STEPS = [
     Step("source add old --imap 127.0.0.1:9 --tls off --user mover --password-file {password}",
          [("old", "", "--imap 127.0.0.1:9 --tls off --user mover")]),
     Step("source remove old", [("old", "--imap 127.0.0.1:9 --tls off --user mover", "")]),
+    Step("source add files --maildir {maildirs}/%n --separator /", [("files", "", "--maildir {maildirs}/%n * * --separator / * *")]),
+    Step("account import {accounts} --update --source files", [(CSV, "source=", "source=files")]),
+    Step(f"mail import {CSV} --dry-run", []),
+    Step(f"mail import {CSV}", [(CSV, "", "source=files bytes=0 problems=0")]),
+    Step(f"account switch {CSV}", [(CSV, "held=no", "held=yes"), (CSV, "", "source=files bytes=0 problems=0"), (CSV, "state=remote", "state=local")]),
+    Step(f"account switch {CSV} --hold", [(CSV, "held=no", "held=lasting")]),
+    Step(f"account switch {CSV}", [(CSV, "held=yes", "held=no")]),
+    Step(f"mail export {CSV} {{maildirs}}/export/Maildir", [(CSV, "", "read=mail to={maildirs}/export/Maildir")]),
+    Step(f"account switch {CSV} --back", [(CSV, "state=local", "state=remote")]),
+    Step("account switch --status", []),
     Step("queue stop --reason 'a \"test\"'", [(shard, "stopped=no", 'stopped=yes reason=a "test"') for shard in SHARDS]),
     Step("queue retry {first}", [("{first}", "recipients=2", "due now")]),
     Step("queue hold {first} --reason spam", [("{first}", "recipients=2", "held reason=spam")]),
@@ -165,7 +175,7 @@ STEPS = [
     Step("shard spread --no-wait", [("shard 4", "", "split_to=*")] * 2),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"master list", "issuer list", "password list",
+CHANGES_NOTHING = {"mail compare", "master list", "issuer list", "password list",
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
@@ -211,7 +221,9 @@ class Walk(Audited, QueueCase):
     def prepare(self):
         """Queued and stored mail, files, and a second node."""
         folder = self.server.folder
-        self.facts = {name: os.path.join(folder, name) for name in ("key", "password", "accounts", "backup")}
+        self.facts = {name: os.path.join(folder, name) for name in ("key", "password", "accounts", "backup", "maildirs")}
+        for name in "cur", "new", "tmp":
+            os.makedirs(os.path.join(self.facts["maildirs"], "csv", name))
         subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", self.facts["key"]], check=True, timeout=60)
         with open(self.facts["password"], "w") as f:
             f.write(SECRET + "\n")
