@@ -14,6 +14,8 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("package_service", 2, 150),
     ("tidy_clang", 4, 85),
     ("bench_growth", 1, 40),
+    ("e2e_switch_many", 4, 60),  # it measures its own time
+    ("e2e_switch", 1, 70),
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports|moving)", 1, 45),
     ("e2e_(sieve|ctl|ctl_record|undelete|dkim|relay|disk|index|accounts|audit|acme_faults)$", 1, 55),
