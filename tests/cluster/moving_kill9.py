@@ -12,7 +12,6 @@ import signal
 import smtplib
 import subprocess
 import threading
-import time
 from collections import Counter
 from typing import Any, Callable, Iterator
 
