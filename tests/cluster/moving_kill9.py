@@ -55,7 +55,6 @@ class Moving(QueueRig):
 
     def accounts_become_remote(self) -> None:
         self.frontends = self.cluster.status()["frontends"]
-        self.cluster.ctl("balance", "stop")  # or the node that ctl talks to may become the leader that dies
         for user in (user for victim in VICTIMS for user in users_of(victim)):
             self.old.add_user(user, "pw")
             self.fill(user, "Old", [15_000 if number == 20 else 300 for number in range(MESSAGES)])
@@ -120,8 +119,8 @@ class Moving(QueueRig):
 
     def interrupt(self, victim: str, words: list[str], user: str, in_its_midst: Callable[[], bool]) -> None:
         """Kills the victim while the command works on the user. The command is stopped for each look, so it cannot end between look and kill."""
-        leader = self.leader_of(user)
-        argv = [self.cluster.program, "ctl", "--data", self.cluster.data(leader % self.cluster.nodes + 1), *words]
+        node = self.leader_of(user) % self.cluster.nodes + 1
+        argv = [self.cluster.program, "ctl", "--data", self.cluster.data(node), *words]
         ctl = subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 
         def caught() -> bool:
@@ -139,6 +138,8 @@ class Moving(QueueRig):
                 pid = self.cluster.pid(f"node-{self.leader_of(user)}" if victim == "leader" else "frontend-1")
                 ctl.send_signal(signal.SIGCONT)
                 self.kill([{"pid": pid}], [])
+                if pid == self.cluster.pid(f"node-{node}"):  # it has become the leader, and ctl knows no other node
+                    self.restart()
             said = ctl.communicate(timeout=WAIT_S)[1]
         finally:
             ctl.kill()
