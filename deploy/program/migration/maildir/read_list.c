@@ -79,6 +79,9 @@ static enum err add_letter(struct folder_listing *l, unsigned letter, struct buf
         if (name.n == 0) {
             return ERR_NOMEM;
         }
+        findings_report(&l->r->options, READER_NOTE,
+                        "%s/" LETTERS_FILE " has no keyword for the letter %c, so its messages get unknown-%u",
+                        l->dir->path, 'a' + (int)letter, letter);
     }
     const enum err e = letters_keyword_add(name, list);
     if (e != ERR_INVAL) {

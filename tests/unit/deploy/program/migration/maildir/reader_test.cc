@@ -40,6 +40,7 @@ TEST_F(Reader, KeepsUidsFlagsKeywordsDatesAndOctets)
     EXPECT_EQ(f.messages.at(4000000001).body, "\r\n");
     EXPECT_TRUE(has(a.notes, "\"bad(\" is left out"));
     EXPECT_TRUE(has(a.notes, "dovecot-keywords is full"));
+    EXPECT_TRUE(has(a.notes, "no keyword for the letter c"));
     EXPECT_EQ(a.problems, "");
 }
 
