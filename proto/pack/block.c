@@ -3,6 +3,8 @@
 
 /* Above this size a dictionary saves little, and using it costs time. */
 #define SMALL_BYTES_MAX 16384u
+/* Up to this size the fast strategy finds nearly all that level 3 does. */
+#define MEDIUM_BYTES_MAX 32768u
 
 /* The magic number; no content size, dictionary id or checksum; a window of 128 KiB. */
 static const uint8_t zstd_head[ZSTD_HEAD_BYTES] = {0x28, 0xb5, 0x2f, 0xfd, 0x00, 0x38};
@@ -14,6 +16,8 @@ struct pack_block pack_block_encode(struct pack_encoder *e, struct slice raw, ui
     if (raw.n <= SMALL_BYTES_MAX) {
         zstd = e->zstd_small;
         coding += PACK_DICTIONARY_NOW;
+    } else if (raw.n <= MEDIUM_BYTES_MAX) {
+        zstd = e->zstd_medium;
     }
     size_t n = ZSTD_compress2(zstd, e->zstd_frame, sizeof(e->zstd_frame), raw.p, raw.n);
     if (ZSTD_isError(n) || !pack_pays(raw.n, n - ZSTD_HEAD_BYTES)) {

@@ -15,13 +15,18 @@ static bool zstd_set_short_head(ZSTD_CCtx *zstd)
     return zstd != NULL && zstd_set(zstd, ZSTD_c_contentSizeFlag, 0) && zstd_set(zstd, ZSTD_c_dictIDFlag, 0);
 }
 
+/* For 16 to 32 KiB of prose or HTML this leaves 0.6 % more than level 3 does, in two thirds of the time. */
+static bool zstd_set_fast(ZSTD_CCtx *zstd)
+{
+    return zstd_set(zstd, ZSTD_c_strategy, ZSTD_fast) && zstd_set(zstd, ZSTD_c_minMatch, 6) &&
+           zstd_set(zstd, ZSTD_c_hashLog, 14);
+}
+
 /* With a dictionary this leaves 3 % more than level 3 does, in little more than half the time. */
 static bool zstd_set_small(ZSTD_CCtx *zstd)
 {
     struct slice dictionary = pack_body_dictionaries[PACK_DICTIONARY_NOW];
-    return zstd_set(zstd, ZSTD_c_strategy, ZSTD_fast) && zstd_set(zstd, ZSTD_c_minMatch, 6) &&
-           zstd_set(zstd, ZSTD_c_hashLog, 14) &&
-           !ZSTD_isError(ZSTD_CCtx_loadDictionary(zstd, dictionary.p, dictionary.n));
+    return zstd_set_fast(zstd) && !ZSTD_isError(ZSTD_CCtx_loadDictionary(zstd, dictionary.p, dictionary.n));
 }
 
 /* Matches of five bytes come by chance in text without repetitions, and keep zstd from skipping over it. Without them
@@ -47,10 +52,11 @@ static bool encoder_init(struct pack_encoder *e)
     lz4_load(e);
     buf_init(&e->unpacked, PACK_RECORD_RAW_MAX);
     e->zstd_small = ZSTD_createCCtx();
+    e->zstd_medium = ZSTD_createCCtx();
     e->zstd_large = ZSTD_createCCtx();
-    return zstd_set_short_head(e->zstd_small) && zstd_set_small(e->zstd_small) && zstd_set_short_head(e->zstd_large) &&
-           zstd_set_large(e->zstd_large) && buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &scratch) == OK &&
-           pack_decoder_new(&e->decoder) == OK;
+    return zstd_set_short_head(e->zstd_small) && zstd_set_small(e->zstd_small) && zstd_set_short_head(e->zstd_medium) &&
+           zstd_set_fast(e->zstd_medium) && zstd_set_short_head(e->zstd_large) && zstd_set_large(e->zstd_large) &&
+           buf_reserve(&e->unpacked, PACK_RECORD_RAW_MAX, &scratch) == OK && pack_decoder_new(&e->decoder) == OK;
 }
 
 enum err pack_encoder_new(struct pack_encoder **out)
@@ -70,6 +76,7 @@ void pack_encoder_free(struct pack_encoder *e)
         return;
     }
     (void)ZSTD_freeCCtx(e->zstd_small);
+    (void)ZSTD_freeCCtx(e->zstd_medium);
     (void)ZSTD_freeCCtx(e->zstd_large);
     pack_decoder_free(e->decoder);
     buf_fini(&e->unpacked);

@@ -23,6 +23,7 @@ struct pack_decoder {
 
 struct pack_encoder {
     ZSTD_CCtx *zstd_small; /* with the dictionary */
+    ZSTD_CCtx *zstd_medium;
     ZSTD_CCtx *zstd_large;
     struct pack_decoder *decoder;
     LZ4_stream_t lz4_loaded; /* has seen the dictionary in `window`, and nothing else */

@@ -40,7 +40,7 @@ TEST_F(Blob, OctetsOfEveryKindComeBackAtEveryBoundarySize)
     const std::string kinds[] = {prose(2 * FRAME), noise(2 * FRAME), std::string(2 * FRAME, '\0'),
                                  base64_lines(noise(2 * FRAME)), base64_lines(prose(2 * FRAME))};
     for (const std::string &kind : kinds) {
-        for (size_t edge : {2, 16, 128, 256, 1024, 16 * 78, 4076, 8192, 16384, 65536, 65538, 131071}) {
+        for (size_t edge : {2, 16, 128, 256, 1024, 16 * 78, 4076, 8192, 16384, 32768, 65536, 65538, 131071}) {
             for (size_t n = edge - 1; n <= edge + 1; n++) {
                 round_trip(kind.substr(0, n));
             }
