@@ -7,11 +7,14 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
+import unittest
 
 import account_view
 import case
 import dovecot
+import pillarbox
 from dovecot import Dovecot
 from wire import Imap, ManageSieve
 
@@ -238,6 +241,13 @@ class Memory(MaildirCase):
             small, large = self.peaks(top, "small", 120), self.peaks(top, "large", 1200)
         for verb, before, after in zip(("import", "compare", "export"), small, large):
             self.assertLess(after - before, 15, verb)
+
+
+class Benchmark(unittest.TestCase):
+    def test_it_runs(self):
+        out = subprocess.check_output([sys.executable, f"{pillarbox.ROOT}/bench/moving.py", "--messages", "20", "--rounds", "1"], text=True,
+                                      env=dict(os.environ, PB_BIN=pillarbox.binary()), timeout=240)
+        self.assertRegex(out, r"(?s)`mail import` \| \d.*`doveadm backup` to mdbox \| \d.*ctl with 80 messages")
 
 
 class Export(MaildirCase):
