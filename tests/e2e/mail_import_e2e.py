@@ -144,6 +144,15 @@ class Import(FilesCase):
         self.assertEqual(result["added"], 0)
         self.assertIn("Older: it has the UIDVALIDITY of another folder", str(result["problems"]))
 
+    def test_a_renamed_account_does_not_get_the_mail_of_the_new_address_at_the_source(self):
+        address, _ = self.remote("before", 1)
+        Folder(self.root / "stranger" / "Maildir").add(5)
+        self.switched(address)
+        self.server.ctl("user", "rename", address, "stranger@example.test")
+        for words in ("mail", "import", "--late"), ("account", "switch", "--back"):
+            problems = self.json(*words, "stranger@example.test", status=1)["problems"]
+            self.assertIn("it has no source", problems[0]["message"])
+
     def test_the_rate_is_kept_and_a_terminal_shows_the_time_that_is_left(self):
         address, inbox = self.remote("slow", 0)
         inbox.add(8, letter("slow", "0123456789\r\n" * 100000))

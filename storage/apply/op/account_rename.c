@@ -2,14 +2,18 @@
  * one. Nothing happens if it has that name. ERR_NOTFOUND, ERR_INVAL, ERR_LIMIT.
  *
  * From LEVEL_SHARES on, an address in another domain ends the rights of anyone. The name "@domain" says that the whole
- * domain is renamed: the account keeps its local part and those rights. */
+ * domain is renamed: the account keeps its local part and those rights.
+ *
+ * A switched account forgets its source, which may have another customer under the new address. */
 #include "proto/message/mail_address.h"
 #include "storage/apply/account_op.h"
+#include "storage/mailbox/remote.h"
 #include "storage/mailbox/secret.h"
 
 struct plan {
     struct op_account *account;
     struct account_secret secret;
+    Pb__Remote *remote; /* NULL: the account has none */
     bool same;
     bool with_domain;
 };
@@ -29,6 +33,7 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
     if (name == NULL) {
         return ERR_NOMEM;
     }
+    TRY(remote_get(&ox->store, p->account->id, ox->head.entry_ms, ox->arena, &p->remote));
     p->same = slice_eq_str(p->secret.name, name);
     return account_op_secret_renamed(ox, p->account, name, &p->secret);
 }
@@ -43,6 +48,10 @@ static enum err account_rename_commit(struct op_context *ox, const void *request
     }
     if (ox->head.level >= LEVEL_NOTIFY) {
         (void)op_modseq(ox, p->account); /* its shared folders have other names */
+    }
+    if (p->remote != NULL && !p->remote->remote) {
+        p->remote->source = (char *)(uintptr_t) "";
+        TRY(remote_put(&ox->store, p->account->id, p->remote));
     }
     if (p->with_domain) { /* the name goes first, so that account_op_secret_put finds no change of domain */
         TRY(secret_put(&ox->store, p->account->id, &(struct secret){.name = p->secret.name}));
