@@ -110,6 +110,13 @@ class Import(FilesCase):
         self.json("mail", "compare", address, "--octets")
         self.assertEqual([m["size"] > 2400000 for m in self.switched(address)["INBOX"]["messages"]], [False] * 3 + [True] * 2)
 
+    def test_a_switch_without_an_import_tells_of_a_uidl_that_cannot_be_kept(self):
+        address, inbox = self.remote("uidl")
+        inbox.records[2] = "Pgr\u00fc\u00df "
+        inbox.record()
+        self.assertEqual([n["message"] for n in self.json("account", "switch", address)["notes"]],
+                         ["INBOX: the message with UID 2 gets a new UIDL, since its own is invalid"])
+
     def test_a_failed_account_stops_no_other_one(self):
         (first, _), (lost, inbox), (last, _) = (self.remote(name) for name in ("first", "lost", "last"))
         shutil.rmtree(inbox.path)

@@ -175,8 +175,11 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
         if (import_pop3_entry(m, &o->pop3)) {
             o->op.pop3 = &o->pop3;
         } else {
+            const bool silent = b->job->silent;
+            b->job->silent = false; /* no later pass copies this message again */
             job_note(b->job, "INBOX: the message with UID %" PRIu32 " gets a new UIDL, since its own is invalid",
                      m->uid);
+            b->job->silent = silent;
         }
     }
     TRY(lists_keywords_split(m->keywords, &b->arena, &o->op.keywords, &o->op.n_keywords));
