@@ -176,7 +176,7 @@ class OddTrees(ImportCase):
             old.own_files()
             result = self.json("mail", "import", address, status=1)
             self.assertEqual((result["added"], self.problems(result).count("symbolic link")), (1, 2))
-            self.assertIn(".Folder is left out", str(result["notes"]))
+            self.assertIn(".Folder is left out", self.problems(result))
 
             os.rename(maildir, f"{maildir}.old")
             os.symlink(other, maildir)

@@ -102,8 +102,8 @@ static const char *linked_folder(const struct folder_search *s, const struct wal
             }
         }
     }
-    findings_report(&s->r->options, READER_NOTE, "%s/%s is left out: it is a link, and not to a folder of this account",
-                    root->path, link->path);
+    findings_report(&s->r->options, READER_PROBLEM,
+                    "%s/%s is left out: it is a link, and not to a folder of this account", root->path, link->path);
     return NULL;
 }
 

@@ -292,7 +292,7 @@ TEST_F(Reader, FollowsNoLinkAndWaitsForNoFifo)
     EXPECT_EQ(f.messages.at(4).body, "good");
     EXPECT_EQ(a.folders.at("Alias").messages.at(1).body, "own");
     EXPECT_EQ(a.folders.count("Other") + a.folders.count("Loop"), 0u);
-    EXPECT_TRUE(has(a.notes, ".Other is left out"));
+    EXPECT_TRUE(has(a.problems, ".Other is left out"));
     for (const std::string part : {"cur", "new", "dovecot-uidlist", "dovecot-keywords"}) {
         EXPECT_TRUE(has(a.folders.at("L-" + part).failure, part + ": it is a symbolic link"));
     }
