@@ -46,7 +46,7 @@ def commands_of(path):
 
 def options_of(verb):
     """Each option, and what follows it in the usage."""
-    return dict(re.findall(r"(--[a-z-]+)(?=(.*))", VERBS[verb]))
+    return dict(re.findall(r"(--[a-z0-9-]+)(?=(.*))", VERBS[verb]))
 
 
 def differences(path):
