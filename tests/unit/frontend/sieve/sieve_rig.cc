@@ -249,6 +249,8 @@ std::string SieveRig::run_programs(const std::vector<std::string> &programs)
                        host_dup_record,
                        host_identity,
                        nullptr,
+                       nullptr,
+                       nullptr,
                        tracing ? host_trace : nullptr};
     sieve_job job = {scripts_run.data(), static_cast<uint32_t>(scripts_run.size()), &read, &facts, &host, &limits};
     enum err err = sieve_run(&job, &memory, &result);
