@@ -104,6 +104,7 @@ struct Account {
     uint64_t quota_messages = 0;
     uint64_t version = 1; /* of the credentials */
     uint64_t since = 0;   /* the version from which on sessions are good */
+    uint64_t password_since = 0;
     bool disabled = false;
     std::set<std::string> app_passwords;
     bool index_off = false;

@@ -207,6 +207,8 @@ Outcome Model::credentials_set(const Entry &e)
         a->version++;
         if (e.level < 3) {
             a->since = 0; /* what the request has stands, and these have no version */
+        } else if (req->if_version == 0 && e.level >= 9) {
+            a->password_since = a->version;
         } else if (req->if_version == 0) {
             a->since = a->version;
         }

@@ -101,12 +101,11 @@ void Reader::check_row(Account &a)
     EXPECT_EQ(res->modseq, a.modseq);
     EXPECT_EQ(res->version, a.version);
     EXPECT_EQ(res->disabled != 0, a.disabled);
-    if (res->credentials != nullptr) {
-        EXPECT_EQ(res->credentials->n_app_passwords, a.app_passwords.size());
-    }
     EXPECT_EQ(res->index_off != 0, a.index_off);
     ASSERT_NE(res->credentials, nullptr);
     EXPECT_EQ(res->credentials->since, a.since);
+    EXPECT_EQ(res->credentials->password_since, a.password_since);
+    EXPECT_EQ(res->credentials->n_app_passwords, a.app_passwords.size());
     check_scripts(a);
     check_rights(a);
 }
