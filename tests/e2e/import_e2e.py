@@ -177,7 +177,7 @@ class Runs(Import):
         self.assertEqual(self.run_import(text), ({"users_unchanged": 3}, []))
         self.assertEqual(self.hashes(d), {})
         _, said = self.run_import(text.replace(f"other@{d},{{PLAIN}}pw", f"other@{d},{{PLAIN}}new"), "--update")
-        self.assertRegex(said[0], f"2: hash@{d} has Argon2id here, and gets the file's hash")
+        self.assertEqual((said, self.hashes(d)), ([f"4: other@{d} has another password here; the file's counts"], {}))
 
         def ended():
             try:
