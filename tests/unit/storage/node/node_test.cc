@@ -107,7 +107,8 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
         if (method_info(m) == nullptr || m == METHOD_STAGE_BEGIN || m == METHOD_STAGE_CHUNK) {
             continue;
         }
-        bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
+        /* Of these, nonsense is refused sooner. */
+        bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND || m == METHOD_IMPORT_MESSAGE;
         std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
         if (m == METHOD_RESTORE) {
             request = "\x2a\x01x"; /* only a step with data grows */
