@@ -57,8 +57,8 @@ static int ldapd_run(const char *path)
     if (e == OK) {
         return 0;
     }
-    log_error("ldap.start", "pillarbox-ldap could not start", LOG_STR("config", path), LOG_SLICE("why", buf_slice(&why)),
-              LOG_ERR(e));
+    log_error("ldap.start", "pillarbox-ldap could not start", LOG_STR("config", path),
+              LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     return status;
 }
 

@@ -396,7 +396,8 @@ inline std::vector<Entry> directory_entries()
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_SRS_SENDER, "another").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_ACME_HOST, "mx.test").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_BACKUP, "*").op), 0, ""});
-    e.push_back({METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_LOGIN_NAMES, "alice@example.test").op), 0, ""});
+    e.push_back(
+        {METHOD_SETTING_SET, pack(SettingOp(PB__SETTING_KIND__SETTING_LOGIN_NAMES, "alice@example.test").op), 0, ""});
     e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
     grants.op.remove = true;
     e.push_back({METHOD_SETTING_SET, pack(grants.op), 0, ""});
