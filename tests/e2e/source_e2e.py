@@ -128,6 +128,15 @@ class WithoutLastingModseq(DovecotCase):
             c.must(r"STORE 1 FLAGS (\Seen)")
         self.assertEqual(self.changes(address), (0, 1, 0))
 
+    def test_a_folder_that_lies_too_deep_is_named_with_the_limit(self):
+        address = self.remote_user("deep")
+        self.old.deliver(address, letter("one"))
+        with self.old.imap(address) as c:
+            c.must("CREATE " + "/".join("a" * 17))
+        result = self.run_import(address, status=1)
+        self.assertEqual(result["added"], 1)
+        self.assertIn("at most 16 levels", result["problems"])
+
 
 class MasterWithoutRights(DovecotCase):
     options = {"layout": "mdbox", "plugins": ("acl",), "config": "plugin {\n  acl = vfile\n}\n"}
