@@ -369,7 +369,8 @@ end() {
     rm -f "$folder/pid"
   done
 }
-gone() { ! pid_in "$1" >/dev/null; }
+# A process that ends loses its command line at once, but keeps its locks until its last thread has ended.
+gone() { ! grep -qs '^State:[[:space:]]*[^Z[:space:]]' "/proc/$(cat "$1/pid")"/task/*/status; }
 
 stop() {
   local i

@@ -128,8 +128,8 @@ class Flips:
         self.new_log()
         self.c.run("kill", str(NODE))
         waiting = 0
-        if self.ctl("check").returncode != 0:  # such a flip would stop the node once its page is written
-            assert self.in_structure > 0, self.ctl("check").stdout
+        if (check := self.ctl("check")).returncode != 0:  # such a flip would stop the node once its page is written
+            assert self.in_structure > 0, check
             waiting = self.in_structure
             self.replace()
         else:
