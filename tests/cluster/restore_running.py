@@ -158,8 +158,8 @@ class Test:
             self.cluster.run("start-node", "2")
         out = self.ended(0)
         for data in glob.glob(os.path.join(self.cluster.dir, "node-*", "data")):
-            status = subprocess.run([self.program, "ctl", "--data", data, "cluster", "status"], capture_output=True, text=True).stdout
-            assert "not complete" not in status, status
+            argv = [self.program, "ctl", "--data", data, "cluster", "status"]
+            eventually(lambda: "not complete" not in subprocess.run(argv, capture_output=True, text=True).stdout, f"{data} knows of the end")
         print(out, end="")
         assert f"the cluster is restored and serves, {self.shards} shards" in out and "The queue is stopped" in out, out
 
