@@ -107,11 +107,13 @@ TEST_F(NodeTest, OnANearlyFullDiskOnlyWhatGrowsIsRefused)
         if (method_info(m) == nullptr || m == METHOD_STAGE_BEGIN || m == METHOD_STAGE_CHUNK) {
             continue;
         }
-        /* Of these, nonsense is refused sooner. */
-        bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND || m == METHOD_IMPORT_MESSAGE;
+        bool mail = m == METHOD_DELIVER || m == METHOD_APPEND || m == METHOD_SEND; /* nonsense is refused sooner */
         std::string request = mail ? "" : "\xff\xff\xff\xff\xff";
         if (m == METHOD_RESTORE) {
             request = "\x2a\x01x"; /* only a step with data grows */
+        }
+        if (m == METHOD_IMPORT_MESSAGE) {
+            request = std::string("\x2a\0", 2); /* it must have a body */
         }
         struct rpc_call c = call_of(1, alice.id, m, request, "");
         enum err e = run(&c).e();
