@@ -14,7 +14,7 @@
 
 namespace
 {
-std::set<ino_t> synced; /* what fsync was called for */
+thread_local std::set<ino_t> synced; /* what this thread has called fsync for */
 }
 
 extern "C" int fsync(int fd)
