@@ -16,6 +16,7 @@ import time
 
 from lmdb_pages import PAGE, Pages
 from nodes_rig import Rig
+from queue_case import eventually
 
 NODE = 3
 TOGETHER = 5
@@ -91,6 +92,7 @@ class Flips:
         shutil.rmtree(self.c.data(NODE))
         self.c.run("start-node", str(NODE))
         self.c.wait_settled()
+        eventually(lambda: len(Pages(os.path.join(self.c.data(NODE), "volume.mdb")).kinds) >= 10 * TOGETHER, "the new store's first checkpoint")
         self.in_structure = 0
 
     def stopped(self):
