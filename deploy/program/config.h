@@ -141,6 +141,17 @@ struct config {
     const char *acme_proxy_listen;
     const char *admin_proxy_listen;
     const char *smtp_xclient_networks;
+    /* the HTTP API */
+    const char *api_listen;
+    const char *api_proxy_listen;
+    const char *api_plain;
+    const char *api_url;
+    const char *api_trusted_proxies;
+    const char *api_admin_listen;
+    uint64_t api_threads;
+    uint64_t api_tenant_rate;
+    uint64_t api_stranger_rate;
+    uint64_t api_connections_max;
     /* mail from other servers */
     bool smtp_verify;
     uint64_t smtp_verify_ms;

@@ -283,6 +283,26 @@ const struct config_key config_keys[] = {
     STR("smtp.xclient_networks", smtp_xclient_networks, "",
         "Networks of servers that may tell their own client's address and name by XCLIENT, on SMTP and LMTP."),
 
+    STR("api.listen", api_listen, "", "The HTTP API and the console, e.g. 127.0.0.1:2088 or *:8443 (role api)."),
+    STR("api.proxy_listen", api_proxy_listen, "", "As api.listen, with a PROXY header."),
+    ENUM("api.plain", api_plain, "auto", "auto|true|false",
+         "Whether the API speaks HTTP without TLS. auto: only on loopback addresses. true: on all, behind a proxy that "
+         "does TLS. TLS takes its certificate from the keys tls.* or acme.*."),
+    STR("api.url", api_url, "",
+        "The console's address as browsers know it, e.g. https://mail.example.org:8443, for links that sign in. Empty: "
+        "it is made from api.listen and hostname."),
+    STR("api.trusted_proxies", api_trusted_proxies, "",
+        "Networks of the HTTP proxies in front of the API, e.g. 10.0.5.0/24. They are believed whatever client they "
+        "name in X-Forwarded-For."),
+    STR("api.admin_listen", api_admin_listen, "", "As admin.listen, for the role api. Empty: off."),
+    NUM("api.threads", api_threads, "16", 2, 256,
+        "Requests that the API works on at the same time. A tenant gets half of them at most."),
+    NUM("api.tenant_rate", api_tenant_rate, "200", 0, 1000000,
+        "Requests a second that one API process takes from a tenant, with all its tokens and users. 0: no limit."),
+    NUM("api.stranger_rate", api_stranger_rate, "5", 0, 1000000,
+        "Requests a second without a valid token that one API process takes from a client's address. 0: no limit."),
+    NUM("api.connections_max", api_connections_max, "2000", 1, 1000000, "Connections that one API process takes."),
+
     BOOL("smtp.verify", smtp_verify, "true",
          "Whether SPF, DKIM, DMARC and ARC of mail from other servers are checked. `pillarbox ctl domain dmarc` says "
          "what becomes of mail that fails."),
