@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/verbs/param.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 
@@ -53,6 +54,9 @@ static const char *value_label(const struct verb_param *p, char room[NAME_BYTES]
     if (p->choices != NULL) {
         return p->choices;
     }
+    if (p->type == PARAM_BOOL) {
+        return "yes|no";
+    }
     return name_spell(p->name, true, room);
 }
 
@@ -69,7 +73,7 @@ static void param_add(char line[CTL_USAGE_BYTES], const struct verb_param *p)
         line_add(line, "--");
         line_add(line, name_spell(p->name, false, room));
     }
-    if (has(p, PARAM_OPTION) && p->type != PARAM_FLAG) {
+    if (has(p, PARAM_OPTION) && !verb_param_is_flag(p)) {
         line_add(line, " ");
         line_add(line, value_label(p, room));
     }
@@ -123,7 +127,7 @@ const char *ctl_usage(const struct verb_def *def, char room[CTL_USAGE_BYTES])
     }
     room[0] = '\0';
     for (const struct verb_param *p = def->params; p != NULL && p->name != NULL;) {
-        if (p->type == PARAM_SECRET) {
+        if (p->type == PARAM_SECRET && !has(p, PARAM_OPTION)) {
             p++;
         } else {
             p = group_add(room, p);
@@ -185,7 +189,7 @@ static const char *option_problem(const struct verb_def *def, const struct verb_
     if (p == NULL) {
         return "unknown option";
     }
-    if (p->type != PARAM_FLAG && (argc == 1 || option_find(def, argv[1]) != NULL)) {
+    if (!verb_param_is_flag(p) && (argc == 1 || option_find(def, argv[1]) != NULL)) {
         return "the option's value is missing";
     }
     for (int i = 1; i < argc && !has(p, PARAM_REPEATED); i++) {
@@ -210,7 +214,7 @@ static int option_take(const struct verb_def *def, int argc, char *const *argv, 
         io->table |= p == &table_option;
         return 1;
     }
-    if (p->type == PARAM_FLAG) {
+    if (verb_param_is_flag(p)) {
         io->args[io->n_args++] = (struct verb_arg){p->name, NULL};
         return 1;
     }

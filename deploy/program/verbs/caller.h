@@ -87,6 +87,24 @@ struct verb_sink {
     enum err (*output_close)(struct verb *v);
 };
 
+/* Who asks, if it is not the operator at ctl. */
+struct verb_principal {
+    enum verb_role role;
+    const char *scope;  /* a tenant's name, a domain or an address, as it is stored; NULL if the role has none */
+    const char *tenant; /* that is the scope or owns it; NULL: none */
+    uint64_t tenant_id; /* 0: none */
+    bool read_only;
+    bool suspended;    /* its tenant is */
+    const void *token; /* that it has shown; tokens/ knows the type */
+};
+
+/* What a `set` verb does with a thing that is not there, and with the members that are not given. */
+enum verb_write_mode {
+    WRITE_MERGE,   /* ctl: it is made; they stay */
+    WRITE_REPLACE, /* PUT: it is made; they get their defaults */
+    WRITE_PATCH,   /* it is not found; they stay */
+};
+
 struct verb_caller {
     const struct verb_sink *sink;
     enum verb_form form;
@@ -94,6 +112,12 @@ struct verb_caller {
 
     const char *login; /* for the audit log */
     const char *host;
+
+    const struct verb_principal *principal; /* NULL: the operator */
+    const char *client_address;             /* of the API's client; NULL for ctl */
+    enum verb_write_mode write_mode;
+    const char *if_match; /* the values of these fields (RFC 9110, 13.1), or NULL */
+    const char *if_none_match;
 
     /* The bytes of a PARAM_SECRET, in the verb's arena. */
     enum err (*secret)(struct verb *v, const struct verb_param *p, struct slice *out);

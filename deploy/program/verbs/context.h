@@ -10,6 +10,9 @@ struct rpc_tls;
 struct verb_audit;
 
 #define VERB_DEPTH_MAX 3 /* an object, one of its lists, and a list within a row */
+#define VERB_CURSOR_BYTES 1024
+#define VERB_ETAG_BYTES 20
+#define VERB_DOMAIN_BYTES 256
 
 /* Texts of a repeated parameter. */
 struct verb_texts {
@@ -20,6 +23,7 @@ struct verb_texts {
 struct verb_given {
     struct verb_texts texts;
     uint64_t number;
+    bool cleared;
 };
 
 struct verb_shape_open {
@@ -57,6 +61,16 @@ struct verb {
     struct verb_shape_open open[VERB_DEPTH_MAX];
     size_t depth;
     bool has_result;
+
+    /* What the API puts around the result (resource.h, page.h, note.h). */
+    bool created;
+    char etag[VERB_ETAG_BYTES];   /* with its quotes; empty: none */
+    char next[VERB_CURSOR_BYTES]; /* empty: the list is whole */
+    const char *code;             /* of the failure; NULL: that of its error */
+
+    /* The last domain whose owner was looked up (access.c). */
+    char looked_up[VERB_DOMAIN_BYTES];
+    bool looked_up_in_scope;
 
     /* The last error that the caller has been told of (note.h). */
     enum err reported;

@@ -1,5 +1,5 @@
 /* A verb's descriptor: what it takes, and what it gives. It is only data. ctl makes its parser, its help, its manual
- * page and its completion from it. */
+ * page and its completion from it, and the API its routes and its OpenAPI document. */
 #ifndef DEPLOY_PROGRAM_VERBS_DEF_H
 #define DEPLOY_PROGRAM_VERBS_DEF_H
 
@@ -11,6 +11,17 @@
 
 struct verb;
 
+/* From the strongest to the weakest (deploy/docs/operating/tokens.md). Each may do all that the later ones may. */
+enum verb_role {
+    ROLE_UNSET,    /* of a verb: the operator's; of a parameter: as its verb */
+    ROLE_OPERATOR, /* these two have no scope */
+    ROLE_PROVIDER,
+    ROLE_TENANT,
+    ROLE_DOMAIN,
+    ROLE_USER,
+    ROLE_ANYONE, /* somebody who has not signed in. Nothing lies in its scope */
+};
+
 /* --- parameters --- */
 
 #define VERB_PARAMS_MAX 24
@@ -21,6 +32,7 @@ enum verb_param_type {
     PARAM_TEXT,        /* anything */
     PARAM_WORD,        /* not empty */
     PARAM_CHOICE,      /* one of `choices`; its number is its place there */
+    PARAM_BOOL,        /* "yes" or "no", also "true" and "false"; its number is 1 or 0 */
     PARAM_NUMBER,      /* from `min` to `max` */
     PARAM_BYTES,       /* "5GiB" */
     PARAM_DURATION,    /* "7d"; in milliseconds */
@@ -31,9 +43,12 @@ enum verb_param_type {
     PARAM_DOMAIN,      /* the same for a domain */
     PARAM_NEW_ADDRESS, /* is to be stored, so mail must be able to reach it */
     PARAM_NEW_DOMAIN,  /* the same for a domain */
-    PARAM_SECRET,      /* has no value: the caller is asked for it by verb_secret. `label` is the prompt */
-    PARAM_INPUT,       /* the caller's name for the bytes that verb_read gets */
-    PARAM_OUTPUT,      /* the caller's name for the place that verb_output_open writes to */
+    PARAM_TENANT,      /* a tenant's name. It has no check, since the verb looks it up */
+    /* Has no value: the caller is asked for it by verb_secret. `label` is the prompt. With PARAM_OPTION it may be left
+     * out, and is given like a flag. */
+    PARAM_SECRET,
+    PARAM_INPUT,  /* the caller's name for the bytes that verb_read gets */
+    PARAM_OUTPUT, /* the caller's name for the place that verb_output_open writes to */
 };
 
 /* How a parameter is used; or'ed. */
@@ -45,6 +60,12 @@ enum {
     PARAM_IS_SUBJECT = 1 << 4, /* what the verb is about; its failures name it */
     PARAM_CATCH_ALL = 1 << 5,  /* an address may also be "@domain" */
     PARAM_STRICT = 1 << 6,     /* a bad name or size refuses the request */
+    PARAM_NULLABLE = 1 << 7,   /* the empty text clears it: verb_cleared. In JSON that is null, "" or [] */
+
+    /* For a caller with a scope, each text and name is taken for an address, "@domain" or domain that must lie in the
+     * scope. One that does not is not found (access.h). These two change that. */
+    PARAM_OWNED = 1 << 8,    /* it is forbidden instead */
+    PARAM_UNSCOPED = 1 << 9, /* it is no name, or may be anybody's, or the verb checks it */
 
     PARAM_ARG = PARAM_POSITION | PARAM_REQUIRED,
     PARAM_SUBJECT = PARAM_ARG | PARAM_IS_SUBJECT,
@@ -67,6 +88,9 @@ struct verb_param {
     const char *excludes; /* and beside any of these */
     /* Takes the place of the type's check. It says what is wrong (note.h), and may set the value's number. */
     enum err (*check)(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number);
+
+    const char *member;  /* its name in the API, if that is another: "quota_bytes"; "limits.users" is nested */
+    enum verb_role role; /* the weakest that may give it, if that is stronger than the verb's */
 };
 
 /* --- results --- */
@@ -96,7 +120,7 @@ enum verb_cell_type {
 
 /* One value of a result, and how it is shown. An array of them ends with {NULL}. */
 struct verb_cell {
-    const char *name; /* in snake_case: the key in JSON and, in capitals, the heading */
+    const char *name; /* in snake_case: the key in JSON, where a dot nests, and in capitals the heading */
     enum verb_cell_type type;
     const char *help;
 
@@ -118,6 +142,12 @@ struct verb_error {
     const char *text;
 };
 
+/* Or'ed. */
+enum {
+    VERB_LONG = 1 << 0,     /* it may take long, so the API makes a job of it. Running it again finishes it */
+    VERB_HARMLESS = 1 << 1, /* read-only and suspended callers may run it, although its method is not GET */
+};
+
 struct verb_def {
     const char *name; /* "user add" */
     const char *help;
@@ -134,6 +164,11 @@ struct verb_def {
     struct verb_error errors[VERB_ERRORS_MAX];
 
     enum err (*run)(struct verb *v);
+
+    const char *route;   /* "PUT|PATCH /v1/users/{address}", with names of parameters; NULL: ctl alone has it */
+    enum verb_role role; /* the weakest that may run it */
+    unsigned traits;
+    const char *media_type; /* of a result that is a document */
 };
 
 /* Begins the descriptor of cmd/NAME.c. */

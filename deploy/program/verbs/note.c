@@ -63,6 +63,11 @@ void verb_warn_plain(struct verb *v, const char *format, ...)
 
 /* --- failures --- */
 
+void verb_code(struct verb *v, const char *code)
+{
+    v->code = code;
+}
+
 enum err verb_fail_as(struct verb *v, enum verb_outcome outcome, enum err e)
 {
     v->reported = e;

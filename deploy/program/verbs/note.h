@@ -43,6 +43,8 @@ VERB_FORMAT(3) enum err verb_refuse(struct verb *v, const char *param, const cha
 VERB_FORMAT(3) enum err verb_misuse(struct verb *v, const char *param, const char *format, ...);
 /* Makes a refusal, or VERB_UNDECIDED, of the failure that has just been reported. Returns e. */
 enum err verb_fail_as(struct verb *v, enum verb_outcome outcome, enum err e);
+/* Gives the failure that follows a code of its own in the API: "users_limit". The text is static, and never changes. */
+void verb_code(struct verb *v, const char *code);
 
 #define VERB_NO_USER "there is no such user (see `pillarbox ctl user list`)"
 #define VERB_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"

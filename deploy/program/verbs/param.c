@@ -44,6 +44,11 @@ bool verb_given(const struct verb *v, const char *name)
     return verb_texts(v, name).n > 0;
 }
 
+bool verb_cleared(const struct verb *v, const char *name)
+{
+    return v->given[index_of(v, slice_str(name))].cleared;
+}
+
 const char *verb_text(const struct verb *v, const char *name)
 {
     const size_t i = index_of(v, slice_str(name));
@@ -161,6 +166,15 @@ static enum err choice_check(struct verb *v, const struct verb_param *p, const c
     return verb_misuse(v, p->name, "it is one of %s", p->choices);
 }
 
+static enum err bool_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    *out = strcmp(text, "yes") == 0 || strcmp(text, "true") == 0;
+    if (*out == 0 && strcmp(text, "no") != 0 && strcmp(text, "false") != 0) {
+        return verb_misuse(v, p->name, "it is yes or no");
+    }
+    return OK;
+}
+
 static enum err number_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     const uint64_t max = p->max != 0 ? p->max : UINT64_MAX;
@@ -189,6 +203,8 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
         break;
     case PARAM_CHOICE:
         return choice_check(v, p, text, out_number);
+    case PARAM_BOOL:
+        return bool_check(v, p, text, out_number);
     case PARAM_NUMBER:
         return number_check(v, p, text, out_number);
     case PARAM_BYTES:
@@ -212,6 +228,7 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
     case PARAM_TEXT:
     case PARAM_USER:
     case PARAM_OUR_DOMAIN:
+    case PARAM_TENANT:
     case PARAM_SECRET:
     case PARAM_INPUT:
     case PARAM_OUTPUT:
@@ -225,16 +242,21 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
 static enum err arg_take(struct verb *v, struct arena *arena, const struct verb_arg *arg)
 {
     const struct verb_param *p = verb_param_find(v->def, arg->name);
-    if (p == NULL || p->type == PARAM_SECRET) {
+    if (p == NULL || (p->type == PARAM_SECRET && (p->use & PARAM_OPTION) == 0)) {
         return verb_misuse(v, arg->name, "there is no such parameter");
     }
-    if ((p->type == PARAM_FLAG) != (arg->text == NULL)) {
+    if (verb_param_is_flag(p) != (arg->text == NULL)) {
         return verb_misuse(v, p->name, "a flag has no value, and any other parameter has one");
     }
-    struct verb_texts *texts = &v->given[p - v->def->params].texts;
+    struct verb_given *given = &v->given[p - v->def->params];
+    struct verb_texts *texts = &given->texts;
     const bool repeated = (p->use & PARAM_REPEATED) != 0;
     if (texts->n > 0 && !repeated) {
         return verb_misuse(v, p->name, "it is given twice");
+    }
+    if ((p->use & PARAM_NULLABLE) != 0 && arg->text != NULL && arg->text[0] == '\0') {
+        given->cleared = true;
+        return OK;
     }
     if (texts->n == 0) {
         texts->list = arena_calloc(arena, repeated ? v->n_args : 1, sizeof(*texts->list));
@@ -260,7 +282,11 @@ static bool any_given(const struct verb *v, const char *names)
 static enum err use_check(struct verb *v, const struct verb_param *p)
 {
     const bool given = verb_given(v, p->name);
-    if (!given && (p->use & PARAM_REQUIRED) != 0 && !any_given(v, p->excludes)) {
+    const bool cleared = verb_cleared(v, p->name);
+    if (given && cleared) {
+        return verb_misuse(v, p->name, "one of its values is empty");
+    }
+    if (!given && !cleared && (p->use & PARAM_REQUIRED) != 0 && !any_given(v, p->excludes)) {
         return verb_misuse(v, p->name, "it is missing");
     }
     if (given && any_given(v, p->excludes)) {
@@ -301,10 +327,15 @@ static enum err all_values_check(struct verb *v, bool numbers)
 
 enum err verb_params_take(struct verb *v, struct arena *arena)
 {
-    const struct verb_param *params = v->def->params;
     for (size_t i = 0; i < v->n_args; i++) {
         TRY(arg_take(v, arena, &v->args[i]));
     }
+    return OK;
+}
+
+enum err verb_params_check(struct verb *v)
+{
+    const struct verb_param *params = v->def->params;
     for (size_t i = 0; params != NULL && params[i].name != NULL; i++) {
         TRY(use_check(v, &params[i]));
     }

@@ -7,6 +7,8 @@
 
 /* Whether the request has it; `otherwise` does not count. This is the value of a flag. */
 bool verb_given(const struct verb *v, const char *name);
+/* Whether the request has the empty text for a PARAM_NULLABLE, which then counts as not given. */
+bool verb_cleared(const struct verb *v, const char *name);
 /* NULL if it has none. */
 const char *verb_text(const struct verb *v, const char *name);
 /* For a default that is not fixed, or that the parameter's check would refuse. */
@@ -19,6 +21,12 @@ uint64_t verb_number(const struct verb *v, const char *name);
 const char *verb_subject(const struct verb *v);
 /* NULL: the verb has no such parameter. */
 const struct verb_param *verb_param_find(const struct verb_def *def, const char *name);
+
+/* Whether its argument has no text. */
+static inline bool verb_param_is_flag(const struct verb_param *p)
+{
+    return p->type == PARAM_FLAG || p->type == PARAM_SECRET;
+}
 
 /* These ask the caller, so a prompt comes only when the verb has got that far. */
 
@@ -37,7 +45,8 @@ MUST_CHECK enum err verb_type_check(struct verb *v, const struct verb_param *p, 
 
 #define VERB_BAD_SIZE "a size is a whole number of bytes, or of KiB, MiB, GiB or TiB: 5GiB, 1536MiB"
 
-/* For verb_run: fills v->given from v->args, in the arena, and checks all. */
+/* For verb_run: the first fills v->given from v->args, in the arena, and the second checks all. */
 MUST_CHECK enum err verb_params_take(struct verb *v, struct arena *arena);
+MUST_CHECK enum err verb_params_check(struct verb *v);
 
 #endif /* DEPLOY_PROGRAM_VERBS_PARAM_H */

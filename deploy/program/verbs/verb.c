@@ -27,6 +27,8 @@ void verb_close(struct verb *v)
 static enum err checked_run(struct verb *v, struct arena *arena)
 {
     TRY(verb_params_take(v, arena));
+    TRY(verb_access_check(v));
+    TRY(verb_params_check(v));
     TRY(v->def->run(v));
     verb_end(v);
     return OK;

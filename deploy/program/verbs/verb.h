@@ -2,9 +2,12 @@
 #ifndef DEPLOY_PROGRAM_VERBS_VERB_H
 #define DEPLOY_PROGRAM_VERBS_VERB_H
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/call.h"
 #include "deploy/program/verbs/note.h"
+#include "deploy/program/verbs/page.h"
 #include "deploy/program/verbs/param.h"
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/result.h"
 #include "deploy/program/verbs/text.h"
 
@@ -13,7 +16,7 @@ MUST_CHECK enum err verb_open(struct verb *v, const struct verb_caller *caller, 
 /* Frees the client, the TLS, the audit and the arena. */
 void verb_close(struct verb *v);
 
-/* Checks the arguments against the descriptor, runs the verb, and reports its error if the verb has not. Blocks. Verbs
+/* Checks the caller's rights and the arguments, runs the verb, and reports its error if the verb has not. Blocks. Verbs
  * share nothing, so each thread may run one. */
 enum verb_outcome verb_run(struct verb *v, const struct verb_def *def, const struct verb_arg *args, size_t n_args);
 

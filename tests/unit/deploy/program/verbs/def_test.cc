@@ -51,7 +51,7 @@ TEST(Descriptors, EachParameterHasATypeAndHelp)
             EXPECT_TRUE(is_snake_case(p->name) && verb_param_find(def, p->name) == p);
             EXPECT_TRUE(p->type >= PARAM_FLAG && p->type <= PARAM_OUTPUT);
             EXPECT_TRUE(has_text(p->help));
-            EXPECT_EQ(p->type == PARAM_SECRET, (p->use & (PARAM_OPTION | PARAM_POSITION)) == 0);
+            EXPECT_TRUE(p->type == PARAM_SECRET || (p->use & (PARAM_OPTION | PARAM_POSITION)) != 0);
             EXPECT_TRUE(p->type != PARAM_CHOICE || has_text(p->choices));
             EXPECT_TRUE(p->type != PARAM_SECRET || has_text(p->label));
             expect_declared(def, p->needs);

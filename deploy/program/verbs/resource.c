@@ -1,0 +1,62 @@
+#include "deploy/program/verbs/resource.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "deploy/program/verbs/access.h"
+#include "deploy/program/verbs/note.h"
+#include "deploy/program/verbs/param.h"
+
+enum verb_write_mode verb_write_mode(const struct verb *v)
+{
+    return v->caller->write_mode;
+}
+
+bool verb_sets(const struct verb *v, const char *name)
+{
+    if (verb_given(v, name) || verb_cleared(v, name)) {
+        return true;
+    }
+    const enum verb_role role = verb_param_find(v->def, name)->role;
+    return verb_write_mode(v) == WRITE_REPLACE && (role == ROLE_UNSET || verb_has_role(v, role));
+}
+
+static void etag_write(char etag[VERB_ETAG_BYTES], uint64_t version)
+{
+    snprintf(etag, VERB_ETAG_BYTES, "\"%" PRIx64 "\"", version);
+}
+
+/* A proxy that compresses answers marks their tags as weak, so those count too. */
+static bool etag_is_listed(const char *list, uint64_t version)
+{
+    char etag[VERB_ETAG_BYTES];
+    etag_write(etag, version);
+    return strcmp(list, "*") == 0 || strstr(list, etag) != NULL;
+}
+
+enum err verb_precondition(struct verb *v, bool exists, uint64_t version)
+{
+    const struct verb_caller *c = v->caller;
+    if (!exists && c->write_mode == WRITE_PATCH) {
+        return ERR_NOTFOUND;
+    }
+    if (c->if_match != NULL && !(exists && etag_is_listed(c->if_match, version))) {
+        verb_code(v, "precondition_failed");
+        return verb_fail(v, ERR_STALE, NULL, "it has changed since it was read");
+    }
+    if (c->if_none_match != NULL && exists && etag_is_listed(c->if_none_match, version)) {
+        verb_code(v, "precondition_failed");
+        return verb_fail(v, ERR_STALE, NULL, "it exists already");
+    }
+    return OK;
+}
+
+void verb_version(struct verb *v, uint64_t version)
+{
+    etag_write(v->etag, version);
+}
+
+void verb_created(struct verb *v)
+{
+    v->created = true;
+}
