@@ -87,7 +87,9 @@ struct sieve_facts {
     const char *changed_flags;
 };
 
-enum sieve_location { SIEVE_PERSONAL, SIEVE_GLOBAL };
+/* SIEVE_VACATION is made from the owner's vacation setting, and never stands in the way of a later script: a problem
+ * of it is ignored, and a reject takes its reply back. */
+enum sieve_location { SIEVE_PERSONAL, SIEVE_GLOBAL, SIEVE_VACATION };
 
 struct sieve_script {
     enum sieve_location location;

@@ -81,7 +81,8 @@ static void note_action(const struct script_plan *p, const struct sieve_action *
 
 static void log_script_problem(const struct script_plan *p)
 {
-    static const char *const locations[] = {[SIEVE_PERSONAL] = "personal", [SIEVE_GLOBAL] = "global"};
+    static const char *const locations[] = {
+        [SIEVE_PERSONAL] = "personal", [SIEVE_GLOBAL] = "global", [SIEVE_VACATION] = "vacation"};
     metric_inc(&metric_problems);
     log_warn("sieve.problem", "a script went wrong, and the message is kept", LOG_STR("id", p->mail->id),
              LOG_STR("account", p->host->account->name), LOG_STR("location", locations[p->failed->location]),

@@ -60,6 +60,8 @@
 #define LEVEL_LOGIN_NAMES 9   /* users have further names for logging in */
 #define LEVEL_APP_PASSWORDS 9 /* application passwords, and users who have only those */
 #define LEVEL_IMPORT_DIGEST 9 /* credentials keep a digest of the text that they were imported from */
+#define LEVEL_VACATION 9      /* the directory keeps users' automatic replies */
+#define LEVEL_OWN_FORWARD 9   /* OpAliasSet.forwarder counts */
 #define LEVEL_PUBLIC 9        /* the directory keeps the public host name, ports and SPF terms */
 #define LEVEL_CROSS_COPY 9    /* COPY and MOVE between accounts; scripts file into shares */
 #define LEVEL_NAMESPACES 9    /* an account has a prefix and a separator for its folders' names */

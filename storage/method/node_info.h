@@ -53,6 +53,7 @@ struct node_facts {
     uint32_t shards;     /* account shards; numbers 0..shards exist */
     uint8_t level;       /* that its program may be asked to understand (proto/rpc/level.h) */
     bool self_started;   /* storage/node/node_config.h */
+    uint64_t undelete_retention_ms;
 };
 
 struct node_index_info {

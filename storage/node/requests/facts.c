@@ -30,6 +30,7 @@ static void facts_node(void *ctx, struct node_facts *out)
         .shards = node_n_shards(f->node) - 1,
         .level = f->node->level_known,
         .self_started = f->node->self_started,
+        .undelete_retention_ms = f->node->undelete_retention_ms,
         .read_only = stats.above_watermark,
         .logs_cut = stats.logs_cut,
     };
