@@ -16,9 +16,12 @@
 
 static enum err call_before(void *caller, const struct backend_request *req, struct buf *front)
 {
-    const struct verb *v = caller;
+    struct verb *v = caller;
     if (method_info(req->method)->write) {
         fault_pass(FAULT_CTL_WRITE);
+        if (v->caller->before_write != NULL) {
+            TRY(v->caller->before_write(v));
+        }
     }
     return verb_audit_pack(v->audit, req, front);
 }

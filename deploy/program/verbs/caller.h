@@ -119,6 +119,8 @@ struct verb_caller {
     const char *if_match; /* the values of these fields (RFC 9110, 13.1), or NULL */
     const char *if_none_match;
 
+    /* Runs before each write, on any of the verb's threads, and may refuse it. May be NULL. */
+    enum err (*before_write)(struct verb *v);
     /* The bytes of a PARAM_SECRET, in the verb's arena. */
     enum err (*secret)(struct verb *v, const struct verb_param *p, struct slice *out);
     /* Appends the bytes of a PARAM_INPUT that has this value. ERR_LIMIT: `out` is full. */
