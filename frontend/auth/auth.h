@@ -56,6 +56,12 @@ struct auth_request {
     /* The address of a client behind the connection's peer, as the peer says it. It is believed when the peer is in a
      * trusted network, and ignored otherwise. */
     struct slice origin;
+
+    /* The console has no connection, so `origin` is its client. Only the user's own password counts there. */
+    bool console;
+    /* May be NULL. Runs on the fiber after a right password. ERR_AUTH counts as a wrong password. */
+    enum err (*second_factor)(void *user, const struct account_ref *account);
+    void *second_factor_user;
 };
 
 /* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),

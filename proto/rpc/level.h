@@ -57,6 +57,7 @@
 #define LEVEL_NOTIFY 9           /* an account keeps a log of what happens to its folders */
 #define LEVEL_NOTICES 9       /* mail that is given up is reported to its sender, or to the account that it was for */
 #define LEVEL_MASTERS 9       /* master users, and their sessions */
+#define LEVEL_TOKENS 9        /* the directory keeps the API's tokens and sessions, and users' TOTP secrets */
 #define LEVEL_LOGIN_NAMES 9   /* users have further names for logging in */
 #define LEVEL_APP_PASSWORDS 9 /* application passwords, and users who have only those */
 #define LEVEL_IMPORT_DIGEST 9 /* credentials keep a digest of the text that they were imported from */

@@ -25,6 +25,7 @@
 #include "proto/schema/setting.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
 #include "proto/schema/tls_report.pb-c.h"
+#include "proto/schema/token.pb-c.h"
 
 /* The last column of METHOD_WRITE_LIST. */
 #define NONE NULL

@@ -70,6 +70,7 @@
     X(CROSS_COPY_FINISH, cross_copy_finish, 76, OpCrossCopyFinish, RESULT(cross_copy_end))                             \
     X(UNDELETE, undelete, 80, OpUndelete, RESULT(undelete))                                                            \
     X(KEPT_DROP, kept_drop, 81, OpKeptDrop, NONE)                                                                      \
+    X(TOKEN_SET, token_set, 92, OpTokenSet, NONE)                                                                      \
     X(MOVE_START, move_start, 96, OpMoveStart, NONE)                                                                   \
     X(MOVE_STEP, move_step, 97, OpMoveStep, NONE)                                                                      \
     X(ARRIVE_BEGIN, arrive_begin, 98, OpArriveBegin, RESULT(arrive_begin))                                             \
@@ -134,6 +135,7 @@
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
     X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \
     X(SUBSCRIBED, subscribed, 179, ReadSubscribed, ReadSubscribedResult)                                               \
+    X(TOKENS, tokens, 182, ReadTokens, ReadTokensResult)                                                               \
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult)                                                       \
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult)                                         \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \

@@ -36,6 +36,7 @@ enum directory_table {
     DIRECTORY_SETTINGS = 's',
     DIRECTORY_TLS_COUNTS = 't',
     DIRECTORY_TLS_ROWS = 'T',
+    DIRECTORY_TOKENS = 'k',
     DIRECTORY_CLUSTER = 'v',
 };
 

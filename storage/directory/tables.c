@@ -87,6 +87,7 @@ bool dir_tables_may_change(unsigned method)
                                                       [METHOD_DIR_ACCOUNT_ADD_MANY] = true,
                                                       [METHOD_DIR_ACCOUNT_MOVE] = true,
                                                       [METHOD_SETTING_SET] = true,
+                                                      [METHOD_TOKEN_SET] = true,
                                                       [METHOD_SEND_COUNT] = true,
                                                       [METHOD_TLS_COUNT] = true,
                                                       [METHOD_DIR_ACCOUNT_RENAME] = true,

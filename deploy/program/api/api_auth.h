@@ -1,0 +1,62 @@
+/* Who sends a request: by its bearer token, or by the console's cookie (deploy/docs/operating/tokens.md). One struct
+ * api_auth serves all threads. */
+#ifndef DEPLOY_PROGRAM_API_API_AUTH_H
+#define DEPLOY_PROGRAM_API_API_AUTH_H
+
+#include "deploy/program/verbs/tokens/bearer.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define API_AUTH_COOKIE "pillarbox_session"
+#define API_AUTH_CONSOLE_FIELD "X-Pillarbox-Console" /* with any value; a change by cookie needs it */
+#define API_AUTH_SET_COOKIE_BYTES 256
+
+struct api_auth;
+
+/* Both outlive it. The backend is a gateway's, for checking passwords; several threads call it. */
+MUST_CHECK enum err api_auth_open(const struct config *c, struct backend *backend, struct api_auth **out,
+                                  struct buf *why);
+/* NULL is fine. */
+void api_auth_close(struct api_auth *a);
+
+/* The values of a request's fields; empty where it has none. */
+struct api_auth_request {
+    struct slice authorization;
+    struct slice cookie;
+    struct slice origin;
+    bool has_console_field;
+    bool changes;               /* its method is neither GET nor HEAD */
+    const char *client_address; /* "192.0.2.1" */
+};
+
+/* It points into itself, so it stays where it is. */
+struct api_identity {
+    struct verb_bearer bearer;       /* first: the principal's `token` is both */
+    struct verb_principal principal; /* for struct verb_caller, */
+    const char *login;               /* and this too */
+    /* A verb has left the value of a Set-Cookie field for the answer, unless this is empty. */
+    char set_cookie[API_AUTH_SET_COOKIE_BYTES];
+
+    struct api_auth *auth;
+    bool plain_origin; /* the page came by http from the browser's own machine */
+    struct arena arena;
+};
+
+/* Asks storage through v, and blocks. *out always needs api_identity_fini. After a failure it is a
+ * stranger (ROLE_ANYONE), with which a route of that role runs all the same.
+ * ERR_AUTH: there is no valid token (401). ERR_PERM: a change by cookie lacks API_AUTH_CONSOLE_FIELD (403). Others are
+ * those of storage. */
+MUST_CHECK enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_auth_request *r,
+                                      struct api_identity *out);
+void api_identity_fini(struct api_identity *id);
+
+/* The verbs that only the API has: /v1/login, /v1/logout and /v1/me. Ends with NULL. */
+extern const struct verb_def *const api_auth_verbs[];
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_API_API_AUTH_H */

@@ -1,0 +1,38 @@
+/* What a caller of the API has shown, and the checks that follow from it. */
+#ifndef DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H
+#define DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H
+
+#include <netinet/in.h>
+
+#include "deploy/program/verbs/context.h"
+#include "proto/schema/token.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The `token` of a struct verb_principal. */
+struct verb_bearer {
+    const Pb__Token *token; /* NULL: a stranger */
+    char client[INET6_ADDRSTRLEN];
+    /* Checks a user's own password as a login does, within the same limits. ERR_AUTH, ERR_THROTTLED. */
+    enum err (*password_check)(const struct verb_bearer *b, const char *address, struct slice password);
+};
+
+/* NULL for ctl. */
+const Pb__Token *verb_bearer_token(const struct verb *v);
+
+/* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
+ * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no
+ * such user. It costs a call, but none for an operator. param may be NULL. */
+MUST_CHECK enum err verb_administrator_guard(struct verb *v, const char *param, const char *address);
+
+/* Requires that the PARAM_SECRET of this name is the user's password. Reports its failure: ERR_PERM with the code
+ * wrong_password, or ERR_THROTTLED. Only the API can check it. */
+MUST_CHECK enum err verb_password_confirm(struct verb *v, const char *param, const char *address);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_VERBS_TOKENS_BEARER_H */
