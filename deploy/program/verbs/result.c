@@ -136,6 +136,15 @@ void verb_end(struct verb *v)
     end_to_depth(v, 0);
 }
 
+enum err verb_end_unhealthy(struct verb *v, enum err e)
+{
+    verb_end(v);
+    if (verb_form(v) == FORM_DATA) {
+        return OK;
+    }
+    return verb_fail_quietly(v, e);
+}
+
 enum err verb_flush(struct verb *v)
 {
     return verb_fail_quietly(v, v->caller->sink->flush(v));

@@ -23,6 +23,9 @@ void verb_fields(struct verb *v, struct verb_value *values, size_t n);
 void verb_list(struct verb *v, const char *name);
 /* Ends the result, for a verb that fails although its result is whole. */
 void verb_end(struct verb *v);
+/* Ends a result that shows something unhealthy. ctl fails with `e`, so that scripts notice. A program has got what it
+ * asked for: OK. */
+MUST_CHECK enum err verb_end_unhealthy(struct verb *v, enum err e);
 
 /* For a verb whose lines are sentences, or that can spare itself the work for a cell. */
 enum verb_form verb_form(const struct verb *v);

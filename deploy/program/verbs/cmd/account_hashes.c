@@ -43,4 +43,7 @@ VERB(account_hashes) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = account_hashes_run,
+    .route = "GET /v1/password-hashes",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

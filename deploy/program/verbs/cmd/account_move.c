@@ -203,4 +203,6 @@ VERB(account_move) = {
     .errors = {{ERR_LIMIT, "too many accounts leave that shard now, 64; try again when some have"},
                {ERR_EXISTS, "it is moving already (see `pillarbox ctl account move --status`)"}},
     .run = account_move_run,
+    .route = "POST /v1/account-moves",
+    .traits = VERB_LONG,
 };

@@ -9,4 +9,5 @@ VERB(balance_start) = {
     .name = "balance start",
     .help = "let the cluster even out fill, replicas and leaders again, after `balance stop`",
     .run = balance_start_run,
+    .route = "POST /v1/balance/start",
 };

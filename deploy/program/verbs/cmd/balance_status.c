@@ -112,4 +112,5 @@ VERB(balance_status) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = balance_status_run,
+    .route = "GET /v1/balance",
 };

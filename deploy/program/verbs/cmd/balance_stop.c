@@ -10,4 +10,5 @@ VERB(balance_stop) = {
     .help = "stop evening out fill, replicas and leaders; moves that have begun are finished, and nodes that are "
             "drained, removed or away are still replaced",
     .run = balance_stop_run,
+    .route = "POST /v1/balance/stop",
 };

@@ -26,4 +26,6 @@ VERB(client_forget) = {
     .help = "make an address unknown again; after an hour it can become known good anew",
     .params = verb_client_params,
     .run = client_forget_run,
+    .route = "DELETE /v1/clients/{ip}",
+    .role = ROLE_PROVIDER,
 };

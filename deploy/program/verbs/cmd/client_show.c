@@ -69,4 +69,6 @@ VERB(client_show) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = client_show_run,
+    .route = "GET /v1/clients/{ip}",
+    .role = ROLE_PROVIDER,
 };

@@ -37,4 +37,5 @@ VERB(cluster_directory) = {
             "than other shards",
     .params = params,
     .run = cluster_directory_run,
+    .route = "PUT /v1/cluster/directory",
 };

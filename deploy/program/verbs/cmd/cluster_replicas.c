@@ -31,4 +31,5 @@ VERB(cluster_replicas) = {
     .help = "set how many replicas each shard has, where there are as many nodes (5 at first)",
     .params = params,
     .run = cluster_replicas_run,
+    .route = "PUT /v1/cluster/replicas",
 };

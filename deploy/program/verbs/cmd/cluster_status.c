@@ -166,10 +166,9 @@ static enum err cluster_status_run(struct verb *v)
     if (verb_given(v, "shards")) {
         leaders_list(v, map);
     }
-    verb_end(v);
     if (shards_led_by(map, 0) > 0 || verb_nodes_down(map) > 0 || verb_is_restoring(map) ||
         worst > PB__REPLICA_HEALTH__REPLICA_REPAIRING) {
-        return verb_fail_quietly(v, ERR_UNAVAILABLE);
+        return verb_end_unhealthy(v, ERR_UNAVAILABLE);
     }
     return OK;
 }
@@ -182,4 +181,5 @@ VERB(cluster_status) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = cluster_status_run,
+    .route = "GET /v1/cluster",
 };

@@ -71,4 +71,6 @@ VERB(index_build) = {
     .help = "have each node index now, at full speed, all mail that waits for its full-text index, or one user's",
     .params = params,
     .run = index_build_run,
+    .route = "POST /v1/index/build",
+    .traits = VERB_LONG,
 };

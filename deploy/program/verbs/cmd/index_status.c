@@ -94,4 +94,5 @@ VERB(index_status) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = index_status_run,
+    .route = "GET /v1/index",
 };

@@ -206,4 +206,5 @@ VERB(issuer_add) = {
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_LIMIT, "there can be 10,000 issuers"}},
     .run = issuer_add_run,
+    .route = "POST /v1/issuers",
 };

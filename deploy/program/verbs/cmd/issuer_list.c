@@ -41,4 +41,5 @@ VERB(issuer_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = issuer_list_run,
+    .route = "GET /v1/issuers",
 };

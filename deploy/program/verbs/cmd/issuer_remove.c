@@ -46,4 +46,5 @@ VERB(issuer_remove) = {
     .params = params,
     .missing = "there is no such issuer (see `pillarbox ctl issuer list`)",
     .run = issuer_remove_run,
+    .route = "DELETE /v1/issuers/{name}",
 };

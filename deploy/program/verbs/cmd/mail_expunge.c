@@ -239,4 +239,6 @@ VERB(mail_expunge) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = mail_expunge_run,
+    .route = "POST /v1/users/{address}/expunge",
+    .traits = VERB_LONG,
 };

@@ -111,4 +111,5 @@ VERB(master_add) = {
     .errors = {{ERR_EXISTS, "there is such a master already; to change it, remove it first"},
                {ERR_LIMIT, "there are 100 masters already"}},
     .run = master_add_run,
+    .route = "POST /v1/masters",
 };

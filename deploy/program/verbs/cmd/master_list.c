@@ -39,4 +39,5 @@ VERB(master_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = master_list_run,
+    .route = "GET /v1/masters",
 };

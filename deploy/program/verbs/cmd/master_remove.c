@@ -41,4 +41,5 @@ VERB(master_remove) = {
     .params = params,
     .missing = "there is no such master (see `pillarbox ctl master list`)",
     .run = master_remove_run,
+    .route = "DELETE /v1/masters/{name}",
 };

@@ -92,4 +92,5 @@ VERB(node_add) = {
     .params = params,
     .fields = fields,
     .run = node_add_run,
+    .route = "POST /v1/nodes",
 };

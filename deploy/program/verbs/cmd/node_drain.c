@@ -48,4 +48,6 @@ VERB(node_drain) = {
     .help = "let other nodes take over all that a node holds, and wait for it; mail goes on",
     .params = params,
     .run = node_drain_run,
+    .route = "POST /v1/nodes/{node}/drain",
+    .traits = VERB_LONG,
 };

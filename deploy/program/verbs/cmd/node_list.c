@@ -35,4 +35,5 @@ VERB(node_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = node_list_run,
+    .route = "GET /v1/nodes",
 };

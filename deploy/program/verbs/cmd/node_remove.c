@@ -27,4 +27,6 @@ VERB(node_remove) = {
     .help = "take a drained node out of the cluster for good; --force: a node that is lost, with its replicas",
     .params = params,
     .run = node_remove_run,
+    .route = "DELETE /v1/nodes/{node}",
+    .traits = VERB_LONG,
 };

@@ -23,4 +23,5 @@ VERB(node_zone) = {
             "over the zones",
     .params = params,
     .run = node_zone_run,
+    .route = "PUT /v1/nodes/{node}/zone",
 };

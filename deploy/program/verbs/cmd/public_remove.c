@@ -30,4 +30,5 @@ VERB(public_remove) = {
     .help = "forget what `public set` has set, or what frontends have written from their keys public.*",
     .params = params,
     .run = public_remove_run,
+    .route = "DELETE /v1/public/{source}",
 };

@@ -62,4 +62,5 @@ VERB(public_set) = {
     .params = params,
     .errors = {{ERR_LIMIT, "the name, the ports and the SPF terms may have 8 KiB together"}},
     .run = public_set_run,
+    .route = "PATCH /v1/public",
 };

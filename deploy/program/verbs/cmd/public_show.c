@@ -38,4 +38,6 @@ VERB(public_show) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = public_show_run,
+    .route = "GET /v1/public",
+    .role = ROLE_PROVIDER,
 };

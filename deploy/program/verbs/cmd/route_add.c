@@ -243,4 +243,5 @@ VERB(route_add) = {
              "[--user USER --password-file FILE]] [--source ADDRESSES] [--helo NAME] [--connections N] "
              "[--messages-minute N] [--dkim both|rsa|none] [--replace]",
     .run = route_add_run,
+    .route = "POST /v1/routes",
 };

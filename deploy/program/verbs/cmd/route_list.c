@@ -58,4 +58,5 @@ VERB(route_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = route_list_run,
+    .route = "GET /v1/routes",
 };

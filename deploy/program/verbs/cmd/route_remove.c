@@ -27,4 +27,5 @@ VERB(route_remove) = {
     .params = params,
     .missing = "there is no such route (see `pillarbox ctl route list`)",
     .run = route_remove_run,
+    .route = "DELETE /v1/routes/{name}",
 };

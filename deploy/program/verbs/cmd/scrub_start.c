@@ -127,4 +127,6 @@ VERB(scrub_start) = {
     .fields = verb_scrub_cells,
     .forms = FORMS_TEXT,
     .run = scrub_start_run,
+    .route = "POST /v1/scrub/start",
+    .traits = VERB_LONG,
 };

@@ -20,4 +20,5 @@ VERB(scrub_status) = {
     .fields = verb_scrub_cells,
     .forms = FORMS_ALL,
     .run = scrub_status_run,
+    .route = "GET /v1/scrub",
 };

@@ -35,4 +35,5 @@ VERB(scrub_stop) = {
     .help = "end the passes of the scrub that are under way; the next ones begin after storage.scrub_interval",
     .params = params,
     .run = scrub_stop_run,
+    .route = "POST /v1/scrub/stop",
 };

@@ -59,4 +59,6 @@ VERB(shard_add) = {
     .fields = fields,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_add_run,
+    .route = "POST /v1/shards",
+    .traits = VERB_LONG,
 };

@@ -45,4 +45,5 @@ VERB(shard_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = shard_list_run,
+    .route = "GET /v1/shards",
 };

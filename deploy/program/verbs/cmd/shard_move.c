@@ -77,4 +77,6 @@ VERB(shard_move) = {
     .rows = verb_shard_cells,
     .forms = FORM_LINES,
     .run = shard_move_run,
+    .route = "POST /v1/shards/{shard}/move",
+    .traits = VERB_LONG,
 };

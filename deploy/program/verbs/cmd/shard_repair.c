@@ -73,4 +73,6 @@ VERB(shard_repair) = {
             "only they have is lost",
     .params = params,
     .run = shard_repair_run,
+    .route = "POST /v1/shards/{shard}/repair",
+    .traits = VERB_LONG,
 };

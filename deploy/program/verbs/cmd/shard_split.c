@@ -206,4 +206,6 @@ VERB(shard_split) = {
     .forms = FORMS_ALL,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_split_run,
+    .route = "POST /v1/shard-splits",
+    .traits = VERB_LONG,
 };

@@ -159,4 +159,6 @@ VERB(shard_spread) = {
     .rows = rows,
     .errors = VERB_GROWTH_ERRORS,
     .run = shard_spread_run,
+    .route = "POST /v1/balance/spread",
+    .traits = VERB_LONG,
 };

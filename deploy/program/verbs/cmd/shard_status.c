@@ -28,9 +28,8 @@ static enum err shard_status_run(struct verb *v)
         verb_shard_row(v, s, &unsound);
         whole = whole && verb_shard_whole(s, &unsound);
     }
-    verb_end(v);
     if (!whole) {
-        return verb_fail_quietly(v, ERR_UNAVAILABLE);
+        return verb_end_unhealthy(v, ERR_UNAVAILABLE);
     }
     return OK;
 }
@@ -43,4 +42,5 @@ VERB(shard_status) = {
     .rows = verb_shard_cells,
     .forms = FORMS_ALL,
     .run = shard_status_run,
+    .route = "GET /v1/replicas",
 };

@@ -39,4 +39,6 @@ VERB(shard_transfer) = {
     .rows = verb_shard_cells,
     .forms = FORM_LINES,
     .run = shard_transfer_run,
+    .route = "POST /v1/shards/{shard}/transfer",
+    .traits = VERB_LONG,
 };

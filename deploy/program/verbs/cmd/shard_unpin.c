@@ -18,4 +18,5 @@ VERB(shard_unpin) = {
     .help = "return a moved or transferred shard to automatic placement",
     .params = params,
     .run = shard_unpin_run,
+    .route = "POST /v1/shards/{shard}/unpin",
 };

@@ -313,4 +313,6 @@ VERB(source_add) = {
              "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
     .errors = {{ERR_LIMIT, "there can be 1,000 sources, of 64 KiB each"}},
     .run = source_add_run,
+    .route = "POST /v1/sources",
+    .traits = VERB_LONG,
 };

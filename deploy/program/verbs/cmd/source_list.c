@@ -51,4 +51,5 @@ VERB(source_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = source_list_run,
+    .route = "GET /v1/sources",
 };

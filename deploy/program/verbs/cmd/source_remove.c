@@ -97,4 +97,6 @@ VERB(source_remove) = {
     .missing = VERB_NO_SOURCE,
     .errors = {{ERR_INVAL, VERB_NO_SOURCE}},
     .run = source_remove_run,
+    .route = "DELETE /v1/sources/{name}",
+    .traits = VERB_LONG,
 };

@@ -74,7 +74,7 @@ static enum err status_run(struct verb *v)
     TRY(verb_map(v, &map));
     for (size_t i = 0; i < map->n_leaders; i++) {
         if (map->leaders[i] == 0) {
-            return verb_fail_quietly(v, ERR_UNAVAILABLE);
+            return verb_end_unhealthy(v, ERR_UNAVAILABLE);
         }
     }
     return OK;
@@ -86,4 +86,5 @@ VERB(status) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = status_run,
+    .route = "GET /v1/status",
 };

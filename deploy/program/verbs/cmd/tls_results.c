@@ -55,4 +55,6 @@ VERB(tls_results) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = tls_results_run,
+    .route = "GET /v1/tls-results",
+    .role = ROLE_PROVIDER,
 };
