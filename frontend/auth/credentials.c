@@ -266,14 +266,22 @@ static enum err imported_verify(ProtobufCBinaryData hash, struct slice password)
     return crypt_verify_text(hash, password);
 }
 
+enum err credentials_stretch(struct slice text, struct slice salt, uint8_t out[CREDENTIALS_KEY_BYTES])
+{
+    if (argon2id_hash_raw(ARGON2_PASSES, ARGON2_MEMORY_KIB, ARGON2_LANES, text.p, text.n, salt.p, salt.n, out,
+                          CREDENTIALS_KEY_BYTES) != ARGON2_OK) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
 /* The time of an Argon2id hash. */
 static void argon2_spend(struct slice password)
 {
     static const uint8_t salt[ARGON2_SALT_BYTES] = {0};
-    uint8_t hash[ARGON2_HASH_BYTES];
-    int rc = argon2id_hash_raw(ARGON2_PASSES, ARGON2_MEMORY_KIB, ARGON2_LANES, password.p, password.n, salt,
-                               sizeof(salt), hash, sizeof(hash));
-    (void)rc; /* without memory the refusal comes sooner */
+    uint8_t hash[CREDENTIALS_KEY_BYTES];
+    enum err e = credentials_stretch(password, slice_make(salt, sizeof(salt)), hash);
+    (void)e; /* without memory the refusal comes sooner */
     OPENSSL_cleanse(hash, sizeof(hash));
 }
 

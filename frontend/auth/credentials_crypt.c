@@ -10,6 +10,11 @@
 #define ARGON2_WORK_KIB_MAX (2 * 1024 * 1024) /* memory times passes */
 #define ARGON2_LANES_MAX 16
 
+#define BCRYPT_COST_COSTLY 13
+#define SHA_ROUNDS_COSTLY 700000
+#define MEMORY_KIB_COSTLY (64 * 1024)
+#define ARGON2_WORK_KIB_COSTLY (512 * 1024)
+
 #define BCRYPT_COST_STRONG 8
 #define ARGON2_WORK_KIB_STRONG (8 * 1024)
 #define DES_BYTES 13
@@ -74,7 +79,7 @@ static enum err md5_check(struct slice rest, struct password_hash *h)
 }
 
 /* ["rounds=" number "$"] salt "$" hash */
-static enum err sha_check(struct slice rest, size_t hash_bytes)
+static enum err sha_check(struct slice rest, size_t hash_bytes, struct password_hash *h)
 {
     uint64_t rounds = 5000;
     if (rest.n > 7 && slice_eq_str(slice_sub(rest, 0, 7), "rounds=")) {
@@ -84,19 +89,18 @@ static enum err sha_check(struct slice rest, size_t hash_bytes)
         return ERR_INVAL;
     }
     TRY(salted_check(rest, 16, hash_bytes));
+    h->costly = rounds > SHA_ROUNDS_COSTLY;
     return at_most(rounds, SHA_ROUNDS_MAX);
 }
 
 static enum err sha256_check(struct slice rest, struct password_hash *h)
 {
-    (void)h;
-    return sha_check(rest, 43);
+    return sha_check(rest, 43, h);
 }
 
 static enum err sha512_check(struct slice rest, struct password_hash *h)
 {
-    (void)h;
-    return sha_check(rest, 86);
+    return sha_check(rest, 86, h);
 }
 
 /* 2DIGIT "$" salt hash */
@@ -109,16 +113,18 @@ static enum err bcrypt_check(struct slice rest, struct password_hash *h)
         return ERR_INVAL;
     }
     h->weak = cost < BCRYPT_COST_STRONG;
+    h->costly = cost > BCRYPT_COST_COSTLY;
     return at_most(cost, BCRYPT_COST_MAX);
 }
 
 /* scrypt and yescrypt take 128 * N * r bytes. */
-static enum err blocks_check(uint64_t n_log2, uint64_t r)
+static enum err blocks_check(uint64_t n_log2, uint64_t r, struct password_hash *h)
 {
     if (n_log2 < 2 || r == 0) {
         return ERR_INVAL;
     }
     TRY(at_most(n_log2, 30));
+    h->costly = (r << n_log2) / 8 > MEMORY_KIB_COSTLY;
     return at_most((r << n_log2) / 8, MEMORY_KIB_MAX);
 }
 
@@ -127,14 +133,13 @@ static enum err yescrypt_check(struct slice rest, struct password_hash *h)
 {
     struct slice cost = piece_cut(&rest, '$');
     struct slice salt = piece_cut(&rest, '$');
-    (void)h;
     if (!is_digits(cost, crypt_digits, 3, 32) || strchr("./j", cost.p[0]) == NULL ||
         !is_digits(salt, crypt_digits, 0, 86) || salt.n % 4 == 1 || !is_digits(rest, crypt_digits, 43, 43)) {
         return ERR_INVAL;
     }
     TRY(at_most(cost.n, 3));
     TRY(at_most(digit_value(crypt_digits, cost.p[2]), 47));
-    return blocks_check(digit_value(crypt_digits, cost.p[1]) + 1, digit_value(crypt_digits, cost.p[2]) + 1);
+    return blocks_check(digit_value(crypt_digits, cost.p[1]) + 1, digit_value(crypt_digits, cost.p[2]) + 1, h);
 }
 
 /* Five digits, the lowest first. */
@@ -151,14 +156,13 @@ static uint64_t scrypt_number(const uint8_t *p)
 static enum err scrypt_check(struct slice rest, struct password_hash *h)
 {
     struct slice head = piece_cut(&rest, '$');
-    (void)h;
     if (!is_digits(head, crypt_digits, 11, 97) || !is_digits(rest, crypt_digits, 43, 43)) {
         return ERR_INVAL;
     }
     uint64_t r = scrypt_number(head.p + 1);
     uint64_t p = scrypt_number(head.p + 6);
     TRY(at_most(p, 4));
-    return blocks_check(digit_value(crypt_digits, head.p[0]), r * p);
+    return blocks_check(digit_value(crypt_digits, head.p[0]), r * p, h);
 }
 
 /* base64 without padding, whose unused bits are zero. */
@@ -191,6 +195,7 @@ static enum err argon2_check(struct slice rest, struct password_hash *h)
     TRY(at_most(lanes, ARGON2_LANES_MAX));
     TRY(at_most(memory_kib, MEMORY_KIB_MAX));
     TRY(at_most(passes, ARGON2_WORK_KIB_MAX / memory_kib));
+    h->costly = memory_kib > MEMORY_KIB_COSTLY || memory_kib * passes > ARGON2_WORK_KIB_COSTLY;
     h->weak = memory_kib * passes < ARGON2_WORK_KIB_STRONG;
     return OK;
 }

@@ -17,6 +17,15 @@ static void digest_compute(const struct digest_key *key, const uint8_t *salt, st
     credentials_fingerprint(key->bytes, (struct account_id){get_be64(salt)}, text, out);
 }
 
+static enum err digest_of_text(struct digest_key key, const uint8_t *salt, struct slice text, uint8_t *out)
+{
+    if (key.id == DIGEST_KEY_STRETCHED) {
+        TRY(credentials_stretch(text, slice_make(salt, SALT_BYTES), key.bytes));
+    }
+    digest_compute(&key, salt, text, out);
+    return OK;
+}
+
 struct digest_key digest_key_of(struct slice secret)
 {
     static const uint8_t no_salt[SALT_BYTES] = {0};
@@ -36,7 +45,7 @@ enum err credentials_digest_make(const struct digest_key *key, struct slice text
         return ERR_NOMEM;
     }
     rng_fill(rng, d->salt, sizeof(d->salt));
-    digest_compute(key, d->salt, text, d->digest);
+    TRY(digest_of_text(*key, d->salt, text, d->digest));
     pb__import_digest__init(&d->message);
     d->message.salt = (ProtobufCBinaryData){sizeof(d->salt), d->salt};
     d->message.digest = (ProtobufCBinaryData){sizeof(d->digest), d->digest};
@@ -47,15 +56,17 @@ enum err credentials_digest_make(const struct digest_key *key, struct slice text
 
 enum digest_match credentials_digest_compare(const Pb__ImportDigest *d, const struct digest_key *key, struct slice text)
 {
-    static const struct digest_key none = {.id = 0};
     uint8_t digest[DIGEST_BYTES];
-    if (d == NULL || d->salt.len != SALT_BYTES || d->digest.len != DIGEST_BYTES || (d->key != 0 && d->key != key->id)) {
+    if (d == NULL || d->salt.len != SALT_BYTES || d->digest.len != DIGEST_BYTES) {
         return DIGEST_UNKNOWN;
     }
-    if (d->key == 0) {
-        key = &none;
+    const struct digest_key without_secret = {.id = d->key};
+    if (d->key == 0 || d->key == DIGEST_KEY_STRETCHED) {
+        key = &without_secret;
     }
-    digest_compute(key, d->salt.data, text, digest);
+    if (d->key != key->id || digest_of_text(*key, d->salt.data, text, digest) != OK) {
+        return DIGEST_UNKNOWN;
+    }
     if (memcmp(digest, d->digest.data, sizeof(digest)) != 0) {
         return DIGEST_OTHER;
     }

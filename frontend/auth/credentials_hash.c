@@ -8,6 +8,8 @@
 
 #define SCHEME_BYTES_MAX 32
 #define PBKDF2_ROUNDS_MAX 2000000
+#define PBKDF2_ROUNDS_COSTLY 700000
+#define SALT_BYTES_ENOUGH 4 /* guessing them takes longer than an Argon2id hash */
 #define PBKDF2_ROUNDS_STRONG 100000
 /* Leaves room for the longest prefix. */
 #define BODY_BYTES_MAX (HASH_TEXT_BYTES_MAX - SCHEME_BYTES_MAX)
@@ -162,6 +164,7 @@ static enum err rounds_parse(struct slice text, struct password_hash *h)
         return ERR_INVAL;
     }
     h->weak = rounds < PBKDF2_ROUNDS_STRONG;
+    h->costly = rounds > PBKDF2_ROUNDS_COSTLY;
     if (rounds > PBKDF2_ROUNDS_MAX) {
         return ERR_LIMIT;
     }
@@ -287,6 +290,15 @@ const char *hash_problem(enum err e)
         return "asks for more time or memory than a login may take";
     }
     return "is cut or garbled";
+}
+
+/* Of the methods of crypt(3) only DES has too short a salt, and only it has no "$". */
+bool hash_is_unsalted(const struct password_hash *h)
+{
+    if (h->kind == HASH_CRYPT || h->kind == HASH_ARGON2) {
+        return h->text[0] != '$';
+    }
+    return h->kind == HASH_CLEAR || h->salt_n < SALT_BYTES_ENOUGH;
 }
 
 enum err hash_format(const struct password_hash *h, struct buf *out)

@@ -29,6 +29,7 @@ enum hash_digest { HASH_MD4, HASH_MD5, HASH_SHA1, HASH_SHA256, HASH_SHA512 };
 struct password_hash {
     const char *scheme; /* Dovecot's name for it; static */
     bool weak;          /* guessing against it is quick */
+    bool costly;        /* checking a password takes more than about half a second, or 64 MiB */
     enum hash_kind kind;
     enum hash_digest digest;
     uint32_t rounds;
@@ -46,6 +47,8 @@ MUST_CHECK enum err hash_parse(struct slice text, const char *scheme, struct pas
 const char *hash_problem(enum err e);
 /* Whether hash_parse takes this name: "SSHA256", "plain-md5.hex". */
 bool hash_scheme_known(const char *scheme);
+/* Whether it is a clear password, or a hash against which a guess needs no salt. */
+bool hash_is_unsalted(const struct password_hash *h);
 /* Appends "{SCHEME}text" as Dovecot writes it. All spellings of a hash give the same text. */
 MUST_CHECK enum err hash_format(const struct password_hash *h, struct buf *out);
 

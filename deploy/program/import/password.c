@@ -6,7 +6,6 @@
 #include "proto/message/utf8.h"
 
 #define FORMATTED_BYTES_MAX (HASH_CLEAR_BYTES_MAX + 64)
-#define SALT_BYTES_ENOUGH 4 /* guessing them takes longer than an Argon2id hash */
 
 /* "1.23E+11", "1,23457E+15" */
 static bool is_scientific(struct slice text)
@@ -181,15 +180,6 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
     return clear_check(s, r, text, out);
 }
 
-/* Of the methods of crypt(3) only DES has too short a salt, and only it has no "$". */
-static bool is_unsalted(const struct password_hash *h)
-{
-    if (h->kind == HASH_CRYPT || h->kind == HASH_ARGON2) {
-        return h->text[0] != '$';
-    }
-    return h->kind == HASH_CLEAR || h->salt_n < SALT_BYTES_ENOUGH;
-}
-
 enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out)
 {
     enum import_field field;
@@ -221,7 +211,7 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     SCOPED_BUF(formatted, FORMATTED_BYTES_MAX);
     TRY(hash_format(&h, &formatted));
     out->clear = h.kind == HASH_CLEAR;
-    out->unsalted = is_unsalted(&h);
+    out->unsalted = hash_is_unsalted(&h);
     out->password = arena_slice_str(&s->scratch, buf_slice(&formatted));
     if (out->password == NULL) {
         return ERR_NOMEM;

@@ -1,10 +1,11 @@
 /* ReadDirectoryList: domains, accounts or aliases in the order of their keys (domain, then local part), paged: `after`
- * is the last name of the page before. */
+ * is the last name of the page before. A search reads a bounded number of rows for each page. */
 #include "proto/base/scope.h"
 #include "storage/directory/directory.h"
 #include "storage/method/read.h"
 
 #define LIST_MAX 1000
+#define SEARCH_ROWS_MAX 20000
 
 struct lister {
     struct read_context *rc;
@@ -15,26 +16,49 @@ struct lister {
     size_t n;
     size_t max;
     size_t bytes;
+    size_t passed; /* rows that the search has left out */
+    bool matches;  /* the last name does */
+    char last[DIR_LOCAL_BYTES_MAX + DIR_DOMAIN_BYTES_MAX + 2];
 };
 
-static enum err add_item(struct lister *l, const struct dir_name *name)
+static enum err add_item(struct lister *l)
 {
     Pb__DirectoryItem *item = arena_alloc(l->rc->arena, sizeof(*item));
     if (item == NULL) {
         return ERR_NOMEM;
     }
     pb__directory_item__init(item);
-    if (l->table == DIRECTORY_DOMAINS) {
-        item->name = arena_slice_str(l->rc->arena, name->domain);
-    } else {
-        item->name = dir_name_text(l->rc->arena, name);
-    }
+    item->name = arena_strdup(l->rc->arena, l->last);
     if (item->name == NULL) {
         return ERR_NOMEM;
     }
     l->items[l->n++] = item;
     l->bytes += strlen(item->name) + 32;
     return OK;
+}
+
+/* ERR_LIMIT: the page is full. */
+static enum err take_name(struct lister *l, const struct dir_name *name)
+{
+    char *end = l->last;
+    if (l->n == l->max || l->passed >= SEARCH_ROWS_MAX ||
+        l->bytes > REPLY_BYTES_MAX - (DIR_TARGETS_MAX + 2) * (DIR_ADDRESS_BYTES_MAX + 4)) {
+        return ERR_LIMIT;
+    }
+    if (name->local.n > DIR_LOCAL_BYTES_MAX || name->domain.n > DIR_DOMAIN_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    if (l->table != DIRECTORY_DOMAINS) {
+        end = mempcpy(end, name->local.p, name->local.n);
+        *end++ = '@';
+    }
+    end = mempcpy(end, name->domain.p, name->domain.n);
+    *end = '\0';
+    l->matches = strstr(l->last, l->req->search) != NULL;
+    if (!l->matches) {
+        return OK;
+    }
+    return add_item(l);
 }
 
 /* The targets of one alias lie in rows of their own, which come one after another. */
@@ -83,6 +107,16 @@ static enum err add_other_spelling(struct lister *l, struct slice domain, Pb__Di
     return OK;
 }
 
+/* An alias with a user's name is that user's forward. */
+static enum err add_forwarder(const struct lister *l, const struct dir_name *name, Pb__DirectoryItem *item)
+{
+    struct dir_account user = {.account = {0}};
+    TRY(store_optional(dir_account_get(l->store, name, &user)));
+    item->account = user.account.v;
+    item->shard = user.shard.v;
+    return OK;
+}
+
 /* ERR_LIMIT: the page is full. */
 static enum err take_row(struct lister *l, struct slice rest, struct slice value)
 {
@@ -91,19 +125,23 @@ static enum err take_row(struct lister *l, struct slice rest, struct slice value
     uint8_t seq;
     TRY(key_split(l, rest, &name, &seq));
     if (seq == 0) {
-        if (l->n == l->max || l->bytes > REPLY_BYTES_MAX - DIR_TARGETS_MAX * (DIR_ADDRESS_BYTES_MAX + 4)) {
-            return ERR_LIMIT;
-        }
-        TRY(add_item(l, &name));
+        TRY(take_name(l, &name));
     }
-    if (l->n == 0) {
+    if (l->last[0] == '\0') {
         return ERR_CORRUPT;
+    }
+    if (!l->matches) {
+        l->passed++;
+        return OK;
     }
     Pb__DirectoryItem *item = l->items[l->n - 1];
     if (l->table == DIRECTORY_DOMAINS) {
         return add_other_spelling(l, name.domain, item);
     }
     if (l->table == DIRECTORY_ALIASES) {
+        if (seq == 0) {
+            TRY(add_forwarder(l, &name, item));
+        }
         return add_alias_target(l, item, value);
     }
     TRY(dir_account_decode(value, &account));
@@ -153,38 +191,60 @@ static enum err stored_domain(const struct lister *l, struct slice domain, struc
     return OK;
 }
 
-/* The page begins at out_at, and its rows have the prefix: that of the table, or of the domain that was asked for. */
-static enum err list_range(const struct lister *l, struct key *out_prefix, struct key *out_at)
+/* Takes the rows of a domain, or of the whole table if that is empty, from `start` on. ERR_LIMIT: the page is full. */
+static enum err list_range(struct lister *l, struct slice domain, const struct key *start)
 {
-    struct slice domain;
-    dir_key(out_prefix, l->store, l->table);
-    TRY(start_key(l, out_at));
-    if (l->req->domain[0] == '\0' || l->table == DIRECTORY_DOMAINS) {
-        return OK;
-    }
-    TRY(stored_domain(l, slice_str(l->req->domain), &domain));
-    key_bytes(out_prefix, domain.p, domain.n);
-    key_u8(out_prefix, 0);
-    if (slice_cmp(key_slice(out_at), key_slice(out_prefix)) < 0) {
-        *out_at = *out_prefix;
-    }
-    return OK;
-}
-
-/* ERR_LIMIT: the page is full. ERR_NOTFOUND: the last row was taken. */
-static enum err list_page(struct lister *l, const struct key *prefix, const struct key *at)
-{
+    struct key prefix;
     struct slice rest;
     struct slice value;
-    /* dir_key_split wants the key from behind the table's byte on; the prefix may hold the domain, too. */
-    size_t cut = prefix->n - (STORE_PREFIX_BYTES + 2);
     SCOPED(scan_close) struct scan sc = {.c = NULL};
-    TRY(scan_open(&sc, l->store, prefix));
-    TRY(scan_seek(&sc, at, &rest, &value));
-    for (;;) {
-        TRY(take_row(l, slice_make(rest.p - cut, rest.n + cut), value));
-        TRY(scan_next(&sc, &rest, &value));
+    dir_key(&prefix, l->store, l->table);
+    if (domain.n > 0) {
+        key_bytes(&prefix, domain.p, domain.n);
+        key_u8(&prefix, 0);
     }
+    if (slice_cmp(key_slice(start), key_slice(&prefix)) < 0) {
+        start = &prefix;
+    }
+    /* dir_key_split wants the key from behind the table's byte on; the prefix may hold the domain, too. */
+    const size_t cut = prefix.n - (STORE_PREFIX_BYTES + 2);
+    TRY(scan_open(&sc, l->store, &prefix));
+    enum err e = scan_seek(&sc, start, &rest, &value);
+    for (; e == OK; e = scan_next(&sc, &rest, &value)) {
+        TRY(take_row(l, slice_make(rest.p - cut, rest.n + cut), value));
+    }
+    return store_optional(e);
+}
+
+static bool domains_are_valid(const Pb__ReadDirectoryList *req)
+{
+    bool valid = req->n_domains <= LIST_MAX;
+    for (size_t i = 0; i < req->n_domains && valid; i++) {
+        const size_t bytes = strlen(req->domains[i]);
+        valid = bytes > 0 && bytes <= DIR_DOMAIN_BYTES_MAX && (i == 0 || strcmp(req->domains[i - 1], req->domains[i]) < 0);
+    }
+    return valid;
+}
+
+/* ERR_LIMIT: the page is full. */
+static enum err list_page(struct lister *l)
+{
+    struct key start;
+    struct slice domain = slice_make(NULL, 0);
+    TRY(start_key(l, &start));
+    if (l->table == DIRECTORY_DOMAINS) {
+        return list_range(l, domain, &start);
+    }
+    if (l->req->n_domains == 0) {
+        if (l->req->domain[0] != '\0') {
+            TRY(stored_domain(l, slice_str(l->req->domain), &domain));
+        }
+        return list_range(l, domain, &start);
+    }
+    for (size_t i = 0; i < l->req->n_domains; i++) {
+        TRY(list_range(l, slice_str(l->req->domains[i]), &start));
+    }
+    return OK;
 }
 
 static enum err directory_list_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
@@ -193,8 +253,6 @@ static enum err directory_list_run(struct read_context *rc, const ProtobufCMessa
     const Pb__ReadDirectoryList *req = (const Pb__ReadDirectoryList *)request;
     struct store s = method_store(rc);
     struct lister l = {.rc = rc, .store = &s, .req = req, .table = DIRECTORY_DOMAINS};
-    struct key prefix;
-    struct key at;
     Pb__ReadDirectoryListResult answer = PB__READ_DIRECTORY_LIST_RESULT__INIT;
     (void)attach;
     if (req->what == PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS) {
@@ -204,19 +262,24 @@ static enum err directory_list_run(struct read_context *rc, const ProtobufCMessa
     } else if (req->what != PB__READ_DIRECTORY_LIST__WHAT__DOMAINS) {
         return ERR_INVAL;
     }
+    if (!domains_are_valid(req)) {
+        return ERR_INVAL;
+    }
     l.max = req->limit > 0 && req->limit < LIST_MAX ? req->limit : LIST_MAX;
     l.items = arena_calloc(rc->arena, l.max, sizeof(Pb__DirectoryItem *));
     if (l.items == NULL) {
         return ERR_NOMEM;
     }
-    TRY(list_range(&l, &prefix, &at));
-    enum err e = list_page(&l, &prefix, &at);
-    if (e != ERR_LIMIT && e != ERR_NOTFOUND) {
-        return e;
+    enum err e = list_page(&l);
+    if (e != ERR_LIMIT) {
+        TRY(e);
     }
     answer.items = l.items;
     answer.n_items = l.n;
     answer.more = e == ERR_LIMIT;
+    if (answer.more) {
+        answer.last = l.last;
+    }
     return pb_pack(&answer.base, meta);
 }
 
