@@ -161,6 +161,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .has_sieve = d->target->has_sieve,
+        .has_vacation = d->target->has_vacation,
         .mailbox = work->message->mailbox,
         .commit_shard = {.shard = {work->shard}, .account = {work->ref->account}, .stays = true},
         .settles = &work->ref,

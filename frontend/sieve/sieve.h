@@ -196,6 +196,11 @@ struct sieve_action {
     bool ereject;
 };
 
+static inline bool sieve_action_is_of_vacation(const struct sieve_action *action)
+{
+    return action->script != NULL && action->script->location == SIEVE_VACATION;
+}
+
 /* The implicit keep is the last action, if it holds. No action at all means that the message is discarded. */
 struct sieve_result {
     struct sieve_action *actions;

@@ -172,9 +172,21 @@ enum err sieve_copy_store(struct sieve_call *call, struct sieve_copy copy)
     return sieve_action_add(call, &(struct sieve_action){.kind = SIEVE_ACTION_STORE, .copy = copy});
 }
 
+static void vacation_withdraw(struct sieve_decision *decision)
+{
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < decision->n_actions; i++) {
+        if (!sieve_action_is_of_vacation(&decision->actions[i])) {
+            decision->actions[n++] = decision->actions[i];
+        }
+    }
+    decision->n_actions = n;
+}
+
 enum err sieve_refusal_add(struct sieve_call *call, struct sieve_action action)
 {
     const char *reason;
+    vacation_withdraw(&sieve_machine_of(call)->decision);
     TRY(sieve_text_keep(call, call->positions[0].text, &reason));
     action.reason = slice_make(reason, call->positions[0].text.n);
     sieve_implicit_keep_cancel(call);

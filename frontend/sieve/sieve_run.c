@@ -40,7 +40,7 @@ static void effects_carry_over(struct sieve_machine *machine)
     if (!delivers) {
         machine->effects[SIEVE_DELIVERS] = NULL;
     }
-    machine->answered_before = machine->effects[SIEVE_ANSWERS] != NULL;
+    machine->answered_before = machine->answered_before || machine->effects[SIEVE_ANSWERS] != NULL;
 }
 
 static enum err chain_link_run(struct sieve_machine *machine, const struct sieve_script *script)
@@ -58,13 +58,39 @@ static enum err chain_link_run(struct sieve_machine *machine, const struct sieve
     return sieve_flags_now(machine, &machine->decision.kept_flags);
 }
 
+/* Later scripts go on as if the owner's vacation setting had not run, except that they send no second reply. */
+static enum err vacation_link_run(struct sieve_machine *machine, const struct sieve_script *script)
+{
+    const struct sieve_decision before = machine->decision;
+    const struct sieve_command *answered = machine->effects[SIEVE_ANSWERS];
+    enum err err = chain_link_run(machine, script);
+    TRY(machine->host_error);
+    machine->effects[SIEVE_ANSWERS] = answered;
+    machine->decision.kept_flags = before.kept_flags;
+    machine->answered_before = machine->answered_before || err == OK;
+    if (err != OK) {
+        machine->decision = before;
+        machine->failed = NULL;
+        machine->problem = (struct sieve_problem){.line = 0};
+    }
+    return OK;
+}
+
+static enum err link_run(struct sieve_machine *machine, const struct sieve_script *script)
+{
+    if (script->location == SIEVE_VACATION) {
+        return vacation_link_run(machine, script);
+    }
+    return chain_link_run(machine, script);
+}
+
 static void chain_run(struct sieve_machine *machine)
 {
     const struct sieve_job *job = machine->job;
     for (uint32_t i = 0; i < job->n_scripts && machine->decision.keeps; i++) {
         struct sieve_decision before = machine->decision;
         struct slice header = machine->eval.header;
-        enum err err = chain_link_run(machine, &job->scripts[i]);
+        enum err err = link_run(machine, &job->scripts[i]);
         if (err != OK) {
             sieve_eval_locate_error(machine, 1, 1, err);
             machine->decision = before;
@@ -153,6 +179,7 @@ void sieve_dialect_restart(struct sieve_call *call)
     sieve_states_fini(machine);
     sieve_host_wrap(machine);
     memset(machine->effects, 0, sizeof(machine->effects));
+    machine->answered_before = false;
     machine->decision.n_actions = 0;
     machine->decision.n_dup_records = 0;
     machine->decision.keeps = true;

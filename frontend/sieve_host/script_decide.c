@@ -9,7 +9,7 @@
 #include "frontend/sieve_host/script_pending.h"
 #include "frontend/sieve_host/script_redirect.h"
 #include "frontend/sieve_host/script_slot.h"
-#include "frontend/sieve_host/script_store.h"
+#include "frontend/sieve_host/script_vacation.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -339,10 +339,19 @@ static bool would_fail_again(enum err e)
     return e == ERR_LIMIT || e == ERR_INVAL || e == ERR_NOMEM || e == ERR_CORRUPT;
 }
 
+static enum err load_scripts(struct deciding *d)
+{
+    struct backend *b = d->mail->cfg->backend;
+    TRY(script_store_load_chain(b, &d->account, &d->scratch, d->scripts, &d->job.n_scripts));
+    if (!d->recipient->has_vacation) {
+        return OK;
+    }
+    return script_vacation_insert(b, &d->account, &d->scratch, d->scripts, &d->job.n_scripts);
+}
+
 static enum err decide_with_scripts(struct deciding *d)
 {
-    enum err e =
-        script_store_load_chain(d->mail->cfg->backend, &d->account, &d->scratch, d->scripts, &d->job.n_scripts);
+    enum err e = load_scripts(d);
     if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0)) { /* the delivery will find that the account is gone */
         return OK;
     }
@@ -368,5 +377,95 @@ enum err script_decide(const struct script_mail *m, const struct script_recipien
     deciding_init(&d);
     TRY(decide_with_scripts(&d));
     *out = d.decision;
+    return OK;
+}
+
+/* --- the reply of an account that keeps no copy --- */
+
+/* The owner's own script is for mail that is stored. Returns whether the vacation is among the others. */
+static bool drop_personal_script(struct deciding *d)
+{
+    uint32_t n = 0;
+    bool answers = false;
+    for (uint32_t i = 0; i < d->job.n_scripts; i++) {
+        answers = answers || d->scripts[i].location == SIEVE_VACATION;
+        if (d->scripts[i].location != SIEVE_PERSONAL) {
+            d->scripts[n++] = d->scripts[i];
+        }
+    }
+    d->job.n_scripts = n;
+    return answers;
+}
+
+/* The global scripts' copies are planned only to learn whether they take the message for spam. */
+static enum err find_reply(struct deciding *d, const struct sieve_generated **out)
+{
+    const struct sieve_generated *reply = NULL;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < d->result.n_actions; i++) {
+        const struct sieve_action *action = &d->result.actions[i];
+        if (action->kind == SIEVE_ACTION_STORE && action->copy.mailbox != NULL && n++ < SCRIPT_PENDING_MAX) {
+            struct sieve_copy copy = action->copy;
+            copy.create = false;
+            TRY(script_plan_copy(&d->plan, NULL, &copy, &(Pb__Outcome)PB__OUTCOME__INIT));
+        } else if (sieve_action_is_of_vacation(action)) {
+            reply = &action->generated;
+        }
+    }
+    *out = NULL;
+    if (!d->plan.files_junk) {
+        *out = reply;
+    }
+    return OK;
+}
+
+static enum err answer_with_scripts(struct deciding *d)
+{
+    const struct sieve_generated *reply;
+    TRY(load_scripts(d));
+    if (!drop_personal_script(d)) {
+        return OK;
+    }
+    TRY(script_slot_run(&d->job, &d->runs[0], &d->result));
+    d->plan = plan_begin(d);
+    TRY(find_reply(d, &reply));
+    if (reply == NULL) {
+        return OK;
+    }
+    d->pending_ids.out = NULL;
+    enum err e = script_pending_commit_generated(&d->pending_ids, reply);
+    send_limits_end_outcomes(d->mail->cfg->backend, d->plan.tickets, e);
+    TRY(e);
+    script_log_answer(&d->plan, reply);
+    return OK;
+}
+
+static bool is_outage(enum err e)
+{
+    return e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_OVERLOAD || e == ERR_SHUTDOWN;
+}
+
+enum err script_answer(const struct script_mail *m, const struct script_recipient *r)
+{
+    const struct script_recipient own = {
+        .account = r->account,
+        .address = r->address,
+        .mailbox = "",
+        .junk = r->junk,
+        .commit_shard = {.shard = r->account.shard, .account = r->account.id, .stays = true},
+        .has_vacation = true};
+    SCOPED_ARENA(arena, SIEVE_ARENA_BYTES);
+    SCOPED(script_slot_end) struct script_slot slot = {.fiber = NULL};
+    TRY(script_slot_begin(&slot, SCRIPT_POOL_DELIVERY, r->account.id));
+    SCOPED(deciding_fini) struct deciding d = {.mail = m, .recipient = &own, .lasting = &arena, .account = r->account};
+    deciding_init(&d);
+    d.plan = plan_begin(&d);
+    enum err e = answer_with_scripts(&d);
+    if (e == OK || is_outage(e)) {
+        return e;
+    }
+    if (e != ERR_LOCKED) { /* the old server of a remote account has its own replies */
+        script_log_unsent(&d.plan, m->reverse_path, e);
+    }
     return OK;
 }

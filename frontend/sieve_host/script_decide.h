@@ -43,6 +43,7 @@ struct script_recipient {
     size_t room_bytes;                       /* for the outcome in the caller's request; a larger one becomes a pending
                                               * delivery */
     size_t pending_max;                      /* that the request has left; a script that needs more has a problem */
+    bool has_vacation;                       /* of its ResolvedTarget */
 };
 
 #define SCRIPT_PENDING_MAX 12
@@ -66,6 +67,10 @@ struct script_decision {
  * Fails when storage or the spool does, and then another try may succeed. */
 MUST_CHECK enum err script_decide(const struct script_mail *m, const struct script_recipient *r, struct arena *arena,
                                   struct script_decision *out);
+/* For an account that forwards the message and keeps no copy: sends its vacation reply at once, and does nothing else.
+ * A repeat sends no second one. Of the recipient it needs `account`, `address` and `junk`. Fails only if storage cannot
+ * be reached. */
+MUST_CHECK enum err script_answer(const struct script_mail *m, const struct script_recipient *r);
 /* Puts the decision on the recipient's row of a request, whose `outcomes` the caller sets. */
 static inline void script_decision_fill(const struct script_decision *d, Pb__Recipient *row)
 {

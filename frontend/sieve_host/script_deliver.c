@@ -79,7 +79,8 @@ enum err script_deliver(const struct script_config *cfg, const struct script_del
                                        .alone = true,
                                        .refusable = true,
                                        .room_bytes = ROOM_BYTES,
-                                       .pending_max = SCRIPT_PENDING_MAX};
+                                       .pending_max = SCRIPT_PENDING_MAX,
+                                       .has_vacation = d->has_vacation};
     struct script_decision decision = {.ran = false};
     if (d->has_sieve) {
         TRY(script_decide(&m, &r, arena, &decision));

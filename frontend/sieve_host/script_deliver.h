@@ -30,6 +30,7 @@ struct script_delivery {
     uint32_t notify;
     bool notice; /* these two as in Recipient */
     bool expendable;
+    bool has_vacation; /* of its ResolvedTarget */
 };
 
 /* Delivers a message that begins with its Return-Path, by one SEND. Also ERR_STALE (settles), and the

@@ -89,6 +89,20 @@ static void log_script_problem(const struct script_plan *p)
              LOG_STR("script", p->failed->name), LOG_U64("line", p->problem.line), LOG_STR("problem", p->problem.text));
 }
 
+static void log_actions(const struct script_plan *p, const struct buf *line)
+{
+    metric_inc(&metric_runs);
+    log_info("sieve.run", "scripts have run", LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),
+             LOG_SLICE("actions", buf_slice(line)));
+}
+
+void script_log_answer(const struct script_plan *p, const struct sieve_generated *reply)
+{
+    SCOPED_BUF(line, ACTIONS_BYTES_MAX);
+    count_action(&line, ACTION_KIND_VACATION, reply->to[0]);
+    log_actions(p, &line);
+}
+
 void script_log_run(const struct script_plan *p, const struct sieve_result *result)
 {
     SCOPED_BUF(line, ACTIONS_BYTES_MAX);
@@ -100,9 +114,7 @@ void script_log_run(const struct script_plan *p, const struct sieve_result *resu
     if (discards) {
         count_action(&line, ACTION_KIND_DISCARD, NULL);
     }
-    metric_inc(&metric_runs);
-    log_info("sieve.run", "scripts have run", LOG_STR("id", p->mail->id), LOG_STR("account", p->host->account->name),
-             LOG_SLICE("actions", buf_slice(&line)));
+    log_actions(p, &line);
     if (p->failed != NULL) {
         log_script_problem(p);
     }
@@ -110,8 +122,10 @@ void script_log_run(const struct script_plan *p, const struct sieve_result *resu
 
 void script_log_unsent(const struct script_plan *p, const char *to, enum err why)
 {
-    const char *reason = "no mail can be sent to this address";
-    if (why == ERR_THROTTLED) {
+    const char *reason = err_text(why);
+    if (why == ERR_NOTFOUND) {
+        reason = "no mail can be sent to this address";
+    } else if (why == ERR_THROTTLED) {
         reason = "sieve.replies_hour is reached";
     } else if (why == ERR_PERM) {
         reason = "relay.accept is off";

@@ -337,6 +337,9 @@ enum err script_pending_commit_all_generated(const struct script_pending *pendin
 {
     for (uint32_t i = 0; i < result->n_actions; i++) {
         const struct sieve_action *action = &result->actions[i];
+        if (sieve_action_is_of_vacation(action) && pending_are_used_up(pending_ids)) {
+            continue; /* an error would cancel the owner's rules */
+        }
         if (action->kind == SIEVE_ACTION_GENERATED &&
             !(action->generated.kind == SIEVE_GENERATED_VACATION && pending_ids->plan->files_junk)) {
             TRY(script_pending_commit_generated(pending_ids, &action->generated));

@@ -59,7 +59,7 @@ MUST_CHECK enum err script_store_load(struct backend *b, struct account_ref *a, 
 MUST_CHECK enum err script_store_load_global(struct backend *b, const struct account_ref *a, const char *name,
                                              struct arena *arena, struct sieve_script *out);
 
-#define SCRIPT_CHAIN_MAX 5
+#define SCRIPT_CHAIN_MAX 6 /* with room for script_vacation_insert */
 /* What runs at a delivery, as far as it exists: the global scripts "before" of the cluster and of the domain, the
  * account's active script, and "after" of the domain and of the cluster. */
 MUST_CHECK enum err script_store_load_chain(struct backend *b, struct account_ref *a, struct arena *arena,

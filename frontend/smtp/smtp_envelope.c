@@ -117,7 +117,8 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
                             .address = r->address,
                             .may_wait = may_wait,
                             .has_senders = t->has_senders,
-                            .has_sieve = t->has_sieve};
+                            .has_sieve = t->has_sieve,
+                            .has_vacation = t->has_vacation};
     const char *mailbox = e->detail_folders && t->detail != NULL ? t->detail : "";
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
@@ -169,6 +170,23 @@ static enum err add_elsewhere(struct smtp_envelope *e, struct smtp_rcpt *r, cons
     return OK;
 }
 
+/* Mail is never refused for a reply, so those beyond the limit send none. */
+static enum err add_answering(struct smtp_envelope *e, const struct smtp_rcpt *r, const Pb__ResolvedTarget *t)
+{
+    struct smtp_target n = {.account = {t->account},
+                            .shard = {t->shard},
+                            .commit_shard = r->commit_shard,
+                            .address = r->address,
+                            .has_senders = t->has_senders};
+    if (e->n_answering >= e->targets_max) {
+        return OK;
+    }
+    TRY(smtp_envelope_grow(e, (void **)&e->answering, &e->cap_answering, e->n_answering + 1, sizeof(*e->answering)));
+    TRY(copy_texts(e->arena, t, "", &n));
+    e->answering[e->n_answering++] = n;
+    return OK;
+}
+
 static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__ReadResolveResult *to)
 {
     size_t reached = 0;
@@ -191,6 +209,9 @@ static enum err add_all(struct smtp_envelope *e, struct smtp_rcpt *r, const Pb__
     }
     for (size_t i = 0; i < to->n_nobody; i++) {
         TRY(add_missed(e, r, to->nobody[i], false));
+    }
+    for (size_t i = 0; i < to->n_answering; i++) {
+        TRY(add_answering(e, r, to->answering[i]));
     }
     return OK;
 }

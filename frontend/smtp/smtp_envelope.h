@@ -57,6 +57,7 @@ struct smtp_target {
     bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
     bool has_senders;      /* the account has lists of senders */
     bool has_sieve;        /* it may have scripts */
+    bool has_vacation;     /* it may have a vacation reply */
     bool junk;             /* its copy goes to Junk */
     bool waits;            /* after delivery: storage keeps the copy */
     bool queued;           /* after delivery: the account is remote or held, and the queue has the copy */
@@ -150,6 +151,8 @@ struct smtp_envelope {
     uint32_t n_remotes, cap_remotes;
     size_t bytes; /* of recipient rows and mails */
     uint32_t n_missed;
+    struct smtp_target *answering; /* accounts that forward without a copy, and may have a vacation reply */
+    uint32_t n_answering, cap_answering;
 };
 
 /* Whether a recipient needs the queue even if it is local. */

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "frontend/sieve_host/script_decide.h"
+#include "frontend/smtp/smtp_sender_lists.h"
+#include "frontend/verify/dmarc_disposition.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -19,7 +21,7 @@ bool smtp_sieve_wanted(const struct smtp_session *s)
             return true;
         }
     }
-    return false;
+    return s->cfg->scripts != NULL && s->envelope.n_answering > 0;
 }
 
 static struct script_mail mail_of_session(struct smtp_session *s, struct spooled_message *content,
@@ -80,7 +82,8 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
         .alone = alone && !commit_shard->queues, /* else Sent or a DSN has it too */
         .refusable = alone,
         .room_bytes = (size_t)u64_minus(SMTP_TARGET_BYTES_MAX, e->bytes),
-        .pending_max = *io_pending_left};
+        .pending_max = *io_pending_left,
+        .has_vacation = t->has_vacation};
     struct script_decision *d = arena_alloc(e->arena, sizeof(*d));
     if (d == NULL) {
         return ERR_NOMEM;
@@ -109,6 +112,38 @@ static void defer_commit_shard(struct smtp_session *s, const struct smtp_target 
     log_warn("sieve.deferred", "a recipient's scripts cannot be run now", LOG_STR("id", s->envelope.id),
              LOG_STR("account", t->name), LOG_STR("ip", conn_peer_ip(s->conn)), LOG_ERR(why));
     smtp_envelope_settle(&s->envelope, t->commit_shard, ERR_UNAVAILABLE, NULL);
+}
+
+/* A reply is for the person who has written, so one whose From may be forged gets none. */
+static enum err answer_for(struct smtp_session *s, const struct script_mail *m, const struct smtp_target *t)
+{
+    struct script_recipient r = {.account = {.id = t->account, .shard = t->shard}, .address = t->address};
+    enum smtp_listed listed = SMTP_LISTED_NOT;
+    if (t->has_senders) {
+        TRY(smtp_sender_lists_check(s, t, buf_slice(&m->content->header), m->verdicts, &listed));
+    }
+    (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
+    r.junk = listed == SMTP_LISTED_BLOCKED || (s->envelope.junk && listed != SMTP_LISTED_ALLOWED) ||
+             (m->verdicts != NULL &&
+              dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE);
+    return script_answer(m, &r);
+}
+
+/* The replies are committed before the message, and apart from it. If the client has to send the message again, the
+ * duplicate records hold back a second reply. */
+static void answer_for_forwarders(struct smtp_session *s, const struct script_mail *m)
+{
+    const struct smtp_envelope *e = &s->envelope;
+    for (uint32_t i = 0; i < e->n_answering; i++) {
+        const struct smtp_target *t = &e->answering[i];
+        if (e->commit_shards[t->commit_shard].status != OK) {
+            continue;
+        }
+        enum err err = answer_for(s, m, t);
+        if (err != OK) {
+            defer_commit_shard(s, t, err);
+        }
+    }
 }
 
 static bool is_rejected(const struct smtp_target *t)
@@ -179,6 +214,7 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
     struct smtp_envelope *e = &s->envelope;
     const struct script_mail m = mail_of_session(s, content, outgoing);
     size_t pending_left = OUTCOME_REQUEST_PENDING_MAX;
+    answer_for_forwarders(s, &m);
     for (uint32_t i = 0; i < e->n_targets; i++) {
         struct smtp_target *t = &e->targets[i];
         if (!t->has_sieve || e->commit_shards[t->commit_shard].status != OK) {

@@ -116,6 +116,62 @@ static enum err find_sieve(const struct store *s, struct slice user, struct slic
     return OK;
 }
 
+static enum err find_vacation(const struct store *s, const char *user, bool *out)
+{
+    Pb__Setting *setting = NULL;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(store_optional(dir_setting_get(s, PB__SETTING_KIND__SETTING_VACATION, user, &arena, &setting)));
+    *out = setting != NULL && setting->vacation->enabled;
+    return OK;
+}
+
+static enum err find_settings(const struct store *s, struct slice domain, struct dir_target *io)
+{
+    TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SENDERS, io->name, &io->has_senders));
+    TRY(find_sieve(s, io->name, domain, &io->has_sieve));
+    io->has_sieve = io->has_sieve || io->has_vacation;
+    return dir_setting_exists(s, PB__SETTING_KIND__SETTING_LOGIN_URL, domain, &io->has_login_url);
+}
+
+static bool has_account(const struct dir_target *list, size_t n, struct account_id account)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (list[i].account.account.v == account.v) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err add_answering(struct resolver *r, struct slice domain, struct dir_target *t)
+{
+    struct dir_resolved *out = r->out;
+    if (out->n_answering == DIR_TARGETS_MAX || has_account(out->answering, out->n_answering, t->account.account)) {
+        return OK;
+    }
+    if (out->answering == NULL) {
+        out->answering = arena_calloc(r->arena, DIR_TARGETS_MAX, sizeof(*out->answering));
+    }
+    if (out->answering == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(find_settings(r->store, domain, t));
+    out->answering[out->n_answering++] = *t;
+    return OK;
+}
+
+/* Those that keep a copy answer when they get it. */
+static void drop_answering_targets(struct dir_resolved *io)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < io->n_answering; i++) {
+        if (!has_account(io->targets, io->n, io->answering[i].account.account)) {
+            io->answering[n++] = io->answering[i];
+        }
+    }
+    io->n_answering = n;
+}
+
 /* An account or an alias of exactly this name. ERR_NOTFOUND. */
 static enum err try_name(struct resolver *r, const struct work *w, const struct dir_name *n, struct slice detail)
 {
@@ -133,14 +189,16 @@ static enum err try_name(struct resolver *r, const struct work *w, const struct 
         return expand_alias(r, n, next);
     }
     TRY(e);
+    TRY(find_vacation(r->store, text, &t.has_vacation));
     next.forwarder = t.account;
     e = try_forward(r, n, next);
+    if (e == OK && t.has_vacation) {
+        return add_answering(r, n->domain, &t);
+    }
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(dir_setting_exists(r->store, PB__SETTING_KIND__SETTING_SENDERS, t.name, &t.has_senders));
-    TRY(find_sieve(r->store, t.name, n->domain, &t.has_sieve));
-    TRY(dir_setting_exists(r->store, PB__SETTING_KIND__SETTING_LOGIN_URL, n->domain, &t.has_login_url));
+    TRY(find_settings(r->store, n->domain, &t));
     add_target(r, &t);
     return OK;
 }
@@ -294,6 +352,7 @@ static enum err resolve_all(struct resolver *r)
             add_other(r, &r->work[i], domain.n > 0);
         }
     }
+    drop_answering_targets(r->out);
     if (r->out->domain.n > 0) {
         r->out->kind = r->out->n > 0 ? DIR_LOCAL : DIR_NO_SUCH_USER;
         return OK;

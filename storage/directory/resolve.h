@@ -27,7 +27,8 @@ struct dir_target {
     struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
     bool has_senders;             /* the account has lists of senders */
     bool has_login_url;           /* another server checks its password */
-    bool has_sieve;               /* the account has had a Sieve script, or there are global ones for it */
+    bool has_sieve;               /* the account has had a Sieve script, has global ones, or has_vacation */
+    bool has_vacation;            /* the account has a vacation reply that is enabled */
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
 };
 
@@ -43,6 +44,8 @@ struct dir_resolved {
     size_t n_aliases;
     struct slice nobody[DIR_WORK_MAX]; /* addresses of our domains that aliases name and nobody has */
     size_t n_nobody;
+    struct dir_target *answering; /* accounts with has_vacation that forward and are no targets; in the arena */
+    size_t n_answering;           /* up to DIR_TARGETS_MAX */
 };
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */

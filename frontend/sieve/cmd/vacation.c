@@ -175,7 +175,12 @@ static enum err name_sender(struct vacation *v, const char *field)
 static enum err put_reply_subject(struct buf *out, const struct sieve_call *call)
 {
     struct slice original = generated_field_find(call->eval->header, "Subject");
-    TRY(generated_put_decoded(out, generated_call_text(call, "subject")));
+    struct slice given = generated_call_text(call, "subject");
+    if (call->eval->script->location == SIEVE_VACATION) { /* the setting is plain text, without encoded words */
+        TRY(buf_append_slice(out, given));
+    } else {
+        TRY(generated_put_decoded(out, given));
+    }
     if (out->len > 0) {
         return OK;
     }

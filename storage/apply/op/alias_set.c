@@ -59,6 +59,20 @@ static enum err check_name(struct op_context *ox, const Pb__OpAliasSet *req, str
     return store_optional(e);
 }
 
+/* A user who is being removed must not leave an alias of that name behind. */
+static enum err check_forwarder(struct op_context *ox, const Pb__OpAliasSet *req, const struct dir_name *name)
+{
+    struct dir_account owner;
+    if (req->forwarder == 0 || ox->head.level < LEVEL_OWN_FORWARD) {
+        return OK;
+    }
+    TRY(dir_account_get(&ox->store, name, &owner));
+    if (owner.account.v != req->forwarder) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
 static enum err check_expected(struct op_context *ox, const Pb__OpAliasSet *req, const struct dir_name *name)
 {
     struct dir_targets old = {.n = 0};
@@ -80,6 +94,7 @@ static enum err alias_set_prepare(struct op_context *ox, const void *request, vo
     struct plan *p = plan;
     TRY(check_targets(ox, req, &p->targets));
     TRY(check_name(ox, req, p));
+    TRY(check_forwarder(ox, req, &p->name));
     if (req->compare && ox->head.level >= LEVEL_ACCOUNTS) {
         return check_expected(ox, req, &p->name);
     }

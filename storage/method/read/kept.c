@@ -4,6 +4,7 @@
 #include "storage/mailbox/kept.h"
 #include "storage/mailbox/spelling.h"
 #include "storage/mailbox/tree.h"
+#include "storage/method/node_info.h"
 #include "storage/method/read.h"
 
 #define ROWS_MAX 1000
@@ -100,8 +101,10 @@ static enum err add_texts(struct page *p, const struct slice texts[3])
 static enum err add_row(struct page *p, const struct kept_key *at, const struct kept *kept)
 {
     struct email_row email;
-    struct msg_record m;
-    TRY(email_reader_record(&p->emails, kept->row.email, PACK_NEED_HEADERS, &email, &m));
+    struct msg_record m = {.headers = slice_str("")};
+    if (!p->req->no_headers) {
+        TRY(email_reader_record(&p->emails, kept->row.email, PACK_NEED_HEADERS, &email, &m));
+    }
     const struct slice texts[3] = {kept->name, header_field(m.headers, "From"), header_field(m.headers, "Subject")};
     size_t bytes = ROW_BYTES + texts[0].n + texts[1].n + texts[2].n;
     if (p->rows == p->rows_max || bytes > p->budget) {
@@ -181,9 +184,14 @@ static enum err read_page(struct page *p)
     return kept_rows(p, &from);
 }
 
-static enum err answer_pack(const struct page *p, struct buf *meta)
+static enum err answer_pack(const struct read_context *rc, const struct page *p, struct buf *meta)
 {
     Pb__ReadKeptResult answer = PB__READ_KEPT_RESULT__INIT;
+    struct node_facts facts = {.undelete_retention_ms = 0};
+    if (rc->node != NULL) {
+        rc->node->facts(rc->node->ctx, &facts);
+    }
+    answer.retention_ms = facts.undelete_retention_ms;
     answer.rows = p->rows;
     answer.more = p->more;
     answer.next_ms = p->next.ms;
@@ -217,7 +225,7 @@ static enum err kept_run(struct read_context *rc, const ProtobufCMessage *reques
     TRY(find_mailbox(rc, &p));
     TRY(columns_alloc(rc, &p));
     TRY(read_page(&p));
-    return answer_pack(&p, meta);
+    return answer_pack(rc, &p, meta);
 }
 
 STORAGE_METHOD(kept) = {

@@ -38,6 +38,7 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->name = name;
         out->has_senders = t->has_senders;
         out->has_sieve = t->has_sieve;
+        out->has_vacation = t->has_vacation;
         out->has_login_url = t->has_login_url;
     } else {
         out->relayed = t->relayed;
@@ -64,17 +65,24 @@ static enum err copy_texts(struct arena *a, const struct slice *list, size_t n, 
     return OK;
 }
 
-static enum err fill_answer(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
+static enum err fill_targets(struct arena *a, const struct dir_target *list, size_t n, Pb__ResolvedTarget ***out)
 {
-    Pb__ResolvedTarget *targets = arena_calloc(a, found->n + 1, sizeof(*targets));
-    out->targets = arena_calloc(a, found->n + 1, sizeof(*out->targets));
-    if (targets == NULL || out->targets == NULL) {
+    Pb__ResolvedTarget *targets = arena_calloc(a, n + 1, sizeof(*targets));
+    Pb__ResolvedTarget **all = arena_calloc(a, n + 1, sizeof(*all));
+    if (targets == NULL || all == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < found->n; i++) {
-        TRY(fill_target(a, &found->targets[i], &targets[i]));
-        out->targets[i] = &targets[i];
+    for (size_t i = 0; i < n; i++) {
+        TRY(fill_target(a, &list[i], &targets[i]));
+        all[i] = &targets[i];
     }
+    *out = all;
+    return OK;
+}
+
+static enum err fill_answer(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
+{
+    TRY(fill_targets(a, found->targets, found->n, &out->targets));
     TRY(copy_texts(a, found->aliases, found->n_aliases, &out->aliases));
     TRY(copy_texts(a, found->nobody, found->n_nobody, &out->nobody));
     out->domain = arena_slice_str(a, found->domain);
@@ -140,6 +148,8 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
         TRY(dir_resolve_forwarded(&s, rc->arena, address, found));
         TRY(absence_check(rc, found));
         TRY(fill_answer(rc->arena, found, &forwarded));
+        TRY(fill_targets(rc->arena, found->answering, found->n_answering, &forwarded.answering));
+        forwarded.n_answering = found->n_answering;
         answer.forwarded = &forwarded;
     }
     return pb_pack(&answer.base, meta);

@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/sieve_host/script_deliver.h"
+#include "frontend/sieve_host/script_vacation.h"
 #include "proto/base/scope.h"
 
 #define WHY_BYTES_MAX 8192
@@ -81,6 +82,9 @@ static enum err trial_run(struct verb *v, struct trial *t)
     struct sieve_job job = {
         .scripts = chain, .message = &message, .facts = &facts, .host = &host.host, .limits = &limits};
     TRY(chain_load(v, t, chain, &job.n_scripts));
+    if (!t->sieve.global && backend_has(t->sieve.backend, FEATURE_VACATION)) {
+        TRY(script_vacation_insert(t->sieve.backend, &t->sieve.account, &v->arena, chain, &job.n_scripts));
+    }
     if (job.n_scripts == 0) {
         verb_warn_on(v, t->sieve.owner, "note: no script is active");
     }

@@ -51,6 +51,9 @@ static const char *script_label(const struct sieve_script *script, char room[LAB
     if (script->location == SIEVE_PERSONAL) {
         return script->name;
     }
+    if (script->location == SIEVE_VACATION) {
+        return "(vacation)";
+    }
     snprintf(room, LABEL_BYTES, "global/%s", script->name);
     return room;
 }

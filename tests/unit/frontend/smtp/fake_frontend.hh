@@ -171,6 +171,10 @@ err script_decide(const script_mail *, const script_recipient *, arena *, script
     *out = script_decision{};
     return OK;
 }
+err script_answer(const script_mail *, const script_recipient *)
+{
+    return OK;
+}
 err script_store_load_chain(backend *, account_ref *, arena *, sieve_script *, uint32_t *out_n)
 {
     *out_n = 0;

@@ -32,6 +32,7 @@ struct SettingOp {
         setting.acme_lease = kind == PB__SETTING_KIND__SETTING_ACME_LEASE ? &lease : nullptr;
         setting.report_lease = kind == PB__SETTING_KIND__SETTING_REPORT_LEASE ? &lease : nullptr;
         setting.backup = kind == PB__SETTING_KIND__SETTING_BACKUP ? &backup : nullptr;
+        setting.vacation = kind == PB__SETTING_KIND__SETTING_VACATION ? &vacation : nullptr;
         setting.has_scripts = kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ? &mark : nullptr;
         setting.sieve_global = kind == PB__SETTING_KIND__SETTING_SIEVE_GLOBAL ? &globals : nullptr;
         setting.srs_sender = kind == PB__SETTING_KIND__SETTING_SRS_SENDER ? &srs_sender : nullptr;
@@ -53,6 +54,7 @@ struct SettingOp {
     Pb__Route route = PB__ROUTE__INIT;
     Pb__StsPolicy sts = PB__STS_POLICY__INIT;
     Pb__Recipients recipients = PB__RECIPIENTS__INIT;
+    Pb__Vacation vacation = PB__VACATION__INIT;
     Pb__Senders senders = PB__SENDERS__INIT;
     Pb__AcmeName entry = PB__ACME_NAME__INIT;
     Pb__AcmeName *first_entry = &entry;
