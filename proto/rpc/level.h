@@ -52,6 +52,7 @@
 #define LEVEL_EXTERNAL_LOGINS 9  /* other servers check passwords, and issue OAuth tokens */
 #define LEVEL_PLANS 9            /* shards lie where the planner says, and not by hash */
 #define LEVEL_LOCATION 9         /* nodes report their zone and host */
+#define LEVEL_TENANTS 9          /* tenants own domains, have limits, and can be suspended */
 #define LEVEL_APPEND 9           /* OpAppend stores several messages at once, or replaces one */
 #define LEVEL_ROUTE_DKIM 9       /* a route says which of our DKIM signatures leave */
 #define LEVEL_NOTIFY 9           /* an account keeps a log of what happens to its folders */

@@ -24,6 +24,7 @@
 #include "proto/schema/session.pb-c.h"
 #include "proto/schema/setting.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
+#include "proto/schema/tenant.pb-c.h"
 #include "proto/schema/tls_report.pb-c.h"
 #include "proto/schema/token.pb-c.h"
 

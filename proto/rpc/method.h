@@ -58,6 +58,8 @@
     X(COPY, copy, 52, OpCopy, RESULT(copy))                                                                            \
     X(MOVE, move, 53, OpMove, RESULT(copy))                                                                            \
     X(HANDOFF_DONE, handoff_done, 54, OpHandoffDone, NONE)                                                             \
+    X(TENANT_SET, tenant_set, 56, OpTenantSet, NONE)                                                                   \
+    X(QUOTA_RESERVE, quota_reserve, 57, OpQuotaReserve, NONE)                                                          \
     X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin))                                                 \
     X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE)                                                                \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \
@@ -108,6 +110,9 @@
     X(SHARE_POINTERS, share_pointers, 139, ReadSharePointers, ReadSharePointersResult)                                 \
     X(LOCATE, locate, 140, ReadLocate, ReadLocateResult)                                                               \
     X(IMPORT_FOLDERS, import_folders, 141, ReadImportFolders, ReadImportFoldersResult)                                 \
+    X(TENANTS, tenants, 142, ReadTenants, ReadTenantsResult)                                                           \
+    X(DOMAINS, domains, 143, ReadDomains, ReadDomainsResult)                                                           \
+    X(SUSPENDED, suspended, 153, ReadSuspended, ReadSuspendedResult)                                                   \
     X(ACCOUNT, account, 144, ReadAccount, ReadAccountResult)                                                           \
     X(MAILBOXES, mailboxes, 145, ReadMailboxes, ReadMailboxesResult)                                                   \
     X(LOGIN, login, 146, ReadLogin, ReadLoginResult)                                                                   \
@@ -205,6 +210,7 @@
     X(MARKS)                                                                                                           \
     X(SESSIONS)                                                                                                        \
     X(SESSION_CHANGES)                                                                                                 \
+    X(SUSPENDED)                                                                                                       \
     X(PROXY_LEASES)                                                                                                    \
     X(SETTINGS)                                                                                                        \
     X(SETTING_SET) /* only what storage/node/requests/callers.c allows */                                              \
