@@ -1,7 +1,7 @@
 pkg_check_modules(LDAP REQUIRED IMPORTED_TARGET ldap lber)
 
 pb_library(pb_ldap SOURCES ldapd_config.c ldapd_directory.c ldapd_filter.c ldapd_request.c ldapd_server.c
-           LINK pb_base pb_message PkgConfig::LDAP PkgConfig::JANSSON PkgConfig::YAML)
+           LINK pb_base pb_message pb_http_request PkgConfig::LDAP PkgConfig::JANSSON PkgConfig::YAML)
 
 add_executable(pillarbox-ldap main.c)
 set_target_properties(pillarbox-ldap PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)

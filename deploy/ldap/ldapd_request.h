@@ -14,9 +14,9 @@ extern "C" {
 
 struct ldapd_request {
     bool complete;       /* false: more input is needed, and nothing else is set */
-    struct slice bearer; /* in the input; empty: none */
-    const char *user;    /* these two in the arena; the password may be empty */
-    const char *password;
+    struct slice bearer; /* empty: none. These three lie in the arena */
+    const char *user;
+    const char *password; /* may be empty */
 };
 
 /* Reads all that has come so far. ERR_PROTOCOL: it is no such request. ERR_LIMIT: it is too long. ERR_NOMEM. */

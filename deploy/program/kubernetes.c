@@ -85,7 +85,7 @@ enum err kubernetes_address(const struct config *c, const char *address, uint32_
 /* --- the request --- */
 
 /* The host is an IP address in most clusters. Some providers put a name there. */
-static void server_resolve(struct http_request *r)
+static void server_resolve(struct http_client_request *r)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found;
@@ -104,7 +104,7 @@ static void server_resolve(struct http_request *r)
     freeaddrinfo(found);
 }
 
-static enum err server_find(struct http_request *r, struct buf *authority, struct buf *why)
+static enum err server_find(struct http_client_request *r, struct buf *authority, struct buf *why)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
     uint64_t port;
@@ -169,7 +169,7 @@ static enum err fields_make(const struct config *c, struct buf *out, struct buf 
 /* --- the exchange --- */
 
 struct exchange {
-    const struct http_request *request;
+    const struct http_client_request *request;
     struct http_response *response;
     struct buf *why;
     enum err result;
@@ -200,7 +200,7 @@ static enum err scale_fetch(const struct config *c, const bool *stopped, struct 
                             struct buf *why)
 {
     char ca[PATH_MAX];
-    struct http_request r = {.timeout_ms = KUBERNETES_TIMEOUT_MS, .stopped = stopped};
+    struct http_client_request r = {.timeout_ms = KUBERNETES_TIMEOUT_MS, .stopped = stopped};
     SCOPED_BUF(authority, TEXT_BYTES_MAX);
     SCOPED_BUF(path, TEXT_BYTES_MAX);
     SCOPED_BUF(fields, FILE_BYTES_MAX + TEXT_BYTES_MAX);

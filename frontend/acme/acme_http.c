@@ -10,7 +10,7 @@ static enum err lookup_failed(const char *name, enum err e, struct buf *why)
     return EXPLAIN(why, e, "the DNS look-up of %s failed: %s", name, err_text(e));
 }
 
-static enum err authority_find(struct acme *a, struct http_request *r, struct buf *why)
+static enum err authority_find(struct acme *a, struct http_client_request *r, struct buf *why)
 {
     struct ip ip;
     struct dns_answer answer;
@@ -36,7 +36,7 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
     if (http_url_parse(slice_str(url), &where) != OK) {
         return EXPLAIN(why, ERR_PROTOCOL, "it names a URL that is missing, or not HTTPS");
     }
-    struct http_request r = {.host = where.host,
+    struct http_client_request r = {.host = where.host,
                              .host_field = where.authority,
                              .port = where.port,
                              .path = where.path,
@@ -51,7 +51,7 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
 
 /* A domain's owner chooses these addresses, and servers in our own network may trust what comes from us. IPv6 comes
  * first, as authorities have it. */
-static enum err name_find(struct acme *a, struct http_request *r, struct buf *why)
+static enum err name_find(struct acme *a, struct http_client_request *r, struct buf *why)
 {
     static const enum dns_type types[] = {DNS_AAAA, DNS_A};
     size_t n_found = 0;
@@ -80,7 +80,7 @@ static enum err name_find(struct acme *a, struct http_request *r, struct buf *wh
 enum err acme_http_name(struct acme *a, const char *name, const char *path, struct http_response *response,
                         struct buf *why)
 {
-    struct http_request r = {.host = name,
+    struct http_client_request r = {.host = name,
                              .host_field = slice_str(name),
                              .port = a->cfg.port,
                              .path = slice_str(path),

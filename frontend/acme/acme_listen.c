@@ -14,34 +14,33 @@ static enum err challenges_read(const void *arg, struct lookup_cache_item *item)
     return OK;
 }
 
-static enum err respond_to_token(struct conn *c, const char *token)
+static enum err respond_to_token(struct http_exchange *x, const char *token)
 {
-    struct acme *a = conn_user(c);
+    struct acme *a = conn_user(x->conn);
     SCOPED_LOOKUP_CACHE_ITEM(item);
     if (lookup_cache_get(&a->challenges, slice_str("*"), challenges_read, a, &item) != OK) {
-        return http_respond_text(c, "503 Service Unavailable", "try again later\n");
+        return http_respond_text(x, 503, "try again later\n");
     }
     const Pb__AcmeChallenges *all = item->value;
     for (size_t i = 0; i < all->n_open; i++) {
         if (strcmp(all->open[i]->token, token) == 0) {
-            return http_respond_text(c, "200 OK", all->open[i]->answer);
+            return http_respond_text(x, 200, all->open[i]->answer);
         }
     }
-    return http_respond_text(c, "404 Not Found", "not found\n");
+    return http_respond_text(x, 404, "not found\n");
 }
 
-static enum err acme_serve(struct conn *c, struct slice head)
+static enum err acme_serve(struct http_exchange *x)
 {
-    const struct acme *a = conn_user(c);
+    const struct acme *a = conn_user(x->conn);
     char token[ACME_TOKEN_BYTES_MAX + 1];
-    if (!acme_request_token(head, token) || !backend_has(a->cfg.backend, FEATURE_ACME)) {
-        return http_respond_text(c, "404 Not Found", "not found\n");
+    if (!http_is_get(x) || !acme_path_token(x->request.path, token) || !backend_has(a->cfg.backend, FEATURE_ACME)) {
+        return http_respond_text(x, 404, "not found\n");
     }
-    return respond_to_token(c, token);
+    return respond_to_token(x, token);
 }
 
 const struct http_server acme_server = {
     .proto = HTTP_SERVER_PROTO("acme"),
     .serve = acme_serve,
-    .text_type = "text/plain",
 };

@@ -96,14 +96,11 @@ bool acme_window_read(const json_t *information, struct acme_window *out)
     return true;
 }
 
-/* request-line = method SP request-target SP HTTP-version */
-bool acme_request_token(struct slice request, char out[ACME_TOKEN_BYTES_MAX + 1])
+bool acme_path_token(struct slice path, char out[ACME_TOKEN_BYTES_MAX + 1])
 {
-    const struct slice start = slice_str("GET " ACME_CHALLENGE_PATH);
-    struct slice rest = slice_sub(request, start.n, request.n);
-    struct slice token = piece_cut(&rest, ' ');
-    if (!slice_eq(slice_sub(request, 0, start.n), start) || !token_valid(token) ||
-        !slice_istarts_with(rest, "HTTP/1.")) {
+    const struct slice start = slice_str(ACME_CHALLENGE_PATH);
+    const struct slice token = slice_sub(path, start.n, path.n);
+    if (!slice_eq(slice_sub(path, 0, start.n), start) || !token_valid(token)) {
         return false;
     }
     memcpy(out, token.p, token.n);

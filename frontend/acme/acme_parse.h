@@ -29,8 +29,8 @@ bool acme_window_read(const json_t *information, struct acme_window *out);
 /* Whether it is base64url and not empty, as tokens and nonces are. */
 bool acme_is_base64url(struct slice text);
 
-/* False: the request is not a GET of a challenge. */
-bool acme_request_token(struct slice request, char out[ACME_TOKEN_BYTES_MAX + 1]);
+/* False: it is not the path of a challenge. */
+bool acme_path_token(struct slice path, char out[ACME_TOKEN_BYTES_MAX + 1]);
 
 #ifdef __cplusplus
 }

@@ -24,7 +24,7 @@ static enum err post_message(const struct filter_call *call, struct http_respons
     TRY(rspamd_request_fields(call, &fields));
     struct reading reading = {call->mail->content, &scratch};
     const struct http_source source = {.bytes = spooled_bytes(reading.message), .read = read_spooled, .user = &reading};
-    const struct http_request request = {.host_field = slice_str(call->server),
+    const struct http_client_request request = {.host_field = slice_str(call->server),
                                          .path = buf_slice(&path),
                                          .fields = buf_slice(&fields),
                                          .source = &source,

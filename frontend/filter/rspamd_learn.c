@@ -108,7 +108,7 @@ static enum err post_message(struct rspamd_learn *t, struct reading *r, struct h
         TRY(http_field_add(&fields, "Password", slice_trim(buf_slice(&t->password))));
     }
     const struct http_source source = {.bytes = r->bytes, .read = piece_read, .user = r};
-    const struct http_request request = {.host_field = slice_str(t->controller.name),
+    const struct http_client_request request = {.host_field = slice_str(t->controller.name),
                                          .path = buf_slice(&path),
                                          .fields = buf_slice(&fields),
                                          .source = &source,

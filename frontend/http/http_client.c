@@ -15,7 +15,7 @@
 
 struct fetch {
     struct loop_timer watch; /* first */
-    const struct http_request *request;
+    const struct http_client_request *request;
     struct http_response *response;
     struct dial *dial;
     uint64_t deadline_ms;
@@ -23,7 +23,7 @@ struct fetch {
     struct buf *why;
 };
 
-void http_request_address(struct http_request *r, struct ip ip)
+void http_request_address(struct http_client_request *r, struct ip ip)
 {
     size_t n_family = 0;
     for (size_t i = 0; i < r->n_addresses; i++) {
@@ -58,7 +58,7 @@ static enum err dialed(const struct fetch *f, enum err e)
 
 static enum err connect_any(struct fetch *f)
 {
-    const struct http_request *r = f->request;
+    const struct http_client_request *r = f->request;
     enum err e = ERR_CLOSED;
     for (size_t i = 0; i < r->n_addresses && (e == ERR_CLOSED || e == ERR_TIMEOUT); i++) {
         struct sockaddr_storage to = ip_socket_address(&r->addresses[i], r->port);
@@ -129,7 +129,7 @@ enum err http_field_add(struct buf *fields, const char *name, struct slice value
 
 static enum err write_head(const struct fetch *f)
 {
-    const struct http_request *r = f->request;
+    const struct http_client_request *r = f->request;
     bool post = r->source != NULL || r->content.n > 0;
     SCOPED_BUF(head, HEAD_BYTES_MAX);
     TRY(buf_printf(&head, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: Pillarbox\r\nConnection: close\r\n",
@@ -203,7 +203,7 @@ static enum err exchange(struct fetch *f)
     return read_response(f);
 }
 
-enum err http_exchange(struct dial *dial, const struct http_request *r, struct http_response *response, struct buf *why)
+enum err http_exchange(struct dial *dial, const struct http_client_request *r, struct http_response *response, struct buf *why)
 {
     struct fetch f = {.request = r, .response = response, .dial = dial, .why = why};
     f.deadline_ms = loop_mono_ms(fiber_loop()) + r->timeout_ms;
@@ -219,7 +219,7 @@ static enum err fetch_run(struct fetch *f)
     return exchange(f);
 }
 
-enum err http_fetch(const struct http_request *r, struct http_response *response, struct buf *why)
+enum err http_fetch(const struct http_client_request *r, struct http_response *response, struct buf *why)
 {
     struct loop *loop = fiber_loop();
     struct fetch f = {

@@ -21,7 +21,7 @@ struct http_source {
 };
 
 /* The caller makes sure that its texts hold no spaces or line ends. */
-struct http_request {
+struct http_client_request {
     const char *host;        /* which the certificate must have */
     struct slice host_field; /* the value of Host */
     uint16_t port;
@@ -41,7 +41,7 @@ struct http_request {
 };
 
 /* Adds an address, unless the request has enough of its family. */
-void http_request_address(struct http_request *r, struct ip ip);
+void http_request_address(struct http_client_request *r, struct ip ip);
 
 /* Appends a header field. Control characters of the value become spaces. ERR_LIMIT and ERR_NOMEM leave `fields` as it
  * was. */
@@ -49,9 +49,9 @@ MUST_CHECK enum err http_field_add(struct buf *fields, const char *name, struct 
 
 /* Blocks the fiber. OK with any status, also one that came before the content was sent whole. ERR_AUTH: the certificate
  * is not valid. That and other errors have their reason in why, but for those of the source. */
-MUST_CHECK enum err http_fetch(const struct http_request *r, struct http_response *response, struct buf *why);
+MUST_CHECK enum err http_fetch(const struct http_client_request *r, struct http_response *response, struct buf *why);
 /* The same on a connection that the caller has made. It does not look at host, port, tls, stopped and addresses. */
-MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_request *r, struct http_response *response,
+MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r, struct http_response *response,
                                   struct buf *why);
 
 #ifdef __cplusplus

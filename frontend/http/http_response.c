@@ -1,7 +1,6 @@
 #include "frontend/http/http_response.h"
 
-#include "proto/base/hex.h"
-#include "proto/base/minmax.h"
+#include "frontend/http/http_field.h"
 #include "proto/base/piece.h"
 
 #define LINES_BYTES_MAX 65536 /* header fields and chunk sizes together */
@@ -19,7 +18,7 @@ static enum err on_status_line(struct http_response *h, struct slice line)
     return OK;
 }
 
-static enum http_stage stage_after_fields(const struct http_response *h)
+static enum http_stage stage_after_fields(struct http_response *h)
 {
     if (h->status / 100 == 1) { /* an interim response */
         return HTTP_STATUS_LINE;
@@ -28,25 +27,27 @@ static enum http_stage stage_after_fields(const struct http_response *h)
         return HTTP_COMPLETE;
     }
     if (h->chunked) {
-        return HTTP_CHUNK_SIZE;
+        http_body_in_chunks(&h->framing, LINES_BYTES_MAX - h->line_bytes);
+        return HTTP_BODY;
     }
     if (!h->has_length) {
         return HTTP_BODY_UNTIL_CLOSE;
     }
-    if (h->left_bytes == 0) {
+    if (h->length == 0) {
         return HTTP_COMPLETE;
     }
-    return HTTP_BODY_BY_LENGTH;
+    http_body_by_length(&h->framing, h->length);
+    return HTTP_BODY;
 }
 
 static enum err on_length(struct http_response *h, struct slice value)
 {
     uint64_t length = 0;
-    if (slice_u64(value, &length) != OK || (h->has_length && length != h->left_bytes)) {
+    if (slice_u64(value, &length) != OK || (h->has_length && length != h->length)) {
         return ERR_PROTOCOL;
     }
     h->has_length = true;
-    h->left_bytes = length;
+    h->length = length;
     return OK;
 }
 
@@ -77,34 +78,6 @@ static enum err on_field(struct http_response *h, struct slice line)
     return OK;
 }
 
-/* 1*HEXDIG [ chunk-ext ]; trailers behind the last chunk are not waited for. */
-static enum err on_chunk_size(struct http_response *h, struct slice line)
-{
-    struct slice digits = piece_take(&line, ';');
-    if (digits.n == 0 || digits.n > 16) {
-        return ERR_PROTOCOL;
-    }
-    h->left_bytes = 0;
-    for (size_t i = 0; i < digits.n; i++) {
-        int digit = hex_value(digits.p[i]);
-        if (digit < 0) {
-            return ERR_PROTOCOL;
-        }
-        h->left_bytes = h->left_bytes * 16 + (unsigned)digit;
-    }
-    h->stage = h->left_bytes > 0 ? HTTP_CHUNK_DATA : HTTP_COMPLETE;
-    return OK;
-}
-
-static enum err on_chunk_end(struct http_response *h, struct slice line)
-{
-    if (line.n > 0) {
-        return ERR_PROTOCOL;
-    }
-    h->stage = HTTP_CHUNK_SIZE;
-    return OK;
-}
-
 static enum err take_line(struct http_response *h, struct slice *input,
                           enum err (*handle)(struct http_response *h, struct slice line))
 {
@@ -119,14 +92,11 @@ static enum err take_line(struct http_response *h, struct slice *input,
     return handle(h, piece_take(input, '\n'));
 }
 
-static enum err take_data(struct http_response *h, struct slice *input, enum http_stage after)
+static enum err take_body(struct http_response *h, struct slice *input)
 {
-    size_t n = (size_t)u64_min(input->n, h->left_bytes);
-    TRY(buf_append(h->body, input->p, n));
-    *input = slice_sub(*input, n, input->n);
-    h->left_bytes -= n;
-    if (h->left_bytes == 0) {
-        h->stage = after;
+    TRY(http_body_feed(&h->framing, input, h->body));
+    if (h->framing.stage == HTTP_BODY_COMPLETE) {
+        h->stage = HTTP_COMPLETE;
     }
     return OK;
 }
@@ -138,17 +108,11 @@ static enum err take_next(struct http_response *h, struct slice *input)
         return take_line(h, input, on_status_line);
     case HTTP_FIELDS:
         return take_line(h, input, on_field);
-    case HTTP_BODY_BY_LENGTH:
-        return take_data(h, input, HTTP_COMPLETE);
+    case HTTP_BODY:
+        return take_body(h, input);
     case HTTP_BODY_UNTIL_CLOSE:
-        h->left_bytes = input->n;
-        return take_data(h, input, HTTP_BODY_UNTIL_CLOSE);
-    case HTTP_CHUNK_SIZE:
-        return take_line(h, input, on_chunk_size);
-    case HTTP_CHUNK_DATA:
-        return take_data(h, input, HTTP_CHUNK_END);
-    case HTTP_CHUNK_END:
-        return take_line(h, input, on_chunk_end);
+        http_body_by_length(&h->framing, input->n);
+        return http_body_feed(&h->framing, input, h->body);
     case HTTP_COMPLETE:
         break;
     }
@@ -167,11 +131,5 @@ enum err http_response_feed(struct http_response *h, struct slice *input)
 
 struct slice http_response_field(const struct http_response *h, const char *name)
 {
-    for (struct slice rest = buf_slice(h->fields); rest.n > 0;) {
-        struct slice line = piece_cut(&rest, '\n');
-        if (slice_ieq_str(piece_take(&line, ':'), name)) {
-            return slice_trim(line);
-        }
-    }
-    return slice_str("");
+    return http_field_find(buf_slice(h->fields), name);
 }

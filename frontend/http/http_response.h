@@ -2,7 +2,7 @@
 #ifndef FRONTEND_HTTP_HTTP_RESPONSE_H
 #define FRONTEND_HTTP_HTTP_RESPONSE_H
 
-#include "proto/base/buf.h"
+#include "frontend/http/http_body.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -11,11 +11,8 @@ extern "C" {
 enum http_stage {
     HTTP_STATUS_LINE,
     HTTP_FIELDS,
-    HTTP_BODY_BY_LENGTH,
+    HTTP_BODY,
     HTTP_BODY_UNTIL_CLOSE, /* the end of the connection completes it */
-    HTTP_CHUNK_SIZE,
-    HTTP_CHUNK_DATA,
-    HTTP_CHUNK_END,
     HTTP_COMPLETE
 };
 
@@ -27,8 +24,9 @@ struct http_response {
     uint64_t status;
     bool plain_text; /* by Content-Type */
     bool chunked, has_length;
-    uint64_t left_bytes; /* of the body, or of the chunk */
-    size_t line_bytes;   /* of all lines so far */
+    uint64_t length;
+    size_t line_bytes; /* of all lines so far */
+    struct http_body framing;
 };
 
 /* Takes what it can off the input. The rest, a part of a line, must come again with what follows. ERR_PROTOCOL,

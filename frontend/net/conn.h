@@ -91,6 +91,8 @@ MUST_CHECK __attribute__((format(printf, 2, 3))) enum err conn_printf(struct con
 size_t conn_unsent(const struct conn *c);
 /* The client has taken no output for half of the time after which it is evicted. */
 bool conn_stalled(const struct conn *c);
+/* Cuts off a client that takes its output too slowly. */
+void conn_evict(struct conn *c);
 
 /* --- TLS --- */
 bool conn_is_tls(const struct conn *c);

@@ -119,8 +119,6 @@ void conn_drain(struct conn *c);
 void conn_force(struct conn *c);
 /* Wakes the fiber if it is parked for one of these reasons (enum conn_wait). */
 void conn_wake(struct conn *c, unsigned reasons);
-/* Cuts off a client that takes nothing. */
-void conn_evict(struct conn *c);
 void conn_turn_soon(struct conn *c);
 /* The connection is broken: nothing more can be exchanged. */
 void conn_abort(struct conn *c);

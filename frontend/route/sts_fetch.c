@@ -11,7 +11,7 @@
 static enum err get_document(struct router *r, const struct route_server *server, struct buf *text, struct buf *why)
 {
     struct http_response response = {.body = text};
-    struct http_request request = {.host = server->host,
+    struct http_client_request request = {.host = server->host,
                                    .host_field = slice_str(server->host),
                                    .port = r->cfg.sts_port,
                                    .path = slice_str("/.well-known/mta-sts.txt"),

@@ -232,16 +232,16 @@ class Guards(AcmeCase):
         server = self.new_server({"acme.lease": "20 s"}).start()
         eventually(lambda: self.authority.times("challenge", HOST), "the challenge is open")
         token = HOST.encode().hex()
-        self.assertRegex(self.ask(f"GET {PATH}{token} HTTP/1.1\r\n\r\n"), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
+        self.assertRegex(self.ask(f"GET {PATH}{token} HTTP/1.0\r\n\r\n"), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
         for line in ("GET /", "GET /metrics", f"GET {PATH}", f"GET {PATH}other", f"GET {PATH}../x", f"POST {PATH}{token}", f"GET {PATH}{token}/"):
-            self.assertTrue(self.ask(line + " HTTP/1.1\r\n\r\n").startswith("HTTP/1.1 404 "), line)
-        self.assertTrue(self.ask("x" * 8192).startswith("HTTP/1.1 431 "))
+            self.assertTrue(self.ask(line + " HTTP/1.0\r\n\r\n").startswith("HTTP/1.1 404 "), line)
+        self.assertTrue(self.ask("GET / HTTP/1.0\r\nA: " + "x" * 16384).startswith("HTTP/1.1 431 "))
 
         def calls():
             return sum(metrics(server, "pillarbox_backend_calls_total").values())
         began, before = time.monotonic(), calls()
         for i in range(1000):
-            self.ask(f"GET {PATH}t{i} HTTP/1.1\r\n\r\n")
+            self.ask(f"GET {PATH}t{i} HTTP/1.0\r\n\r\n")
         self.assertGreater(before, 0)
         self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
 
@@ -254,7 +254,7 @@ class Guards(AcmeCase):
         server.start()
         eventually(lambda: self.authority.times("challenge", HOST), "the name leads to us through the balancer")
         token = HOST.encode().hex()
-        request = f"GET {PATH}{token} HTTP/1.1\r\n\r\n"
+        request = f"GET {PATH}{token} HTTP/1.0\r\n\r\n"
         self.assertRegex(self.ask(request), rf"(?s)^HTTP/1.1 200 .*\r\n\r\n{token}\.[\w-]{{43}}$")
         for first_bytes, source in (("", "127.0.0.1"), (Balancer.HEADER, "127.0.0.2")):
             with socket.create_connection(("127.0.0.1", self.spare_port), 60, (source, 0)) as s, contextlib.suppress(ConnectionError):
@@ -269,7 +269,7 @@ class Guards(AcmeCase):
                             pillarbox.Process("frontend", [server.program, "frontend"] + server.options(), server.folder)]
         server.wait_ready()
         eventually(lambda: events(server, "acme.waiting"), "it says that it waits")
-        self.assertTrue(self.ask(f"GET {PATH}x HTTP/1.1\r\n\r\n").startswith("HTTP/1.1 404 "))
+        self.assertTrue(self.ask(f"GET {PATH}x HTTP/1.0\r\n\r\n").startswith("HTTP/1.1 404 "))
         self.assertEqual((server.ctl("certificate", "list", check=False).returncode, self.authority.requests), (1, []))
         self.assertEqual(server.processes[0].terminate(), 0)
         server.processes[0] = pillarbox.Process("storage", [server.program, "storage"] + storage, server.folder)

@@ -89,7 +89,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     slice all = slice_make(data, size);
     char token[ACME_TOKEN_BYTES_MAX + 1];
-    must(!acme_request_token(all, token) || acme_is_base64url(slice_str(token)));
+    must(!acme_path_token(all, token) || acme_is_base64url(slice_str(token)));
     use_as_response(all);
     use_as_body(all);
     use_as_field(all);

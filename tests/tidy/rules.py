@@ -85,7 +85,7 @@ EDGES = {
     "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
                                "frontend/auth/credentials_hash.h", "deploy/program/import/"],
     "deploy/program/": [""],
-    "deploy/ldap/": ["proto/base/", "proto/message/", "deploy/ldap/"],
+    "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }
 
 # Each third-party header has one owner: header pattern -> path patterns that may include it.

@@ -23,7 +23,7 @@ std::string filter(const char *pattern, const std::string &user)
 
 std::string post(const std::string &body, const std::string &fields = "")
 {
-    return "POST / HTTP/1.1\r\n" + fields + "content-length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
+    return "POST / HTTP/1.1\r\nHost: a\r\n" + fields + "content-length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
 }
 
 /* "USER PASSWORD BEARER", "more", or the error. */
@@ -84,7 +84,7 @@ TEST(LdapdRequest, AmbiguousAndLongOnesAreRefused)
         EXPECT_EQ(request(input), err_text(ERR_PROTOCOL)) << input;
     }
     EXPECT_EQ(request(std::string(LDAPD_REQUEST_BYTES_MAX, 'x')), err_text(ERR_LIMIT));
-    EXPECT_EQ(request("POST / HTTP/1.1\r\nContent-Length: 18446744073709551615\r\n\r\n"), err_text(ERR_LIMIT));
+    EXPECT_EQ(request("POST / HTTP/1.0\r\nContent-Length: 18446744073709551615\r\n\r\n"), err_text(ERR_LIMIT));
 }
 
 TEST(LdapdConfig, EachFaultIsNamed)

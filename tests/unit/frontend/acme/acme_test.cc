@@ -40,16 +40,16 @@ TEST(AcmeParse, json_is_an_object_of_bounded_depth)
     EXPECT_FALSE(parses(""));
 }
 
-TEST(AcmeParse, a_token_is_taken_only_from_a_whole_request_line)
+TEST(AcmeParse, a_token_is_taken_only_from_the_path_of_a_challenge)
 {
     char token[ACME_TOKEN_BYTES_MAX + 1];
-    const std::string start = "GET " ACME_CHALLENGE_PATH, longest(ACME_TOKEN_BYTES_MAX, 'x');
-    const std::string request = start + longest + " HTTP/1.";
-    for (size_t n = 0; n <= request.size(); n++) {
-        ASSERT_EQ(n == request.size(), acme_request_token(slice_make(request.data(), n), token)) << n;
+    const std::string start = ACME_CHALLENGE_PATH, longest(ACME_TOKEN_BYTES_MAX, 'x');
+    const std::string path = start + longest;
+    for (size_t n = 0; n <= path.size(); n++) {
+        ASSERT_EQ(n > start.size(), acme_path_token(slice_make(path.data(), n), token)) << n;
     }
     EXPECT_EQ(longest, token);
-    EXPECT_FALSE(acme_request_token(slice_str((start + longest + "x HTTP/1.1").c_str()), token));
+    EXPECT_FALSE(acme_path_token(slice_str((path + "x").c_str()), token));
 }
 
 TEST(AcmePlan, names_are_what_an_authority_certifies)

@@ -35,7 +35,7 @@ struct Post {
         SCOPED_BUF(body, 100);
         SCOPED_BUF(why, 100);
         const http_source source = {CONTENT_BYTES, read, this};
-        http_request request = {};
+        http_client_request request = {};
         http_response response = {};
         request.host_field = request.path = slice_str("/");
         request.source = &source;
