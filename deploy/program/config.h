@@ -120,12 +120,17 @@ struct config {
     const char *imaps_listen;
     const char *imap_shared_prefix;
     const char *managesieve_listen;
+    const char *https_listen;
+    const char *http_listen;
     const char *admin_listen;
     const char *lmtp_networks;
     /* what DNS says of us */
     const char *public_hostname;
     const char *public_ports;
     const char *public_spf;
+    const char *public_mx;
+    const char *public_https;
+    const char *public_mta_sts;
     /* behind balancers */
     const char *proxy_networks;
     uint64_t proxy_timeout_ms;
@@ -138,6 +143,8 @@ struct config {
     const char *imap_proxy_listen;
     const char *imaps_proxy_listen;
     const char *managesieve_proxy_listen;
+    const char *https_proxy_listen;
+    const char *http_proxy_listen;
     const char *acme_proxy_listen;
     const char *admin_proxy_listen;
     const char *smtp_xclient_networks;

@@ -197,7 +197,7 @@ const struct config_key config_keys[] = {
         "URL of an ACME authority's directory. By setting it you agree to its terms of service. Empty: no ACME."),
     STR("acme.contact", acme_contact, "", "Mail address at which the authority reaches you. Empty: no ACME."),
     STR("acme.listen", acme_listen, "",
-        "HTTP, for the authority's challenges only; port 80 of each name must lead here. Closed while ACME is off."),
+        "HTTP, for the authority's challenges; port 80 of each name must lead here. Closed while ACME is off."),
     STR("acme.names", acme_names, "mail, imap, smtp",
         "The names in each hosted domain that get a certificate; at most 6. @ is the domain itself."),
     STR("acme.ca_file", acme_ca_file, "", "PEM certificates to trust for acme.directory. Empty: those of the system."),
@@ -253,6 +253,10 @@ const struct config_key config_keys[] = {
     STR("imaps.listen", imaps_listen, "127.0.0.1:2993", "IMAP over TLS."),
     STR("managesieve.listen", managesieve_listen, "127.0.0.1:2419",
         "ManageSieve, by which users edit their Sieve scripts. If the default is taken, the server starts without it."),
+    STR("https.listen", https_listen, "",
+        "HTTPS, for the settings of mail programs and the MTA-STS policy; port 443 must lead here. It adds autoconfig, "
+        "autodiscover and mta-sts to acme.names."),
+    STR("http.listen", http_listen, "", "The same without TLS, for a proxy or an Ingress that holds the certificates."),
     STR("admin.listen", admin_listen, "127.0.0.1:2080", "HTTP: /metrics, /healthz, /readyz."),
 
     STR("public.hostname", public_hostname, "",
@@ -264,6 +268,13 @@ const struct config_key config_keys[] = {
     STR("public.spf", public_spf, "",
         "SPF terms for the addresses from which mail leaves, e.g. ip4:192.0.2.0/28 include:example.net. `unknown`: no "
         "SPF record is printed. Empty: mail leaves from the addresses of the host name."),
+    STR("public.mx", public_mx, "",
+        "The hosts that take the domains' mail, for MX records and the MTA-STS policy. Empty: the public host name."),
+    STR("public.https", public_https, "",
+        "on or off: whether port 443 of the public host name leads to https.listen or http.listen. Empty: on if a "
+        "frontend has one of them."),
+    STR("public.mta_sts", public_mta_sts, "",
+        "The mode of the MTA-STS policy: testing, enforce or none. Empty: testing."),
 
     STR("proxy.networks", proxy_networks, "",
         "Networks of the balancers, e.g. 10.0.5.0/24, 2001:db8:5::/64. Only they may connect to the proxy_listen "
@@ -278,6 +289,8 @@ const struct config_key config_keys[] = {
     STR("imap.proxy_listen", imap_proxy_listen, "", "As imap.listen, with a PROXY header."),
     STR("imaps.proxy_listen", imaps_proxy_listen, "", "As imaps.listen, with a PROXY header."),
     STR("managesieve.proxy_listen", managesieve_proxy_listen, "", "As managesieve.listen, with a PROXY header."),
+    STR("https.proxy_listen", https_proxy_listen, "", "As https.listen, with a PROXY header."),
+    STR("http.proxy_listen", http_proxy_listen, "", "As http.listen, with a PROXY header."),
     STR("acme.proxy_listen", acme_proxy_listen, "", "As acme.listen, with a PROXY header."),
     STR("admin.proxy_listen", admin_proxy_listen, "", "As admin.listen, with a PROXY header: for health checks."),
     STR("smtp.xclient_networks", smtp_xclient_networks, "",
