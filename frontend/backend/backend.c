@@ -3,10 +3,15 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/backend_node.h"
+#include "frontend/backend/gateways.h"
 #include "proto/base/clock.h"
+#include "proto/base/minmax.h"
 
 bool backend_ready(const struct backend *b)
 {
+    if (b->gateway.link.shared != NULL) {
+        return gateways_outage_ms(b->gateway.link.shared) == 0;
+    }
     return nodes_ready(b->nodes);
 }
 
@@ -35,10 +40,14 @@ int64_t backend_clock_ahead_ms(const struct backend *b)
 
 uint8_t backend_level(const struct backend *b)
 {
-    if (b->nodes == NULL) {
-        return __atomic_load_n(&b->gateway.level, __ATOMIC_RELAXED);
+    if (b->nodes != NULL) {
+        return nodes_level(b->nodes);
     }
-    return nodes_level(b->nodes);
+    const uint8_t level = __atomic_load_n(&b->gateway.level, __ATOMIC_RELAXED);
+    if (b->gateway.link.shared != NULL) {
+        return (uint8_t)u32_max(level, gateways_level(b->gateway.link.shared));
+    }
+    return level;
 }
 
 struct reply_cache *backend_programs(const struct backend *b)

@@ -1,5 +1,6 @@
 /* Opens and closes a backend, with all its parts. */
 #include "frontend/backend/backend_internal.h"
+#include "frontend/backend/gateways.h"
 #include "frontend/backend/reply_cache.h"
 #include "proto/base/mem.h"
 
@@ -67,7 +68,12 @@ static enum err gateway_start(struct backend *b, const struct backend_gateway_co
     b->cfg.timeout_ms = cfg->timeout_ms;
     b->gateway.hooks = cfg->hooks;
     b->gateway.caller = cfg->caller;
+    b->gateway.link.shared = cfg->shared;
     TRY(backend_caches_open(b));
+    if (cfg->shared != NULL) {
+        b->gateway.clock_ahead_ms = gateways_clock_ahead_ms(cfg->shared);
+        return OK;
+    }
     return gateway_link_open(&b->gateway.link, cfg->url, cfg->tls, why);
 }
 

@@ -126,8 +126,9 @@ static bool call_is_hopeless(const struct call *c, enum err e, bool again)
     if (!has_gateway(b)) {
         return e == ERR_UNAVAILABLE && nodes_restoring(b->nodes);
     }
-    return !again && b->gateway.hooks->gives_up(caller_of(c), c->req, c->attempt.call.head.shard, e,
-                                                clock_mono_ms(clock_system()) - c->began_ms);
+    return !again && b->gateway.hooks != NULL &&
+           b->gateway.hooks->gives_up(caller_of(c), c->req, c->attempt.call.head.shard, e,
+                                      clock_mono_ms(clock_system()) - c->began_ms);
 }
 
 static uint64_t backoff_ms(struct call *c)
@@ -300,7 +301,9 @@ static enum err call_gateway(struct call *c)
     enum err e = backend_require(c->backend, feature, c->req->caller);
     c->out_of_time = is_temporary(c, e);
     TRY(e);
-    TRY(c->backend->gateway.hooks->before(caller_of(c), c->req, &meta));
+    if (c->backend->gateway.hooks != NULL) {
+        TRY(c->backend->gateway.hooks->before(caller_of(c), c->req, &meta));
+    }
     TRY(meta_append(c, &meta));
     c->attempt.call.meta = buf_slice(&meta);
     c->attempt.call.head.forward = true;
@@ -334,7 +337,7 @@ enum err backend_call_as(struct backend *b, const struct backend_request *req, c
     metric_add(&metric_calls, !req->once);
     enum err e = has_gateway(b) ? call_gateway(&c) : call_nodes(&c, arena);
     e = backend_reply_take(&c.attempt.call, e, arena, out);
-    if (has_gateway(b)) {
+    if (b->gateway.hooks != NULL) {
         b->gateway.hooks->after(caller_of(&c), req, out, e, c.out_of_time);
     } else if (!req->once) {
         if (method_info(req->method)->write) {

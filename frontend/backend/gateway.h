@@ -14,6 +14,8 @@
 extern "C" {
 #endif
 
+struct gateways;
+
 /* They run on the calling thread, and may make calls themselves. */
 struct backend_hooks {
     /* Appends what stands in front of the request's message: the words for the audit log. An error is the call's. */
@@ -28,10 +30,11 @@ struct backend_hooks {
 
 struct backend_gateway_config {
     const char *url;
-    const struct rpc_tls *tls; /* for tcp, outlives the backend; NULL: plain */
-    uint32_t timeout_ms;       /* default deadline of a call */
-    const struct backend_hooks *hooks;
-    void *caller; /* for the hooks, where a request names none */
+    const struct rpc_tls *tls;         /* for tcp, outlives the backend; NULL: plain */
+    uint32_t timeout_ms;               /* default deadline of a call */
+    const struct backend_hooks *hooks; /* NULL: none */
+    void *caller;                      /* for the hooks, where a request names none */
+    struct gateways *shared;           /* in place of url and tls (gateways.h); outlives the backend */
 };
 
 /* For backend_close. ERR_UNAVAILABLE: there is no such socket. ERR_TLS: the node wants TLS, and none is configured. */

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "frontend/backend/gateways.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
@@ -103,6 +104,10 @@ static bool gateway_is_best(const struct gateway_link *g, struct shard_id shard)
 enum err gateway_link_take(struct gateway_link *g, struct attempt *a, uint64_t wait_ms)
 {
     const uint64_t until_ms = clock_mono_ms(clock_system()) + wait_ms;
+    if (g->shared != NULL) {
+        a->nodes = NULL;
+        return gateways_take(g->shared, until_ms, &a->route.client);
+    }
     if (g->leaders != NULL && !gateway_is_best(g, a->route.shard) && nodes_take(g->leaders, &a->route) == OK) {
         a->nodes = g->leaders;
         return OK;

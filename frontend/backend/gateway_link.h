@@ -8,11 +8,14 @@
 extern "C" {
 #endif
 
+struct gateways;
+
 struct gateway_link {
     char *url;
     struct rpc_client *client;
-    uint64_t node;         /* the gateway's id; known with `leaders` */
-    struct nodes *leaders; /* NULL: all calls go to the gateway */
+    struct gateways *shared; /* in place of these two; another's */
+    uint64_t node;           /* the gateway's id; known with `leaders` */
+    struct nodes *leaders;   /* NULL: all calls go to the gateway */
 };
 
 /* Errors of backend_open_gateway. Close it in either case; all zero, it may be closed too. */

@@ -49,7 +49,7 @@ static enum err client_open(struct verb *v)
 {
     static const struct backend_hooks hooks = {.before = call_before, .gives_up = call_gives_up, .after = call_after};
     const struct backend_gateway_config cfg = {
-        .url = v->url, .tls = v->tls, .timeout_ms = CALL_MS, .hooks = &hooks, .caller = v};
+        .url = v->url, .tls = v->tls, .shared = v->gateways, .timeout_ms = CALL_MS, .hooks = &hooks, .caller = v};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (v->backend != NULL) {
         return OK;

@@ -6,6 +6,7 @@
 #include "proto/base/arena.h"
 
 struct backend;
+struct gateways;
 struct rpc_tls;
 struct verb_audit;
 
@@ -47,9 +48,10 @@ struct verb {
 
     struct backend *backend; /* NULL until the first call (call.h) */
     const char *url;
-    struct rpc_tls *tls; /* for tcp; NULL: plain */
-    uint32_t shards;     /* of the cluster; read with the first verb_shards() */
-    bool unanswered;     /* the last call ended without an answer from the node */
+    struct rpc_tls *tls;       /* for tcp; NULL: plain */
+    struct gateways *gateways; /* in place of these two; the caller's */
+    uint32_t shards;           /* of the cluster; read with the first verb_shards() */
+    bool unanswered;           /* the last call ended without an answer from the node */
 
     /* The request (param.h). It outlasts the arena. */
     const struct verb_def *def;

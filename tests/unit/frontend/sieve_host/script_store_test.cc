@@ -84,7 +84,7 @@ class ScriptStore : public NodeTest
         up();
         make_domain();
         static const struct backend_hooks hooks = {on_before, on_failure, on_after};
-        const struct backend_gateway_config cfg = {rpc_url.c_str(), nullptr, 20000, &hooks, this};
+        const struct backend_gateway_config cfg = {rpc_url.c_str(), nullptr, 20000, &hooks, this, nullptr};
         SCOPED_BUF(why, 1024);
         ASSERT_EQ(OK, backend_open_gateway(&cfg, &b, &why));
         ASSERT_EQ(OK, backend_require(b, FEATURE_SIEVE, nullptr));
