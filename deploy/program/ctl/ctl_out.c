@@ -7,24 +7,24 @@
 #include "deploy/program/ctl/ctl_columns.h"
 #include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/json/writer.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
-#define DEPTH_MAX (2 * VERB_DEPTH_MAX) /* in JSON a row is an object */
 #define CELL_BYTES_MAX (1024 * 1024)
 
 /* A list or an object that has been begun. */
 struct part {
-    bool object;
     const char *name;
-    size_t n; /* rows or members so far */
+    size_t n; /* rows so far */
 };
 
 struct ctl_out {
     enum verb_form form;
-    struct part parts[DEPTH_MAX];
+    struct verb_json json;
+    struct part parts[VERB_DEPTH_MAX];
     size_t depth;
-    struct buf cell; /* the text of one cell */
+    struct buf cell; /* the text of one cell; JSON that is not printed yet */
     struct ctl_columns table;
     bool fields; /* the table holds fields, not rows */
     bool any;    /* a table has been begun */
@@ -38,7 +38,8 @@ enum err ctl_out_new(enum verb_form form, struct ctl_out **out)
         return ERR_NOMEM;
     }
     o->form = form;
-    buf_init(&o->cell, CELL_BYTES_MAX);
+    o->json = (struct verb_json){&o->cell, .row_lines = true, .escape_bidi = ctl_text_reader() == CTL_FOR_PEOPLE};
+    buf_init(&o->cell, form == FORM_JSON ? SIZE_MAX / 2 : CELL_BYTES_MAX);
     ctl_columns_init(&o->table);
     *out = o;
     return OK;
@@ -60,18 +61,6 @@ int ctl_out_close(struct ctl_out *o)
 }
 
 /* --- cells --- */
-
-static bool is_empty(const struct verb_value *x)
-{
-    const enum verb_cell_type type = x->cell->type;
-    return x->none || (type == CELL_TEXT && x->text[0] == '\0') ||
-           ((type == CELL_TEXTS || type == CELL_NUMBERS) && x->n == 0);
-}
-
-static bool is_printed(const struct verb_value *x)
-{
-    return !(x->cell->optional && is_empty(x));
-}
 
 /* "512 B", "1.5 GiB" */
 static const char *size_text(uint64_t bytes, char out[16])
@@ -162,7 +151,7 @@ static enum err cell_text(struct ctl_out *o, const struct verb_value *x)
     if (x->cell->zero != NULL && !x->none && x->number == 0) {
         return buf_append_str(&o->cell, x->cell->zero);
     }
-    if (x->none || (o->form == FORM_TABLE && is_empty(x))) {
+    if (x->none || (o->form == FORM_TABLE && verb_value_is_empty(x))) {
         return buf_append_str(&o->cell, "-");
     }
     return value_append(&o->cell, o->form, x);
@@ -188,7 +177,7 @@ static enum err line_row(struct ctl_out *o, const struct part *list, const struc
         between = "\t";
     }
     for (size_t i = 0; i < n; i++) {
-        if (is_printed(&values[i])) {
+        if (!verb_value_is_left_out(&values[i])) {
             TRY(line_cell(o, values[i].cell->before != NULL ? values[i].cell->before : between, &values[i]));
             between = "\t";
         }
@@ -228,7 +217,7 @@ static enum err table_title(struct ctl_out *o, const struct verb_value *x)
     const char *title = x->cell->title != NULL ? x->cell->title : x->cell->name;
     for (const char *p = title; *p != '\0'; p++) {
         uint8_t letter = (uint8_t)*p;
-        if (letter == '_') {
+        if (letter == '_' || letter == '.') {
             letter = ' ';
         } else if (!o->fields) {
             letter = ascii_upper(letter);
@@ -271,109 +260,6 @@ static enum err table_field(struct ctl_out *o, const struct verb_value *x)
     return table_line(o, x, 1, table_value);
 }
 
-/* --- JSON --- */
-
-static struct part *part_begin(struct ctl_out *o, bool object, const char *name)
-{
-    ASSERT(o->depth < DEPTH_MAX);
-    o->parts[o->depth] = (struct part){.object = object, .name = name};
-    return &o->parts[o->depth++];
-}
-
-static struct part *part_last(struct ctl_out *o, bool object)
-{
-    ASSERT(o->depth > 0 && o->parts[o->depth - 1].object == object);
-    return &o->parts[o->depth - 1];
-}
-
-/* A bracket is printed with the first thing in it, so a command that fails before that has printed nothing. */
-static void json_key(struct ctl_out *o, const char *name)
-{
-    printf("%c\"%s\":", part_last(o, true)->n++ == 0 ? '{' : ',', name);
-}
-
-static void json_array(const struct verb_value *x)
-{
-    putchar('[');
-    for (size_t i = 0; i < x->n; i++) {
-        if (i > 0) {
-            putchar(',');
-        }
-        if (x->cell->type == CELL_TEXTS) {
-            ctl_text_json(x->texts[i]);
-        } else {
-            printf("%" PRIu64, x->numbers[i]);
-        }
-    }
-    putchar(']');
-}
-
-static void json_value(struct verb *v, const struct verb_value *x)
-{
-    switch (x->cell->type) {
-    case CELL_TEXT:
-        ctl_text_json(x->text);
-        break;
-    case CELL_TEXTS:
-    case CELL_NUMBERS:
-        json_array(x);
-        break;
-    case CELL_NUMBER:
-    case CELL_BYTES:
-        printf("%" PRIu64, x->number);
-        break;
-    case CELL_BOOL:
-        fputs(x->flag ? "true" : "false", stdout);
-        break;
-    case CELL_TIME:
-        printf("%" PRId64, x->seconds);
-        break;
-    case CELL_TIME_MS:
-        printf("%" PRIu64 ".%03" PRIu64, x->number / 1000, x->number % 1000);
-        break;
-    case CELL_LIST:
-        verb_rows_of(v, x);
-        break;
-    }
-}
-
-static void json_field(struct verb *v, const struct verb_value *x)
-{
-    json_key(ctl_of(v)->out, x->cell->name);
-    if (x->none) {
-        fputs("null", stdout);
-    } else {
-        json_value(v, x);
-    }
-}
-
-/* The rows of a document that is a list have a line each. */
-static void json_row(struct verb *v, const struct part *list, const struct verb_value *values, size_t n)
-{
-    if (list->n == 0) {
-        putchar('[');
-    } else if (ctl_of(v)->out->depth == 1) {
-        puts(",");
-    } else {
-        putchar(',');
-    }
-    ctl_out_begin(v, SHAPE_OBJECT, NULL);
-    ctl_out_fields(v, values, n);
-    ctl_out_end(v);
-}
-
-static void json_end(const struct part *part, size_t depth)
-{
-    const char *brackets = part->object ? "{}" : "[]";
-    if (part->n == 0) {
-        putchar(brackets[0]);
-    }
-    putchar(brackets[1]);
-    if (depth == 0) {
-        putchar('\n');
-    }
-}
-
 /* --- documents --- */
 
 static void note(struct ctl_out *o, enum err e)
@@ -383,22 +269,40 @@ static void note(struct ctl_out *o, enum err e)
     }
 }
 
+static void json_print(struct ctl_out *o)
+{
+    if (o->cell.len > 0) {
+        fwrite(buf_slice(&o->cell).p, 1, o->cell.len, stdout);
+    }
+    if (o->json.depth == 0) {
+        putchar('\n');
+    }
+    buf_reset(&o->cell);
+    note(o, o->json.error);
+}
+
 void ctl_out_begin(struct verb *v, enum verb_shape shape, const char *name)
 {
     struct ctl_out *o = ctl_of(v)->out;
-    if (name != NULL && o->form == FORM_JSON) {
-        json_key(o, name);
+    if (o->form == FORM_JSON) {
+        verb_json_begin(&o->json, shape, name);
+        json_print(o);
+        return;
     }
-    part_begin(o, shape == SHAPE_OBJECT, name);
+    ASSERT(o->depth < VERB_DEPTH_MAX);
+    o->parts[o->depth++] = (struct part){.name = name};
 }
 
 void ctl_out_row(struct verb *v, const struct verb_value *values, size_t n)
 {
     struct ctl_out *o = ctl_of(v)->out;
-    struct part *list = part_last(o, false);
     if (o->form == FORM_JSON) {
-        json_row(v, list, values, n);
-    } else if (o->form == FORM_TABLE) {
+        verb_json_row(&o->json, v, values, n);
+        json_print(o);
+        return;
+    }
+    struct part *list = &o->parts[o->depth - 1];
+    if (o->form == FORM_TABLE) {
         note(o, table_row(o, list, values, n));
     } else {
         note(o, line_row(o, list, values, n));
@@ -409,13 +313,16 @@ void ctl_out_row(struct verb *v, const struct verb_value *values, size_t n)
 void ctl_out_fields(struct verb *v, const struct verb_value *values, size_t n)
 {
     struct ctl_out *o = ctl_of(v)->out;
+    if (o->form == FORM_JSON) {
+        verb_json_fields(&o->json, v, values, n);
+        json_print(o);
+        return;
+    }
     for (size_t i = 0; i < n; i++) {
-        if (!is_printed(&values[i])) {
+        if (verb_value_is_left_out(&values[i])) {
             continue;
         }
-        if (o->form == FORM_JSON) {
-            json_field(v, &values[i]);
-        } else if (o->form == FORM_TABLE) {
+        if (o->form == FORM_TABLE) {
             note(o, table_field(o, &values[i]));
         } else {
             note(o, line_field(o, &values[i]));
@@ -426,11 +333,10 @@ void ctl_out_fields(struct verb *v, const struct verb_value *values, size_t n)
 void ctl_out_end(struct verb *v)
 {
     struct ctl_out *o = ctl_of(v)->out;
-    ASSERT(o->depth > 0);
-    const struct part *part = &o->parts[--o->depth];
     if (o->form == FORM_JSON) {
-        json_end(part, o->depth);
-    } else if (o->depth == 0) {
+        verb_json_end(&o->json);
+        json_print(o);
+    } else if (--o->depth == 0) {
         ctl_columns_print(&o->table);
     }
 }

@@ -7,14 +7,14 @@
 #include "proto/base/minmax.h"
 #include "proto/message/utf8.h"
 
-/* Takes the first character off. A byte that is not UTF-8 is taken off as `invalid`. */
-static struct slice character_take(struct slice *io, const char *invalid)
+/* Takes the first character off. A byte that is not UTF-8 is taken off as "?". */
+static struct slice character_take(struct slice *io)
 {
     size_t n = utf8_character_bytes(*io);
     struct slice character = slice_sub(*io, 0, n);
     *io = slice_sub(*io, size_max(n, 1), io->n);
     if (n == 0) {
-        return slice_str(invalid);
+        return slice_str("?");
     }
     return character;
 }
@@ -31,7 +31,7 @@ enum ctl_reader ctl_text_reader(void)
 
 static struct slice printable_take(struct slice *io, enum ctl_reader reader)
 {
-    struct slice character = character_take(io, "?");
+    struct slice character = character_take(io);
     if (verb_text_is_control(character) || (reader == CTL_FOR_PEOPLE && bidi_control(character) != 0)) {
         return slice_str("?");
     }
@@ -57,25 +57,4 @@ enum err ctl_text_append(enum ctl_reader reader, struct buf *out, const char *te
         TRY(buf_append_slice(out, printable_take(&rest, reader)));
     }
     return OK;
-}
-
-void ctl_text_json(const char *text)
-{
-    putchar('"');
-    for (struct slice rest = slice_str(text); rest.n > 0;) {
-        struct slice character = character_take(&rest, UTF8_REPLACEMENT);
-        if (verb_text_is_control(character)) {
-            printf("\\u%04x", character.p[character.n - 1]);
-            continue;
-        }
-        if (ctl_text_reader() == CTL_FOR_PEOPLE && bidi_control(character) != 0) {
-            printf("\\u%04x", bidi_control(character));
-            continue;
-        }
-        if (character.p[0] == '"' || character.p[0] == '\\') {
-            putchar('\\');
-        }
-        fwrite(character.p, 1, character.n, stdout);
-    }
-    putchar('"');
 }

@@ -1,4 +1,4 @@
-/* Text that users wrote, made safe for a terminal's line or a JSON string. */
+/* Text that users wrote, made safe for a terminal's line. */
 #ifndef DEPLOY_PROGRAM_CTL_CTL_TEXT_H
 #define DEPLOY_PROGRAM_CTL_CTL_TEXT_H
 
@@ -16,7 +16,5 @@ enum ctl_reader ctl_text_reader(void);
 /* Prints a text of several lines. It keeps its line ends and tabs. */
 void ctl_text_lines(enum ctl_reader reader, FILE *to, struct slice text);
 MUST_CHECK enum err ctl_text_append(enum ctl_reader reader, struct buf *out, const char *text);
-/* Prints it as a JSON string, with U+FFFD for each byte that is not UTF-8. */
-void ctl_text_json(const char *text);
 
 #endif /* DEPLOY_PROGRAM_CTL_CTL_TEXT_H */

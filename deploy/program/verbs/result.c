@@ -58,6 +58,18 @@ static size_t values_prepare(const struct verb *v, struct verb_value *values, si
     return kept;
 }
 
+bool verb_value_is_empty(const struct verb_value *x)
+{
+    const enum verb_cell_type type = x->cell->type;
+    return x->none || (type == CELL_TEXT && x->text[0] == '\0') ||
+           ((type == CELL_TEXTS || type == CELL_NUMBERS) && x->n == 0);
+}
+
+bool verb_value_is_left_out(const struct verb_value *x)
+{
+    return x->cell->optional && verb_value_is_empty(x);
+}
+
 /* --- lists and objects --- */
 
 static void shape_begin(struct verb *v, enum verb_shape shape, const char *name, const struct verb_cell *cells,

@@ -53,6 +53,10 @@ void verb_progress_end(struct verb_progress *p);
 
 /* --- for sinks --- */
 
+/* Whether it is none, the empty text, or has no elements. */
+bool verb_value_is_empty(const struct verb_value *x);
+/* Whether it is empty, and its cell is optional. */
+bool verb_value_is_left_out(const struct verb_value *x);
 /* Has the rows of a CELL_LIST within a row given to the sink, as a list without a name. */
 void verb_rows_of(struct verb *v, const struct verb_value *list);
 
