@@ -1,0 +1,74 @@
+// Buttons, and the short messages that say what came of pressing one.
+import { h } from './dom.js';
+import { icon } from './icons.js';
+import { whyLocked } from './session.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+
+const TOAST_MS = { ok: 5000, info: 8000, warn: 12000, bad: 12000 };
+
+/** @param {unknown} error */
+export function messageOf(error) {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Shows a message for some seconds, which screen readers read out. @param {Child} message @param {keyof typeof TOAST_MS} [tone] */
+export function toast(message, tone = 'ok') {
+  const element = h('div', { class: `toast ${tone}` }, icon(tone), h('div', {}, message));
+  toastPlace().append(element);
+  setTimeout(() => element.remove(), TOAST_MS[tone]);
+}
+
+/** An open dialog hides the rest of the page, so it has a place of its own. */
+export function toastPlace() {
+  return document.querySelector('dialog[open] .toasts') ?? /** @type {HTMLElement} */ (document.getElementById('toasts'));
+}
+
+/** Runs the work unless the element is busy already, and shows it as busy meanwhile. @param {Element} element @param {() => unknown} work */
+export async function whileBusy(element, work) {
+  if (element.hasAttribute('aria-busy')) return;
+  element.setAttribute('aria-busy', 'true');
+  try {
+    await work();
+  } finally {
+    element.removeAttribute('aria-busy');
+  }
+}
+
+/**
+ * @typedef {object} ButtonOptions
+ * @property {import('./icons.js').IconName} [icon]
+ * @property {'primary' | 'danger' | 'quiet'} [kind]
+ * @property {string} [name] what screen readers say, where the label is not enough: "Remove info@example.org"
+ * @property {boolean} [reads] it changes nothing on the server, so it also works for read-only and suspended callers
+ */
+
+/** If the action fails, a toast says why. @param {Child} label @param {() => unknown} action @param {ButtonOptions} [options] */
+export function button(label, action, { icon: symbol, kind, name, reads } = {}) {
+  const locked = reads ? '' : whyLocked();
+  /** @type {HTMLButtonElement} */
+  const element = h('button', {
+    type: 'button',
+    class: `button ${kind ?? ''}`,
+    'aria-label': name,
+    'aria-disabled': locked !== '' && 'true',
+    title: locked || (!label && name),
+    onclick: () => (locked ? toast(locked, 'info') : whileBusy(element, action).catch((error) => toast(messageOf(error), 'bad'))),
+  }, symbol && icon(symbol), label && h('span', {}, label));
+  return element;
+}
+
+/** @param {string} value */
+async function copy(value) {
+  // Browsers have the clipboard only with HTTPS and on loopback.
+  if (!navigator.clipboard) throw new Error('This browser does not allow copying here. Select the text and copy it.');
+  await navigator.clipboard.writeText(value);
+  toast('Copied.');
+}
+
+/** A value in a fixed-width font, with a button that copies it. @param {string} value @param {string} what for screen readers */
+export function copyable(value, what) {
+  return h('span', { class: 'copyable' },
+    h('code', {}, value),
+    button('', () => copy(value), { icon: 'copy', kind: 'quiet', name: `Copy ${what}`, reads: true }));
+}

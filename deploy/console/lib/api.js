@@ -1,0 +1,98 @@
+// Calls /v1. Answers are JSON as /v1/openapi.json describes it.
+import { sentence } from './format.js';
+
+const JOB_POLL_MS = 500;
+
+/** @typedef {Record<string, string | number | boolean | null | undefined>} Query */
+
+export class ApiError extends Error {
+  /** @param {number} status 0 if there was no answer @param {{code?: string, field?: string, detail?: string, title?: string}} problem */
+  constructor(status, problem) {
+    super(sentence(problem.detail || problem.title || `the server answered with status ${status}`));
+    this.status = status;
+    this.code = problem.code ?? '';
+    this.field = problem.field ?? '';
+  }
+}
+
+/** `signed-out` when the server no longer knows the session;
+ * `job`, with the job as its detail, while one runs and at its end; `warning`, with its text. */
+export const events = new EventTarget();
+
+/** A tag for templates that escapes each value: path`/users/${address}`. @param {TemplateStringsArray} parts @param {...(string | number)} values */
+export function path(parts, ...values) {
+  return String.raw(parts, ...values.map((value) => encodeURIComponent(value).replaceAll('%40', '@')));
+}
+
+/** @param {string} base @param {Query} query of which empty values are left out */
+export function withQuery(base, query) {
+  const pairs = Object.entries(query).filter(([, value]) => value || value === 0);
+  return pairs.length ? `${base}?${pairs.map(([key, value]) => path`${key}=${String(value)}`).join('&')}` : base;
+}
+
+/** @param {string} method @param {string} route @param {unknown} [body] @param {Record<string, string>} [headers] */
+async function send(method, route, body, headers) {
+  const response = await fetch(`/v1${route}`, {
+    method,
+    headers: { 'X-Pillarbox-Console': '1', ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
+    body: JSON.stringify(body),
+    cache: 'no-store',
+  }).catch(() => {
+    throw new ApiError(0, { detail: 'The server does not answer. Check your connection, and try again.' });
+  });
+  const answer = await response.json().catch(() => null);
+  if (response.status === 401 && route !== '/login') events.dispatchEvent(new Event('signed-out'));
+  if (!response.ok) throw new ApiError(response.status, answer ?? {});
+  return { status: response.status, answer };
+}
+
+/** Waits for a job, and gives what its request would have given. @param {any} job */
+async function finish(job) {
+  const id = job.id;
+  try {
+    while (job.state === 'running') {
+      events.dispatchEvent(new CustomEvent('job', { detail: job }));
+      await new Promise((resolve) => { setTimeout(resolve, JOB_POLL_MS); });
+      job = (await send('GET', path`/jobs/${id}`)).answer;
+    }
+  } finally {
+    events.dispatchEvent(new CustomEvent('job', { detail: { id, state: 'ended' } }));
+  }
+  if (job.problem) throw new ApiError(job.status, job.problem);
+  return job.result;
+}
+
+/** @type {(...request: Parameters<typeof send>) => Promise<any>} */
+async function call(...request) {
+  const { status, answer } = await send(...request);
+  const result = status === 202 ? await finish(answer) : answer;
+  for (const warning of result?.warnings ?? []) events.dispatchEvent(new CustomEvent('warning', { detail: sentence(warning) }));
+  return result;
+}
+
+export const api = {
+  /** @param {string} route @param {Query} [query] */
+  get: (route, query = {}) => call('GET', withQuery(route, query)),
+  /** @param {string} route @param {object} [body] */
+  post: (route, body = {}) => call('POST', route, body),
+  /** @param {string} route @param {object} body */
+  put: (route, body) => call('PUT', route, body),
+  /** A PUT that never replaces what exists. @param {string} route @param {object} body */
+  create: (route, body) => call('PUT', route, body, { 'If-None-Match': '*' }),
+  /** @param {string} route @param {object} body */
+  patch: (route, body) => call('PATCH', route, body),
+  /** @param {string} route @param {Query} [query] */
+  delete: (route, query = {}) => call('DELETE', withQuery(route, query)),
+
+  /** The items of all pages, for lists that are short by nature. @param {string} route @param {Query} [query] @returns {Promise<any[]>} */
+  async all(route, query = {}) {
+    const items = [];
+    let after = null;
+    do {
+      const page = await api.get(route, { ...query, after });
+      items.push(...page.items);
+      after = page.next;
+    } while (after);
+    return items;
+  },
+};

@@ -1,0 +1,60 @@
+// Modal dialogs. The browser keeps the focus inside, closes them on Escape, and gives the focus back.
+import { button, copyable, toast } from './actions.js';
+import { h, newId } from './dom.js';
+import { form } from './form.js';
+import { notice, row } from './ui.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+
+/** @param {Child} title @param {(close: () => void) => Child} content */
+export function dialog(title, content) {
+  const id = newId();
+  /** @type {HTMLDialogElement} */
+  const element = h('dialog', { 'aria-labelledby': id, onclose: () => element.remove() });
+  element.append(h('div', { class: 'stack' }, h('h2', { id }, title), content(() => element.close())), h('div', { class: 'toasts', role: 'status' }));
+  document.body.append(element);
+  element.showModal();
+  return element;
+}
+
+/**
+ * A form that closes when `save` has succeeded. Then `done` gets what that returned, and `message` is shown.
+ * @template T
+ * @param {object} options
+ * @param {Child} options.title
+ * @param {string} options.submit
+ * @param {(values: import('./form.js').Values) => Promise<T>} options.save
+ * @param {(result: T) => unknown} [options.done]
+ * @param {Child} [options.message]
+ * @param {boolean} [options.danger]
+ * @param {...Child} fields or, to ask for a confirmation, a sentence about what will happen
+ */
+export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
+  const element = dialog(title, (close) => form({
+    submit,
+    danger,
+    buttons: button('Cancel', close, { reads: true }),
+    async save(values) {
+      // The error of a request that is under way needs its form.
+      const result = await save(values).catch((error) => {
+        if (!element.open) toast(error.message, 'bad');
+        throw error;
+      });
+      close();
+      if (message) toast(message);
+      await done?.(result);
+    },
+  }, ...fields));
+  // Enter must not destroy anything by accident.
+  if (danger && !element.querySelector('input')) /** @type {HTMLElement} */ (element.querySelector('[type=button]')).focus();
+}
+
+/** Shows a password or token that the server does not keep. @param {Child} title @param {string} secret @param {Child} explanation */
+export function secretDialog(title, secret, explanation) {
+  dialog(title, (close) => [
+    h('p', {}, explanation),
+    h('div', { class: 'secret' }, copyable(secret, 'it')),
+    notice('info', 'Copy it now. It is not shown again.'),
+    row(button('Done', close, { kind: 'primary', reads: true })),
+  ]);
+}

@@ -1,0 +1,125 @@
+// Forms. A field has the name of the API's member, so that the server's error appears at the field that it is about.
+import { messageOf, toast, whileBusy } from './actions.js';
+import { ApiError } from './api.js';
+import { fill, h, newId, text } from './dom.js';
+import { GIB } from './format.js';
+import { whyLocked } from './session.js';
+import { notice, row } from './ui.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {import('./dom.js').Attributes} Attributes */
+/** @typedef {Attributes & {hint?: string}} FieldOptions attributes of the control, and a line below it */
+
+/** @param {Child} label @param {HTMLElement} control @param {string | undefined} hint */
+function labelled(label, control, hint) {
+  control.id = newId();
+  control.setAttribute('aria-describedby', `${control.id}-notes`);
+  return h('div', { class: 'field' }, h('label', { for: control.id }, label), control,
+    h('div', { id: `${control.id}-notes`, class: 'field-notes' }, h('p', { class: 'field-error', role: 'alert' }), hint && h('p', { class: 'muted' }, hint)));
+}
+
+/** @param {string} name @param {Child} label @param {FieldOptions} [options] */
+export function field(name, label, { hint, ...attributes } = {}) {
+  return labelled(label, h('input', { name, type: 'text', autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false', ...attributes }), hint);
+}
+
+/** For an address. Browsers refuse internationalised ones under the type `email`. @type {typeof field} */
+export function addressField(name, label, options) {
+  return field(name, label, { inputmode: 'email', required: true, ...options });
+}
+
+/** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {string} hint */
+export function sizeField(name, label, size, hint) {
+  return field(name, `${label} in GiB`, { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', hint });
+}
+
+/** @param {string} name @param {Child} label @param {string} value @param {FieldOptions} [options] */
+export function textArea(name, label, value, { hint, ...attributes } = {}) {
+  return labelled(label, h('textarea', { name, rows: 3, dir: 'auto', ...attributes }, value), hint);
+}
+
+/** @param {string} name @param {Child} label @param {[value: string, label: string][]} choices @param {FieldOptions} [options] */
+export function select(name, label, choices, { hint, value, ...attributes } = {}) {
+  return labelled(label, h('select', { name, ...attributes }, choices.map(([v, words]) => h('option', { value: v, selected: v === value }, words))), hint);
+}
+
+/** @param {string} name @param {Child} label @param {boolean} checked @param {string} [hint] */
+export function checkbox(name, label, checked, hint) {
+  const element = labelled(label, h('input', { name, type: 'checkbox', checked }), hint);
+  element.classList.add('checkbox');
+  return element;
+}
+
+/** Fields side by side where there is room. @param {...Child} fields */
+export const fieldRow = (...fields) => h('div', { class: 'field-row' }, ...fields);
+
+/** What was entered into a form. */
+export class Values {
+  /** @param {HTMLFormElement} element */
+  constructor(element) {
+    this.data = new FormData(element);
+  }
+
+  /** As it was typed, for passwords and messages. @param {string} name */
+  raw(name) { return String(this.data.get(name) ?? ''); }
+
+  /** @param {string} name */
+  text(name) { return this.raw(name).trim(); }
+
+  /** @param {string} name */
+  flag(name) { return this.data.has(name); }
+
+  /** 0 if it is empty. @param {string} name */
+  number(name) { return Number(this.text(name)); }
+
+  /** Of a `sizeField`. @param {string} name */
+  bytes(name) { return Math.ceil(this.number(name) * GIB); }
+
+  /** One entry for each line, or between commas. @param {string} name */
+  list(name) { return this.raw(name).split(/[\n,]/).map((entry) => entry.trim()).filter(Boolean); }
+}
+
+/** An error to throw from `save`, which is shown at that field. @param {string} name @param {string} detail */
+export function fieldError(name, detail) {
+  return new ApiError(422, { field: name, detail });
+}
+
+/** @param {HTMLFormElement} element @param {HTMLElement} general @param {unknown} error */
+function showError(element, general, error) {
+  const control = error instanceof ApiError && element.elements.namedItem(error.field);
+  const place = control instanceof HTMLElement && control.closest('.field')?.querySelector('.field-error');
+  if (place) {
+    fill(place, text(messageOf(error)));
+    control.setAttribute('aria-invalid', 'true');
+    control.focus();
+  } else {
+    fill(general, notice('bad', text(messageOf(error))));
+  }
+}
+
+/**
+ * @typedef {object} FormOptions
+ * @property {string} submit the button's label
+ * @property {(values: Values) => unknown} save what it throws is shown in the form
+ * @property {boolean} [danger]
+ * @property {boolean} [reads] as for `button`
+ * @property {Child} [buttons] more of them
+ */
+
+/** @param {FormOptions} options @param {...Child} fields */
+export function form({ submit, save, danger, reads, buttons }, ...fields) {
+  const locked = reads ? '' : whyLocked();
+  const general = h('div', { class: 'form-error' });
+  const submitter = h('button', {
+    class: `button primary ${danger ? 'danger' : ''}`, 'aria-disabled': locked !== '' && 'true', title: locked || null, formnovalidate: locked !== '',
+  }, submit);
+  const element = h('form', { class: 'form' }, ...fields, general, row(submitter, buttons));
+  element.addEventListener('submit', (event) => {
+    event.preventDefault();
+    if (locked) return toast(locked, 'info');
+    for (const place of element.querySelectorAll('.field-error, .form-error')) fill(place);
+    for (const control of element.querySelectorAll('[aria-invalid]')) control.removeAttribute('aria-invalid');
+    return whileBusy(submitter, () => save(new Values(element))).catch((error) => showError(element, general, error));
+  });
+  return element;
+}

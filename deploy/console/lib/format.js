@@ -1,0 +1,60 @@
+// Numbers, sizes and times as people read them. The words are English; the order of dates follows the browser if that is English too.
+
+const LOCALE = navigator.languages.find((tag) => /^en(-[A-Z]{2})?$/.test(tag)) ?? 'en-GB';
+const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+/** @type {[Intl.RelativeTimeFormatUnit, number][]} */
+const SPANS = [['day', 86400], ['hour', 3600], ['minute', 60], ['second', 1]];
+
+export const GIB = 2 ** 30;
+
+/** @param {number} n @param {number} [digits] at most so many after the point */
+export function number(n, digits = 0) {
+  return n.toLocaleString(LOCALE, { maximumFractionDigits: digits });
+}
+
+/** "1 user", "2 users". @param {number} n @param {string} one @param {string} [many] */
+export function count(n, one, many = `${one}s`) {
+  return `${number(n)} ${n === 1 ? one : many}`;
+}
+
+/** @param {number} n */
+export function bytes(n) {
+  const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), UNITS.length - 1);
+  const value = n / 1024 ** power;
+  return `${number(value, value < 10 ? 1 : 0)}\u00a0${UNITS[power]}`;
+}
+
+/** @param {number} seconds @returns {[number, Intl.RelativeTimeFormatUnit]} */
+function span(seconds) {
+  const [unit, size] = SPANS.find(([, s]) => Math.abs(seconds) >= s) ?? ['second', 1];
+  return [Math.round(seconds / size), unit];
+}
+
+/** "3 days". @param {number} seconds */
+export function duration(seconds) {
+  return count(...span(seconds));
+}
+
+/** @param {number} time in Unix seconds, like all times here */
+export function date(time) {
+  return new Date(time * 1000).toLocaleDateString(LOCALE, { dateStyle: 'medium' });
+}
+
+/** @param {number} time */
+export function dateTime(time) {
+  return new Date(time * 1000).toLocaleString(LOCALE, { dateStyle: 'medium', timeStyle: 'short' });
+}
+
+/** "5 minutes ago", "in 2 days". @param {number} time */
+export function relative(time) {
+  const ahead = time - Date.now() / 1000;
+  if (Math.abs(ahead) < 45) return ahead > 5 ? 'in a moment' : 'just now';
+  return new Intl.RelativeTimeFormat(LOCALE).format(...span(ahead));
+}
+
+/** The API's texts begin in lower case and have no full stop. @param {string} words */
+export function sentence(words) {
+  // A name at the start keeps its case.
+  const begun = words.replace(/^[a-z](?=[a-z']*[ ,])/, (letter) => letter.toUpperCase());
+  return /[.?!]$/.test(begun) ? begun : `${begun}.`;
+}

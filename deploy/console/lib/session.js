@@ -1,0 +1,37 @@
+// Who is signed in. The server checks every request; this only decides what is worth showing.
+import { api } from './api.js';
+
+const ROLES = /** @type {const} */ (['user', 'domain', 'tenant', 'provider', 'operator']);
+
+/** @typedef {typeof ROLES[number]} Role */
+/**
+ * @typedef {object} Me
+ * @property {Role} role
+ * @property {string | null} scope a tenant, a domain or an address
+ * @property {string | null} tenant
+ * @property {string | null} mailbox the caller's own address
+ * @property {string} login
+ * @property {boolean} totp
+ * @property {boolean} by_link
+ * @property {boolean} read_only
+ * @property {boolean} suspended
+ */
+
+/** @type {Me} */
+export let me;
+
+export async function loadMe() {
+  me = await api.get('/me');
+}
+
+/** Whether the caller has this role or a stronger one. @param {Role} role */
+export function may(role) {
+  return ROLES.indexOf(me.role) >= ROLES.indexOf(role);
+}
+
+/** Why the caller cannot change anything; empty if changes are possible. */
+export function whyLocked() {
+  if (me?.suspended) return 'This account is suspended, so nothing can be changed. Mail still arrives. Ask your provider to resume it.';
+  if (me?.read_only) return 'Your access is read-only, so nothing can be changed.';
+  return '';
+}

@@ -1,0 +1,49 @@
+// Runs eslint on the console and its tests, and tsc on the console.
+import { spawnSync } from 'node:child_process';
+import { require, ROOT } from './packages.js';
+
+const { ESLint } = require('eslint');
+const globals = require('globals');
+
+const MARKUP = ['innerHTML', 'outerHTML', 'insertAdjacentHTML', 'srcdoc', 'cssText'];
+const CONFIG = [
+  require('@eslint/js').configs.recommended,
+  {
+    rules: {
+      eqeqeq: 'error',
+      'no-eval': 'error',
+      'no-implied-eval': 'error',
+      'no-new-func': 'error',
+      'no-shadow': 'error',
+      'no-var': 'error',
+      'prefer-const': 'error',
+      'max-len': ['error', 170],
+      'max-lines-per-function': ['error', 70],
+      indent: ['error', 2],
+      quotes: ['error', 'single', { avoidEscape: true }],
+      semi: 'error',
+    },
+  },
+  {
+    files: ['deploy/console/**'],
+    languageOptions: { ecmaVersion: 2022, globals: globals.browser },
+    rules: {
+      'no-alert': 'error',
+      'no-console': 'error',
+      'no-restricted-properties': ['error', ...MARKUP.map((property) => ({ property, message: 'Make elements with h() of lib/dom.js.' }))],
+      // These names of the window are easily used by mistake.
+      'no-restricted-globals': ['error', 'close', 'event', 'length', 'name', 'open', 'status', 'top'],
+    },
+  },
+  // Some of the tests' functions run in the page.
+  { files: ['tests/**'], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+];
+
+const eslint = new ESLint({ cwd: ROOT, overrideConfigFile: true, overrideConfig: CONFIG });
+const results = await eslint.lintFiles(['deploy/console', 'tests/console']);
+const problems = results.flatMap(({ filePath, messages }) => messages.map((m) => `${filePath}:${m.line}: ${m.message} (${m.ruleId})`));
+console.log([...problems, `eslint: ${results.length} files, ${problems.length} problems`].join('\n'));
+
+const tsc = spawnSync(process.execPath, [require.resolve('typescript/bin/tsc'), '--project', 'tests/console'], { cwd: ROOT, stdio: 'inherit' });
+console.log(`tsc: exit status ${tsc.status}`);
+process.exit(problems.length === 0 && tsc.status === 0 ? 0 : 1);
