@@ -33,6 +33,8 @@ struct config {
     uint64_t storage_map_bytes;
     uint64_t storage_reserve_bytes;
     uint64_t storage_undelete_ms;
+    uint64_t audit_retention_ms;
+    uint64_t audit_bytes;
     uint64_t storage_dedupe_ms;
     uint64_t storage_flush_delay_ms;
     uint64_t storage_copy_bytes_per_s;
@@ -64,6 +66,7 @@ struct config {
     const char *cluster_node_ca;
     const char *cluster_frontend_ca;
     const char *cluster_operator_ca;
+    const char *cluster_api_ca;
     uint64_t cluster_ca_grace_ms;
     bool cluster_plain;
     uint64_t cluster_replace_after_ms;

@@ -97,6 +97,12 @@ const struct config_key config_keys[] = {
         "HTTP address of a separate storage node (role storage) for /metrics, /healthz and /readyz, e.g. "
         "127.0.0.1:2081. Empty: off."),
 
+    MS("audit.retention", audit_retention_ms, "90 d", SECOND, 3650 * DAY,
+       "How long `pillarbox ctl audit list` has a change (role storage)."),
+    BYTES("audit.size", audit_bytes, "8 MiB", 16 * KIB, TIB,
+          "The most that is kept of those lines for each tenant, for each domain without one, and for the cluster. A "
+          "line takes about 400 bytes (role storage)."),
+
     ENUM("cluster.start", cluster_start, "found", "found|wait|auto|restore",
          "What an empty data directory becomes. found: a cluster of its own, which others may join. wait: nothing, "
          "until `pillarbox ctl cluster init` makes it the first node of a cluster, or `pillarbox ctl node add` lets it "
@@ -141,6 +147,9 @@ const struct config_key config_keys[] = {
     STR("cluster.operator_ca", cluster_operator_ca, "",
         "CA of operators (`ctl --node`). With it frontends may only call what mail needs. Empty: a frontend's "
         "certificate may do all that an operator's may (role storage)."),
+    STR("cluster.api_ca", cluster_api_ca, "",
+        "CA of `pillarbox api`, which may then change domains, users, settings and the queue, but not nodes or shards, "
+        "and gets no messages (role storage)."),
     MS("cluster.ca_grace", cluster_ca_grace_ms, "10 min", 0, 30 * DAY,
        "When a CA is taken out of its file, open connections that it has vouched for go on for this long. New ones are "
        "refused at once."),

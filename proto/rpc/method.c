@@ -3,10 +3,12 @@
 #include <stddef.h>
 
 #include "proto/schema/abuse.pb-c.h"
+#include "proto/schema/audit.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/damage.pb-c.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
+#include "proto/schema/history.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/migration.pb-c.h"
 #include "proto/schema/namespace.pb-c.h"

@@ -93,6 +93,9 @@
     X(DMARC_COUNT, dmarc_count, 118, OpDmarcCount, NONE)                                                               \
     X(REPORT_DONE, report_done, 119, OpReportDone, NONE)                                                               \
     X(GUARD_REMEMBER, guard_remember, 120, OpGuardRemember, NONE)                                                      \
+    X(AUDIT_ADD, audit_add, 121, OpAuditAdd, NONE)                                                                     \
+    X(AUDIT_DROP, audit_drop, 122, OpAuditDrop, NONE)                                                                  \
+    X(TRACE_ADD, trace_add, 123, OpTraceAdd, NONE)                                                                     \
     X(RESTORE, restore, 124, OpRestore, RESULT(restore))
 
 #define METHOD_READ_LIST(X)                                                                                            \
@@ -152,6 +155,8 @@
     X(BALANCE, balance, 195, ReadBalance, ReadBalanceResult)                                                           \
     X(SCRUB, scrub, 196, ReadScrub, ReadScrubResult)                                                                   \
     X(DAMAGE_NAMES, damage_names, 197, ReadDamageNames, ReadDamageNamesResult)                                         \
+    X(AUDIT, audit, 198, ReadAudit, ReadAuditResult)                                                                   \
+    X(HISTORY, history, 199, ReadHistory, ReadHistoryResult)                                                           \
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
@@ -221,6 +226,7 @@
     X(TLS_COUNTS)                                                                                                      \
     X(DMARC_COUNT)                                                                                                     \
     X(DMARC_COUNTS)                                                                                                    \
+    X(TRACE_ADD)                                                                                                       \
     X(REPORT_DONE)                                                                                                     \
     X(GUARD_COUNT)                                                                                                     \
     X(GUARD_REMEMBER)                                                                                                  \

@@ -22,6 +22,7 @@ enum rpc_caller {
     RPC_CALLER_NODE,     /* a storage node's certificate */
     RPC_CALLER_FRONTEND, /* the CA of frontends */
     RPC_CALLER_OPERATOR, /* the CA of operators */
+    RPC_CALLER_API,      /* the CA of `pillarbox api` */
     RPC_CALLER_PROCESS,  /* this very process */
     RPC_CALLER_LOCAL,    /* a unix socket, which file permissions protect */
     RPC_CALLER_ANYBODY,  /* tcp without TLS */

@@ -31,6 +31,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_QUEUE_INDEX:
     case SHARD_QUEUE_TOTAL:
     case SHARD_TRACES:
+    case SHARD_AUDIT:
         return true;
     }
     return false;

@@ -26,6 +26,7 @@ struct store {
 /* Tables of the shard. */
 enum shard_table {
     SHARD_ACCOUNTS = 'a',
+    SHARD_AUDIT = 'A',         /* storage/audit/audit_rows.h */
     SHARD_BODY_REFS = 'b',     /* index(8) ordinal(2) */
     SHARD_COPIES = 'c',        /* account(8) copy id(16) */
     SHARD_DIRECTORY = 'd',     /* directory table byte, ... */

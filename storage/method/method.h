@@ -15,6 +15,7 @@ extern "C" {
 #endif
 
 struct abuse_sums;
+struct activity;
 struct guest;
 struct node_info;
 struct pop3_locks;
@@ -38,6 +39,7 @@ struct read_context {
     struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
     struct proxy_table *proxies;    /* the leases of proxied sessions; storage/method/proxy_table.h */
     struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
+    struct activity *activity;      /* storage/method/activity.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */
     const struct guest *guest;      /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */

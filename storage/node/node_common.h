@@ -12,6 +12,7 @@
 extern "C" {
 #endif
 
+struct activity;
 struct proxy_table;
 
 struct node_common {
@@ -32,6 +33,9 @@ struct node_common {
     struct entry_warnings warnings;
     uint64_t history_ms; /* bounds of each shard's traces */
     uint64_t history_bytes;
+    uint64_t audit_ms; /* bounds of the stored audit lines */
+    uint64_t audit_bytes;
+    struct activity *activity; /* of the last hour */
     uint64_t reserve_bytes;
     uint8_t level_known; /* the highest level of the cluster that this node may be asked to understand */
     bool self_started;   /* node_config.h */

@@ -93,6 +93,13 @@ void verb_audit(struct verb *v, const char *subject, const char *before, const c
     }
 }
 
+void verb_audit_scope(struct verb *v, const char *tenant, const char *name)
+{
+    (void)v;
+    (void)tenant;
+    (void)name;
+}
+
 void verb_audit_with_read(struct verb_audit *a)
 {
     a->with_read = true;

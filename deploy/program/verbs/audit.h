@@ -21,6 +21,11 @@
  */
 void verb_audit(struct verb *v, const char *subject, const char *before, const char *after);
 
+/* A line belongs to the domain of its subject, and to that domain's tenant. If the subject is no address or domain it
+ * belongs to the caller's scope. This names another owner for the change that was described last: a tenant, or a domain
+ * or an address. With two NULLs no customer sees it. */
+void verb_audit_scope(struct verb *v, const char *tenant, const char *name);
+
 /* For writes that code of frontends makes: `describe` runs before each call, and may call verb_audit. NULL ends that.
  */
 void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct backend_request *req), void *user);
