@@ -56,18 +56,13 @@ struct auth_request {
     /* The address of a client behind the connection's peer, as the peer says it. It is believed when the peer is in a
      * trusted network, and ignored otherwise. */
     struct slice origin;
-
-    /* The console has no connection, so `origin` is its client. Only the user's own password counts there. */
-    bool console;
-    /* May be NULL. Runs on the fiber after a right password. ERR_AUTH counts as a wrong password. */
-    enum err (*second_factor)(void *user, const struct account_ref *account);
-    void *second_factor_user;
 };
 
 /* ERR_AUTH (wrong or unknown: indistinguishable), ERR_THROTTLED (too many of those before: nothing was looked at),
  * ERR_PERM (the right password of a disabled account), ERR_AUTHZ (an authzid without a master, or a user that the
  * master may not be), ERR_OVERLOAD, ERR_UNAVAILABLE, ERR_TIMEOUT. On failure out_account has no id; its name is who a
- * log may name: "" when what was typed is no address, as it may be a password. */
+ * log may name: "" when what was typed is no address, as it may be a password.
+ * With LOGIN_CONSOLE c is NULL, the client is `origin`, and ERR_AUTH takes the place of ERR_PERM. */
 MUST_CHECK enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *request,
                                struct account_ref *out_account);
 

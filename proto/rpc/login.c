@@ -14,6 +14,8 @@ const char *login_protocol_name(enum login_protocol protocol)
         return "managesieve";
     case LOGIN_SUBMISSION:
         return "submission";
+    case LOGIN_CONSOLE:
+        return "console";
     }
     UNREACHABLE();
 }

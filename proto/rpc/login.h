@@ -22,10 +22,11 @@ enum login_protocol {
     LOGIN_POP3 = 1 << 1,
     LOGIN_MANAGESIEVE = 1 << 2,
     LOGIN_SUBMISSION = 1 << 3,
+    LOGIN_CONSOLE = 1 << 4, /* no master and no application password has it */
 };
 #define LOGIN_PROTOCOLS_ALL 15U
 
-/* "imap", "pop3", "managesieve", "submission". */
+/* "imap", "pop3", "managesieve", "submission", "console". */
 const char *login_protocol_name(enum login_protocol protocol);
 /* A login name is printable ASCII without spaces. It has no "*", which would name a master, and no "," or ";", which
  * separate the names in an imported file. */
