@@ -47,6 +47,16 @@ const rendered = async (values, release = 'pillarbox', ...more) =>
 const ONLINE = ['--dry-run=server', '--is-upgrade', '--disable-openapi-validation']; // `lookup` then asks the stand-in
 
 const SWITCHES = {
+  ingress: [{ api: { ingress: { enabled: true, host: 'console.example.test' }, trustedProxies: ['10.0.6.0/24'], config: { 'api.threads': 8 } } }, (s) => {
+    const [rule] = kind(s, 'Ingress')[0].spec.rules;
+    const { name: service, port } = rule.http.paths[0].backend.service;
+    assert.ok(named(s, `Service/${service}`).spec.ports.some((p) => p.name === port.name));
+    for (const role of ['api', 'storage']) assert.equal(setting(s, component(s, role), 'api.url'), `https://${rule.host}`);
+    assert.deepEqual(['api.trusted_proxies', 'api.threads'].map((key) => setting(s, component(s, 'api'), key)), ['10.0.6.0/24', '8']);
+  }],
+  autoconfig: [{ autoconfig: { enabled: true } }, (s) => {
+    assert.deepEqual(['mx', 'mail'].map((service) => named(s, `Service/pillarbox-${service}`).spec.ports.some((p) => p.port === 443)), [false, true]);
+  }],
   acme: [{ acme: { enabled: true, contact: 'postmaster@example.test' } }, (s) => {
     assert.equal(frontend(s, 'acme.contact'), 'postmaster@example.test');
     assert.ok(volume(component(s, 'frontend'), 'tls').secret.optional);
@@ -58,7 +68,7 @@ const SWITCHES = {
     assert.deepEqual(keys(component(s, 'relay')),
       ['pillarbox-frontend/tls.crt>tls.crt', 'pillarbox-frontend/tls.key>tls.key', 'pillarbox-node/ca.crt>node-ca.crt']);
     assert.ok(keys(component(s, 'storage')).includes('pillarbox-operator/ca.crt>operator-ca.crt'));
-    assert.equal(new Set(['node', 'frontend', 'operator'].map((role) => named(s, `Certificate/pillarbox-${role}`).spec.issuerRef.name)).size, 3);
+    assert.equal(new Set(['node', 'frontend', 'operator', 'api'].map((role) => named(s, `Certificate/pillarbox-${role}`).spec.issuerRef.name)).size, 4);
   }],
   proxy: [{ proxy: { enabled: true, networks: ['10.0.5.0/24', 'fd00:5::/64'] } }, (s) => {
     assert.ok(named(s, 'Service/pillarbox-balancer').spec.ports.length >= 8);
@@ -103,7 +113,7 @@ const everything = Object.assign({}, ...Object.values(SWITCHES).map(([values]) =
 const REFUSED = [{ hostnme: 'x' }, { hostname: 'two words' }, { storage: { replica: 3 } }, { storage: { replicas: 0 } }, { storage: { replicas: 1025 } },
   { storage: { size: '100' } }, { storage: { config: { cluster: { level_max: 8 } } } }, { acme: { enabled: true } }, { proxy: { enabled: true } },
   { lmtp: { networks: [] } }, { lmtp: { networks: ['10.0.0.0/33'] } }, { rspamd: { enabled: 'yes' } }, { frontend: { replicas: 20 } },
-  { image: { tag: 1.0 } }];
+  { image: { tag: 1.0 } }, { api: { ingress: { enabled: true } } }];
 
 // Pods start only when the Secrets that they mount are there: the chart or cert-manager makes each.
 function secretsAreMade(set) {
@@ -116,7 +126,7 @@ const certificate = (set, secret, key) => new X509Certificate(Buffer.from(named(
 
 function certificatesFit(set) {
   const cas = { node: certificate(set, 'frontend', 'node-ca.crt'), frontend: certificate(set, 'node', 'frontend-ca.crt'),
-    operator: certificate(set, 'operator', 'operator-ca.crt') };
+    operator: certificate(set, 'operator', 'operator-ca.crt'), api: certificate(set, 'api', 'api-ca.crt') };
   for (const role of Object.keys(cas)) {
     assert.deepEqual(Object.keys(cas).filter((ca) => certificate(set, role, 'tls.crt').verify(cas[ca].publicKey)), [role]);
   }
@@ -180,14 +190,25 @@ const tests = {
     cluster.docs = live.entries.map((e) => e.doc);
     for (const doc of lasting(live)) doc.spec.replicas = 5;
     const same = await upgraded({ frontend: { replicas: 3 }, relay: { replicas: 1 } });
-    assert.deepEqual([renewed(same), counts(same)], [[], { storage: 5, frontend: 5, relay: 1 }]);
+    assert.deepEqual([renewed(same), counts(same)], [[], { storage: 5, frontend: 5, relay: 1, api: 5 }]);
     const asked = await upgraded({ certificates: { serial: 2 } });
-    assert.deepEqual(renewed(asked), ['frontend', 'node', 'operator', 'self-signed']);
+    assert.deepEqual(renewed(asked), ['api', 'frontend', 'node', 'operator', 'self-signed']);
     certificatesFit(asked);
     named(live, 'Secret/pillarbox-node').metadata.annotations['pillarbox/renew-after'] = '2020-01-01';
     assert.deepEqual(renewed(await upgraded({ hostname: 'other.example.test' })), ['node', 'self-signed']);
     cluster.docs = cluster.docs.filter((d) => name(d) !== 'Secret/pillarbox-cas');
     await assert.rejects(upgraded({}), /new CAs would cut/);
+  },
+
+  async 'the API has the operator\'s certificate only on request, and can be switched on later'() {
+    const secret = (set) => volume(component(set, 'api'), 'cluster').secret.secretName;
+    assert.equal(secret(await rendered({ api: { operatorRights: true } })), 'pillarbox-operator');
+    const without = checked(await rendered({ api: { enabled: false } }));
+    cluster.docs = without.entries.map((e) => e.doc);
+    const later = await rendered({}, 'pillarbox', ...ONLINE);
+    assert.deepEqual([component(without, 'api'), secret(later)], [undefined, 'pillarbox-api']);
+    assert.deepEqual(named(later, 'Secret/pillarbox-node').data, named(without, 'Secret/pillarbox-node').data);
+    certificatesFit(later);
   },
 
   async 'zones are required where nodes have them'() {

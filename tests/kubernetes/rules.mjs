@@ -4,13 +4,15 @@ import { component, configOf, containers, kind, lasting, name, ours, pod, ports,
 
 const NUMBERS = { smtp: 25, submission: 587, submissions: 465, lmtp: 24, imap: 143, imaps: 993, pop3: 110, pop3s: 995,
   managesieve: 4190, rpc: 2100, events: 2101, peer: 2102 };
-const SWITCHED = { acme: 80, rspamd: 11333 };
+const SWITCHED = { acme: 80, api: 80, https: 443, rspamd: 11333 };
 // The key of the configuration behind each port of a container.
 const LISTEN = { rpc: 'storage.listen', events: 'storage.publish', peer: 'cluster.peer_listen' };
+const ADMIN = { storage: 'storage.admin', api: 'api.admin_listen' }; // by the role
 const DRAIN_S = 25; // frontend.drain_timeout
 
 // The protocol behind a container's port for balancers, such as proxy-25.
 const proxied = (port) => Object.entries({ ...NUMBERS, ...SWITCHED }).find(([, number]) => port === `proxy-${number}`)?.[0];
+const role = (doc) => ours(doc)[0].args[0];
 const behind = (set, selector) => lasting(set).filter((w) => selects(selector, w));
 
 function want(lines, ok, text) {
@@ -104,7 +106,7 @@ function listeners(set) {
   for (const doc of servers(set)) {
     want(lines, configOf(set, doc), `${name(doc)}: its configuration is not among the manifests`);
     for (const p of ports(doc).filter((c) => !proxied(c.name))) {
-      const key = p.name === 'admin' && doc.kind === 'StatefulSet' ? 'storage.admin' : LISTEN[p.name] ?? `${p.name}.listen`;
+      const key = { ...LISTEN, admin: ADMIN[role(doc)] }[p.name] ?? `${p.name}.listen`;
       want(lines, setting(set, doc, key)?.endsWith(`:${p.containerPort}`), `${name(doc)}: ${key} is not port ${p.containerPort}`);
     }
   }
@@ -228,7 +230,7 @@ function draining(set) {
 // Each pod that sends mail asks the resolver beside it, and may reach what that takes.
 function sending(set) {
   const lines = [];
-  const senders = servers(set).filter((doc) => doc.kind === 'Deployment' && setting(set, doc, 'relay.enabled') !== 'false');
+  const senders = servers(set).filter((doc) => ['frontend', 'relay'].includes(role(doc)) && setting(set, doc, 'relay.enabled') !== 'false');
   want(lines, senders.length > 0, 'nothing sends mail');
   for (const doc of senders) {
     want(lines, pod(doc).containers.some((c) => c.command?.[0] === '/usr/sbin/unbound'), `${name(doc)}: a resolver`);

@@ -83,6 +83,38 @@ relay:
   nodeSelector: {}
   tolerations: []
 
+# The HTTP API and the console.
+api:
+  enabled: true
+  replicas: 2
+  # With the operator's certificate the API can also change nodes and shards. Leave it off if customers reach it.
+  operatorRights: false
+  ingress:
+    enabled: false
+    # Such as console.example.org.
+    host: ""
+    className: ""
+    # The Secret with its certificate. Empty: the Ingress controller's own.
+    tlsSecretName: ""
+    annotations: {}
+  # The networks from which the Ingress controller connects. Without them all clients count as one in the limits of logins.
+  trustedProxies: []
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 2Gi
+  # Keys of the configuration, with their dots. The API also has those of frontend.config.
+  config: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# The frontends serve the settings for mail programs, and the MTA-STS policy, on port 443 of the Service for users.
+autoconfig:
+  enabled: false
+
 lmtp:
   # The networks that may deliver by LMTP, which asks for no password.
   networks: [127.0.0.1/32]
@@ -94,7 +126,7 @@ tls:
 
 # The certificates between processes, unless certManager is enabled.
 certificates:
-  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator and NAME-login-key.
+  # false: you make the Secrets NAME-node, NAME-frontend, NAME-operator, NAME-api and NAME-login-key.
   generate: true
   # An upgrade that changes this number renews them. So does any upgrade in their last year.
   serial: 1

@@ -1,6 +1,11 @@
+{{/* The kinds of callers, with spaces between them. Each has a CA of its own. */}}
+{{- define "pillarbox.callers" -}}
+node frontend operator{{ if .Values.api.enabled }} api{{ end }}
+{{- end }}
+
 {{/*
-(list . node|frontend|operator): the volume `cluster`, with tls.crt, tls.key and node-ca.crt; a node also has frontend-ca.crt
-and operator-ca.crt. Mount it at /etc/pillarbox/cluster, without subPath, or renewed files never arrive.
+(list . CALLER): the volume `cluster`, with tls.crt, tls.key and node-ca.crt; a node also has the CAs of the other
+callers. Mount it at /etc/pillarbox/cluster, without subPath, or renewed files never arrive.
 */}}
 {{- define "pillarbox.clusterVolume" -}}
 {{- $ := index . 0 -}}
@@ -16,7 +21,7 @@ and operator-ca.crt. Mount it at /etc/pillarbox/cluster, without subPath, or ren
           items:
             - {key: tls.crt, path: tls.crt}
             - {key: tls.key, path: tls.key}
-      {{- range ternary (list "node" "frontend" "operator") (list "node") (eq $role "node") }}
+      {{- range ternary (include "pillarbox.callers" $ | splitList " ") (list "node") (eq $role "node") }}
       - secret:
           name: {{ $name }}-{{ . }}
           items:
@@ -34,6 +39,13 @@ and operator-ca.crt. Mount it at /etc/pillarbox/cluster, without subPath, or ren
           items:
             - key: operator-ca.crt
               path: operator-ca.crt
+      {{- if $.Values.api.enabled }}
+      - secret:
+          name: {{ $name }}-api
+          items:
+            - key: api-ca.crt
+              path: api-ca.crt
+      {{- end }}
   {{- else }}
   secret:
     secretName: {{ $name }}-{{ $role }}

@@ -17,6 +17,17 @@
 {{- include "pillarbox.withKeys" (list (include "pillarbox.frontendKeys" .) .Values.frontend.config) -}}
 {{- end }}
 
+{{/* Without an Ingress the console is reached by `kubectl port-forward`. */}}
+{{- define "pillarbox.apiUrl" -}}
+{{- if .Values.api.ingress.enabled }}https://{{ .Values.api.ingress.host }}{{ else }}http://127.0.0.1:2088{{ end -}}
+{{- end }}
+
+{{- define "pillarbox.apiConfig" -}}
+{{- $own := dict "api.listen" "*:2088" "api.plain" "true" "api.admin_listen" "*:2080" "api.url" (include "pillarbox.apiUrl" .) -}}
+{{- $_ := set $own "api.trusted_proxies" (join ", " .Values.api.trustedProxies) -}}
+{{- include "pillarbox.withKeys" (list (include "pillarbox.frontendConfig" .) (mergeOverwrite $own .Values.api.config)) -}}
+{{- end }}
+
 {{- define "pillarbox.storageKeys" -}}
 # Configuration of the storage nodes. What differs from pod to pod is in the environment, which overrides this file.
 data_dir: /var/lib/pillarbox
@@ -36,6 +47,11 @@ cluster.node_ca: /etc/pillarbox/cluster/node-ca.crt
 cluster.frontend_ca: /etc/pillarbox/cluster/frontend-ca.crt
 {{- if or .Values.certManager.enabled .Values.certificates.generate }}
 cluster.operator_ca: /etc/pillarbox/cluster/operator-ca.crt
+{{- end }}
+{{- if .Values.api.enabled }}
+cluster.api_ca: /etc/pillarbox/cluster/api-ca.crt
+# For the links that `ctl` makes.
+api.url: {{ include "pillarbox.apiUrl" . }}
 {{- end }}
 {{- end }}
 

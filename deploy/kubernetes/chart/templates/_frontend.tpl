@@ -1,4 +1,4 @@
-{{/* What frontends and relays share, and the ports that the world reaches. */}}
+{{/* What frontends, relays and the API share, and the ports that the world reaches. */}}
 
 {{- define "pillarbox.publicPorts" -}}
 - {name: smtp, port: 25, plain: 2525, proxied: 3025}
@@ -9,6 +9,9 @@
 - {name: pop3, port: 110, plain: 2110, proxied: 3110}
 - {name: pop3s, port: 995, plain: 2995, proxied: 3995}
 - {name: managesieve, port: 4190, plain: 2419, proxied: 7190}
+{{- if .Values.autoconfig.enabled }}
+- {name: https, port: 443, plain: 2443, proxied: 3443}
+{{- end }}
 {{- if .Values.acme.enabled }}
 - {name: acme, port: 80, plain: 2880, proxied: 3880}
 {{- end }}
@@ -58,12 +61,13 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
+{{/* (list . CONFIGMAP CERTIFICATE), by the suffixes of their names. */}}
 {{- define "pillarbox.frontendVolumes" -}}
 - name: config
   configMap:
-    name: {{ include "pillarbox.name" . }}-frontend
-{{ include "pillarbox.clusterVolume" (list . "frontend") }}
-{{- range $i, $name := .Values.frontend.secrets }}
+    name: {{ include "pillarbox.name" (index . 0) }}-{{ index . 1 }}
+{{ include "pillarbox.clusterVolume" (list (index . 0) (index . 2)) }}
+{{- range $i, $name := (index . 0).Values.frontend.secrets }}
 - name: secret-{{ $i }}
   secret:
     secretName: {{ $name | quote }}

@@ -7,7 +7,7 @@ metadata:
   {{- include "pillarbox.metadata" (list . "roots") | nindent 2 }}
 spec:
   selfSigned: {}
-{{- range $role := list "node" "frontend" "operator" }}
+{{- range $role := include "pillarbox.callers" . | splitList " " }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

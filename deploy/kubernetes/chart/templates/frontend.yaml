@@ -61,6 +61,10 @@ spec:
               containerPort: 2419
             - name: admin
               containerPort: 2080
+            {{- if .Values.autoconfig.enabled }}
+            - name: https
+              containerPort: 2443
+            {{- end }}
             {{- if .Values.acme.enabled }}
             - name: acme
               containerPort: 2880
@@ -92,7 +96,7 @@ spec:
         - name: spool
           emptyDir:
             sizeLimit: 5Gi
-        {{- include "pillarbox.frontendVolumes" . | nindent 8 }}
+        {{- include "pillarbox.frontendVolumes" (list . "frontend" "frontend") | nindent 8 }}
         - name: tls
           secret:
             secretName: {{ include "pillarbox.tlsSecret" . }}

@@ -60,7 +60,7 @@ spec:
             {{- toYaml .Values.relay.resources | nindent 12 }}
           {{- include "pillarbox.frontendContainer" . | nindent 10 }}
       volumes:
-        {{- include "pillarbox.frontendVolumes" . | nindent 8 }}
+        {{- include "pillarbox.frontendVolumes" (list . "frontend" "frontend") | nindent 8 }}
         {{- if $resolver }}
         - name: resolver
           configMap:

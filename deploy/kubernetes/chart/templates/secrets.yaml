@@ -1,14 +1,17 @@
 {{- $name := include "pillarbox.name" . -}}
 {{- $serial := toString .Values.certificates.serial -}}
 {{- if and .Values.certificates.generate (not .Values.certManager.enabled) }}
-{{- $roles := list "node" "frontend" "operator" }}
+{{- $roles := include "pillarbox.callers" . | splitList " " }}
 {{- $cas := (lookup "v1" "Secret" .Release.Namespace (print $name "-cas")).data }}
 {{- if not $cas }}
   {{- if lookup "v1" "Secret" .Release.Namespace (print $name "-node") }}
     {{- fail (printf "The Secret %s-node is there, but %s-cas is not, and new CAs would cut the processes off from each other. Bring it back, or set certificates.generate=false." $name $name) }}
   {{- end }}
   {{- $cas = dict }}
-  {{- range $roles }}
+{{- end }}
+{{- $cas = deepCopy $cas }}
+{{- range $roles }}
+  {{- if not (hasKey $cas (print . "-ca.crt")) }}
     {{- $ca := genCAWithKey (printf "Pillarbox %s CA" .) 3650 (genPrivateKey "ecdsa") }}
     {{- $_ := set $cas (print . "-ca.crt") (b64enc $ca.Cert) }}
     {{- $_ := set $cas (print . "-ca.key") (b64enc $ca.Key) }}
@@ -27,7 +30,7 @@ data:
 {{- $leaf := genSignedCertWithKey $role nil nil 730 $ca (genPrivateKey "ecdsa") }}
 {{- $data := merge (dict "tls.crt" (b64enc $leaf.Cert) "tls.key" (b64enc $leaf.Key)) (pick $cas "node-ca.crt") }}
 {{- if eq $role "node" }}{{ $data = merge $data (pick $cas "frontend-ca.crt") }}{{ end }}
-{{- if eq $role "operator" }}{{ $data = merge $data (pick $cas "operator-ca.crt") }}{{ end }}
+{{- if has $role (list "operator" "api") }}{{ $data = merge $data (pick $cas (print $role "-ca.crt")) }}{{ end }}
 ---
 {{ include "pillarbox.issuedSecret" (list $ $role $serial (include "pillarbox.keptSecret" (list $ $role $serial) | fromYaml) $data) }}
 {{- end }}
