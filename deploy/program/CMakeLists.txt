@@ -34,3 +34,12 @@ set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINA
 pb_table(pillarbox deploy/program/ctl/cmd verb_def ctl)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
 target_link_libraries(pillarbox PRIVATE pb_ctl_words pb_migration pb_verbs pb_config_parts pb_cluster_tls pb_kubernetes pb_zone pb_import pb_config pb_acme pb_report pb_admin pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_route pb_sieve_host pb_dns pb_sign pb_mail pb_auth pb_limits pb_backend pb_net pb_node pb_storage_check pb_backup pb_storage)
+
+set(console ${CMAKE_SOURCE_DIR}/deploy/console)
+set(console_c ${CMAKE_BINARY_DIR}/gen/deploy/console_files.c)
+file(GLOB_RECURSE console_names CONFIGURE_DEPENDS RELATIVE ${console} ${console}/*.html ${console}/*.css ${console}/*.js ${console}/*.svg)
+list(TRANSFORM console_names PREPEND ${console}/ OUTPUT_VARIABLE console_paths)
+add_custom_command(OUTPUT ${console_c} VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DOUT=${console_c} -DFROM=${console} "-DFILES=${console_names}" -P ${CMAKE_CURRENT_SOURCE_DIR}/api/console_files.cmake
+  DEPENDS ${console_paths} api/console_files.cmake)
+pb_library(pb_console SOURCES api/api_console.c ${console_c} LINK pb_http)

@@ -4,9 +4,18 @@
 
 #include "frontend/http/http_server.h"
 
-struct http_request;
+struct console_file {
+    const char *path; /* "/lib/api.js" */
+    const char *type;
+    const char *etag;
+    const uint8_t *bytes;
+    size_t n;
+};
 
-/* Answers a request for a path outside /v1. Fails as conn_write does. */
-MUST_CHECK enum err api_console_serve(struct conn *c, const struct http_request *r);
+/* Made by console_files.cmake. Ends with {NULL}. */
+extern const struct console_file console_files[];
+
+/* Answers a request for a path outside /v1. Fails as http_respond does. */
+MUST_CHECK enum err api_console_serve(struct http_exchange *x);
 
 #endif /* DEPLOY_PROGRAM_API_API_CONSOLE_H */

@@ -4,7 +4,7 @@
 
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/note.h"
-#include "proto/message/domain_name.h"
+#include "deploy/program/verbs/tenants/tenant.h"
 #include "proto/message/mail_address.h"
 
 /* --- roles --- */
@@ -51,7 +51,12 @@ static enum err tenant_owns(struct verb *v, const char *domain, bool *out)
         return OK;
     }
     if (strcmp(domain, v->looked_up) != 0) {
-        v->looked_up_in_scope = false; /* OWNER */
+        const Pb__HostedDomain *hosted;
+        const enum err e = verb_domain_owner(v, domain, &hosted);
+        if (e != OK && e != ERR_NOTFOUND && e != ERR_INVAL) {
+            return e;
+        }
+        v->looked_up_in_scope = e == OK && hosted->tenant != 0 && hosted->tenant == verb_principal(v)->tenant_id;
         snprintf(v->looked_up, sizeof(v->looked_up), "%s", domain);
     }
     *out = v->looked_up_in_scope;

@@ -98,7 +98,8 @@ enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedT
     const Pb__ReadResolveResult *r;
     char why[600] = VERB_NO_USER;
     enum err e = verb_account_find(v, address, out);
-    if (e == ERR_NOTFOUND && verb_resolve(v, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0) {
+    if (e == ERR_NOTFOUND && verb_resolve(v, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0 &&
+        !verb_is_scoped(v)) {
         snprintf(why, sizeof(why), "it is no user's own address, but leads to %s", r->targets[0]->name);
     }
     return verb_missing(v, e, address, why);

@@ -13,7 +13,8 @@ MUST_CHECK enum err verb_name(struct verb *v, const char *address, char **out);
 MUST_CHECK enum err verb_resolve(struct verb *v, const char *address, const Pb__ReadResolveResult **out);
 /* The account of exactly this name: no alias, no detail. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
-/* The same, and it reports its failure. People often name an alias, so that is said. */
+/* The same, and it reports its failure. People often name an alias, so that is said, but not to a customer: it may
+ * lead to another's user. */
 MUST_CHECK enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out);
 /* The domain in the spelling for new ones (that of DNS); as it was typed if IDNA does not know it. */
 MUST_CHECK enum err verb_domain_new(struct verb *v, const char *domain, const char **out);
