@@ -193,6 +193,7 @@ static enum err user_check(struct attempt *t)
         return t->mode == RESOLVE_FRESH ? ERR_AUTH : ERR_STALE;
     }
     TRY(e);
+    TRY(attempt_tenant_check(t));
     address_remember(t);
     return OK;
 }

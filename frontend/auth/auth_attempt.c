@@ -124,6 +124,14 @@ enum err attempt_admit(const struct attempt *t)
     return OK;
 }
 
+enum err attempt_tenant_check(const struct attempt *t)
+{
+    if (t->target->suspended) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
 /* --- hashes --- */
 
 /* Runs on a hashing thread when the job's turn comes. Guesses that were sent together passed the limits before the

@@ -70,6 +70,8 @@ MUST_CHECK enum err attempt_hash(struct attempt *t, const Pb__Credentials *c);
 MUST_CHECK enum err attempt_recall(struct attempt *t);
 /* The last step, after attempt_read and a right password. ERR_PERM: the user is disabled. */
 MUST_CHECK enum err attempt_admit(const struct attempt *t);
+/* After any proof, also a remembered one. ERR_PERM: the user's tenant is suspended. */
+MUST_CHECK enum err attempt_tenant_check(const struct attempt *t);
 
 /* --- auth_password.c --- */
 

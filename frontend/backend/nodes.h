@@ -56,6 +56,8 @@ bool nodes_ready(const struct nodes *m);
 bool nodes_replaced(const struct nodes *m);
 /* The cluster's (proto/rpc/level.h), as the last answer said; 0: not known yet. It never falls. */
 uint8_t nodes_level(const struct nodes *m);
+/* As DirectoryFacts.suspensions, the highest that a node has said. */
+uint64_t nodes_suspensions(const struct nodes *m);
 /* No node that calls go to has said that its program knows less than this level. */
 bool nodes_know(const struct nodes *m, uint8_t level);
 /* The cluster seems to be new, and is about to leave its first level. True until a few seconds after the first answer.

@@ -118,6 +118,7 @@ static void map_absorb(struct nodes *m, struct node *n, const Pb__ReadMapResult 
     if (map->cluster != NULL) {
         __atomic_store_n(&m->restoring, map->cluster->restoring, __ATOMIC_RELAXED);
     }
+    __atomic_store_n(&m->suspensions, u64_max(m->suspensions, map->suspensions), __ATOMIC_RELAXED);
     if (n->older) {
         whole_absorb(m, map);
     } else {

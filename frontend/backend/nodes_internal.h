@@ -95,6 +95,7 @@ struct nodes {
     bool restoring;                        /* atomic; the cluster, by the last map */
     uint8_t level;                         /* atomic; of the cluster */
     uint8_t level_known;                   /* atomic; the lowest that a node's program knows; 0: none has said */
+    uint64_t suspensions;                  /* atomic */
     uint64_t first_ms;                     /* of the first answer; written before n_shards */
     struct tables tables;
     struct tables_fetch fetch;

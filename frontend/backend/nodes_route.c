@@ -310,6 +310,11 @@ uint8_t nodes_level(const struct nodes *m)
     return __atomic_load_n(&m->level, __ATOMIC_RELAXED);
 }
 
+uint64_t nodes_suspensions(const struct nodes *m)
+{
+    return __atomic_load_n(&m->suspensions, __ATOMIC_RELAXED);
+}
+
 bool nodes_know(const struct nodes *m, uint8_t level)
 {
     uint8_t known = __atomic_load_n(&m->level_known, __ATOMIC_RELAXED);

@@ -205,6 +205,7 @@ static void registry_update(struct session_registry *r)
         }
     }
     sessions_check_grants(r);
+    (void)!sessions_check_suspensions(r);
 }
 
 static void reporter_main(void *arg)

@@ -31,6 +31,7 @@ struct session {
     uint64_t master;         /* these three as in struct login_grant */
     uint64_t app_password;
     int64_t expires_s;
+    uint64_t suspensions; /* of the cluster, when its tenant was last found not to be suspended */
     bool ending;
     char text[]; /* the user's name first */
 };
@@ -76,6 +77,8 @@ void sessions_count_update(void);
 
 /* Ends the sessions whose master was removed, or whose application password has expired. */
 void sessions_check_grants(struct session_registry *r);
+/* Ends the sessions of suspended tenants. After an error the next round goes on. */
+MUST_CHECK enum err sessions_check_suspensions(struct session_registry *r);
 /* Tells each node of its shards. Those that cannot be told so are left `doubtful`. */
 void sessions_send_changes(struct session_registry *r);
 /* Tells the shard's leader of all sessions, and ends those that it names. */

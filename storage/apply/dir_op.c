@@ -15,6 +15,11 @@ enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *o
     return OK;
 }
 
+struct dir_ledger dir_op_ledger(struct op_context *ox)
+{
+    return (struct dir_ledger){.store = &ox->store, .arena = ox->arena};
+}
+
 enum err dir_op_assigner_init(struct op_context *ox, uint32_t shard, uint32_t shards, struct dir_op_assigner *out)
 {
     if (shards > op_shards_max(ox) || shard > op_shards_max(ox)) {
@@ -44,6 +49,15 @@ enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const 
     return dir_account_put(&ox->store, n, out);
 }
 
+enum err dir_op_assigned(struct op_context *ox, const struct dir_account *a, Pb__OpDirAccountAddResult *io)
+{
+    enum err e = dir_quota_get(&ox->store, a->account, &io->quota_bytes);
+    io->account = a->account.v;
+    io->shard = a->shard.v;
+    io->reserved = e == OK;
+    return store_optional(e);
+}
+
 enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
 {
     struct dir_account taken;
@@ -65,5 +79,6 @@ enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const 
     TRY(dir_alias_del(&ox->store, n)); /* its forward */
     TRY(dir_account_del(&ox->store, n));
     TRY(dir_renamed_del(&ox->store, a->account));
+    TRY(dir_quota_del(&ox->store, a->account));
     return dir_settings_del_user(&ox->store, ox->arena, n);
 }

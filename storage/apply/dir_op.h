@@ -5,6 +5,7 @@
 #include "storage/apply/op.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/counts.h"
+#include "storage/directory/ledger.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -12,6 +13,9 @@ extern "C" {
 
 /* Parses a name and sees that its domain is ours: ERR_INVAL, ERR_NOTFOUND. */
 MUST_CHECK enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *out);
+
+/* An empty one, for prepare. */
+struct dir_ledger dir_op_ledger(struct op_context *ox);
 
 /* What gives new accounts their ids and shards. */
 struct dir_op_assigner {
@@ -27,9 +31,13 @@ MUST_CHECK enum err dir_op_assigner_init(struct op_context *ox, uint32_t shard, 
 MUST_CHECK enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const struct dir_name *n,
                                   struct dir_account *out);
 
+/* Fills the answer for a name, with the quota that is reserved for it. */
+MUST_CHECK enum err dir_op_assigned(struct op_context *ox, const struct dir_account *a, Pb__OpDirAccountAddResult *io);
+
 /* Nothing has the name yet: ERR_EXISTS. */
 MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n);
-/* Deletes a user's name, forward and settings. The caller stores the counts, which then have one account less. */
+/* Deletes a user's name, forward, settings and reserved quota. The caller stores the counts, which then have one
+ * account less, and its ledger. */
 MUST_CHECK enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
                                     struct dir_counts *io_counts);
 

@@ -2,7 +2,6 @@
 
 #include "proto/base/scope.h"
 
-#define DIR_VERSION 1
 #define ACCOUNT_VALUE_BYTES 12
 
 void dir_key(struct key *k, const struct store *s, enum directory_table table)
@@ -72,24 +71,6 @@ enum err dir_domain_used(const struct store *s, struct slice domain, bool *out)
     TRY(store_range_empty(s, &k, &no_aliases));
     *out = !no_names || !no_aliases;
     return OK;
-}
-
-enum err dir_domain_put(const struct store *s, struct slice domain)
-{
-    struct key k;
-    uint8_t v[4];
-    put_le32(v, DIR_VERSION);
-    dir_key(&k, s, DIRECTORY_DOMAINS);
-    key_bytes(&k, domain.p, domain.n);
-    return store_put_row(s, &k, v, sizeof(v));
-}
-
-enum err dir_domain_del(const struct store *s, struct slice domain)
-{
-    struct key k;
-    dir_key(&k, s, DIRECTORY_DOMAINS);
-    key_bytes(&k, domain.p, domain.n);
-    return store_del_must(s, &k);
 }
 
 /* --- accounts --- */

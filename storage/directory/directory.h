@@ -81,8 +81,6 @@ MUST_CHECK enum err dir_domain_exists(const struct store *s, struct slice domain
 MUST_CHECK enum err dir_domains_empty(const struct store *s, bool *out);
 /* Has it accounts or aliases? */
 MUST_CHECK enum err dir_domain_used(const struct store *s, struct slice domain, bool *out);
-MUST_CHECK enum err dir_domain_put(const struct store *s, struct slice domain);
-MUST_CHECK enum err dir_domain_del(const struct store *s, struct slice domain);
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err dir_account_get(const struct store *s, const struct dir_name *n, struct dir_account *out);

@@ -4,6 +4,7 @@
 #include "proto/message/mail_address.h"
 #include "storage/directory/relayed.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/tenants.h"
 
 #define POSTMASTER_DOMAINS_MAX 1000 /* domains searched for a postmaster */
 
@@ -130,6 +131,7 @@ static enum err find_settings(const struct store *s, struct slice domain, struct
     TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SENDERS, io->name, &io->has_senders));
     TRY(find_sieve(s, io->name, domain, &io->has_sieve));
     io->has_sieve = io->has_sieve || io->has_vacation;
+    TRY(dir_domain_suspended(s, domain, &io->suspended));
     return dir_setting_exists(s, PB__SETTING_KIND__SETTING_LOGIN_URL, domain, &io->has_login_url);
 }
 

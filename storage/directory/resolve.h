@@ -30,6 +30,7 @@ struct dir_target {
     bool has_sieve;               /* the account has had a Sieve script, has global ones, or has_vacation */
     bool has_vacation;            /* the account has a vacation reply that is enabled */
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
+    bool suspended;               /* the account's tenant is */
 };
 
 struct dir_resolved {

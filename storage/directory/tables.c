@@ -5,6 +5,7 @@
 #include "proto/rpc/method.h"
 #include "storage/directory/cluster.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/tenants.h"
 #include "storage/mailbox/pb.h"
 
 #define SETTING_ARENA_BYTES (64 * 1024)
@@ -29,10 +30,13 @@ static enum err facts_read(const struct store *s, struct tables *out)
     Pb__DirectoryFacts facts = PB__DIRECTORY_FACTS__INIT;
     Pb__Setting *setting;
     bool no_domains;
+    struct dir_serials serials;
     SCOPED_ARENA(arena, SETTING_ARENA_BYTES);
     SCOPED_BUF(value, FACTS_BYTES_MAX);
     TRY(dir_domains_empty(s, &no_domains));
     facts.no_domains = no_domains;
+    TRY(dir_serials_get(s, &serials));
+    facts.suspensions = serials.suspensions;
     enum err e = dir_setting_get(s, PB__SETTING_KIND__SETTING_BACKUP, "*", &arena, &setting);
     TRY(store_optional(e));
     if (e == OK && setting->backup != NULL) {
@@ -87,6 +91,8 @@ bool dir_tables_may_change(unsigned method)
                                                       [METHOD_DIR_ACCOUNT_ADD_MANY] = true,
                                                       [METHOD_DIR_ACCOUNT_MOVE] = true,
                                                       [METHOD_SETTING_SET] = true,
+                                                      [METHOD_TENANT_SET] = true,
+                                                      [METHOD_QUOTA_RESERVE] = true,
                                                       [METHOD_TOKEN_SET] = true,
                                                       [METHOD_SEND_COUNT] = true,
                                                       [METHOD_TLS_COUNT] = true,
@@ -157,6 +163,7 @@ enum err dir_tables_map(const struct tables *t, Pb__TableKind last, struct arena
     TRY(cluster_unpack(t, a, &out->cluster));
     TRY(dir_tables_facts(t, a, &facts));
     out->no_domains = facts->no_domains;
+    out->suspensions = facts->suspensions;
     if (last >= PB__TABLE_KIND__TABLE_NODE) {
         TRY(rows_unpack(t, PB__TABLE_KIND__TABLE_NODE, &pb__node_row__descriptor, a, &rows, &out->n_nodes));
         out->nodes = rows;

@@ -1,12 +1,14 @@
 /* OpAliasSet: makes, replaces or removes an alias: an address of one of our domains, or "@domain" for its catch-all,
  * that stands for other addresses. With the name of an account it is that account's forward. From LEVEL_RECIPIENTS on,
  * "@domain" may have the one target "@other", which makes it an alias domain. ERR_NOTFOUND (domain; or alias, to
- * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL, ERR_LIMIT. */
+ * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL, ERR_LIMIT,
+ * ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
 
 struct plan {
     struct dir_name name;
     struct dir_targets targets;
+    struct dir_ledger ledger;
 };
 
 static bool is_whole_domain(const char *address)
@@ -88,6 +90,27 @@ static enum err check_expected(struct op_context *ox, const Pb__OpAliasSet *req,
     return OK;
 }
 
+/* A user's forward does not count as an alias. */
+static enum err alias_set_count(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
+{
+    struct dir_account user;
+    bool taken;
+    p->ledger = dir_op_ledger(ox);
+    p->ledger.waived = (unsigned)(req->replaces != 0) << DIR_ALIASES;
+    enum err e = dir_account_get(&ox->store, &p->name, &user);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (req->remove) {
+        return dir_ledger_sub(&p->ledger, p->name.domain, dir_usage_of_alias());
+    }
+    TRY(dir_name_taken(&ox->store, &p->name, &taken));
+    if (!taken) {
+        TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_alias()));
+    }
+    return dir_ledger_check(&p->ledger);
+}
+
 static enum err alias_set_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpAliasSet *req = request;
@@ -96,9 +119,9 @@ static enum err alias_set_prepare(struct op_context *ox, const void *request, vo
     TRY(check_name(ox, req, p));
     TRY(check_forwarder(ox, req, &p->name));
     if (req->compare && ox->head.level >= LEVEL_ACCOUNTS) {
-        return check_expected(ox, req, &p->name);
+        TRY(check_expected(ox, req, &p->name));
     }
-    return OK;
+    return alias_set_count(ox, req, p);
 }
 
 static enum err alias_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -107,6 +130,7 @@ static enum err alias_set_commit(struct op_context *ox, const void *request, voi
     const struct plan *p = plan;
     (void)result;
     ox->changed = true;
+    TRY(dir_ledger_store(&p->ledger));
     TRY(dir_alias_del(&ox->store, &p->name));
     if (req->remove) {
         return OK;

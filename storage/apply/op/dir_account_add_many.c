@@ -1,5 +1,5 @@
 /* OpDirAccountAddMany: up to 500 names; those that exist are reported as they are, aliases among them are refused
- * (ERR_EXISTS). */
+ * (ERR_EXISTS). ERR_QUOTA refuses them all. */
 #include "storage/apply/dir_op.h"
 
 #define NAMES_MAX 500
@@ -7,17 +7,44 @@
 struct plan {
     struct dir_name *names;
     struct dir_op_assigner assigner;
+    struct dir_ledger ledger;
 };
 
-static enum err check_one(struct op_context *ox, const char *text, struct dir_name *out)
+static uint64_t quota_asked(const Pb__OpDirAccountAddMany *req, size_t i)
+{
+    if (i >= req->n_quota_bytes) {
+        return 0;
+    }
+    return req->quota_bytes[i];
+}
+
+static bool was_counted(const struct plan *p, size_t i)
+{
+    const struct dir_name *n = &p->names[i];
+    if (!dir_ledger_has(&p->ledger, n->domain)) {
+        return false;
+    }
+    for (size_t k = 0; k < i; k++) {
+        if (slice_eq(p->names[k].local, n->local) && slice_eq(p->names[k].domain, n->domain)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum err check_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i, struct plan *p)
 {
     struct dir_account taken;
-    TRY(dir_op_name(ox, text, out));
-    enum err e = dir_account_get(&ox->store, out, &taken);
-    if (e == ERR_NOTFOUND) {
-        return dir_op_check_free(ox, out);
+    TRY(dir_op_name(ox, req->names[i], &p->names[i]));
+    enum err e = dir_account_get(&ox->store, &p->names[i], &taken);
+    if (e != ERR_NOTFOUND) {
+        return e;
     }
-    return e;
+    TRY(dir_op_check_free(ox, &p->names[i]));
+    if (was_counted(p, i)) {
+        return OK;
+    }
+    return dir_ledger_add(&p->ledger, p->names[i].domain, dir_usage_of_user(quota_asked(req, i)));
 }
 
 static enum err dir_account_add_many_prepare(struct op_context *ox, const void *request, void *plan)
@@ -32,20 +59,23 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
         return ERR_NOMEM;
     }
     TRY(dir_op_assigner_init(ox, 0, req->shards, &p->assigner));
+    p->ledger = dir_op_ledger(ox);
     for (size_t i = 0; i < req->n_names; i++) {
-        TRY(check_one(ox, req->names[i], &p->names[i]));
+        TRY(check_one(ox, req, i, p));
     }
-    return OK;
+    return dir_ledger_check(&p->ledger);
 }
 
 /* If a name stands in the list twice, the second one finds the account of the first. */
-static enum err add_one(struct op_context *ox, struct plan *p, const struct dir_name *n, struct dir_account *out)
+static enum err add_one(struct op_context *ox, struct plan *p, const struct dir_name *n, uint64_t quota_bytes,
+                        struct dir_account *out)
 {
     enum err e = dir_account_get(&ox->store, n, out);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    return dir_op_assign(ox, &p->assigner, n, out);
+    TRY(dir_op_assign(ox, &p->assigner, n, out));
+    return dir_ledger_reserve(&p->ledger, n->domain, out->account, quota_bytes);
 }
 
 static enum err dir_account_add_many_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -60,15 +90,15 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
     }
     for (size_t i = 0; i < req->n_names; i++) {
         struct dir_account a;
-        TRY(add_one(ox, p, &p->names[i], &a));
+        TRY(add_one(ox, p, &p->names[i], quota_asked(req, i), &a));
         pb__op_dir_account_add_result__init(&rows[i]);
-        rows[i].account = a.account.v;
-        rows[i].shard = a.shard.v;
+        TRY(dir_op_assigned(ox, &a, &rows[i]));
         answer.accounts[i] = &rows[i];
     }
     answer.n_accounts = req->n_names;
     if (ox->changed) {
         TRY(dir_counts_put(&ox->store, &p->assigner.counts));
+        TRY(dir_ledger_store(&p->ledger));
     }
     return pb_pack(&answer.base, result);
 }

@@ -6,6 +6,7 @@ struct plan {
     struct dir_name name;
     struct dir_account account;
     struct dir_counts counts;
+    struct dir_ledger ledger;
 };
 
 static enum err dir_account_remove_prepare(struct op_context *ox, const void *request, void *plan)
@@ -14,6 +15,8 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
     struct plan *p = plan;
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_account_get(&ox->store, &p->name, &p->account));
+    p->ledger = dir_op_ledger(ox);
+    TRY(dir_ledger_sub_user(&p->ledger, p->name.domain, p->account.account));
     return dir_counts_get(&ox->store, ox->head.level, &p->counts);
 }
 
@@ -24,6 +27,7 @@ static enum err dir_account_remove_commit(struct op_context *ox, const void *req
     (void)result;
     ox->changed = true;
     TRY(dir_op_name_del(ox, &p->name, &p->account, &p->counts));
+    TRY(dir_ledger_store(&p->ledger));
     return dir_counts_put(&ox->store, &p->counts);
 }
 

@@ -1,6 +1,6 @@
 /* OpDirAccountRename: a user's name, forward and settings move to a new name. The old name becomes an alias of it in
  * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only.
- * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL. */
+ * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
@@ -12,9 +12,11 @@ struct plan {
     char *to_text;
     struct dir_account account;
     struct dir_targets forward;
+    struct dir_ledger ledger;
+    uint64_t quota_bytes;
 };
 
-static enum err check_new_name(struct op_context *ox, const struct plan *p)
+static enum err check_new_name(struct op_context *ox, struct plan *p)
 {
     struct dir_account taken;
     struct dir_targets alias;
@@ -27,7 +29,21 @@ static enum err check_new_name(struct op_context *ox, const struct plan *p)
     if (e == OK && (alias.n != 1 || !slice_ieq_str(alias.list[0], p->from_text))) {
         return ERR_EXISTS;
     }
+    if (e == OK) {
+        return dir_ledger_sub(&p->ledger, p->to.domain, dir_usage_of_alias());
+    }
     return store_optional(e);
+}
+
+static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename *req, struct plan *p)
+{
+    p->quota_bytes = req->quota_bytes;
+    p->ledger.waived = (unsigned)(req->alias_goes != 0) << DIR_ALIASES;
+    TRY(store_optional(dir_quota_get(&ox->store, p->account.account, &p->quota_bytes)));
+    TRY(dir_ledger_sub_user(&p->ledger, p->from.domain, p->account.account));
+    TRY(dir_ledger_add(&p->ledger, p->to.domain, dir_usage_of_user(p->quota_bytes)));
+    TRY(dir_ledger_add(&p->ledger, p->from.domain, dir_usage_of_alias()));
+    return dir_ledger_check(&p->ledger);
 }
 
 static enum err dir_account_rename_prepare(struct op_context *ox, const void *request, void *plan)
@@ -49,7 +65,9 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
         return ERR_NOTFOUND;
     }
     TRY(store_optional(dir_alias_get(&ox->store, &p->from, ox->arena, &p->forward)));
-    return check_new_name(ox, p);
+    p->ledger = dir_op_ledger(ox);
+    TRY(check_new_name(ox, p));
+    return rename_count(ox, req, p);
 }
 
 static enum err move_settings(struct op_context *ox, const struct plan *p)
@@ -82,6 +100,9 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     TRY(dir_alias_put(&ox->store, &p->to, &p->forward));
     TRY(dir_alias_del(&ox->store, &p->from));
     TRY(dir_alias_put(&ox->store, &p->from, &pointer));
+    TRY(dir_ledger_store(&p->ledger));
+    TRY(dir_quota_del(&ox->store, p->account.account));
+    TRY(dir_ledger_reserve(&p->ledger, p->to.domain, p->account.account, p->quota_bytes));
     return move_settings(ox, p);
 }
 

@@ -1,6 +1,6 @@
 /* OpDirAccountRestore: gives a name to an account that is about to be brought back. The name may be that account's
  * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
- * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given). */
+ * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/renamed.h"
 
@@ -8,7 +8,21 @@ struct plan {
     struct dir_name name;
     struct dir_counts counts;
     bool named;
+    struct dir_name earlier; /* its domain is empty if there is none */
+    struct dir_ledger ledger;
 };
+
+static enum err restore_count(struct op_context *ox, const Pb__OpDirAccountRestore *req, struct plan *p)
+{
+    const struct account_id account = {req->account};
+    p->ledger = dir_op_ledger(ox);
+    TRY(store_optional(dir_renamed_get(&ox->store, account, ox->arena, &p->earlier)));
+    if (p->earlier.domain.n > 0) {
+        TRY(dir_ledger_sub_user(&p->ledger, p->earlier.domain, account));
+    }
+    TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_user(req->quota_bytes)));
+    return dir_ledger_check(&p->ledger);
+}
 
 static enum err dir_account_restore_prepare(struct op_context *ox, const void *request, void *plan)
 {
@@ -26,19 +40,18 @@ static enum err dir_account_restore_prepare(struct op_context *ox, const void *r
     if (p->named) {
         return OK;
     }
-    return dir_op_check_free(ox, &p->name);
+    TRY(dir_op_check_free(ox, &p->name));
+    return restore_count(ox, req, p);
 }
 
-static enum err earlier_name_del(struct op_context *ox, struct account_id account, struct dir_counts *counts)
+static enum err earlier_name_del(struct op_context *ox, struct plan *p)
 {
-    struct dir_name name;
     struct dir_account named;
-    enum err e = dir_renamed_get(&ox->store, account, ox->arena, &name);
-    if (e != OK) {
-        return store_optional(e);
+    if (p->earlier.domain.n == 0) {
+        return OK;
     }
-    TRY(store_required(dir_account_get(&ox->store, &name, &named)));
-    return dir_op_name_del(ox, &name, &named, counts);
+    TRY(store_required(dir_account_get(&ox->store, &p->earlier, &named)));
+    return dir_op_name_del(ox, &p->earlier, &named, &p->counts);
 }
 
 static enum err dir_account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -49,10 +62,12 @@ static enum err dir_account_restore_commit(struct op_context *ox, const void *re
     (void)result;
     ox->changed = true;
     if (!p->named) {
-        TRY(earlier_name_del(ox, a.account, &p->counts));
+        TRY(earlier_name_del(ox, p));
         TRY(dir_counts_inc(&ox->store, &p->counts, a.shard));
         TRY(dir_account_put(&ox->store, &p->name, &a));
         TRY(dir_counts_put(&ox->store, &p->counts));
+        TRY(dir_ledger_store(&p->ledger));
+        TRY(dir_ledger_reserve(&p->ledger, p->name.domain, a.account, req->quota_bytes));
     }
     return dir_renamed_put(&ox->store, a.account, &p->name);
 }

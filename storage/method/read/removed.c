@@ -1,5 +1,6 @@
 /* ReadRemoved: the shard's accounts that were removed and can be brought back, a page at a time. */
 #include "proto/base/scope.h"
+#include "proto/schema/setting.pb-c.h"
 #include "storage/mailbox/name.h"
 #include "storage/mailbox/restorable.h"
 #include "storage/mailbox/secret.h"
@@ -14,10 +15,30 @@ struct listing {
     Pb__ReadRemovedResult answer;
 };
 
+/* The row is whatever the request had. One that cannot be unpacked names no owner. */
+static enum err owner_fill(struct slice packed, Pb__RemovedAccount *item)
+{
+    ProtobufCMessage *message;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    enum err e = pb_unpack(&pb__user_directory__descriptor, packed, &arena, &message);
+    if (e == OK) {
+        item->tenant = ((const Pb__UserDirectory *)(const void *)message)->tenant;
+        item->generation = ((const Pb__UserDirectory *)(const void *)message)->generation;
+    }
+    if (e == ERR_NOMEM) {
+        return e;
+    }
+    return OK;
+}
+
 static enum err directory_add(struct listing *l, struct account_id a, Pb__RemovedAccount *item)
 {
     SCOPED_BUF(packed, RESTORABLE_DIRECTORY_BYTES_MAX);
     TRY(restorable_directory(&l->store, a, &packed));
+    TRY(owner_fill(buf_slice(&packed), item));
+    if (l->name.n == 0) {
+        return OK;
+    }
     item->directory.len = packed.len;
     item->directory.data = (uint8_t *)arena_slice_str(l->rc->arena, buf_slice(&packed));
     if (item->directory.data == NULL) {
@@ -48,10 +69,8 @@ static enum err removed_add(struct listing *l, const struct restorable *r)
     item->removed_ms = r->removed_ms;
     item->used_bytes = row.used_bytes;
     item->used_messages = row.used_messages;
+    item->quota_bytes = row.quota_bytes;
     l->answer.accounts[l->answer.n_accounts++] = item;
-    if (l->name.n == 0) {
-        return OK;
-    }
     return directory_add(l, r->account, item);
 }
 

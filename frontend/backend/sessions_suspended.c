@@ -1,0 +1,77 @@
+/* Ends the sessions of suspended tenants' users. The map says how many suspensions there have been. While that number
+ * is 0 nothing is asked. Otherwise each session's domain is asked about once, in batches, and again after each further
+ * suspension. That also finds a session that has logged in by a cached answer. */
+#include "frontend/backend/sessions_internal.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/login.h"
+#include "proto/schema/tenant.pb-c.h"
+
+#define ASK_SESSIONS 500
+#define ASK_MS 500 /* the sessions' other updates must not wait for the directory */
+#define ANSWER_ARENA_BYTES (1024 * 1024)
+
+struct suspension_batch {
+    struct backend *backend;
+    uint64_t suspensions;
+    size_t n;
+    struct session *sessions[ASK_SESSIONS];
+    char *domains[ASK_SESSIONS];
+};
+
+static enum err suspension_ask(struct suspension_batch *b)
+{
+    SCOPED_ARENA(arena, ANSWER_ARENA_BYTES);
+    SCOPED_REPLY(reply);
+    Pb__ReadSuspended req = PB__READ_SUSPENDED__INIT;
+    const struct backend_request call = {.method = METHOD_SUSPENDED, .message = &req.base, .timeout_ms = ASK_MS};
+    req.domains = b->domains;
+    req.n_domains = b->n;
+    TRY(backend_call(b->backend, &call, &arena, &reply));
+    const Pb__ReadSuspendedResult *r = (const Pb__ReadSuspendedResult *)(const void *)reply.message;
+    for (size_t i = 0; i < b->n && i < r->n_suspended; i++) {
+        if (r->suspended[i]) {
+            session_end(b->sessions[i]);
+        } else {
+            b->sessions[i]->suspensions = r->suspensions;
+        }
+    }
+    b->n = 0;
+    return OK;
+}
+
+/* A master may stay, as with a disabled user, but may not send. */
+static bool ends_if_suspended(const struct session *s)
+{
+    return s->master == 0 || strcmp(s->protocol, login_protocol_name(LOGIN_SUBMISSION)) == 0;
+}
+
+static enum err suspension_collect(struct suspension_batch *b, struct list *sessions)
+{
+    LIST_FOREACH_SAFE (it, sessions) {
+        struct session *s = LIST_ENTRY(it, struct session, node);
+        if (s->suspensions < b->suspensions && ends_if_suspended(s)) {
+            b->sessions[b->n] = s;
+            b->domains[b->n++] = (char *)(uintptr_t)mail_address_domain(s->text);
+        }
+        if (b->n == ASK_SESSIONS) {
+            TRY(suspension_ask(b));
+        }
+    }
+    return OK;
+}
+
+enum err sessions_check_suspensions(struct session_registry *r)
+{
+    struct suspension_batch b = {.backend = r->backend, .suspensions = nodes_suspensions(r->backend->nodes)};
+    struct hmap_iter it = hmap_iter_make(&r->shards);
+    for (struct hmap_node *h = hmap_iter_next(&it); h != NULL && b.suspensions > 0; h = hmap_iter_next(&it)) {
+        struct shard_sessions *shard = HMAP_ENTRY(h, struct shard_sessions, node);
+        TRY(suspension_collect(&b, &shard->told));
+        TRY(suspension_collect(&b, &shard->unsent));
+    }
+    if (b.n == 0) {
+        return OK;
+    }
+    return suspension_ask(&b);
+}

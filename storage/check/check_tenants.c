@@ -1,0 +1,216 @@
+/* The counts of domains and tenants are those of their rows, and the rows that lead to a tenant agree with it. */
+#include "proto/base/scope.h"
+#include "storage/check/check_internal.h"
+#include "storage/directory/tenants.h"
+
+struct tenants_walk {
+    struct check_run *run;
+    struct dir_serials serials;
+    uint64_t reservations; /* of users in counted domains */
+    struct dir_domain domain;
+    uint64_t tenant;
+    struct dir_usage sum; /* of that tenant's domains */
+};
+
+static enum err tenants_row_exists(struct check_run *r, struct key *prefix, struct slice rest, bool *out)
+{
+    struct slice value;
+    key_bytes(prefix, rest.p, rest.n);
+    return check_get(r, prefix, &value, out);
+}
+
+/* --- domains --- */
+
+static enum err domain_user_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct dir_account user;
+    uint64_t bytes;
+    bool reserved = false;
+    (void)prefix;
+    (void)rest;
+    if (dir_account_decode(value, &user) == OK) {
+        TRY(check_found(dir_quota_get(&w->run->store, user.account, &bytes), &reserved));
+    }
+    w->reservations += reserved;
+    return OK;
+}
+
+static enum err domain_counts_check(struct tenants_walk *w, const struct key *prefix, struct slice name)
+{
+    struct key k;
+    struct dir_usage usage;
+    uint64_t budget = UINT64_MAX;
+    TRY(dir_domain_count(&w->run->store, name, &budget, &usage));
+    if (memcmp(&usage, &w->domain.usage, sizeof(usage)) != 0) {
+        check_problem_row(w->run, prefix, name, "the counts of a domain are wrong");
+    }
+    dir_key_name(&k, &w->run->store, DIRECTORY_NAMES, &(struct dir_name){.domain = name});
+    return check_walk(w->run, &k, w, domain_user_row);
+}
+
+static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct key k;
+    bool sound = false;
+    (void)value;
+    if (rest.n <= DIR_DOMAIN_BYTES_MAX) {
+        TRY(check_found(dir_domain_get(&w->run->store, rest, &w->domain), &sound));
+    }
+    if (sound && w->domain.tenant != 0) {
+        dir_tenant_domains_key(&k, &w->run->store, w->domain.tenant);
+        TRY(tenants_row_exists(w->run, &k, rest, &sound));
+        sound = sound && w->domain.counted;
+    }
+    if (!sound || w->domain.generation > w->serials.last) {
+        check_problem_row(w->run, prefix, rest, "a domain that cannot be read, or that its owner does not list");
+    } else if (w->domain.counted) {
+        return domain_counts_check(w, prefix, rest);
+    }
+    return OK;
+}
+
+static enum err reservation_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    (void)value;
+    if (w->reservations == 0) {
+        check_problem_row(w->run, prefix, rest, "more reserved quotas than users of counted domains have");
+    } else {
+        w->reservations--;
+    }
+    return OK;
+}
+
+/* --- tenants --- */
+
+static enum err owned_domain_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    bool found = false;
+    (void)value;
+    if (rest.n <= DIR_DOMAIN_BYTES_MAX) {
+        TRY(check_found(dir_domain_get(&w->run->store, rest, &w->domain), &found));
+    }
+    if (!found || w->domain.tenant != w->tenant) {
+        check_problem_row(w->run, prefix, rest, "a tenant lists a domain that is not its own");
+        return OK;
+    }
+    for (int i = 0; i < DIR_MEASURES; i++) {
+        w->sum.of[i] += w->domain.usage.of[i];
+    }
+    return OK;
+}
+
+/* ERR_NOTFOUND, ERR_CORRUPT: its name or its external id does not lead to it. */
+static enum err tenant_verify(struct check_run *r, uint64_t id, struct dir_tenant *out)
+{
+    struct dir_tenant named;
+    struct key k;
+    bool listed = true;
+    TRY(dir_tenant_get(&r->store, id, out));
+    TRY(dir_tenant_find(&r->store, slice_str(out->name), &named));
+    if (out->external_id[0] != '\0') {
+        dir_external_id_key(&k, &r->store, out->external_id);
+        TRY(tenants_row_exists(r, &k, slice_str(out->name), &listed));
+    }
+    if (named.id != id || !listed) {
+        return ERR_CORRUPT;
+    }
+    return OK;
+}
+
+static enum err tenant_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct dir_tenant t;
+    struct key k;
+    bool sound = false;
+    (void)value;
+    if (rest.n == 8) {
+        TRY(check_found(tenant_verify(w->run, get_be64(rest.p), &t), &sound));
+    }
+    if (!sound || t.id > w->serials.last) {
+        check_problem_row(w->run, prefix, rest, "a tenant that cannot be read or found");
+        return OK;
+    }
+    w->tenant = t.id;
+    w->sum = (struct dir_usage){.of = {0}};
+    dir_tenant_domains_key(&k, &w->run->store, t.id);
+    TRY(check_walk(w->run, &k, w, owned_domain_row));
+    if (memcmp(&w->sum, &t.usage, sizeof(t.usage)) != 0) {
+        check_problem_row(w->run, prefix, rest, "the counts of a tenant are wrong");
+    }
+    return OK;
+}
+
+static enum err tenant_name_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct dir_tenant t;
+    bool found;
+    (void)value;
+    TRY(check_found(dir_tenant_find(&w->run->store, rest, &t), &found));
+    if (!found || !slice_eq_str(rest, t.name)) {
+        check_problem_row(w->run, prefix, rest, "a name that its tenant does not have");
+    }
+    return OK;
+}
+
+static enum err external_id_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct dir_tenant t;
+    const size_t end = slice_find(rest, 0);
+    bool found = false;
+    (void)value;
+    if (end < rest.n) {
+        TRY(check_found(dir_tenant_find(&w->run->store, slice_sub(rest, end + 1, rest.n), &t), &found));
+    }
+    if (!found || !slice_eq_str(slice_sub(rest, 0, end), t.external_id)) {
+        check_problem_row(w->run, prefix, rest, "an external id that its tenant does not have");
+    }
+    return OK;
+}
+
+static enum err tenant_domain_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    struct dir_tenant t;
+    bool found = false;
+    (void)value;
+    if (rest.n > 8) {
+        TRY(check_found(dir_tenant_get(&w->run->store, get_be64(rest.p), &t), &found));
+    }
+    if (!found) {
+        check_problem_row(w->run, prefix, rest, "a domain of no tenant");
+    }
+    return OK;
+}
+
+enum err check_tenants(struct check_run *r)
+{
+    static const struct {
+        enum directory_table table;
+        enum err (*row)(void *ctx, const struct key *prefix, struct slice rest, struct slice value);
+    } walks[] = {
+        {DIRECTORY_DOMAINS, hosted_domain_row},    {DIRECTORY_QUOTAS, reservation_row},
+        {DIRECTORY_TENANTS, tenant_row},           {DIRECTORY_TENANT_NAMES, tenant_name_row},
+        {DIRECTORY_EXTERNAL_IDS, external_id_row}, {DIRECTORY_TENANT_DOMAINS, tenant_domain_row},
+    };
+    struct tenants_walk w = {.run = r};
+    struct key prefix;
+    bool readable;
+    TRY(check_found(dir_serials_get(&r->store, &w.serials), &readable));
+    if (!readable) {
+        dir_key(&prefix, &r->store, DIRECTORY_TENANT_SERIALS);
+        check_problem(r, &prefix, "the serial numbers of tenants cannot be read");
+        return OK;
+    }
+    for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {
+        dir_key(&prefix, &r->store, walks[i].table);
+        TRY(check_walk(r, &prefix, &w, walks[i].row));
+    }
+    return OK;
+}
