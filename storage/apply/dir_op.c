@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/tokens.h"
 
 enum err dir_op_name(struct op_context *ox, const char *name, struct dir_name *out)
 {
@@ -78,6 +79,7 @@ enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const 
     TRY(dir_counts_dec(&ox->store, io_counts, a->shard));
     TRY(dir_alias_del(&ox->store, n)); /* its forward */
     TRY(dir_account_del(&ox->store, n));
+    TRY(dir_tokens_del_user(&ox->store, ox->arena, n));
     TRY(dir_renamed_del(&ox->store, a->account));
     TRY(dir_quota_del(&ox->store, a->account));
     return dir_settings_del_user(&ox->store, ox->arena, n);

@@ -85,6 +85,7 @@ MUST_CHECK enum err check_walk(struct check_run *r, const struct key *prefix, vo
                                                struct slice value));
 
 MUST_CHECK enum err check_settings(struct check_run *r);
+MUST_CHECK enum err check_tokens(struct check_run *r);
 MUST_CHECK enum err check_login_names(struct check_run *r);
 MUST_CHECK enum err check_tenants(struct check_run *r);
 /* ERR_CORRUPT: one of the setting's names does not lead to its user. */

@@ -9,8 +9,8 @@ bool directory_replica_asked(const struct rpc_head *h)
 }
 
 /* A replica hears that an entry is committed only with the next message. So the writes that a busy cluster makes all
- * the time must not count, or no replica would ever answer. Counts change no answer, and after a move the account's
- * old shard names the new one. */
+ * the time must not count, or no replica would ever answer. Counts and tokens change no answer, and after a move the
+ * account's old shard names the new one. */
 static bool changes_answers(struct slice command)
 {
     struct entry_head head;
@@ -19,7 +19,7 @@ static bool changes_answers(struct slice command)
         return true;
     }
     return head.method != METHOD_SEND_COUNT && head.method != METHOD_TLS_COUNT && head.method != METHOD_DMARC_COUNT &&
-           head.method != METHOD_PURGE && head.method != METHOD_DIR_ACCOUNT_MOVE;
+           head.method != METHOD_TOKEN_SET && head.method != METHOD_PURGE && head.method != METHOD_DIR_ACCOUNT_MOVE;
 }
 
 enum err directory_replica_begin(struct volume *v, uint64_t index, struct read_context *rc)

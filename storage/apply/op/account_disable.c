@@ -18,6 +18,9 @@ static enum err account_disable_prepare(struct op_context *ox, const void *reque
     p->same = !p->secret.credentials->disabled == !req->disabled;
     p->made = *p->secret.credentials;
     p->made.disabled = req->disabled;
+    if (req->disabled && ox->head.level >= LEVEL_TOKENS) { /* the console's sessions must not return with the user */
+        p->made.password_since = p->account->row.secret_version + 1;
+    }
     p->secret.credentials = &p->made;
     return account_op_check_credentials(&p->made);
 }

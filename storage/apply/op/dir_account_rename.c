@@ -4,6 +4,7 @@
 #include "storage/apply/dir_op.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/token_state.h"
 
 struct plan {
     struct dir_name from;
@@ -103,6 +104,7 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     TRY(dir_ledger_store(&p->ledger));
     TRY(dir_quota_del(&ox->store, p->account.account));
     TRY(dir_ledger_reserve(&p->ledger, p->to.domain, p->account.account, p->quota_bytes));
+    TRY(dir_tokens_rename(&ox->store, ox->arena, p->from_text, p->to_text));
     return move_settings(ox, p);
 }
 

@@ -4,6 +4,7 @@
 #include "storage/apply/dir_op.h"
 #include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
+#include "storage/directory/tokens.h"
 
 #define OTHER_SPELLINGS_MAX 2
 
@@ -130,6 +131,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     if (req->remove) {
         TRY(dir_settings_del_domain(&ox->store, p->written[0].name));
         TRY(dir_send_total_del(&ox->store, p->written[0].name));
+        TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_DOMAIN, p->written[0].name}));
         return dir_domain_del(&ox->store, p->written[0].name);
     }
     for (size_t i = 0; i < p->n; i++) {

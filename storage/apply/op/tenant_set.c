@@ -5,6 +5,7 @@
 #include "storage/apply/op.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
+#include "storage/directory/tokens.h"
 
 struct plan {
     struct dir_tenant old; /* id 0: there is none */
@@ -69,6 +70,7 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
         t.created_s = op_wall_s(ox);
     }
     if (req->remove) {
+        TRY(dir_tokens_del_at(&ox->store, (struct dir_token_place){PB__TOKEN_ROLE__TOKEN_TENANT, slice_str(t.name)}));
         return tenant_claims_del(ox, t.id);
     }
     tenant_fill(req->tenant, &t);

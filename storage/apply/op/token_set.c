@@ -1,0 +1,169 @@
+/* OpTokenSet: adds a token, removes one, or both. Each new one takes some that have ended away. ERR_INVAL,
+ * ERR_NOTFOUND, ERR_PERM, ERR_EXISTS, ERR_LIMIT. */
+#include "storage/apply/op.h"
+#include "storage/directory/token_state.h"
+
+#define EXPIRED_MAX 8
+
+struct plan {
+    Pb__Token made;
+    Pb__TokenState *maker; /* NULL: there is none */
+    Pb__Token *removed;
+    struct dir_tokens expired;
+    struct dir_tokens of_scope; /* those that make room there */
+    struct dir_tokens of_mailbox;
+};
+
+static enum err maker_covers(const struct plan *p, const Pb__TokenState *state)
+{
+    if (p->maker != NULL && !dir_token_covers(p->maker, state)) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
+/* Sessions and links give way to new ones, and a mailbox's grant does if the maker covers it. */
+static enum err place_make_room(struct op_context *ox, const struct plan *p, struct dir_token_place place,
+                                struct dir_tokens *out_ended)
+{
+    const Pb__TokenKind kind = p->made.kind;
+    const bool at_user = place.role == PB__TOKEN_ROLE__TOKEN_USER;
+    const Pb__TokenState *oldest = NULL;
+    struct dir_tokens there;
+    TRY(dir_tokens_at(&ox->store, kind, place, ox->arena, &there));
+    for (size_t i = 0; i < there.n; i++) {
+        Pb__TokenState *state = NULL;
+        TRY(store_optional(dir_token_state(&ox->store, there.list[i], op_wall_s(ox), ox->arena, &state)));
+        const bool replaced =
+            kind == PB__TOKEN_KIND__TOKEN_GRANT && strcmp(there.list[i]->mailbox, p->made.mailbox) == 0;
+        if (state != NULL && replaced) {
+            TRY(maker_covers(p, state));
+        }
+        if (state == NULL || replaced) {
+            out_ended->list[out_ended->n++] = there.list[i];
+        } else if (oldest == NULL || there.list[i]->created_s < oldest->token->created_s) {
+            oldest = state;
+        }
+    }
+    const size_t staying = there.n - out_ended->n;
+    if (oldest == NULL || (staying < DIR_TOKENS_MAX && (!at_user || staying < DIR_USER_TOKENS_MAX))) {
+        return OK;
+    }
+    if (kind == PB__TOKEN_KIND__TOKEN_BEARER || kind == PB__TOKEN_KIND__TOKEN_GRANT) {
+        return ERR_LIMIT;
+    }
+    out_ended->list[out_ended->n++] = oldest->token;
+    return OK;
+}
+
+/* The mailbox must lie in the scope: others who can set its password have no say there. */
+static enum err grant_check(struct op_context *ox, const Pb__TokenState *grant)
+{
+    Pb__Token user = PB__TOKEN__INIT;
+    Pb__TokenState *state;
+    uint64_t epoch;
+    if (grant->mailbox == NULL || grant->token->role == PB__TOKEN_ROLE__TOKEN_USER) {
+        return ERR_INVAL;
+    }
+    user.role = PB__TOKEN_ROLE__TOKEN_USER;
+    user.scope = grant->token->mailbox;
+    TRY(dir_token_look_up(&ox->store, &user, ox->arena, &state, &epoch));
+    if (!dir_token_covers(grant, state)) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *req, struct plan *p)
+{
+    Pb__TokenState *state;
+    TRY(dir_token_look_up(&ox->store, &p->made, ox->arena, &state, &p->made.epoch));
+    if (req->account != 0 && (state->mailbox == NULL || state->mailbox->account != req->account)) {
+        return ERR_NOTFOUND;
+    }
+    TRY(maker_covers(p, state));
+    if (p->made.kind == PB__TOKEN_KIND__TOKEN_GRANT) {
+        return grant_check(ox, state);
+    }
+    if (p->made.digest.len != DIR_TOKEN_DIGEST_BYTES ||
+        (p->made.kind == PB__TOKEN_KIND__TOKEN_BEARER && state->mailbox != NULL)) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *req, struct plan *p)
+{
+    Pb__Token *taken = NULL;
+    if (!dir_token_well_formed(req->add) || pb__token__get_packed_size(req->add) > DIR_TOKEN_BYTES_MAX) {
+        return ERR_INVAL;
+    }
+    p->made = *req->add;
+    p->made.created_s = op_wall_s(ox);
+    TRY(token_names_check(ox, req, p));
+    TRY(store_optional(dir_token_get(&ox->store, p->made.id, ox->arena, &taken)));
+    if (taken != NULL) {
+        return ERR_EXISTS;
+    }
+    TRY(place_make_room(ox, p, dir_token_scope(&p->made), &p->of_scope));
+    if (p->made.mailbox[0] != '\0') {
+        TRY(place_make_room(ox, p, dir_token_mailbox(&p->made), &p->of_mailbox));
+    }
+    return dir_tokens_expired(&ox->store, op_wall_s(ox), EXPIRED_MAX, ox->arena, &p->expired);
+}
+
+static enum err token_set_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpTokenSet *req = request;
+    struct plan *p = plan;
+    if (req->add == NULL && req->remove == 0) {
+        return ERR_INVAL;
+    }
+    if (req->remove != 0) {
+        TRY(dir_token_get(&ox->store, req->remove, ox->arena, &p->removed));
+    }
+    if (req->maker != 0) {
+        TRY(store_optional(dir_token_state_by_id(&ox->store, req->maker, op_wall_s(ox), ox->arena, &p->maker)));
+    }
+    if (req->maker != 0 && p->maker == NULL) {
+        return ERR_PERM;
+    }
+    if (req->add == NULL) {
+        return OK;
+    }
+    return token_add_prepare(ox, req, p);
+}
+
+static enum err tokens_drop(struct op_context *ox, const struct dir_tokens *tokens)
+{
+    for (size_t i = 0; i < tokens->n; i++) {
+        TRY(dir_token_del(&ox->store, tokens->list[i]));
+    }
+    return OK;
+}
+
+static enum err token_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpTokenSet *req = request;
+    const struct plan *p = plan;
+    (void)result;
+    ox->changed = true;
+    if (p->removed != NULL) {
+        TRY(dir_token_del(&ox->store, p->removed));
+    }
+    if (req->add == NULL) {
+        return OK;
+    }
+    TRY(tokens_drop(ox, &p->expired));
+    TRY(tokens_drop(ox, &p->of_scope));
+    TRY(tokens_drop(ox, &p->of_mailbox));
+    return dir_token_put(&ox->store, &p->made);
+}
+
+STORAGE_OP(token_set) = {
+    .method = METHOD_TOKEN_SET, /* not `grows`: people must be able to sign in to a full cluster */
+    .level = LEVEL_TOKENS,
+    .plan_bytes = sizeof(struct plan),
+    .prepare = token_set_prepare,
+    .commit = token_set_commit,
+};

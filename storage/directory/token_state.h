@@ -1,0 +1,33 @@
+/* Whether a token counts, and what it covers. Tokens are deleted with their scope or mailbox. A domain that gets
+ * another owner may have too many for that, so each token has the epoch of its names, and counts only while that is the
+ * same. */
+#ifndef STORAGE_DIRECTORY_TOKEN_STATE_H
+#define STORAGE_DIRECTORY_TOKEN_STATE_H
+
+#include "storage/directory/tokens.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Looks the token's names up, and gives their epoch of today. In the arena. ERR_NOTFOUND: one is not there. ERR_INVAL:
+ * it is not spelled as the directory stores it. */
+MUST_CHECK enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a, Pb__TokenState **out,
+                                      uint64_t *out_epoch);
+/* The state of a stored token. ERR_NOTFOUND: it has ended, or its parent has. */
+MUST_CHECK enum err dir_token_state(const struct store *s, Pb__Token *t, int64_t now_s, struct arena *a,
+                                    Pb__TokenState **out);
+MUST_CHECK enum err dir_token_state_by_id(const struct store *s, uint64_t id, int64_t now_s, struct arena *a,
+                                          Pb__TokenState **out);
+/* Whether the role and the scope of `inner` lie within those of `outer`. */
+bool dir_token_covers(const Pb__TokenState *outer, const Pb__TokenState *inner);
+
+/* After a user's rename. Bearer tokens and the grant follow, unless the user has left the tenant or the grant's domain.
+ * All else ends. */
+MUST_CHECK enum err dir_tokens_rename(const struct store *s, struct arena *a, const char *from, char *to);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_TOKEN_STATE_H */
