@@ -259,12 +259,14 @@ static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)
         attempt_count_failure(t);
         /* The answer comes after a multiple of this time, which hides how much longer an imported hash took than
          * Argon2id. */
-        conn_pause(t->conn, REFUSAL_STEP_MS - (clock_mono_ms(clock_system()) - start_ms) % REFUSAL_STEP_MS);
+        attempt_pause(t, REFUSAL_STEP_MS - (clock_mono_ms(clock_system()) - start_ms) % REFUSAL_STEP_MS);
     } else if (e == ERR_AUTHZ) {
         metric_inc(&metric_failed);
     } else if (e == ERR_THROTTLED) {
         metric_inc(&metric_throttled);
-        conn_pause(t->conn, THROTTLE_DELAY_MS);
+        if (t->conn != NULL) { /* the console has a rate of its own, and would hold a thread */
+            conn_pause(t->conn, THROTTLE_DELAY_MS);
+        }
     } else {
         metric_inc(&metric_error);
     }
@@ -272,9 +274,12 @@ static void attempt_finish(struct attempt *t, enum err e, uint64_t start_ms)
 
 static struct network_address client_address(const struct auth *a, const struct conn *c, struct slice origin)
 {
-    struct network_address peer = network_address_of(conn_peer_addr(c));
+    struct network_address peer = {{0}};
     struct network_address behind;
-    if (auth_limits_trust(a->limits, &peer) && network_address_parse(origin, &behind) == OK) {
+    if (c != NULL) {
+        peer = network_address_of(conn_peer_addr(c));
+    }
+    if ((c == NULL || auth_limits_trust(a->limits, &peer)) && network_address_parse(origin, &behind) == OK) {
         return behind;
     }
     return peer;
@@ -319,6 +324,9 @@ enum err auth_login(struct auth *a, struct conn *c, const struct auth_request *r
     }
     arena_init(&t->arena, ARENA_BYTES);
     enum err e = attempt_run(t, request);
+    if (e == ERR_PERM && t->protocol == LOGIN_CONSOLE) {
+        e = ERR_AUTH;
+    }
     attempt_finish(t, e, start_ms);
     if (e == OK) {
         t->account.version = t->login.version;

@@ -1,5 +1,6 @@
 #include "frontend/auth/auth_attempt.h"
 
+#include "frontend/net/conn.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -28,6 +29,31 @@ enum err attempt_name(struct attempt *t, struct slice user)
     t->name = slice_make(text, user.n);
     t->address = slice_str(text);
     return OK;
+}
+
+struct sockaddr_storage attempt_peer(const struct attempt *t)
+{
+    if (t->conn == NULL) {
+        return network_address_socket(&t->who.address);
+    }
+    return *conn_peer_addr(t->conn);
+}
+
+const char *attempt_peer_ip(const struct attempt *t, char room[INET6_ADDRSTRLEN])
+{
+    if (t->conn == NULL) {
+        return network_address_text(&t->who.address, room);
+    }
+    return conn_peer_ip(t->conn);
+}
+
+void attempt_pause(const struct attempt *t, uint64_t ms)
+{
+    if (t->conn == NULL) {
+        backend_pause(ms);
+    } else {
+        conn_pause(t->conn, ms);
+    }
 }
 
 bool attempt_throttled(const struct attempt *t)

@@ -31,7 +31,7 @@ struct auth {
 /* The slices point into the attempt's own copies: the connection's buffers move while the fiber waits. */
 struct attempt {
     struct auth *auth;
-    struct conn *conn;
+    struct conn *conn; /* NULL for the console */
     enum login_protocol protocol;
     struct slice password;
     struct slice token;   /* in the place of the password; it lies in token_text */
@@ -54,6 +54,11 @@ struct attempt {
 
 /* Sets name and address. ERR_AUTH: no user can be called so. */
 MUST_CHECK enum err attempt_name(struct attempt *t, struct slice user);
+/* The address of the connection's peer, or of the console's client. */
+struct sockaddr_storage attempt_peer(const struct attempt *t);
+const char *attempt_peer_ip(const struct attempt *t, char room[INET6_ADDRSTRLEN]);
+/* Waits on the fiber. */
+void attempt_pause(const struct attempt *t, uint64_t ms);
 bool attempt_throttled(const struct attempt *t);
 /* Counts a failure as soon as it is certain, so that attempts that are sent together do not all pass the limits. */
 void attempt_count_failure(struct attempt *t);

@@ -1,6 +1,5 @@
 /* A user's own password: from the cheapest check to the dearest. */
 #include "frontend/auth/auth_attempt.h"
-#include "frontend/net/conn.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
@@ -25,6 +24,7 @@ enum err auth_password_store(struct attempt *t)
 static void hash_upgrade(struct attempt *t)
 {
     struct verified known;
+    char ip[INET6_ADDRSTRLEN];
     if (verified_get(t->auth->verified, t->account.id, t->login.key, clock_mono_ms(clock_system()), &known) &&
         known.version > t->login.version) {
         return; /* done already */
@@ -32,10 +32,10 @@ static void hash_upgrade(struct attempt *t)
     enum err e = auth_password_store(t);
     if (e == OK) {
         log_info("auth.upgraded", "imported password hash replaced", LOG_STR("user", t->account.name),
-                 LOG_STR("ip", conn_peer_ip(t->conn)));
+                 LOG_STR("ip", attempt_peer_ip(t, ip)));
     } else if (e != ERR_STALE) {
         log_warn("auth.upgrade", "imported password hash stays", LOG_STR("user", t->account.name),
-                 LOG_STR("ip", conn_peer_ip(t->conn)), LOG_ERR(e));
+                 LOG_STR("ip", attempt_peer_ip(t, ip)), LOG_ERR(e));
     }
 }
 

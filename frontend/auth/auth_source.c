@@ -16,11 +16,12 @@ bool auth_source_knows(const struct attempt *t)
 static enum err source_ask(struct attempt *t)
 {
     const struct auth_config *cfg = &t->auth->cfg;
+    const struct sockaddr_storage peer = attempt_peer(t);
     if (attempt_throttled(t)) {
         return ERR_THROTTLED;
     }
     enum err e = source_password_check(cfg->sources, cfg->backend, t->state->remote->source, t->account.name,
-                                       t->password, conn_peer_addr(t->conn));
+                                       t->password, &peer);
     if (e == ERR_AUTH) {
         attempt_count_failure(t);
     }
@@ -33,10 +34,10 @@ enum err auth_source_check(struct attempt *t)
 {
     bool *taken = &t->auth->source_turns[t->account.id.v % AUTH_SOURCE_TURNS];
     for (unsigned polls = 0; __atomic_exchange_n(taken, true, __ATOMIC_ACQUIRE); polls++) {
-        if (polls == TURN_POLLS_MAX || conn_gone(t->conn)) {
+        if (polls == TURN_POLLS_MAX || (t->conn != NULL && conn_gone(t->conn))) {
             return ERR_UNAVAILABLE;
         }
-        conn_pause(t->conn, TURN_POLL_MS);
+        attempt_pause(t, TURN_POLL_MS);
     }
     enum err e = source_ask(t);
     __atomic_store_n(taken, false, __ATOMIC_RELEASE);

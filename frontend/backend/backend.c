@@ -38,6 +38,23 @@ int64_t backend_clock_ahead_ms(const struct backend *b)
     return nodes_clock_ahead_ms(b->nodes);
 }
 
+uint32_t backend_first_shards(const struct backend *b)
+{
+    if (b->nodes == NULL) {
+        return __atomic_load_n(&b->gateway.first_shards, __ATOMIC_RELAXED);
+    }
+    return nodes_first_shards(b->nodes);
+}
+
+void backend_gateway_learn(struct backend *b, const Pb__ReadMapResult *map)
+{
+    uint32_t first = map->shards;
+    if (map->cluster != NULL && map->cluster->first_shards != 0) {
+        first = map->cluster->first_shards;
+    }
+    __atomic_store_n(&b->gateway.first_shards, first, __ATOMIC_RELAXED);
+}
+
 uint8_t backend_level(const struct backend *b)
 {
     if (b->nodes != NULL) {

@@ -26,6 +26,7 @@ struct backend {
         void *caller;
         uint8_t level;          /* atomic */
         int64_t clock_ahead_ms; /* atomic */
+        uint32_t first_shards;  /* atomic */
     } gateway;
     struct directory_read_index directory;
     struct reply_cache *resolved;

@@ -12,6 +12,8 @@ extern "C" {
 
 /* The map of the cluster. NULL for a backend that calls through a gateway. */
 const struct nodes *backend_nodes(const struct backend *b);
+/* How many account shards the cluster began with; 0: that is not known yet. */
+uint32_t backend_first_shards(const struct backend *b);
 /* The ids of the nodes that have answered and belong to the cluster. Returns their number. */
 size_t backend_node_ids(const struct backend *b, uint64_t out[NODES_MAX]);
 

@@ -42,6 +42,8 @@ MUST_CHECK enum err backend_open_gateway(const struct backend_gateway_config *cf
                                          struct buf *why);
 /* Asks the gateway for the cluster's level and time, which backend_has and backend_clock_ahead_ms go by. */
 MUST_CHECK enum err backend_gateway_refresh(struct backend *b, void *caller);
+/* Tells it what backend_first_shards gives, from a map that the caller has read. */
+void backend_gateway_learn(struct backend *b, const Pb__ReadMapResult *map);
 /* For a command that moves much mail: from now on the backend follows the map as a frontend's does, and calls each
  * leader at its own address. One that cannot be reached there is called through the gateway, or through any node if the
  * gateway is gone. Waits up to 2 s for the connections. tls outlives the backend. No call may be under way. */

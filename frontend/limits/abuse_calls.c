@@ -8,7 +8,7 @@ METRIC_COUNTER(metric_failed, "pillarbox_guard_exchanges_failed_total",
 
 uint32_t abuse_calls_shards(const struct backend *b)
 {
-    return backend_has(b, FEATURE_ABUSE) ? abuse_shards(nodes_first_shards(backend_nodes(b))) : 0;
+    return backend_has(b, FEATURE_ABUSE) ? abuse_shards(backend_first_shards(b)) : 0;
 }
 
 enum err abuse_calls_send(struct backend *b, struct shard_id shard, enum method method, const ProtobufCMessage *request,

@@ -21,6 +21,18 @@ struct network_address network_address_of(const struct sockaddr_storage *sa)
     return a;
 }
 
+struct sockaddr_storage network_address_socket(const struct network_address *a)
+{
+    struct sockaddr_storage sa = {.ss_family = AF_INET6};
+    if (is_v4(a)) {
+        sa.ss_family = AF_INET;
+        memcpy(&((struct sockaddr_in *)(void *)&sa)->sin_addr, a->b + sizeof(v4_prefix), 4);
+    } else {
+        memcpy(&((struct sockaddr_in6 *)(void *)&sa)->sin6_addr, a->b, sizeof(a->b));
+    }
+    return sa;
+}
+
 enum err network_address_parse(struct slice text, struct network_address *out)
 {
     char z[INET6_ADDRSTRLEN];
@@ -119,4 +131,17 @@ bool networks_have(const struct networks *n, const struct network_address *a)
         }
     }
     return false;
+}
+
+bool networks_within(const struct networks *inner, const struct networks *outer)
+{
+    bool within = true;
+    for (size_t i = 0; i < inner->n && within; i++) {
+        within = false;
+        for (size_t j = 0; j < outer->n && !within; j++) {
+            within = outer->list[j].bits <= inner->list[i].bits &&
+                     same_bits(outer->list[j].address.b, inner->list[i].address.b, outer->list[j].bits);
+        }
+    }
+    return within;
 }

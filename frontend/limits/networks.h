@@ -31,8 +31,12 @@ struct networks {
 /* ERR_INVAL, with the piece that is no network in why; ERR_LIMIT. NULL and "" are an empty list. */
 MUST_CHECK enum err networks_parse(const char *text, struct networks *out, struct buf *why);
 bool networks_have(const struct networks *n, const struct network_address *a);
+/* Whether each network of `inner` lies within one of `outer`. */
+bool networks_within(const struct networks *inner, const struct networks *outer);
 
 struct network_address network_address_of(const struct sockaddr_storage *sa);
+/* The reverse, with port 0. */
+struct sockaddr_storage network_address_socket(const struct network_address *a);
 /* "192.0.2.1", "2001:db8::1". ERR_INVAL. */
 MUST_CHECK enum err network_address_parse(struct slice text, struct network_address *out);
 /* Returns out. */

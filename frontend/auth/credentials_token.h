@@ -1,0 +1,44 @@
+/* The secrets of the API: tokens, and the codes of TOTP (RFC 6238, with SHA-1, 6 digits and steps of 30 seconds). */
+#ifndef FRONTEND_AUTH_CREDENTIALS_TOKEN_H
+#define FRONTEND_AUTH_CREDENTIALS_TOKEN_H
+
+#include "proto/base/rng.h"
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define TOKEN_ID_DIGITS 16
+#define TOKEN_TEXT_BYTES (3 + TOKEN_ID_DIGITS + 64) /* "pb_", then the id and 256 random bits in hexadecimal */
+#define TOKEN_DIGEST_BYTES 32
+
+struct token_secret {
+    uint64_t id; /* never 0 */
+    char text[TOKEN_TEXT_BYTES + 1];
+    uint8_t digest[TOKEN_DIGEST_BYTES];
+};
+
+void token_secret_make(struct rng *rng, struct token_secret *out);
+/* The id in a token's text; 0 if the text has another form. */
+uint64_t token_secret_id(struct slice text);
+/* The same for the digits of an id. */
+uint64_t token_id_parse(struct slice digits);
+/* Takes constant time. */
+bool token_secret_matches(struct slice text, struct slice digest);
+
+#define TOTP_SECRET_BYTES 20
+#define TOTP_SECRET_SYMBOLS 32
+#define TOTP_STEP_S 30
+
+/* In base32, as authenticator apps take it. */
+void totp_secret_text(const uint8_t secret[TOTP_SECRET_BYTES], char out[TOTP_SECRET_SYMBOLS + 1]);
+/* The step behind `after` that has this code, among the step of now_s and its two neighbours; 0 if there is none. The
+ * code may have spaces. */
+uint64_t totp_step_find(struct slice secret, struct slice code, int64_t now_s, uint64_t after);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_AUTH_CREDENTIALS_TOKEN_H */
