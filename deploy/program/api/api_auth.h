@@ -52,6 +52,17 @@ MUST_CHECK enum err api_auth_identify(struct api_auth *a, struct verb *v, const 
                                       struct api_identity *out);
 void api_identity_fini(struct api_identity *id);
 
+/* --- for api_sign_in.c --- */
+
+struct account_ref;
+/* The one whose principal runs the verb. */
+struct api_identity *api_identity_of(const struct verb *v);
+/* Checks a password for its client, as api_passwords_check does. */
+MUST_CHECK enum err api_identity_log_in(struct verb *v, const char *user, struct slice password,
+                                        struct account_ref *out);
+/* Makes it the holder of this token, which is copied. */
+MUST_CHECK enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given);
+
 /* The verbs that only the API has: /v1/login, /v1/logout and /v1/me. Ends with NULL. */
 extern const struct verb_def *const api_auth_verbs[];
 

@@ -39,4 +39,6 @@ VERB(password_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = password_list_run,
+    .route = "GET /v1/users/{address}/app-passwords",
+    .role = ROLE_USER,
 };

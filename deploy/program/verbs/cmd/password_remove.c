@@ -3,7 +3,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_ARG, "as `password list` has it"},
+    {"name", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "as `password list` has it"},
     {NULL},
 };
 
@@ -29,4 +29,6 @@ VERB(password_remove) = {
     .params = params,
     .missing = "the user has no such application password (see `pillarbox ctl password list`)",
     .run = password_remove_run,
+    .route = "DELETE /v1/users/{address}/app-passwords/{name}",
+    .role = ROLE_USER,
 };

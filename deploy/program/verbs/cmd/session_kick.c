@@ -51,4 +51,7 @@ VERB(session_kick) = {
     .help = "end a user's sessions on all frontends; the user may log in again",
     .params = params,
     .run = session_kick_run,
+    .route = "DELETE /v1/users/{address}/sessions",
+    .role = ROLE_USER,
+    .traits = VERB_LONG,
 };

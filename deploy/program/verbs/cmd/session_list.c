@@ -43,4 +43,6 @@ VERB(session_list) = {
     .rows = verb_session_cells,
     .forms = FORMS_ALL,
     .run = session_list_run,
+    .route = "GET /v1/users/{address}/sessions",
+    .role = ROLE_USER,
 };

@@ -1,8 +1,13 @@
 #include "deploy/program/verbs/logins/options.h"
 
+#include "deploy/program/config.h"
+#include "deploy/program/local_time.h"
+#include "proto/base/clock.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
+#define WHY_BYTES_MAX 1024
+#define AGE_MS_MAX (UINT64_C(100) * 365 * 24 * 3600 * 1000)
 #define JOINED_BYTES_MAX ((size_t)64 * 1024 * 1024)
 
 enum err verb_label_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
@@ -11,6 +16,23 @@ enum err verb_label_check(struct verb *v, const struct verb_param *p, const char
     if (!login_label_valid(slice_str(text))) {
         return verb_refuse(v, p->name, LOGIN_LABEL_RULE);
     }
+    return OK;
+}
+
+enum err verb_expires_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
+{
+    const uint64_t now_ms = clock_wall_ms(clock_system());
+    uint64_t ms = 0;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (config_ms_parse(text, &ms) == OK && ms <= AGE_MS_MAX) {
+        ms += now_ms;
+    } else if (local_time_parse(text, now_ms, &ms, &why) != OK) {
+        ms = 0;
+    }
+    if (ms <= now_ms) {
+        return verb_refuse(v, p->name, "--expires: expected an age such as 90d, or a time to come such as 2040-06-30");
+    }
+    *out = (ms + 999) / 1000;
     return OK;
 }
 

@@ -1,4 +1,4 @@
-/* The parameters that masters and application passwords have in common, and their words. */
+/* The parameters that masters, application passwords and tokens have in common, and their words. */
 #ifndef DEPLOY_PROGRAM_VERBS_LOGINS_OPTIONS_H
 #define DEPLOY_PROGRAM_VERBS_LOGINS_OPTIONS_H
 
@@ -10,6 +10,8 @@
 /* Checks for a descriptor. */
 MUST_CHECK enum err verb_label_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
 MUST_CHECK enum err verb_protocols_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
+/* An age, or a time to come. Its number is in Unix seconds. */
+MUST_CHECK enum err verb_expires_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
 
 /* The LOGIN_* bits of the parameter `protocols`. */
 uint32_t verb_protocols(const struct verb *v);

@@ -16,7 +16,7 @@ struct verb_bearer {
     const Pb__Token *token; /* NULL: a stranger */
     char client[INET6_ADDRSTRLEN];
     /* Checks a user's own password as a login does, within the same limits. ERR_AUTH, ERR_THROTTLED. */
-    enum err (*password_check)(const struct verb_bearer *b, const char *address, struct slice password);
+    enum err (*password_check)(struct verb *v, const char *address, struct slice password);
 };
 
 /* NULL for ctl. */
@@ -24,7 +24,7 @@ const Pb__Token *verb_bearer_token(const struct verb *v);
 
 /* Whoever can set a mailbox's password gets the role that it was granted. So this must pass before a user is changed.
  * ERR_PERM, which it reports: the user is an administrator with rights that the caller lacks. It passes if there is no
- * such user. It costs a call, but none for an operator. param may be NULL. */
+ * such user. It costs two calls, but none for ctl. param may be NULL. */
 MUST_CHECK enum err verb_administrator_guard(struct verb *v, const char *param, const char *address);
 
 /* Requires that the PARAM_SECRET of this name is the user's password. Reports its failure: ERR_PERM with the code
