@@ -174,10 +174,18 @@ static void on_issued_change(void *user)
     certificate_watch_wake(user);
 }
 
+static enum err acme_attach(struct certificates *all, struct acme_config cfg, struct backend *backend, struct buf *why)
+{
+    cfg.backend = backend;
+    cfg.tls = all->tls;
+    cfg.changed = on_issued_change;
+    cfg.user = all->watch;
+    return acme_open(&cfg, &all->acme, why);
+}
+
 enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
                                 struct buf *why)
 {
-    struct acme_config cfg = acme_config_of(c);
     if (!acme_configured(c)) {
         if (c->acme_directory[0] != '\0' || c->acme_contact[0] != '\0') {
             log_warn("acme.off", "ACME stays off until both acme.directory and acme.contact are set");
@@ -187,11 +195,20 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
     if (c->acme_listen[0] == '\0' && c->acme_proxy_listen[0] == '\0') {
         log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
     }
-    cfg.backend = backend;
-    cfg.tls = all->tls;
-    cfg.changed = on_issued_change;
-    cfg.user = all->watch;
-    return acme_open(&cfg, &all->acme, why);
+    return acme_attach(all, acme_config_of(c), backend, why);
+}
+
+enum err certificates_acme_follow(struct certificates *all, const struct config *c, struct backend *backend,
+                                  struct buf *why)
+{
+    struct acme_config cfg = acme_config_of(c);
+    if (!acme_configured(c)) {
+        return OK;
+    }
+    cfg.follows = true;
+    TRY(acme_attach(all, cfg, backend, why));
+    acme_begin(all->acme);
+    return OK;
 }
 
 struct acme *certificates_acme(const struct certificates *all)

@@ -26,6 +26,9 @@ MUST_CHECK enum err certificates_acme_check(const struct config *c, struct buf *
 /* Before the listeners. c outlives `all`. Errors as acme_open. */
 MUST_CHECK enum err certificates_acme_open(struct certificates *all, const struct config *c, struct backend *backend,
                                            struct buf *why);
+/* In place of that and certificates_acme_begin, for a process that serves the certificates which frontends order. */
+MUST_CHECK enum err certificates_acme_follow(struct certificates *all, const struct config *c, struct backend *backend,
+                                             struct buf *why);
 /* The user of the listeners of acme_server; NULL: ACME is off, and they stay closed. */
 struct acme *certificates_acme(const struct certificates *all);
 /* When the listeners are open. */

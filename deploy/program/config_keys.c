@@ -167,9 +167,9 @@ const struct config_key config_keys[] = {
         "under a lease, without asking other nodes. If a clock is worse, its node may answer with old state. 0: no "
         "leases. Set the same on all nodes (role storage)."),
 
-    STR("frontend.storage", frontend_storage, "tcp://127.0.0.1:2100",
+    STR("frontend.storage", frontend_storage, FRONTEND_STORAGE_DEFAULT,
         "RPC addresses of one or more storage nodes, separated by commas. They tell the frontend about all others "
-        "(role frontend)."),
+        "(role frontend). The role api asks one after the other; with this default it uses the socket in data_dir."),
     STR("frontend.events", frontend_events, "tcp://127.0.0.1:2101",
         "Address for change hints of a storage node that does not tell its own (role frontend)."),
     NUM("frontend.threads", frontend_threads, "0", 0, 256,

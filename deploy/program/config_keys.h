@@ -11,6 +11,8 @@
 extern "C" {
 #endif
 
+#define FRONTEND_STORAGE_DEFAULT "tcp://127.0.0.1:2100"
+
 enum config_kind { CONFIG_STR, CONFIG_U64, CONFIG_BYTES, CONFIG_MS, CONFIG_BOOL, CONFIG_ENUM };
 
 struct config_key {

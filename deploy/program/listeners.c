@@ -59,6 +59,23 @@ enum err listeners_balancers(const struct config *c, struct networks *out, struc
     return OK;
 }
 
+bool listeners_is_balancer(const void *balancers, const struct sockaddr_storage *peer)
+{
+    struct network_address address = network_address_of(peer);
+    return networks_have(balancers, &address);
+}
+
+enum err listeners_io_backend(const struct config *c, enum io_backend *out, struct buf *why)
+{
+    enum io_backend wanted = IO_BACKEND_AUTO;
+    if (strcmp(c->io_backend, "io_uring") == 0) {
+        wanted = IO_BACKEND_IO_URING;
+    } else if (strcmp(c->io_backend, "epoll") == 0) {
+        wanted = IO_BACKEND_EPOLL;
+    }
+    return loop_backend_decide(wanted, out, why);
+}
+
 static enum err balancers_check(const struct config *c, const struct places *p, struct buf *why)
 {
     struct networks balancers;

@@ -191,12 +191,6 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
     return OK;
 }
 
-static bool is_balancer(const void *balancers, const struct sockaddr_storage *peer)
-{
-    struct network_address address = network_address_of(peer);
-    return networks_have(balancers, &address);
-}
-
 /* --- protocols --- */
 
 static enum smtp_bare bare_policy(const char *text)
@@ -380,17 +374,6 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
     return auth_open(&ac, &f->auth, why);
 }
 
-static enum io_backend io_backend_parse(const char *text)
-{
-    if (strcmp(text, "io_uring") == 0) {
-        return IO_BACKEND_IO_URING;
-    }
-    if (strcmp(text, "epoll") == 0) {
-        return IO_BACKEND_EPOLL;
-    }
-    return IO_BACKEND_AUTO;
-}
-
 /* Limits connections to the number of open files that we may have: a client over the limit is refused, but without
  * a free file it would hang. */
 static unsigned connections_max(const struct config *c)
@@ -421,7 +404,7 @@ static enum err server_up(struct frontend *f, enum io_backend io, struct buf *wh
                                .write_stall_ms = c->write_stall_ms,
                                .out_bytes_high = c->out_bytes_high,
                                .proxy_ms = c->proxy_timeout_ms,
-                               .is_balancer = is_balancer,
+                               .is_balancer = listeners_is_balancer,
                                .balancers = &f->balancers};
     return server_start(&sc, f->listeners, f->n_listeners, &f->server, why);
 }
@@ -466,7 +449,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));
     f->scripts.dmarc = incoming_local_dmarc(f->config, &f->incoming);
     enum io_backend io;
-    TRY(loop_backend_decide(io_backend_parse(f->config->io_backend), &io, why));
+    TRY(listeners_io_backend(f->config, &io, why));
     TRY(incoming_rspamd_learn_open(f->config, &f->incoming, &f->imap, why));
     TRY(sending_start(f->config, &f->scripts, f->sources, io, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));

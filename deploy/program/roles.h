@@ -7,14 +7,18 @@
 #include "deploy/program/service/service.h"
 #include "frontend/relay/relay.h"
 
+struct command;
 struct networks;
 struct node;
 struct frontend;
+struct sockaddr_storage;
 
 int role_all(struct service *s);
 int role_storage(struct service *s);
 int role_frontend(struct service *s);
 int role_relay(struct service *s);
+int role_api(struct service *s);
+int role_openapi(const struct command *self, int argc, char **argv);
 int role_config(const struct config *c);
 int ctl_main(const struct config *c, const struct config_options *options, int argc, char **argv);
 
@@ -72,6 +76,10 @@ bool listeners_managesieve_is_optional(const struct config *c);
 bool listeners_overlap(const struct config *c);
 /* Reads proxy.networks. ERR_INVAL with the reason. */
 MUST_CHECK enum err listeners_balancers(const struct config *c, struct networks *out, struct buf *why);
+/* For struct server_config, with those networks. */
+bool listeners_is_balancer(const void *balancers, const struct sockaddr_storage *peer);
+/* As loop_backend_decide, for frontend.io_backend. */
+MUST_CHECK enum err listeners_io_backend(const struct config *c, enum io_backend *out, struct buf *why);
 
 /* Raises the soft limit of open files, mostly 1,024, to the hard limit. Returns the limit that holds now. */
 #define FILES_UNKNOWN UINT64_MAX

@@ -60,7 +60,9 @@ static enum err await_level(struct acme *a)
 
 static void acme_round(struct acme *a)
 {
-    acme_log_storage_error(a, "announce the host name", acme_announce_host(a));
+    if (!a->cfg.follows) {
+        acme_log_storage_error(a, "announce the host name", acme_announce_host(a));
+    }
     enum err e = acme_mirror_update(a, &a->hosts);
     if (e == OK) {
         e = acme_mirror_update(a, &a->domains);
@@ -70,6 +72,9 @@ static void acme_round(struct acme *a)
         return;
     }
     ready_now(a);
+    if (a->cfg.follows) {
+        return;
+    }
     acme_log_storage_error(a, "begin orders", acme_work_start(a));
     acme_log_storage_error(a, "ask when to renew", acme_renewal_start(a));
     acme_log_storage_error(a, "add new domains", acme_adopt_domains(a));
@@ -84,7 +89,9 @@ static enum err acme_run(struct acme *a)
 {
     TRY(fiber_job_await(&a->job)); /* acme_begin */
     TRY(await_level(a));
-    TRY(fiber_spawn(a->job.loop, lease_fiber, a));
+    if (!a->cfg.follows) {
+        TRY(fiber_spawn(a->job.loop, lease_fiber, a));
+    }
     for (;;) {
         acme_round(a);
         TRY(fiber_job_sleep(&a->job, u64_min(a->cfg.lease_ms / ROUNDS_PER_LEASE, ROUND_MS_MAX)));

@@ -28,6 +28,7 @@ struct acme_config {
     struct tls_context *tls;     /* gets the certificates */
     void (*changed)(void *user); /* after it has got or lost some; on ACME's thread */
     void *user;
+    bool follows; /* it only serves the certificates that others order */
 };
 
 /* Checks how directory, contact and names are written. ERR_INVAL with the reason in why. */

@@ -149,6 +149,9 @@ static enum role_ports key_ports(struct slice key)
     if (slice_istarts_with(key, "storage.") || slice_istarts_with(key, "cluster.")) {
         return PORTS_STORAGE;
     }
+    if (slice_istarts_with(key, "api.")) {
+        return PORTS_API;
+    }
     return PORTS_FRONTEND;
 }
 

@@ -11,6 +11,7 @@
 enum role_ports {
     PORTS_STORAGE = 1 << 0, /* storage.* and cluster.* */
     PORTS_FRONTEND = 1 << 1,
+    PORTS_API = 1 << 2,
 };
 
 /* If the reason says that an address is in use, appends a sentence for each of these ports that another process has. */

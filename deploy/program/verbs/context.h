@@ -66,6 +66,7 @@ struct verb {
 
     /* What the API puts around the result (resource.h, page.h, note.h). */
     bool created;
+    bool precondition_checked;
     char etag[VERB_ETAG_BYTES];   /* with its quotes; empty: none */
     char next[VERB_CURSOR_BYTES]; /* empty: the list is whole */
     const char *code;             /* of the failure; NULL: that of its error */

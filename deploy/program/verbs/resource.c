@@ -37,6 +37,7 @@ static bool etag_is_listed(const char *list, uint64_t version)
 enum err verb_precondition(struct verb *v, bool exists, uint64_t version)
 {
     const struct verb_caller *c = v->caller;
+    v->precondition_checked = true;
     if (!exists && c->write_mode == WRITE_PATCH) {
         return ERR_NOTFOUND;
     }

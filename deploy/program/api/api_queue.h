@@ -1,0 +1,32 @@
+/* Threads for work that blocks, at a low priority. Each client has a queue of its own, and the queues take turns. None
+ * gets more than half of the threads, and neither do all strangers together. Any thread. */
+#ifndef DEPLOY_PROGRAM_API_API_QUEUE_H
+#define DEPLOY_PROGRAM_API_API_QUEUE_H
+
+#include <stdint.h>
+
+#include "proto/base/err.h"
+#include "proto/base/list.h"
+
+#define API_QUEUE_WAITING_MAX 256 /* of one client */
+
+struct api_queue;
+struct api_client_queue;
+
+struct api_work {
+    uint64_t client; /* a tenant, a role without a scope, or a stranger's address */
+    bool stranger;
+    /* On one of the threads. The queue does not look at the work again. */
+    void (*run)(struct api_work *w);
+
+    struct list node;
+    struct api_client_queue *queue;
+};
+
+MUST_CHECK enum err api_queue_open(const char *name, uint32_t threads, struct api_queue **out);
+/* Runs what waits. NULL is fine. */
+void api_queue_close(struct api_queue *q);
+/* ERR_THROTTLED: too much of its client's work waits. ERR_NOMEM. */
+MUST_CHECK enum err api_queue_add(struct api_queue *q, struct api_work *w);
+
+#endif /* DEPLOY_PROGRAM_API_API_QUEUE_H */

@@ -1,0 +1,21 @@
+/* What all requests share. */
+#ifndef DEPLOY_PROGRAM_API_API_STATE_H
+#define DEPLOY_PROGRAM_API_API_STATE_H
+
+#include "deploy/program/api/api.h"
+#include "deploy/program/api/api_clients.h"
+#include "deploy/program/api/api_routes.h"
+
+struct api {
+    struct api_config cfg;
+    char host[256]; /* for the audit log */
+    struct api_routes routes;
+    struct buf openapi;
+    struct networks proxies;
+    struct api_auth *auth;
+    struct api_clients *clients; /* the event loop's */
+    struct api_queue *queue;
+    struct api_jobs *jobs;
+};
+
+#endif /* DEPLOY_PROGRAM_API_API_STATE_H */
