@@ -49,7 +49,7 @@ async function follow() {
   else await enter().catch((error) => leave(error.status === 401 ? '' : messageOf(error)));
 }
 
-events.addEventListener('signed-out', () => showScreen && leave('Your session has ended. Sign in again to go on.'));
+events.addEventListener('signed-out', (event) => showScreen && leave(/** @type {CustomEvent} */ (event).detail));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
 events.addEventListener('warning', (event) => setTimeout(() => toast(text(/** @type {CustomEvent} */ (event).detail), 'warn')));

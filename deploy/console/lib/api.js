@@ -15,8 +15,7 @@ export class ApiError extends Error {
   }
 }
 
-/** `signed-out` when the server no longer knows the session;
- * `job`, with the job as its detail, while one runs and at its end; `warning`, with its text. */
+/** Events with a detail: `signed-out` with its reason, `warning` with the server's text, and `job` with the job, while one runs and at its end. */
 export const events = new EventTarget();
 
 /** A tag for templates that escapes each value: path`/users/${address}`. @param {TemplateStringsArray} parts @param {...(string | number)} values */
@@ -32,6 +31,8 @@ export function withQuery(base, query) {
 
 /** @param {string} method @param {string} route @param {unknown} [body] @param {Record<string, string>} [headers] */
 async function send(method, route, body, headers) {
+  // The browser would resolve such a name, and send the request to another route.
+  if (/\/\.\.?(\/|$)/.test(route.split('?')[0])) throw new ApiError(404, { detail: 'A name of only dots cannot be used here.' });
   const response = await fetch(`/v1${route}`, {
     method,
     headers: { 'X-Pillarbox-Console': '1', ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
@@ -41,7 +42,9 @@ async function send(method, route, body, headers) {
     throw new ApiError(0, { detail: 'The server does not answer. Check your connection, and try again.' });
   });
   const answer = await response.json().catch(() => null);
-  if (response.status === 401 && route !== '/login') events.dispatchEvent(new Event('signed-out'));
+  if (response.status === 401 && route !== '/login') {
+    events.dispatchEvent(new CustomEvent('signed-out', { detail: 'Your session has ended. Sign in again to go on.' }));
+  }
   if (!response.ok) throw new ApiError(response.status, answer ?? {});
   return { status: response.status, answer };
 }

@@ -28,6 +28,7 @@ export function dialog(title, content) {
  * @param {Child} [options.message]
  * @param {boolean} [options.danger]
  * @param {...Child} fields or, to ask for a confirmation, a sentence about what will happen
+ * @returns {void}
  */
 export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
   const element = dialog(title, (close) => form({

@@ -50,6 +50,28 @@ export function checkbox(name, label, checked, hint) {
   return element;
 }
 
+/** For a password that an administrator hands on. It begins with a random one, of 80 bits. */
+export function newPasswordField() {
+  const letters = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => 'abcdefghijkmnpqrstuvwxyz23456789'[byte % 32]).join('');
+  const value = letters.replace(/.{4}(?=.)/g, '$&-');
+  return field('password', 'Password', { class: 'mono', value, required: true, minlength: 8, hint: 'Take this one or type another, and give it to the user.' });
+}
+
+export function expiryField() {
+  return select('expires', 'Expires', [['', 'Never'], ['30d', 'In 30 days'], ['90d', 'In 90 days'], ['365d', 'In a year']]);
+}
+
+/** Makes the user type a name before something large is destroyed. @param {string} name */
+export function nameConfirmation(name) {
+  return {
+    field: field('confirmation', ['To confirm, type ', h('strong', {}, text(name))], { required: true }),
+    /** @param {Values} values */
+    check(values) {
+      if (values.text('confirmation') !== name) throw fieldError('confirmation', 'This is not the same name.');
+    },
+  };
+}
+
 /** Fields side by side where there is room. @param {...Child} fields */
 export const fieldRow = (...fields) => h('div', { class: 'field-row' }, ...fields);
 

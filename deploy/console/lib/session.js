@@ -24,6 +24,11 @@ export async function loadMe() {
   me = await api.get('/me');
 }
 
+/** For the screens that need a mailbox. */
+export function myAddress() {
+  return me.mailbox ?? '';
+}
+
 /** Whether the caller has this role or a stronger one. @param {Role} role */
 export function may(role) {
   return ROLES.indexOf(me.role) >= ROLES.indexOf(role);

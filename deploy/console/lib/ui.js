@@ -31,7 +31,7 @@ export function card({ title, lead, actions }, ...children) {
 export const columns = (...children) => h('div', { class: 'columns' }, ...children);
 
 /** Buttons or badges in a line that wraps. @param {...Child} children */
-export const row = (...children) => h('div', { class: 'row' }, ...children);
+export const row = (...children) => h('span', { class: 'row' }, ...children);
 
 /** @param {...Child} children */
 export const stack = (...children) => h('div', { class: 'stack' }, ...children);
@@ -59,24 +59,32 @@ export function facts(pairs) {
   return h('dl', { class: 'facts' }, pairs.map((pair) => pair && h('div', {}, h('dt', {}, pair[0]), h('dd', {}, pair[1]))));
 }
 
+/** A line with a name, its state or explanation, and the button that changes it. @param {string} name @param {Child} state @param {Child} action */
+export function setting(name, state, action) {
+  return h('div', { class: 'setting' }, h('div', {}, h('p', {}, h('strong', {}, name)), h('div', { class: 'muted' }, state)), action);
+}
+
 /** Large figures in a row. @param {{label: string, value: Child, note?: Child}[]} figures */
 export function stats(figures) {
   return h('dl', { class: 'stats' }, figures.map(({ label, value, note }) =>
     h('div', {}, h('dt', {}, label), h('dd', { class: 'figure' }, value), note && h('dd', { class: 'muted' }, note))));
 }
 
-/** A bar. Put its numbers beside it as text, since screen readers skip it. @param {number} used @param {number} total */
-export function meter(used, total) {
+/**
+ * A bar. Put its numbers beside it as text, since screen readers skip it.
+ * @param {number} used @param {number} total @param {Tone} [fixed] a tone for bars that may be full without a warning
+ */
+export function meter(used, total, fixed) {
   const part = total > 0 ? Math.min(used / total, 1) : 0;
-  const tone = (part >= 1 && 'bad') || (part >= 0.9 && 'warn') || '';
+  const tone = fixed || (part >= 1 && 'bad') || (part >= 0.9 && 'warn') || '';
   return h('span', { class: `meter ${tone}`, 'aria-hidden': 'true' }, used > 0 && total > 0 && h('span', { '--part': part }));
 }
 
-/** "3 of 10" above a bar. @param {number} used @param {number} limit 0 for none @param {(n: number) => string} [format] */
-export function usage(used, limit, format = bytes) {
+/** "3 of 10" above a bar. @param {number} used @param {number} limit 0 for none @param {(n: number) => string} [format] @param {Tone} [fixed] */
+export function usage(used, limit, format = bytes, fixed) {
   return h('span', { class: 'usage' },
     h('span', {}, format(used), limit > 0 && h('span', { class: 'muted' }, ` of ${format(limit)}`)),
-    limit > 0 && meter(used, limit));
+    limit > 0 && meter(used, limit, fixed));
 }
 
 /** "5 minutes ago", with the exact time as its title. @param {number} time in Unix seconds */

@@ -1,0 +1,59 @@
+// Aliases: addresses without a mailbox, whose mail goes to others.
+import { button } from '../lib/actions.js';
+import { api, path } from '../lib/api.js';
+import { formDialog } from '../lib/dialog.js';
+import { h, text, texts } from '../lib/dom.js';
+import { addressField, textArea } from '../lib/form.js';
+import { pagedTable } from '../lib/table.js';
+import { badge, card, empty, page, row } from '../lib/ui.js';
+import { domainFilter } from './domain_filter.js';
+
+/** @typedef {{alias: string, targets: string[]}} Alias */
+
+/** @param {string[]} targets */
+function targetsField(targets) {
+  return textArea('targets', 'Delivers to', targets.join('\n'),
+    { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: 'One address a line, here or elsewhere.' });
+}
+
+/** @param {import('../screens.js').View} view */
+export default async function (view) {
+  const filter = domainFilter(view, '#/aliases');
+
+  const add = () => formDialog({
+    title: 'Add an alias', submit: 'Add alias', message: 'The alias is added.', done: list.reload,
+    save: (values) => api.create(path`/aliases/${filter.complete(values.text('address'))}`, { targets: values.list('targets').map(filter.complete) }),
+  },
+  addressField('address', 'Alias', { placeholder: filter.example('info'), hint: `${filter.example('')} catches all addresses that do not exist.` }),
+  targetsField([]));
+
+  /** @param {Alias} a */
+  const edit = ({ alias, targets }) => formDialog({
+    title: ['Edit ', text(alias)], submit: 'Save', message: 'The alias is saved.', done: list.reload,
+    save: (values) => api.put(path`/aliases/${alias}`, { targets: values.list('targets').map(filter.complete) }),
+  }, targetsField(targets));
+
+  /** @param {Alias} a */
+  const remove = ({ alias }) => formDialog({
+    title: ['Remove ', text(alias), '?'], submit: 'Remove alias', message: 'The alias is removed.', done: list.reload, danger: true,
+    save: () => api.delete(path`/aliases/${alias}`),
+  }, h('p', {}, 'Its targets get no more mail through it. What they have stays.'));
+
+  /** @type {import('../lib/live.js').Live} */
+  const list = pagedTable({
+    route: '/aliases',
+    query: filter.query,
+    search: 'Search aliases',
+    tools: filter.control,
+    none: empty('alias', 'No aliases yet', 'An alias such as info@ delivers to one or several people, and needs no mailbox of its own.'),
+    /** @type {import('../lib/table.js').Column<Alias>[]} */
+    columns: [
+      { title: 'Alias', cell: (a) => row(h('strong', {}, text(a.alias)), a.alias.startsWith('@') && badge('plain', 'Catch-all')) },
+      { title: 'Delivers to', cell: (a) => texts(a.targets) },
+      { title: 'Actions', kind: 'actions', cell: (a) => row(
+        button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: `Edit ${a.alias}` }),
+        button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: `Remove ${a.alias}` })) },
+    ],
+  });
+  return page({ title: 'Aliases', actions: button('Add alias', add, { icon: 'plus', kind: 'primary' }) }, card({}, list));
+}

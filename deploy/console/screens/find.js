@@ -1,0 +1,118 @@
+// Find a message: what became of mail from or to somebody, in plain words.
+import { button } from '../lib/actions.js';
+import { api } from '../lib/api.js';
+import { h, text, texts } from '../lib/dom.js';
+import { field, fieldRow, form, select } from '../lib/form.js';
+import { count, dateTime, sentence } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { badge, card, empty, facts, muted, page, row, when } from '../lib/ui.js';
+
+/**
+ * @typedef {object} TraceEvent
+ * @property {number} time
+ * @property {string | null} id
+ * @property {string | null} message_id
+ * @property {string} event
+ * @property {string | null} from
+ * @property {string[]} to
+ * @property {string} sentence
+ * @property {string | null} reply
+ */
+
+const PAGE_EVENTS = 100;
+/** @type {Record<string, [import('../lib/ui.js').Tone, string]>} the state in which an event leaves its recipients */
+const OUTCOMES = {
+  accepted: ['info', 'On its way'],
+  released: ['info', 'On its way'],
+  retried: ['info', 'On its way'],
+  delivered: ['ok', 'Delivered'],
+  forwarded: ['ok', 'Forwarded'],
+  junk: ['warn', 'In Junk'],
+  deferred: ['warn', 'Delayed'],
+  held: ['warn', 'Held'],
+  'account-held': ['warn', 'Held'],
+  discarded: ['plain', 'Discarded'],
+  refused: ['bad', 'Refused'],
+  failed: ['bad', 'Not delivered'],
+  expired: ['bad', 'Not delivered'],
+  dropped: ['bad', 'Not delivered'],
+  bounced: ['bad', 'Not delivered'],
+};
+
+/** The messages, newest first, each with its events from the oldest. @param {TraceEvent[]} events newest first */
+function byMessage(events) {
+  /** @type {Map<string | number, TraceEvent[]>} */
+  const messages = new Map();
+  events.forEach((e, i) => messages.set(e.id || i, [e, ...messages.get(e.id || i) ?? []]));
+  return [...messages.values()];
+}
+
+/** A badge for each state in which some recipient is now. @param {TraceEvent[]} events */
+function outcomes(events) {
+  const last = new Map(events.filter((e) => e.event in OUTCOMES).flatMap((e) => e.to.map((to) => [to, OUTCOMES[e.event]])));
+  return [...new Map([...last.values()].map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
+}
+
+/** @param {TraceEvent[]} events */
+function messageItem(events) {
+  const { from, id, time } = events[0];
+  const messageId = events.find((e) => e.message_id)?.message_id;
+  const to = [...new Set(events.filter((e) => e.event !== 'dsn').flatMap((e) => e.to))];
+  const latest = events.filter((e) => e.event !== 'dsn').at(-1) ?? events[0];
+  return h('li', {}, h('details', { class: 'message' },
+    h('summary', {},
+      h('span', { class: 'message-title' },
+        h('strong', {}, from ? text(from) : 'A mail system'), to.length > 0 && [h('span', { class: 'muted' }, ' to '), h('strong', {}, texts(to))],
+        h('span', { class: 'message-last muted' }, text(sentence(latest.sentence)))),
+      h('span', { class: 'row' }, outcomes(events), h('span', { class: 'muted' }, when(time)))),
+    h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
+      muted(dateTime(e.time)), h('p', {}, text(sentence(e.sentence))), e.reply && h('code', { class: 'muted' }, text(e.reply))))),
+    facts([Boolean(id) && ['Queue ID', h('code', {}, id)], Boolean(messageId) && ['Message-ID', h('code', {}, text(messageId ?? ''))]])));
+}
+
+/** @param {import('../screens.js').View} view */
+export default async function (view) {
+  /** @type {import('../lib/api.js').Query} */
+  let query = { from: view.query.get('from'), to: view.query.get('to') };
+  /** @type {TraceEvent[]} of the pages before this one */
+  let earlier = [];
+  /** @type {string | null} */
+  let after = null;
+  const status = h('span', { class: 'hidden', role: 'status' });
+
+  const results = live(async () => {
+    const { items, next } = await api.get('/trace', { ...query, after, limit: PAGE_EVENTS });
+    const events = [...earlier, ...items];
+    const messages = byMessage(events);
+    const searched = Object.values(query).some(Boolean);
+    status.textContent = `${count(messages.length, 'message')} found`;
+    const more = () => {
+      [earlier, after] = [events, next];
+      return results.reload();
+    };
+    if (messages.length === 0 && !next) {
+      return card({}, searched
+        ? empty('search', 'No such message is known',
+          'It never reached this server, or it is older than the history. Check the spelling, or ask the sender for the bounce.')
+        : empty('mail', 'No mail yet', 'Messages appear here when they arrive or leave.'));
+    }
+    return card({ title: searched ? 'Messages found' : 'Latest messages' },
+      h('ul', { class: 'messages' }, messages.map(messageItem)), next && row(button('Show older messages', more, { reads: true })));
+  });
+
+  /** @param {import('../lib/form.js').Values} values */
+  function save(values) {
+    const id = values.text('message_id');
+    query = { from: values.text('from'), to: values.text('to'), since: values.text('since'), [id.includes('@') ? 'message_id' : 'subject']: id };
+    [earlier, after] = [[], null];
+    return results.reload();
+  }
+
+  return page({ title: 'Find a message', lead: 'See whether mail arrived or left, and if not, why. Its subject and text are never shown.' },
+    card({}, h('div', { class: 'find' }, form({ submit: 'Find', save, reads: true }, fieldRow(
+      field('from', 'From', { value: query.from, inputmode: 'email', placeholder: 'Address or domain' }),
+      field('to', 'To', { value: query.to, inputmode: 'email', placeholder: 'Address or domain' }),
+      field('message_id', 'ID', { placeholder: 'Message-ID or queue ID' }),
+      select('since', 'When', [['', 'At any time'], ['1h', 'In the last hour'], ['24h', 'In the last day'], ['7d', 'In the last week']]))))),
+    status, results);
+}
