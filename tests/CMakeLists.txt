@@ -46,7 +46,7 @@ foreach(d ${unit_dirs})
   endif()
 endforeach()
 
-foreach(sub sim sieve fuzz e2e cluster kubernetes package tidy)
+foreach(sub sim sieve fuzz e2e console cluster kubernetes package tidy)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${sub}/CMakeLists.txt)
     add_subdirectory(${sub})
   endif()

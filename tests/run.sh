@@ -48,7 +48,8 @@ want() { # want LABEL...: whether one of them was asked for
 configure() { # configure PRESET [OPTION...]
   local preset=$1
   shift
-  cmake --preset "$preset" -DPB_NPM="$PWD/build/npm" -DPB_NPM_KUBERNETES="$PWD/build/npm-kubernetes" -DPB_WERROR=ON "$@"
+  cmake --preset "$preset" -DPB_NPM="$PWD/build/npm" -DPB_NPM_KUBERNETES="$PWD/build/npm-kubernetes" \
+    -DPB_NPM_CONSOLE="$PWD/build/npm-console" -DPB_WERROR=ON "$@"
 }
 
 build() { # build PRESET TARGET...
@@ -95,6 +96,7 @@ helm_install() { # Debian has no helm; conda-forge has
 # What the tests of the labels need, and in `lists` one list of tests for each build (ctest_merge.py).
 prepare_labels() {
   if want full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
+  if want full e2e long; then phase "install console tests" npm_packages tests/console build/npm-console; fi
   if want full; then phase "install API types" api_types; fi
   if want full; then helm_install; fi
   phase "build asan" build_asan
@@ -116,6 +118,7 @@ prepare_labels() {
 prepare_changed() {
   local targets names
   phase "install npm clients" npm_packages tests/e2e build/npm
+  phase "install console tests" npm_packages tests/console build/npm-console
   phase "configure asan" configure asan
   { read -r targets && read -r names; } < <(python3 tests/support/changed.py build/asan)
   echo "tests: $names"

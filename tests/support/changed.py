@@ -24,6 +24,7 @@ AREAS = (("frontend/imap/", "e2e_(imap|two_sessions|corpus)"), ("frontend/pop3/"
          ("frontend/backend/", "e2e_(roles|smtp)"), ("frontend/admin/", "e2e_operate"),
          ("storage/backup/", "cluster_backup"), ("storage/", "e2e_(disk|undelete|imap_io)|cluster_crash_kill9"),
          ("replication/", "e2e_members|cluster_nodes_undelete"), ("deploy/program/import/", "e2e_import"),
+         ("deploy/console/", "console_(lint|qr|tasks)$"), ("deploy/program/api/", "console_tasks$"),
          ("deploy/program/", "e2e_(operate|members|node|tls)"), ("proto/", "e2e_(imap_io|smtp|roles)"))
 
 
@@ -113,7 +114,7 @@ def select(build: str) -> tuple[list[str], list[str]]:
                 names.append(name)
         elif name in ALWAYS or script in scripts or re.match(clients, name):
             names.append(name)
-    if any(re.match("e2e_|cluster_", name) for name in names):
+    if any(re.match("e2e_|cluster_|console_tasks", name) for name in names):
         targets.append("pillarbox")
     if {"e2e_ldap", "package_install"} & set(names):
         targets.append("pillarbox-ldap")

@@ -12,6 +12,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("cluster_(nodes|accounts|backup|queue_kill9|queue_shared|sieve)", 1, 1000),
     ("cluster_", 2, 90),
     ("package_service", 2, 150),
+    ("console_tasks", 2, 90),
     ("tidy_clang", 4, 85),
     ("bench_growth", 1, 40),
     ("e2e_switch_many", 4, 60),  # it measures its own time

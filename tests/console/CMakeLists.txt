@@ -1,0 +1,21 @@
+# The console: its linters, and each role's tasks in Chromium.
+if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
+  return()
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(PB_NPM_CONSOLE "" CACHE PATH "Where the npm packages of tests/console are installed (tests/run.sh does it)")
+find_program(NODE node)
+if(NOT NODE)
+  set(NODE ${CMAKE_COMMAND} -E env sh -c "echo 'skipped: node is not installed'; exit 77")
+endif()
+
+function(pb_console name labels)
+  add_test(NAME console_${name} COMMAND ${ARGN})
+  set_tests_properties(console_${name} PROPERTIES LABELS "${labels}" TIMEOUT 900 SKIP_RETURN_CODE 77 ENVIRONMENT
+    "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM_CONSOLE=${PB_NPM_CONSOLE};PYTHONDONTWRITEBYTECODE=1;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/support")
+endfunction()
+
+pb_console(lint full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/lint.js)
+pb_console(qr full ${NODE} ${CMAKE_CURRENT_SOURCE_DIR}/qr_test.js)
+pb_console(tasks "full;e2e" ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py short)
+pb_console(tasks_long long ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/console_e2e.py long)

@@ -1,0 +1,223 @@
+// What administrators of domains and tenants do.
+import assert from 'node:assert/strict';
+
+const csv = (...lines) => ({ buffer: Buffer.from(`${lines.join('\r\n')}\r\n`) });
+
+/** Presses Tab until the control of this name has the focus. */
+async function tabTo(tab, name) {
+  for (let presses = 0; presses < 40; presses++) {
+    await tab.page.keyboard.press('Tab');
+    if (await tab.page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.textContent) === name) return;
+  }
+  assert.fail(`Tab does not reach ${name}`);
+}
+
+const focused = (tab) => tab.page.evaluate(() => `${document.activeElement.tagName} ${document.activeElement.textContent}`);
+
+export const short = {
+  async administratorAddsAUserByKeyboardAlone(tab, world) {
+    await world.customer('keyboard', []);
+    const { keyboard } = tab.page;
+    await tab.go(await world.link('domain', 'keyboard.example'));
+    assert.doesNotMatch(tab.page.url(), /link/);
+    await tab.sees('need attention');
+    await tabTo(tab, 'Skip to the content');
+    await keyboard.press('Enter');
+    assert.match(await focused(tab), /^MAIN/);
+    await tabTo(tab, 'Users');
+    await keyboard.press('Enter');
+    await tab.sees('No users yet');
+    assert.equal(await focused(tab), 'H1 Users');
+    await tabTo(tab, 'Add user');
+    await keyboard.press('Enter');
+    await keyboard.press('Escape');
+    assert.equal(await focused(tab), 'BUTTON Add user');
+    await keyboard.press('Space');
+    await keyboard.type('sales\ttyped by hand 9\t2.5\n');
+    await tab.page.getByRole('status').getByText('The user is added.').waitFor();
+    await tab.sees('of 2.5 GiB');
+    assert.equal(await focused(tab), 'BUTTON Add user');
+    await world.wait_login('sales@keyboard.example', 'typed by hand 9', true);
+    await tab.check('users-one');
+  },
+};
+
+export const long = {
+  async tenantClaimsADomainAndPublishesItsRecords(tab, world) {
+    await world.put('/tenants/claims', {});
+    await tab.go(await world.link('tenant', 'claims'));
+    await tab.sees('No domains yet');
+    await tab.ask('Add domain', 'Continue', { Domain: 'claimed.example' });
+    await tab.press('Check now: claimed.example');
+    await tab.sees('The record is not in DNS yet.');
+    await tab.check('claim');
+    const [type, name, value] = await tab.page.locator('.facts code').allTextContents();
+    await world.publish([{ type, name, value }]);
+    await tab.press('Check now: claimed.example');
+    await tab.heading('claimed.example');
+    await tab.sees('need attention');
+
+    await world.publish([{ type: 'MX', name: 'claimed.example', value: '10 old.example.com.' }]);
+    await tab.press('Check again');
+    await tab.sees('Wrong');
+    await tab.check('dns-wrong');
+    await tab.page.getByRole('button', { name: /^Copy the value of MX/ }).click();
+    await tab.sees('Copied.');
+    assert.match(await tab.clipboard(), /^10 mail\.example\.net/);
+    const shown = await tab.page.locator('.record').evaluateAll((items) => items.map((item) => [...item.querySelectorAll('code')].map((c) => c.textContent)));
+    await world.publish(shown.filter((r) => r.length === 3).map((r) => ({ type: r[0], name: r[1], value: r[2] })));
+    await tab.press('Check again');
+    await tab.sees('Everything that mail needs is in DNS');
+
+    await tab.press('Settings');
+    await tab.submit('Save settings', { 'Space of new users in GiB': '3', 'Incoming mail with a forged sender': { choose: 'reject' } });
+    await tab.sees('The settings are saved.');
+    const saved = await world.get('/domains/claimed.example');
+    assert.deepEqual([saved.tenant, saved.default_quota_bytes, saved.dmarc], ['claims', 3 * 2 ** 30, 'reject']);
+    await tab.press('Make new keys');
+    await tab.sees('Use the new keys');
+    await tab.check('domain-settings');
+    await tab.ask('Remove', 'Remove domain', { 'To confirm, type claimed.example': 'claimed' });
+    await tab.sees('This is not the same name.');
+    await tab.submit('Remove domain', { 'To confirm, type claimed.example': 'claimed.example' });
+    await tab.sees('No domains yet');
+  },
+
+  async administratorLooksAfterAUser(tab, world) {
+    const address = 'office@care.example';
+    const password = await world.customer('care', ['office'], { users: 2 });
+    await world.deliver('orders@example.com', address);
+    await tab.go(await world.link('tenant', 'care'));
+    await tab.press('Users');
+    await tab.expecting(412, async () => {
+      await tab.ask('Add user', 'Add user', { Address: address });
+      await tab.sees('exists already');
+    });
+    await tab.check('add-user');
+    await tab.press('Cancel');
+    await world.wait_login(address, password, true);
+
+    await tab.press(address);
+    await tab.ask('Change space', 'Save', { 'Space in GiB': '2' });
+    await tab.sees('of 2 GiB');
+    await tab.press('Reset password');
+    const suggested = await tab.field('Password').inputValue();
+    await tab.submit('Reset password');
+    await tab.sees('The password is reset.');
+    await world.wait_login(address, suggested, true);
+    await tab.ask('Disable', 'Disable');
+    await tab.heading('Disabled');
+    await world.wait_login(address, suggested, false);
+    await tab.ask('Enable', 'Enable');
+    await tab.sees('The user is enabled.');
+    await tab.ask('Rename', 'Rename', { 'New address': 'desk@care.example', 'Keep the old address as an alias': false });
+    await tab.heading('desk@care.example');
+    await tab.ask('Remove', 'Remove user');
+    await tab.sees('No users yet');
+    await tab.press('Removed');
+    await tab.sees('1 message');
+    await tab.check('removed');
+    await tab.ask('Restore desk@care.example', 'Restore');
+    await tab.sees('No removed users');
+    assert.equal(await world.inbox_size('desk@care.example'), 1);
+  },
+
+  async administratorImportsUsersAndEditsAliases(tab, world) {
+    await world.customer('import', []);
+    await tab.go(await world.link('domain', 'import.example'));
+    await tab.press('Users');
+    const rows = ['address,password,quota,targets', 'office@import.example,a long secret,5 GB,', 'info@import.example,,,office@import.example'];
+    await tab.press('Import');
+    await tab.check('import');
+    await tab.submit('Check the file', { File: csv(...rows, 'sales@import.example,a long secret,much,') });
+    await tab.sees('Line 4');
+    await tab.check('import-problems');
+    await tab.press('Close');
+    await tab.ask('Import', 'Check the file', { File: csv(...rows) });
+    await tab.sees('The file is ready to import');
+    await world.get('/users/office@import.example', 404);
+    await tab.submit('Import');
+    await tab.sees('of 5 GiB');
+    await world.wait_login('office@import.example', 'a long secret', true);
+
+    await tab.press('Aliases');
+    await tab.ask('Edit info@import.example', 'Save', { 'Delivers to': 'office\ndeputy@example.com' });
+    await tab.sees('office@import.example, deputy@example.com');
+    await tab.ask('Add alias', 'Add alias', { Alias: '@import.example', 'Delivers to': 'office@import.example' });
+    await tab.sees('Catch-all');
+    await tab.ask('Remove info@import.example', 'Remove alias');
+    await tab.seesNo('deputy@example.com');
+    assert.deepEqual((await world.get('/aliases?domain=import.example')).items.map((a) => a.alias), ['@import.example']);
+  },
+
+  async administratorFindsAMessage(tab, world) {
+    await world.customer('find', ['office']);
+    await world.deliver('orders@example.com', 'office@find.example');
+    await world.send('office@find.example', ['supplier@example.com', 'nobody@example.com', 'busy@example.com']);
+    await tab.go(await world.link('domain', 'find.example'));
+    await tab.press('Find a message');
+    for (const [to, outcome] of [['supplier@example.com', 'Delivered'], ['busy@example.com', 'Delayed'], ['nobody@example.com', 'Not delivered']]) {
+      await tab.submit('Find', { To: to });
+      await tab.settled();
+      assert.deepEqual(await tab.page.locator('.message .badge').allTextContents(), [outcome]);
+    }
+    await tab.page.locator('summary').click();
+    await tab.sees('no such user');
+    await tab.submit('Find', { To: '', From: 'orders@example.com', When: { choose: '1h' } });
+    await tab.sees('Delivered');
+    await tab.submit('Find', { From: 'stranger@example.com' });
+    await tab.sees('No such message is known');
+  },
+
+  async tenantGivesAccessAndReadsTheAuditLog(tab, world) {
+    const password = await world.customer('access', ['office']);
+    const link = await world.link('tenant', 'access');
+    await tab.go(link);
+    await tab.press('Access');
+    await tab.ask('New token', 'Make token', { Name: 'panel', 'May manage': { choose: 'domain' }, Domain: 'access.example', 'Read-only': true });
+    const token = await tab.secret();
+    assert.equal(await world.status_with(token, '/users'), 200);
+    await tab.ask('Revoke panel', 'Revoke');
+    await tab.sees('No tokens');
+    assert.equal(await world.status_with(token, '/users'), 401);
+    await tab.ask('Add administrator', 'Add administrator', { Mailbox: 'office@access.example', 'Read-only': true });
+    await tab.sees('The administrator is added.');
+    await tab.press('Audit log');
+    await tab.sees('token add');
+
+    await tab.expecting(401, async () => {
+      await tab.go(link);
+      await tab.sees('This link was used already');
+    });
+    await tab.signIn('office@access.example', password);
+    await tab.sees('Your access is read-only');
+    await tab.press('Users');
+    await tab.heading('Users');
+    await tab.page.getByRole('button', { name: 'Add user' }).click({ force: true });
+    await tab.page.getByRole('status').getByText('read-only').waitFor();
+    assert.equal(await tab.page.locator('dialog').count(), 0);
+    await tab.check('read-only');
+  },
+
+  async aLongListIsSearchedAndPagedByTheServer(tab, world) {
+    const total = Number(process.env.PB_USERS ?? 2000);
+    const user = (n) => `user${String(n).padStart(6, '0')}@many.example`;
+    await world.customer('many', []);
+    await world.many_users('many.example', total);
+    await tab.go(await world.link('tenant', 'many'));
+    const timed = async (what, act, shown) => {
+      const begun = Date.now();
+      await act();
+      await tab.page.locator('td', { hasText: shown }).waitFor();
+      console.error(`  ${what} of ${total} users: ${Date.now() - begun} ms`);
+    };
+    await timed('the first page', () => tab.press('Users'), user(0));
+    await timed('the next page', () => tab.press('Next'), user(50));
+    assert.equal(await tab.page.locator('tbody tr').count(), 50);
+    assert.equal(await focused(tab), 'BUTTON Next');
+    await timed('the page before', () => tab.press('Previous'), user(0));
+    await timed('a search for the last', () => tab.field('Search users').fill(user(total - 1).slice(4, 10)), user(total - 1));
+    await tab.field('Search users').fill('no such');
+    await tab.sees('Nothing matches');
+  },
+};

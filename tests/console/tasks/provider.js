@@ -1,0 +1,54 @@
+// What a provider does.
+import assert from 'node:assert/strict';
+
+export const short = {
+  async providerTakesAnOrderAndSuspendsIt(tab, world) {
+    await tab.go(await world.link('provider'));
+    await tab.heading('Tenants');
+    await tab.ask('Add tenant', 'Add tenant', { Name: 'order', Users: '1', 'Customer number': 'C-1001' });
+    await tab.heading('order');
+    await tab.ask('Add domain', 'Add domain', { Domain: 'order.example' });
+    await tab.sees('need attention');
+    await tab.check('dns-missing');
+    await tab.press('0 users');
+    await tab.ask('Add user', 'Add user', { Address: 'office' });
+    await tab.sees('The user is added.');
+    await tab.expecting(409, async () => {
+      await tab.ask('Add user', 'Add user', { Address: 'sales' });
+      await tab.top.getByRole('alert').getByText(/limit|may have/).waitFor();
+    });
+
+    await tab.go('#/tenants/order');
+    await tab.ask('Suspend', 'Suspend');
+    await tab.heading('Suspended');
+    const tenant = await world.get('/tenants/order');
+    assert.deepEqual([tenant.suspended, tenant.external_id, tenant.limits.users, tenant.counts.users], [true, 'C-1001', 1, 1]);
+    await tab.ask('Sign in as', 'Continue');
+    await tab.sees('This account is suspended');
+    await tab.heading('Domains');
+    assert.deepEqual(await tab.page.locator('tbody td:first-child').allTextContents(), ['order.example']);
+  },
+};
+
+export const long = {
+  async providerChangesAndEndsATenant(tab, world) {
+    await world.customer('leaving', ['office'], { users: 5 });
+    await world.many_users('leaving.example', 4);
+    await world.patch('/tenants/leaving', { suspended: true });
+    await tab.go(await world.link('provider'));
+    await tab.field('Search tenants').fill('leav');
+    await tab.press('leaving');
+    await tab.ask('Resume', 'Resume');
+    await tab.sees('The tenant is resumed.');
+    await tab.press('Change limits');
+    await tab.check('limits');
+    await tab.submit('Save', { Users: '500', Aliases: '20' });
+    await tab.sees('of 500');
+    await tab.ask('Sign in as', 'Continue', { Where: { choose: 'link' } });
+    assert.match(await tab.secret(), /\/#link=./);
+    await tab.ask('Remove', 'Remove tenant', { 'To confirm, type leaving': 'leaving' });
+    await tab.heading('Tenants');
+    await world.get('/tenants/leaving', 404);
+    await world.get('/domains/leaving.example', 404);
+  },
+};

@@ -1,0 +1,160 @@
+// What users do for themselves.
+import assert from 'node:assert/strict';
+import { createHmac } from 'node:crypto';
+import { require } from '../packages.js';
+
+/** RFC 6238, for the time step so many after this one. */
+function totp(secret, later) {
+  const bits = [...secret].map((c) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'.indexOf(c).toString(2).padStart(5, '0')).join('');
+  const counter = Buffer.alloc(8);
+  counter.writeUInt32BE(Math.floor(Date.now() / 30000) + later, 4);
+  const mac = createHmac('sha1', Buffer.from(bits.match(/.{8}/g).map((byte) => parseInt(byte, 2)))).update(counter).digest();
+  return String((mac.readUInt32BE(mac[19] & 15) & 0x7fffffff) % 1e6).padStart(6, '0');
+}
+
+/** Reads the QR code from the pixels that the browser has drawn. */
+async function scan(tab) {
+  const png = await tab.page.getByRole('img', { name: 'QR code' }).screenshot();
+  const { width, height, pixels } = await tab.page.evaluate(async (bytes) => {
+    const image = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
+    const canvas = new OffscreenCanvas(image.width, image.height).getContext('2d');
+    canvas.drawImage(image, 0, 0);
+    return { width: image.width, height: image.height, pixels: canvas.getImageData(0, 0, image.width, image.height).data };
+  }, [...png]);
+  return new URL(require('jsqr')(pixels, width, height).data);
+}
+
+async function signedIn(tab, world, tenant) {
+  const address = `office@${tenant}.example`;
+  const password = await world.customer(tenant, ['office']);
+  await tab.signIn(address, password);
+  await tab.heading('My mail');
+  return { address, password };
+}
+
+export const short = {
+  async userGoesAwayAndBringsMailBack(tab, world) {
+    const { address } = await signedIn(tab, world, 'away');
+    await tab.sees('mail.example.net');
+    await tab.press('Away and forward');
+    await tab.submit('Save away message', { 'Answer automatically': true, 'Last day': '2099-07-31', Subject: 'Closed', Message: 'We are back in August.' });
+    await tab.sees('Answering now');
+    assert.equal((await world.get(`/users/${address}/vacation`)).until, Date.parse('2099-08-01T00:00+02:00') / 1000);
+    await tab.submit('Save forward', { 'Forward to': 'deputy@example.com' });
+    await tab.sees('Mail is forwarded.');
+    await tab.submit('Save senders', { 'Blocked senders': '@spam.example' });
+    await tab.sees('The senders are saved.');
+    await tab.reload();
+    assert.equal(await tab.field('Last day').inputValue(), '2099-07-31');
+    assert.equal(await tab.field('Blocked senders').inputValue(), '@spam.example');
+    await tab.check('away');
+
+    await world.deliver('orders@example.com', address, 'An order');
+    assert.match(await world.received('orders@example.com'), /We are back in August/);
+    assert.match(await world.received('deputy@example.com'), /An order/);
+    await world.empty_inbox(address);
+    await tab.press('Deleted mail');
+    await tab.press('Bring back An order');
+    await tab.sees('1 message is back.');
+    assert.equal(await world.inbox_size(address), 1);
+  },
+};
+
+export const long = {
+  async userMakesAndRevokesAnApplicationPassword(tab, world) {
+    const { address } = await signedIn(tab, world, 'devices');
+    const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Profile for iPhone and Mac')]);
+    assert.match((await (await download.createReadStream()).toArray()).join(''), /<plist[^]*office@devices\.example/);
+    await tab.press('Security');
+    await tab.ask('New password', 'Make password', { Name: 'phone', Expires: { choose: '30d' } });
+    const secret = await tab.secret();
+    await world.wait_login(address, secret, true);
+    await tab.sees('This browser');
+    await tab.check('security');
+    await tab.ask('Revoke phone', 'Revoke');
+    await tab.sees('No application passwords');
+    await world.wait_login(address, secret, false);
+    await tab.ask('Disconnect mail programs', 'Disconnect');
+    await tab.sees('The mail programs are disconnected.');
+  },
+
+  async userChangesThePassword(tab, world) {
+    const { address, password } = await signedIn(tab, world, 'password');
+    const fresh = { 'New password': ' a new one 7', 'New password again': ' a new one 7' };
+    await tab.press('Security');
+    await tab.ask('Change password', 'Change password', { 'Current password': password, ...fresh, 'New password again': 'another one' });
+    await tab.sees('This is not the same password.');
+    await tab.expecting(403, async () => {
+      await tab.submit('Change password', { 'Current password': 'not this one', ...fresh });
+      await tab.page.locator('[name=old_password][aria-invalid]:focus').waitFor();
+    });
+    await tab.check('password');
+    await tab.submit('Change password', { 'Current password': password });
+    await tab.sees('Your password is changed.');
+    await tab.expecting(401, async () => {
+      await tab.signIn(address, password);
+      await tab.page.locator('.notice.bad').waitFor();
+    });
+    await tab.check('sign-in');
+    await tab.signIn(address, fresh['New password']);
+    await tab.heading('Security');
+    await world.wait_login(address, fresh['New password'], true);
+  },
+
+  async userTurnsOnTheSecondStep(tab, world) {
+    const { address, password } = await signedIn(tab, world, 'totp');
+    await tab.press('Security');
+    await tab.ask('Turn on', 'Continue', { 'Current password': password });
+    const secret = (await scan(tab)).searchParams.get('secret');
+    await tab.sees(secret);
+    await tab.check('totp');
+    await tab.submit('Turn on', { Code: totp(secret, 0) });
+    await tab.sees('Two-step sign-in is on.');
+    await tab.press('Sign out');
+    await tab.expecting(401, async () => {
+      await tab.signIn(address, password);
+      await tab.submit('Sign in', { Code: totp(secret, 9) });
+      await tab.page.locator('[name=code][aria-invalid], .notice.bad').waitFor();
+    });
+    await tab.submit('Sign in', { Code: totp(secret, 1) });
+    await tab.heading('My mail');
+    await tab.press('Security');
+    await tab.ask('Turn off', 'Turn off', { 'Current password': password });
+    await tab.sees('Two-step sign-in is off.');
+  },
+
+  async userBringsBackAWholeFolderOnAPhone(tab, world) {
+    await tab.page.setViewportSize({ width: 375, height: 720 });
+    const { address } = await signedIn(tab, world, 'phone');
+    for (const subject of ['One', 'Two', 'Three']) await world.deliver('orders@example.com', address, subject);
+    await world.empty_inbox(address);
+    await tab.press('Menu');
+    await tab.picture('menu-phone');
+    await tab.press('Deleted mail');
+    await tab.page.getByRole('button', { name: /^Bring all back to Inbox/ }).click();
+    await tab.sees('3 messages are back.');
+    assert.equal(await world.inbox_size(address), 3);
+  },
+
+  async aSessionThatEndsLeadsToTheFormAndBack(tab, world) {
+    const { address, password } = await signedIn(tab, world, 'ended');
+    const { items: [{ id }] } = await world.get(`/console-sessions?address=${address}`);
+    await world.delete(`/console-sessions/${id}`);
+    await tab.expecting(401, async () => {
+      await tab.press('Deleted mail');
+      await tab.sees('Your session has ended.');
+    });
+    await tab.signIn(address, password);
+    await tab.heading('Deleted mail');
+    await tab.go('#/users');
+    await tab.heading('Not found');
+
+    await tab.page.context().setOffline(true);
+    await tab.press('My mail');
+    await tab.sees('The server does not answer.');
+    await tab.page.context().setOffline(false);
+    await tab.check('offline');
+    await tab.press('Try again');
+    await tab.sees('Space used');
+  },
+};

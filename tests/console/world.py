@@ -1,0 +1,142 @@
+"""What is around the console in its tests: a server with the API, a DNS, another site's mail server, and mail programs."""
+
+import contextlib
+import imaplib
+import smtplib
+from email.message import EmailMessage
+from email.utils import make_msgid
+
+import api
+import pillarbox
+from dns_lab import DnsLab
+from queue_case import eventually
+from remote import Remote, Rule
+
+PASSWORD = "three blue letters"
+# Of that password. Imported users cost no Argon2 until they log in.
+HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
+HOST = "mail.example.net"
+SETTINGS = {"hostname": HOST, "public.hostname": HOST, "public.ports": "standard", "public.spf": "ip4:192.0.2.25",
+            "storage.undelete_retention": "7d", "storage.map_size": "16 GiB"}
+RULES = [Rule("RCPT", "550 5.1.1 no such user", match="nobody@"), Rule("RCPT", "451 4.7.1 greylisted, try again later", match="busy@")]
+
+
+def letter(sender: str, to: str, subject: str, size: int) -> bytes:
+    m = EmailMessage()
+    m["From"], m["To"], m["Subject"], m["Message-ID"] = sender, to, subject, make_msgid(domain=sender.split("@")[1])
+    m.set_content("Hello.\n" * (size // 8 + 1))
+    return m.as_bytes().replace(b"\n", b"\r\n")
+
+
+class World:
+    def __enter__(self) -> "World":
+        with contextlib.ExitStack() as stack:
+            self.dns = stack.enter_context(DnsLab(f"{HOST} A 192.0.2.25"))
+            self.remote = stack.enter_context(Remote(RULES))
+            self.server = pillarbox.Server({**SETTINGS, **self.dns.settings(), **self.remote.settings()}).start()
+            stack.callback(self.server.stop)
+            # A script clicks faster than a person.
+            self.api = api.Api(self.server, {"api.tenant_rate": 1000, "api.stranger_rate": 1000}).start()
+            self.operator = self.api.token("operator", name="setup")
+            self.stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stack.close()
+
+    # --- the operator ---
+
+    def get(self, path: str, want: int = 200):
+        return self.operator.get(path, want=want)
+
+    def put(self, path: str, body: dict):
+        return self.operator.put(path, body)
+
+    def patch(self, path: str, body: dict):
+        return self.operator.patch(path, body)
+
+    def post(self, path: str, body: dict):
+        return self.operator.post(path, body)
+
+    def delete(self, path: str):
+        return self.operator.delete(path)
+
+    def status_with(self, token: str, path: str) -> int:
+        return self.api.client(token).call("GET", path).status
+
+    def link(self, role: str, scope: str | None = None, read_only: bool = False) -> str:
+        """The end of an address that signs in."""
+        return "#link=" + self.post("/login-links", {"role": role, "read_only": read_only, **({"scope": scope} if scope else {})})["link"]
+
+    def customer(self, tenant: str, users: list[str], limits: dict | None = None) -> str:
+        """Makes a tenant with the domain TENANT.example and these users, and returns their password."""
+        self.put(f"/tenants/{tenant}", {"limits": limits} if limits else {})
+        self.put(f"/domains/{tenant}.example", {"tenant": tenant, "default_quota_bytes": 1 << 30})
+        for user in users:
+            self.put(f"/users/{user}@{tenant}.example", {"password_hash": HASH})
+        return PASSWORD
+
+    def many_users(self, domain: str, count: int) -> None:
+        rows = "".join(f"user{n:06}@{domain},{HASH}\n" for n in range(count))
+        self.server.ctl("account", "import", "-", "--format", "csv", stdin="address,password\n" + rows)
+
+    def publish(self, records: list[dict]) -> None:
+        """Each has a name, a type and a value, as the console shows them."""
+        def data(r):
+            return " ".join(f'"{r["value"][at:at + 255]}"' for at in range(0, len(r["value"]), 255)) if r["type"] == "TXT" else r["value"]
+        self.dns.publish("\n".join(f"{r['name']} {r['type']} {data(r)}" for r in records))
+
+    # --- mail programs ---
+
+    def imap(self, user: str, password: str = PASSWORD) -> imaplib.IMAP4:
+        client = imaplib.IMAP4("127.0.0.1", self.server.ports["imap"], timeout=60)
+        try:
+            client.login(user, password)
+        except imaplib.IMAP4.error:
+            client.shutdown()
+            raise
+        return client
+
+    def wait_login(self, user: str, password: str, works: bool) -> None:
+        def logs_in():
+            try:
+                return bool(self.imap(user, password).logout())
+            except imaplib.IMAP4.error:
+                return False
+        eventually(lambda: logs_in() == works, f"the login of {user} to {'work' if works else 'fail'}")
+
+    def deliver(self, sender: str, to: str, subject: str = "Hello", size: int = 0) -> bool:
+        """Whether it was accepted."""
+        with smtplib.LMTP("127.0.0.1", self.server.ports["lmtp"], local_hostname="client.example.net", timeout=60) as client:
+            try:
+                return not client.sendmail(sender, [to], letter(sender, to, subject, size))
+            except smtplib.SMTPRecipientsRefused:
+                return False
+
+    def send(self, user: str, recipients: list[str]) -> None:
+        """A message to each, and waits until the other site was asked to take them."""
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
+            client.login(user, PASSWORD)
+            for to in recipients:
+                client.sendmail(user, [to], letter(user, to, "Hello", 0))
+        for to in recipients:
+            eventually(lambda: len(self.get(f"/trace?from={user}&to={to}")["items"]) > 1, f"an attempt for {to}")
+
+    def received(self, address: str) -> str:
+        """The first message that the other site got for this address."""
+        return self.remote.wait_messages(1, to=address)[0].data.decode()
+
+    def empty_inbox(self, user: str) -> None:
+        with self.imap(user) as client:
+            client.select()
+            client.store("1:*", "+FLAGS", "\\Deleted")
+            client.expunge()
+
+    def inbox_size(self, user: str) -> int:
+        return next(m["messages"] for m in self.get(f"/users/{user}")["mailboxes"] if m["mailbox"] == "INBOX")
+
+    def add_folder(self, user: str, name: str, size: int) -> None:
+        with self.imap(user) as client:
+            quoted = '"' + name.replace("\\", "\\\\").replace('"', '\\"').replace("&", "&-") + '"'
+            client.create(quoted)
+            assert client.append(quoted, "\\Seen", None, letter(user, user, "Kept", size))[0] == "OK"
