@@ -6,7 +6,7 @@ pb_library(pb_cluster_tls SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/cluster_tls.c ${CM
 
 pb_library(pb_kubernetes SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes.c LINK pb_config pb_http)
 
-pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_sign pb_verify)
+pb_library(pb_zone DIRS deploy/program/zone LINK pb_dns pb_route pb_sign pb_verify)
 
 pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfig::JANSSON)
 
@@ -14,7 +14,7 @@ pb_library(pb_protocols DIRS deploy/program/migration/protocols LINK pb_source p
 pb_library(pb_maildir DIRS deploy/program/migration/maildir LINK pb_imap pb_storage pb_rpc BZip2::BZip2 PkgConfig::LZ4 PkgConfig::ZLIB PkgConfig::ZSTD)
 
 # What both the roles and the verbs make of the configuration.
-pb_library(pb_config_parts SOURCES public_profile.c reports.c routing.c LINK pb_config pb_zone pb_report pb_route pb_backend)
+pb_library(pb_config_parts SOURCES public_profile.c public_site.c reports.c routing.c LINK pb_config pb_cluster_tls pb_autoconfig pb_zone pb_report pb_route pb_backend)
 
 file(GLOB_RECURSE verb_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/verbs/*.c)
 list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
@@ -32,7 +32,7 @@ pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
-list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|config_load|local_time|cluster_tls|kubernetes|public_profile|reports|routing|ctl_words)\.c$") # libraries of their own
+list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|config_load|local_time|cluster_tls|kubernetes|public_profile|public_site|reports|routing|ctl_words)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 pb_table(pillarbox deploy/program/ctl/cmd verb_def ctl)

@@ -1,7 +1,9 @@
 #include "deploy/program/certificates.h"
 
 #include "deploy/program/certificate_files.h"
+#include "deploy/program/public_site.h"
 #include "deploy/program/routing.h"
+#include "frontend/autoconfig/autoconfig.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -157,6 +159,9 @@ static struct acme_config acme_config_of(const struct config *c)
     if (c->acme_ca_file[0] == '\0') {
         cfg.authorities = ROUTING_SYSTEM_AUTHORITIES;
     }
+    if (public_has_https_listener(c)) {
+        cfg.more_names = AUTOCONFIG_LABELS;
+    }
     return cfg;
 }
 
@@ -192,7 +197,8 @@ enum err certificates_acme_open(struct certificates *all, const struct config *c
         }
         return OK;
     }
-    if (c->acme_listen[0] == '\0' && c->acme_proxy_listen[0] == '\0') {
+    if (c->acme_listen[0] == '\0' && c->acme_proxy_listen[0] == '\0' && c->http_listen[0] == '\0' &&
+        c->http_proxy_listen[0] == '\0') {
         log_warn("acme.no_listener", "this frontend answers no challenges", LOG_STR("remedy", "acme.listen: \"*:80\""));
     }
     return acme_attach(all, acme_config_of(c), backend, why);

@@ -1,12 +1,12 @@
 #include "deploy/program/public_profile.h"
 
-#include "deploy/program/zone/zone_public.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
 #define WAIT_MS 200
 #define RETRY_MS 10000
+#define WHY_BYTES_MAX 1024
 #define ARENA_BYTES (64 * 1024)
 
 static char *field(const char *text)
@@ -14,20 +14,10 @@ static char *field(const char *text)
     return (char *)(uintptr_t)text;
 }
 
-Pb__PublicProfile public_profile_of(const struct config *c)
-{
-    Pb__PublicProfile p = PB__PUBLIC_PROFILE__INIT;
-    p.hostname = field(c->public_hostname);
-    p.ports = field(c->public_ports);
-    p.spf = field(c->public_spf);
-    p.smarthosts = field(c->relay_smarthost);
-    return p;
-}
-
 enum err public_profile_check(const struct config *c, struct buf *why)
 {
     const Pb__PublicProfile p = public_profile_of(c);
-    return zone_public_check(&p, why);
+    return zone_public_check_whole(&p, why);
 }
 
 static enum err profile_write(struct public_profile *p)
@@ -68,13 +58,35 @@ static bool is_full_host_name(const char *text)
     return zone_host_parse(text, &arena, &host) == OK;
 }
 
+/* For ctl and the API, whose configuration may be another. */
+static enum err listeners_note(struct public_profile *p, const struct config *c)
+{
+    const struct zone_ports ports = public_listener_ports(c, false);
+    SCOPED_BUF(text, sizeof(p->listeners) - 1);
+    TRY(zone_ports_write(&ports, &text));
+    if (text.len > 0) {
+        memcpy(p->listeners, buf_slice(&text).p, text.len);
+    }
+    p->value.listeners = p->listeners;
+    return OK;
+}
+
+static bool profile_is_unset(const Pb__PublicProfile *p)
+{
+    return p->hostname[0] == '\0' && p->ports[0] == '\0' && p->spf[0] == '\0' && p->mx[0] == '\0' &&
+           p->https[0] == '\0' && p->mta_sts[0] == '\0';
+}
+
 enum err public_profile_start(struct public_profile *p, const struct config *c, struct backend *backend)
 {
-    if (c->public_hostname[0] == '\0' && c->public_ports[0] == '\0' && c->public_spf[0] == '\0') {
-        return OK;
-    }
     p->backend = backend;
     p->value = public_profile_of(c);
+    if (profile_is_unset(&p->value)) {
+        return OK;
+    }
+    if (public_has_web_listener(c)) {
+        TRY(listeners_note(p, c));
+    }
     if (c->public_hostname[0] == '\0' && is_full_host_name(c->hostname)) {
         p->value.hostname = field(c->hostname);
     }
@@ -84,4 +96,34 @@ enum err public_profile_start(struct public_profile *p, const struct config *c, 
 void public_profile_stop(struct public_profile *p)
 {
     job_stop(&p->job);
+}
+
+/* *io stays if there is none. */
+static enum err profile_read(struct backend *backend, const char *name, struct arena *arena,
+                             const Pb__PublicProfile **io)
+{
+    const Pb__Setting *setting = NULL;
+    if (backend_has(backend, FEATURE_PUBLIC)) {
+        TRY(settings_get(backend, PB__SETTING_KIND__SETTING_PUBLIC, name, arena, &setting));
+    }
+    if (setting != NULL) {
+        *io = setting->public_profile;
+    }
+    return OK;
+}
+
+enum err public_profile_settings(const struct config *c, struct backend *backend, struct arena *arena,
+                                 struct autoconfig_settings *out)
+{
+    struct public_values values;
+    const Pb__PublicProfile *frontends = NULL;
+    const Pb__PublicProfile *operators = NULL;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (!backend_ready(backend)) { /* the cluster's level may be unknown, and senders would keep a wrong policy */
+        return ERR_UNAVAILABLE;
+    }
+    TRY(profile_read(backend, PUBLIC_BY_FRONTENDS, arena, &frontends));
+    TRY(profile_read(backend, PUBLIC_BY_OPERATOR, arena, &operators));
+    TRY(public_values_merge(c, frontends, operators, &values, &why));
+    return public_settings(&values, c, arena, out, &why);
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "frontend/admin/admin.h"
+#include "frontend/autoconfig/autoconfig.h"
 #include "frontend/backend/share_name.h"
 #include "frontend/imap/imap.h"
 #include "frontend/imap/imap_capability.h"
@@ -60,6 +61,7 @@ struct frontend {
     struct imap_server_config imap;
     struct pop3_server_config pop3;
     struct managesieve_config managesieve;
+    struct autoconfig autoconfig;
     struct admin_config admin;
     struct listener_config listeners[LISTENERS_MAX];
     size_t n_listeners;
@@ -123,6 +125,27 @@ static const char *managesieve_addresses(const struct config *c)
     return c->managesieve_listen;
 }
 
+static enum err web_settings(void *user, struct arena *arena, struct autoconfig_settings *out)
+{
+    const struct frontend *f = user;
+    return public_profile_settings(f->config, f->backend, arena, out);
+}
+
+static enum err web_challenge(void *user, struct http_exchange *x)
+{
+    const struct frontend *f = user;
+    return acme_respond(certificates_acme(f->certificates), x);
+}
+
+/* Mail programs try port 80 too, which is ACME's. */
+static struct listener_config port_80_kind(struct frontend *f)
+{
+    if (public_has_web_listener(f->config)) {
+        return (struct listener_config){.proto = &autoconfig_server.proto, .user = &f->autoconfig};
+    }
+    return (struct listener_config){.proto = &acme_server.proto, .user = certificates_acme(f->certificates)};
+}
+
 static enum err listeners_make(struct frontend *f, struct buf *why)
 {
     const struct config *c = f->config;
@@ -172,10 +195,12 @@ static enum err listeners_make(struct frontend *f, struct buf *why)
           .user = &f->managesieve,
           .refusal = MANAGESIEVE_REFUSAL,
           .optional = listeners_managesieve_is_optional(c)}},
-        {"acme",
-         acme != NULL ? c->acme_listen : "",
-         acme != NULL ? c->acme_proxy_listen : "",
-         {.proto = &acme_server.proto, .user = acme}},
+        {"acme", acme != NULL ? c->acme_listen : "", acme != NULL ? c->acme_proxy_listen : "", port_80_kind(f)},
+        {"http", c->http_listen, c->http_proxy_listen, port_80_kind(f)},
+        {"https",
+         c->https_listen,
+         c->https_proxy_listen,
+         {.proto = &autoconfig_server.proto, .user = &f->autoconfig, .implicit_tls = true}},
         {"admin",
          c->admin_listen,
          c->admin_proxy_listen,
@@ -293,6 +318,8 @@ static void protocols_make(struct frontend *f)
     f->pop3.login_ms = c->pop3_login_ms;
     f->pop3.idle_ms = c->pop3_idle_ms;
     f->pop3.mark_seen = c->pop3_mark_seen;
+    f->autoconfig =
+        (struct autoconfig){.backend = f->backend, .settings = web_settings, .other = web_challenge, .user = f};
     managesieve_config_init(&f->managesieve);
     f->managesieve.backend = f->backend;
     f->managesieve.auth = f->auth;
@@ -546,8 +573,10 @@ int role_relay(struct service *s)
     alone.lmtp_proxy_listen = alone.pop3_proxy_listen = alone.pop3s_proxy_listen = "";
     alone.imap_proxy_listen = alone.imaps_proxy_listen = "";
     alone.managesieve_listen = alone.managesieve_proxy_listen = "";
+    alone.https_listen = alone.https_proxy_listen = alone.http_listen = alone.http_proxy_listen = "";
     alone.tls_certificate = alone.tls_directory = alone.acme_directory = alone.acme_contact = alone.auth_key_file = "";
     alone.public_hostname = alone.public_ports = alone.public_spf = ""; /* its hostname may be another one */
+    alone.public_mx = alone.public_https = alone.public_mta_sts = "";
     alone.frontend_threads = alone.auth_threads = alone.connections_max = 1;
     alone.auth_cache_entries = 0;
     return frontend_serve(&alone, s);

@@ -125,6 +125,10 @@ static void hostname_take(struct acme *a)
 static enum err acme_init(struct acme *a, struct buf *why)
 {
     TRY(acme_plan_init(&a->plan, a->cfg.names, a->cfg.directory, a->cfg.retry_ms));
+    if (!acme_plan_extend(&a->plan, a->cfg.more_names)) {
+        log_warn("acme.names_full", "acme.names leaves no room for all names of https.listen",
+                 LOG_STR("names", a->cfg.more_names));
+    }
     TRY(tls_client_new(a->cfg.authorities, &a->tls_client, why));
     TRY(dns_open(&a->cfg.dns, &a->dns, why));
     hostname_take(a);

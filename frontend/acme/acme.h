@@ -25,6 +25,8 @@ bool acme_ready(const struct acme *a);
 
 /* HTTP for the authority's challenges, and nothing else. The listener's user is the struct acme. */
 extern const struct http_server acme_server;
+/* The same for another listener: the challenge, or 404. a may be NULL. */
+MUST_CHECK enum err acme_respond(struct acme *a, struct http_exchange *x);
 
 #ifdef __cplusplus
 }

@@ -17,6 +17,7 @@ struct acme_config {
     const char *contact;   /* a mail address */
     const char *hostname;
     const char *names;       /* in each domain: "mail, imap, @" */
+    const char *more_names;  /* the same, as far as there is room for them; may be NULL */
     const char *authorities; /* path of the PEM file that is trusted for `directory` */
     struct dns_config dns;
     bool private_addresses; /* may be asked whether a name leads here */

@@ -37,14 +37,14 @@ enum err acme_http_authority(struct acme *a, const char *url, struct slice jose,
         return EXPLAIN(why, ERR_PROTOCOL, "it names a URL that is missing, or not HTTPS");
     }
     struct http_client_request r = {.host = where.host,
-                             .host_field = where.authority,
-                             .port = where.port,
-                             .path = where.path,
-                             .tls = a->tls_client,
-                             .content_type = "application/jose+json",
-                             .content = jose,
-                             .timeout_ms = AUTHORITY_MS,
-                             .stopped = &a->job.job.stopping};
+                                    .host_field = where.authority,
+                                    .port = where.port,
+                                    .path = where.path,
+                                    .tls = a->tls_client,
+                                    .content_type = "application/jose+json",
+                                    .content = jose,
+                                    .timeout_ms = AUTHORITY_MS,
+                                    .stopped = &a->job.job.stopping};
     TRY(authority_find(a, &r, why));
     return http_fetch(&r, response, why);
 }
@@ -81,11 +81,11 @@ enum err acme_http_name(struct acme *a, const char *name, const char *path, stru
                         struct buf *why)
 {
     struct http_client_request r = {.host = name,
-                             .host_field = slice_str(name),
-                             .port = a->cfg.port,
-                             .path = slice_str(path),
-                             .timeout_ms = NAME_MS,
-                             .stopped = &a->job.job.stopping};
+                                    .host_field = slice_str(name),
+                                    .port = a->cfg.port,
+                                    .path = slice_str(path),
+                                    .timeout_ms = NAME_MS,
+                                    .stopped = &a->job.job.stopping};
     TRY(name_find(a, &r, why));
     return http_fetch(&r, response, why);
 }

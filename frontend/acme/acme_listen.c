@@ -14,9 +14,8 @@ static enum err challenges_read(const void *arg, struct lookup_cache_item *item)
     return OK;
 }
 
-static enum err respond_to_token(struct http_exchange *x, const char *token)
+static enum err respond_to_token(struct acme *a, struct http_exchange *x, const char *token)
 {
-    struct acme *a = conn_user(x->conn);
     SCOPED_LOOKUP_CACHE_ITEM(item);
     if (lookup_cache_get(&a->challenges, slice_str("*"), challenges_read, a, &item) != OK) {
         return http_respond_text(x, 503, "try again later\n");
@@ -30,14 +29,19 @@ static enum err respond_to_token(struct http_exchange *x, const char *token)
     return http_respond_text(x, 404, "not found\n");
 }
 
-static enum err acme_serve(struct http_exchange *x)
+enum err acme_respond(struct acme *a, struct http_exchange *x)
 {
-    const struct acme *a = conn_user(x->conn);
     char token[ACME_TOKEN_BYTES_MAX + 1];
-    if (!http_is_get(x) || !acme_path_token(x->request.path, token) || !backend_has(a->cfg.backend, FEATURE_ACME)) {
+    if (a == NULL || !http_is_get(x) || !acme_path_token(x->request.path, token) ||
+        !backend_has(a->cfg.backend, FEATURE_ACME)) {
         return http_respond_text(x, 404, "not found\n");
     }
-    return respond_to_token(x, token);
+    return respond_to_token(a, x, token);
+}
+
+static enum err acme_serve(struct http_exchange *x)
+{
+    return acme_respond(conn_user(x->conn), x);
 }
 
 const struct http_server acme_server = {

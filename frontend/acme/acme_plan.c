@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "proto/base/hash.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/domain_name.h"
 #include "proto/message/idn.h"
@@ -30,6 +31,27 @@ enum err acme_plan_init(struct acme_plan *p, const char *names, const char *dire
         at += label.n;
     }
     return OK;
+}
+
+static bool plan_has_label(const struct acme_plan *p, struct slice label)
+{
+    for (size_t i = 0; i < p->n_labels; i++) {
+        if (slice_eq_str(label, p->labels[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool acme_plan_extend(struct acme_plan *p, const char *names)
+{
+    for (struct slice rest = slice_str(names); rest.n > 0;) {
+        const struct slice label = piece_take(&rest, ',');
+        if (!plan_has_label(p, label) && label_add(p, label) != OK) {
+            return false;
+        }
+    }
+    return true;
 }
 
 struct wanted {

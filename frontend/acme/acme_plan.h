@@ -28,6 +28,8 @@ struct acme_plan {
 
 /* names: labels, separated by commas or spaces. ERR_INVAL. */
 MUST_CHECK enum err acme_plan_init(struct acme_plan *p, const char *names, const char *directory, uint64_t retry_ms);
+/* Adds those of the labels that it lacks, in their order. False: there was no room for all. */
+bool acme_plan_extend(struct acme_plan *p, const char *names);
 
 /* Makes the setting's names those that the plan wants. A name that is not wanted any more keeps its certificate until
  * renewal would be due. New memory is in the arena. ERR_NOMEM. */

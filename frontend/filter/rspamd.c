@@ -25,11 +25,11 @@ static enum err post_message(const struct filter_call *call, struct http_respons
     struct reading reading = {call->mail->content, &scratch};
     const struct http_source source = {.bytes = spooled_bytes(reading.message), .read = read_spooled, .user = &reading};
     const struct http_client_request request = {.host_field = slice_str(call->server),
-                                         .path = buf_slice(&path),
-                                         .fields = buf_slice(&fields),
-                                         .source = &source,
-                                         .content_type = "message/rfc822",
-                                         .timeout_ms = filter_call_left_ms(call)};
+                                                .path = buf_slice(&path),
+                                                .fields = buf_slice(&fields),
+                                                .source = &source,
+                                                .content_type = "message/rfc822",
+                                                .timeout_ms = filter_call_left_ms(call)};
     return http_exchange(call->dial, &request, response, why);
 }
 

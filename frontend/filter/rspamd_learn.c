@@ -109,11 +109,11 @@ static enum err post_message(struct rspamd_learn *t, struct reading *r, struct h
     }
     const struct http_source source = {.bytes = r->bytes, .read = piece_read, .user = r};
     const struct http_client_request request = {.host_field = slice_str(t->controller.name),
-                                         .path = buf_slice(&path),
-                                         .fields = buf_slice(&fields),
-                                         .source = &source,
-                                         .content_type = "message/rfc822",
-                                         .timeout_ms = t->cfg.timeout_ms};
+                                                .path = buf_slice(&path),
+                                                .fields = buf_slice(&fields),
+                                                .source = &source,
+                                                .content_type = "message/rfc822",
+                                                .timeout_ms = t->cfg.timeout_ms};
     return http_exchange(t->dial, &request, response, why);
 }
 

@@ -203,7 +203,8 @@ static enum err exchange(struct fetch *f)
     return read_response(f);
 }
 
-enum err http_exchange(struct dial *dial, const struct http_client_request *r, struct http_response *response, struct buf *why)
+enum err http_exchange(struct dial *dial, const struct http_client_request *r, struct http_response *response,
+                       struct buf *why)
 {
     struct fetch f = {.request = r, .response = response, .dial = dial, .why = why};
     f.deadline_ms = loop_mono_ms(fiber_loop()) + r->timeout_ms;

@@ -51,8 +51,8 @@ MUST_CHECK enum err http_field_add(struct buf *fields, const char *name, struct 
  * is not valid. That and other errors have their reason in why, but for those of the source. */
 MUST_CHECK enum err http_fetch(const struct http_client_request *r, struct http_response *response, struct buf *why);
 /* The same on a connection that the caller has made. It does not look at host, port, tls, stopped and addresses. */
-MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r, struct http_response *response,
-                                  struct buf *why);
+MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r,
+                                  struct http_response *response, struct buf *why);
 
 #ifdef __cplusplus
 }

@@ -84,8 +84,8 @@ static size_t fields_named(struct slice lines, const char *name)
 
 static enum err fields_check(struct http_request *r)
 {
-    static const char *const single[] = {"Host",          "Content-Length", "Transfer-Encoding", "Content-Type",
-                                         "Authorization", "Origin",         "Expect"};
+    static const char *const single[] = {
+        "Host", "Content-Length", "Transfer-Encoding", "Content-Type", "Authorization", "Origin", "Expect"};
     struct slice lines = r->fields;
     for (struct slice line = head_line_take(&lines); line.n > 0; line = head_line_take(&lines)) {
         if (!http_field_line_valid(line)) {
@@ -309,14 +309,13 @@ enum err http_query_next(struct slice *io_query, struct buf *name, struct buf *v
     return ERR_NOTFOUND;
 }
 
-enum err http_query_find(struct slice query, const char *name, struct buf *value)
+struct slice http_query_find(struct slice query, const char *name)
 {
     while (query.n > 0) {
         struct slice pair = piece_cut(&query, '&');
         if (slice_ieq_str(piece_cut(&pair, '='), name)) {
-            buf_reset(value);
-            return escapes_decode(pair, ' ', value);
+            return pair;
         }
     }
-    return ERR_NOTFOUND;
+    return query;
 }

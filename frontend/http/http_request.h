@@ -60,8 +60,8 @@ MUST_CHECK enum err http_percent_decode(struct slice text, struct buf *out);
 /* Takes the next "name=value" off a query, and decodes it into the two buffers, which it empties first. A plus stands
  * for a space. ERR_NOTFOUND: the query is at its end. Else it fails as http_percent_decode. */
 MUST_CHECK enum err http_query_next(struct slice *io_query, struct buf *name, struct buf *value);
-/* The same for the first parameter of this name. */
-MUST_CHECK enum err http_query_find(struct slice query, const char *name, struct buf *value);
+/* The value of the first parameter of this name, in any case; not decoded. Empty when there is none. */
+struct slice http_query_find(struct slice query, const char *name);
 
 #ifdef __cplusplus
 }

@@ -127,8 +127,8 @@ enum err http_respond(struct http_exchange *x, unsigned status, const char *type
     if (x->status != 0) {
         return ERR_INVAL;
     }
-    x->closing = x->closing || x->request.stage != HTTP_REQUEST_COMPLETE || !x->request.keep_alive ||
-                 s->idle_ms == 0 || conn_draining(x->conn);
+    x->closing = x->closing || x->request.stage != HTTP_REQUEST_COMPLETE || !x->request.keep_alive || s->idle_ms == 0 ||
+                 conn_draining(x->conn);
     TRY(answer_fields_complete(x, type));
     x->status = status;
     loop_timer_arm(conn_loop(x->conn), &x->answer_timer, ms_or_default(s->body_ms, HTTP_SERVER_BODY_MS));

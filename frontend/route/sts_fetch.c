@@ -12,12 +12,12 @@ static enum err get_document(struct router *r, const struct route_server *server
 {
     struct http_response response = {.body = text};
     struct http_client_request request = {.host = server->host,
-                                   .host_field = slice_str(server->host),
-                                   .port = r->cfg.sts_port,
-                                   .path = slice_str("/.well-known/mta-sts.txt"),
-                                   .tls = r->tls,
-                                   .timeout_ms = FETCH_MS,
-                                   .stopped = &r->stopped};
+                                          .host_field = slice_str(server->host),
+                                          .port = r->cfg.sts_port,
+                                          .path = slice_str("/.well-known/mta-sts.txt"),
+                                          .tls = r->tls,
+                                          .timeout_ms = FETCH_MS,
+                                          .stopped = &r->stopped};
     for (size_t i = 0; i < 2 * HTTP_ADDRESSES_A_FAMILY; i++) { /* the families alternate */
         if (i / 2 < server->families[i % 2].n) {
             http_request_address(&request, server->families[i % 2].addresses[i / 2]);

@@ -1,5 +1,6 @@
 #include "frontend/route/sts_policy.h"
 
+#include "proto/base/calendar.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
@@ -21,12 +22,13 @@ static struct slice policy_value(struct slice text, const char *name)
     return value_take(&text, '\n', ':', name);
 }
 
-static enum err mode_parse(struct slice word, enum sts_mode *out)
+static const char *const mode_words[] = {
+    [STS_MODE_NONE] = "none", [STS_MODE_TESTING] = "testing", [STS_MODE_ENFORCE] = "enforce"};
+
+enum err sts_mode_parse(struct slice word, enum sts_mode *out)
 {
-    static const char *const words[] = {
-        [STS_MODE_NONE] = "none", [STS_MODE_TESTING] = "testing", [STS_MODE_ENFORCE] = "enforce"};
     for (enum sts_mode mode = STS_MODE_NONE; mode <= STS_MODE_ENFORCE; mode++) {
-        if (slice_eq_str(word, words[mode])) {
+        if (slice_eq_str(word, mode_words[mode])) {
             *out = mode;
             return OK;
         }
@@ -41,13 +43,23 @@ enum err sts_policy_parse(struct slice text, struct sts_policy *out)
     if (!slice_eq_str(policy_value(text, "version"), "STSv1")) {
         return ERR_INVAL;
     }
-    TRY(mode_parse(policy_value(text, "mode"), &mode));
+    TRY(sts_mode_parse(policy_value(text, "mode"), &mode));
     TRY(slice_u64(policy_value(text, "max_age"), &max_age_s));
     if (mode != STS_MODE_NONE && policy_value(text, "mx").n == 0) {
         return ERR_INVAL;
     }
     *out = (struct sts_policy){.mode = mode, .max_age_s = (uint32_t)u64_min(max_age_s, STS_AGE_S_MAX), .text = text};
     return OK;
+}
+
+enum err sts_policy_write(enum sts_mode mode, const char *const *mx_hosts, size_t n, struct buf *out)
+{
+    static const unsigned days[] = {[STS_MODE_NONE] = 1, [STS_MODE_TESTING] = 1, [STS_MODE_ENFORCE] = 7};
+    TRY(buf_printf(out, "version: STSv1\r\nmode: %s\r\n", mode_words[mode]));
+    for (size_t i = 0; i < n; i++) {
+        TRY(buf_printf(out, "mx: %s\r\n", mx_hosts[i]));
+    }
+    return buf_printf(out, "max_age: %u\r\n", days[mode] * DAY_S);
 }
 
 /* "*." stands for exactly one label (RFC 8461, 4.1). A final dot, copied from a zone file, is forgiven. */

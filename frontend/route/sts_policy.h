@@ -3,6 +3,7 @@
 #define FRONTEND_ROUTE_STS_POLICY_H
 
 #include "frontend/dns/dns_answer.h"
+#include "proto/base/buf.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -23,6 +24,10 @@ struct sts_policy {
 
 /* The policy points into the text. ERR_INVAL. */
 MUST_CHECK enum err sts_policy_parse(struct slice text, struct sts_policy *out);
+/* ERR_INVAL. */
+MUST_CHECK enum err sts_mode_parse(struct slice word, enum sts_mode *out);
+/* Appends a policy of our own. Senders keep it for a week if it is enforced, else for a day. */
+MUST_CHECK enum err sts_policy_write(enum sts_mode mode, const char *const *mx_hosts, size_t n, struct buf *out);
 bool sts_policy_covers(const struct sts_policy *policy, const char *mx_host);
 
 /* The id in the TXT records of _mta-sts; empty when they announce no policy. */

@@ -62,7 +62,8 @@ class Public(case.ServerCase):
         self.assertEqual(self.records("--spf", "ip6:2001:db8::/64")["SPF"], "v=spf1 ip6:2001:db8::/64 ~all")
         self.server.ctl("public", "set", "--hostname", "")
         self.assertEqual(self.server.ctl("public", "show").stdout.splitlines(), [
-            "public.hostname\tmail.example.test\tfrontends", "public.ports\timaps=9993, submission\toperator", "public.spf\tunknown\toperator", "relay.smarthost\t-\t-"])
+            "public.hostname\tmail.example.test\tfrontends", "public.ports\timaps=9993, submission\toperator", "public.spf\tunknown\toperator",
+            "relay.smarthost\t-\t-", "public.mx\t-\t-", "public.https\t-\t-", "public.mta_sts\t-\t-"])
         self.server.ctl("public", "remove", "operator")
         self.assertEqual(self.records()["_imaps"], "0 1 993 mail.example.test.")
 

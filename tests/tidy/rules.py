@@ -72,6 +72,7 @@ EDGES = {
     "frontend/route/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/route/"],
     "frontend/http/": ["proto/", "frontend/net/", "frontend/dns/", "frontend/http/"],
     "frontend/acme/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/dns/", "frontend/http/", "frontend/acme/"],
+    "frontend/autoconfig/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/http/", "frontend/autoconfig/"],
     "frontend/relay/client/": ["proto/", "frontend/net/", "frontend/route/route.h", "frontend/mail/downgrade.h", "frontend/relay/client/"],
     "frontend/relay/": ["proto/", "frontend/net/", "frontend/backend/", "frontend/mail/", "frontend/route/", "frontend/sieve_host/",
                         "frontend/source/", "frontend/relay/"],

@@ -1,7 +1,11 @@
 #include "deploy/program/zone/zone.h"
 
+#include <inttypes.h>
+
+#include "frontend/route/sts_policy.h"
 #include "frontend/sign/dkim_key.h"
 #include "frontend/sign/dkim_ring.h"
+#include "proto/base/hash.h"
 #include "proto/base/scope.h"
 
 #define KEY_RECORD_BYTES_MAX 1024
@@ -46,8 +50,27 @@ static enum err keep(const char *text, const char **out)
     return OK;
 }
 
+/* A record that is left out for a reason which only the operator can change. */
+static bool is_operators(const struct zone *z, const struct zone_record *r)
+{
+    return z->facts->for_customer && r->value == NULL && r->purpose != ZONE_SPF && r->purpose != ZONE_DKIM &&
+           r->purpose != ZONE_TLS_RPT;
+}
+
+/* The note for this reader. */
+static const char *note_for(const struct zone *z, const char *operators, const char *customers)
+{
+    if (z->facts->for_customer) {
+        return customers;
+    }
+    return operators;
+}
+
 static enum err add(struct zone *z, struct zone_record r)
 {
+    if (is_operators(z, &r)) {
+        return OK;
+    }
     if (z->n == ZONE_RECORDS_MAX) {
         return ERR_LIMIT;
     }
@@ -80,7 +103,7 @@ static enum err add_mx(struct zone *z)
         return add(z, r);
     }
     if (z->facts->mx_needs_mapping) {
-        r.note = "before you publish this, see that the host's public port 25 leads to smtp.listen.";
+        r.note = note_for(z, "before you publish this, see that the host's public port 25 leads to smtp.listen.", NULL);
     }
     for (size_t i = 0; i < z->facts->n_mx; i++) {
         r.value = z->facts->mx[i];
@@ -93,6 +116,10 @@ static enum err add_mx(struct zone *z)
 static enum err add_spf(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_SPF, .name = z->facts->domain, .type = DNS_TXT};
+    if (z->facts->for_customer && (z->facts->spf_unknown != NULL || z->facts->spf_sources_unknown)) {
+        r.note = "ask your provider for this record.";
+        return add(z, r);
+    }
     if (z->facts->spf_unknown != NULL) { /* a record without the smarthost would do harm */
         TRY(keep(arena_printf(a,
                               "mail leaves through %s. Add the term that its operator names, as in --spf include:NAME.",
@@ -129,7 +156,8 @@ static enum err add_key(struct zone *z, struct arena *a, const Pb__DkimKey *key)
     TRY(zone_dkim_record(z->facts->domain, key, a, &r));
     switch (dkim_state_of(key, z->facts->now_s)) {
     case DKIM_PENDING:
-        r.note = "a new key. When it is published, `pillarbox ctl dkim activate` lets it sign.";
+        r.note = note_for(z, "a new key. When it is published, `pillarbox ctl dkim activate` lets it sign.",
+                          "a new key. When it is published, activate it.");
         break;
     case DKIM_SIGNING:
         break;
@@ -156,6 +184,7 @@ static enum err add_dkim(struct zone *z, struct arena *a)
     }
     TRY(keep(arena_printf(a, "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` makes keys.", f->domain),
              &none.note));
+    none.note = note_for(z, none.note, "the domain's mail is not signed, since it has no keys.");
     return add_below(z, a, "_domainkey", none);
 }
 
@@ -170,17 +199,46 @@ static enum err add_dmarc(struct zone *z, struct arena *a)
     return add_below(z, a, "_dmarc", r);
 }
 
-static enum err add_tls(struct zone *z, struct arena *a)
+/* Why the domain must not announce our policy; NULL: it may. */
+static const char *sts_obstacle(const struct zone_facts *f)
 {
-    struct zone_record sts = {
-        .purpose = ZONE_MTA_STS, .type = DNS_TXT, .note = "Pillarbox serves no policy over HTTPS."};
+    const struct sts_policy policy = {.text = slice_str(f->sts_policy)};
+    bool covered = f->n_mx > 0;
+    if (f->sts_policy == NULL) {
+        return "Pillarbox serves no policy over HTTPS.";
+    }
+    for (size_t i = 0; i < f->n_mx; i++) {
+        covered = covered && sts_policy_covers(&policy, f->mx[i]);
+    }
+    if (!covered) {
+        return "the policy does not name this domain's MX hosts. public.mx has those that it names.";
+    }
+    return NULL;
+}
+
+/* The id is a hash of the policy, so it changes when that does. */
+static enum err add_sts(struct zone *z, struct arena *a)
+{
+    const struct slice policy = slice_str(z->facts->sts_policy);
+    struct zone_record id = {.purpose = ZONE_MTA_STS, .type = DNS_TXT, .note = sts_obstacle(z->facts)};
+    if (id.note == NULL) {
+        id.note = "publish the TXT record last, and again when its id has changed.";
+        const struct zone_record host = {
+            .purpose = ZONE_MTA_STS, .type = DNS_CNAME, .value = z->facts->host, .note = id.note};
+        TRY(add_below(z, a, "mta-sts", host));
+        TRY(keep(arena_printf(a, "v=STSv1; id=%016" PRIx64, hash_stable(policy.p, policy.n)), &id.value));
+    }
+    return add_below(z, a, "_mta-sts", id);
+}
+
+static enum err add_tls_reports(struct zone *z, struct arena *a)
+{
     struct zone_record reports = {.purpose = ZONE_TLS_RPT, .type = DNS_TXT};
     if (z->facts->tls_reports != NULL) {
         TRY(keep(arena_printf(a, "v=TLSRPTv1; rua=mailto:%s", z->facts->tls_reports), &reports.value));
     } else {
         reports.note = "nobody gets mail for tls-reports or postmaster.";
     }
-    TRY(add_below(z, a, "_mta-sts", sts));
     return add_below(z, a, "_smtp._tls", reports);
 }
 
@@ -200,19 +258,29 @@ static enum err add_service(struct zone *z, struct arena *a, size_t service)
     } else if (z->facts->standard_ports) {
         r.port = zone_services[service].standard_port;
     } else if (!z->facts->public_ports && r.port != zone_services[service].standard_port) {
-        r.note = "the listeners' own ports. If the standard ones are mapped to them, add --standard-ports.";
+        r.note = note_for(z, "the listeners' own ports. If the standard ones are mapped to them, add --standard-ports.",
+                          NULL);
     }
     return add_below(z, a, zone_services[service].label, r);
 }
 
 static enum err add_autoconfig(struct zone *z, struct arena *a)
 {
-    struct zone_record xml = {
-        .purpose = ZONE_AUTOCONFIG, .type = DNS_CNAME, .note = "Pillarbox serves no autoconfig or autodiscover XML."};
+    struct zone_record r = {.purpose = ZONE_AUTOCONFIG, .type = DNS_CNAME};
     for (size_t i = 0; i < ZONE_SERVICES; i++) {
         TRY(add_service(z, a, i));
     }
-    return add_below(z, a, "autoconfig", xml);
+    if (z->facts->sts_policy == NULL) {
+        r.note = "Pillarbox serves no autoconfig or autodiscover XML.";
+        return add_below(z, a, "autoconfig", r);
+    }
+    r.value = z->facts->host;
+    r.note = note_for(z, "the host's public port 443 must lead to https.listen, or to a proxy for http.listen.", NULL);
+    TRY(add_below(z, a, "autoconfig", r));
+    TRY(add_below(z, a, "autodiscover", r));
+    r.type = DNS_SRV;
+    r.port = ZONE_HTTPS_PORT;
+    return add_below(z, a, "_autodiscover._tcp", r);
 }
 
 enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct zone *out)
@@ -224,6 +292,7 @@ enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct z
     TRY(add_spf(out, arena));
     TRY(add_dkim(out, arena));
     TRY(add_dmarc(out, arena));
-    TRY(add_tls(out, arena));
+    TRY(add_sts(out, arena));
+    TRY(add_tls_reports(out, arena));
     return add_autoconfig(out, arena);
 }

@@ -14,6 +14,7 @@ extern "C" {
 #define ZONE_MX_MAX 16
 #define ZONE_RECORDS_MAX 64
 #define ZONE_SMTP_PORT 25
+#define ZONE_HTTPS_PORT 443
 
 enum zone_purpose {
     ZONE_ADDRESS,
@@ -63,6 +64,10 @@ struct zone_facts {
     uint16_t ports[ZONE_SERVICES]; /* 0: not offered */
     bool standard_ports;           /* clients reach these under the standard numbers */
     bool public_ports;             /* they are those of public.ports, not of the listeners */
+    const char *sts_policy;        /* NULL: nothing is served over HTTPS */
+    /* The reader cannot change the server. Its texts name no key or option, and records that are none of its business
+     * are missing. */
+    bool for_customer;
 };
 
 struct zone_record {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "deploy/program/zone/zone_spf.h"
+#include "frontend/route/sts_policy.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
@@ -78,9 +79,24 @@ static enum err check_target(struct check *c, struct dns_answer *out)
     return OK;
 }
 
+/* Address records do as well as a CNAME. */
+static enum err check_cname(struct check *c)
+{
+    bool ours = false;
+    TRY(check_address(c));
+    TRY(same_host(c, slice_str(c->record->name), c->record->value, &ours));
+    if (!ours) {
+        found(c, ZONE_WRONG, "it does not lead to %s", c->record->value);
+    }
+    return OK;
+}
+
 static enum err check_service(struct check *c)
 {
     struct dns_answer answer;
+    if (c->record->type == DNS_CNAME) {
+        return check_cname(c);
+    }
     return check_target(c, &answer);
 }
 
@@ -103,7 +119,9 @@ static enum err check_mx(struct check *c)
         for (size_t k = 0; k < c->facts->n_mx; k++) {
             TRY(same_host(c, mx.records[i].data, c->facts->mx[k], &fine));
         }
-        if (!fine) {
+        if (!fine && c->facts->for_customer) {
+            found(c, ZONE_WRONG, "mail goes to %s", mx.records[i].data.p);
+        } else if (!fine) {
             found(c, ZONE_WRONG, "mail goes to %s; if that is meant, name all hosts with --mx", mx.records[i].data.p);
         }
     }
@@ -289,6 +307,62 @@ static enum err check_tls_rpt(struct check *c)
     return OK;
 }
 
+/* --- MTA-STS. The policy is not fetched: the check connects to no address that a domain names --- */
+
+static bool is_sts(struct slice text)
+{
+    return has_version(text, "STSv1");
+}
+
+/* Senders compare names, so another name of our address does not do. */
+static enum err check_sts_hosts(struct check *c, enum zone_status status)
+{
+    struct dns_answer mx;
+    const struct sts_policy policy = {.text = slice_str(c->facts->sts_policy)};
+    TRY(zone_dns_lookup(c->dns, slice_str(c->facts->domain), DNS_MX, &mx));
+    for (size_t i = 0; i < mx.n_records; i++) {
+        const char *host = (const char *)mx.records[i].data.p;
+        if (!sts_policy_covers(&policy, host)) {
+            found(c, status, "the policy does not name the MX host %s, so this record can keep mail from it", host);
+        }
+    }
+    return OK;
+}
+
+static enum err check_sts_id(struct check *c, struct slice text)
+{
+    struct zone_addresses addresses;
+    bool ours = false;
+    const char *policy_host = c->record->name + strlen("_");
+    TRY(zone_dns_addresses(c->dns, slice_str(policy_host), &addresses));
+    TRY(same_host(c, slice_str(policy_host), c->facts->host, &ours));
+    if (addresses.n == 0) {
+        found(c, ZONE_WRONG, "it announces a policy, but %s has no address", policy_host);
+    } else if (!ours) {
+        found(c, ZONE_SKIPPED, "another server has the domain's policy");
+        return OK;
+    }
+    TRY(check_sts_hosts(c, ZONE_WRONG));
+    if (!slice_eq(tag(text, "id", ""), tag(slice_str(c->record->value), "id", ""))) {
+        found(c, ZONE_WRONG, "id= is not that of the present policy, so senders may keep an old one");
+    }
+    return OK;
+}
+
+static enum err check_sts(struct check *c)
+{
+    struct slice text;
+    if (c->record->type == DNS_CNAME) {
+        return check_cname(c);
+    }
+    const enum err e = zone_dns_text(c->dns, slice_str(c->record->name), is_sts, &text);
+    if (e == ERR_NOTFOUND) {
+        TRY(check_sts_hosts(c, ZONE_OPTIONAL));
+    }
+    TRY(e);
+    return check_sts_id(c, text);
+}
+
 /* --- all --- */
 
 /* A check gives ERR_NOTFOUND when there is no record, and ERR_EXISTS when there are several. */
@@ -296,26 +370,23 @@ static const struct {
     enum err (*run)(struct check *c);
     enum zone_status absent;
 } checks[] = {
-    [ZONE_ADDRESS] = {check_address, ZONE_MISSING},
-    [ZONE_MX] = {check_mx, ZONE_MISSING},
-    [ZONE_SPF] = {check_spf, ZONE_MISSING},
-    [ZONE_DKIM] = {check_dkim, ZONE_MISSING},
-    [ZONE_DMARC] = {check_dmarc, ZONE_MISSING},
-    [ZONE_TLS_RPT] = {check_tls_rpt, ZONE_OPTIONAL},
-    [ZONE_AUTOCONFIG] = {check_service, ZONE_OPTIONAL},
+    [ZONE_ADDRESS] = {check_address, ZONE_MISSING},  [ZONE_MX] = {check_mx, ZONE_MISSING},
+    [ZONE_SPF] = {check_spf, ZONE_MISSING},          [ZONE_DKIM] = {check_dkim, ZONE_MISSING},
+    [ZONE_DMARC] = {check_dmarc, ZONE_MISSING},      [ZONE_MTA_STS] = {check_sts, ZONE_OPTIONAL},
+    [ZONE_TLS_RPT] = {check_tls_rpt, ZONE_OPTIONAL}, [ZONE_AUTOCONFIG] = {check_service, ZONE_OPTIONAL},
 };
 
 struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_facts *facts, const struct zone_record *r)
 {
     struct check c = {.dns = dns, .facts = facts, .record = r};
-    bool always_needed = r->purpose == ZONE_ADDRESS || r->purpose == ZONE_SPF;
+    bool always_needed = r->purpose == ZONE_ADDRESS || (r->purpose == ZONE_SPF && !facts->for_customer);
     if (r->value == NULL && !always_needed) {
         found(&c, ZONE_SKIPPED, "%s", r->note);
         return c.verdict;
     }
     enum err e = checks[r->purpose].run(&c);
     if (e == ERR_NOTFOUND) {
-        found(&c, checks[r->purpose].absent, "DNS has no such record");
+        found(&c, checks[r->purpose].absent, ZONE_WHY_ABSENT);
     } else if (e == ERR_EXISTS) {
         found(&c, ZONE_WRONG, "there are several such records");
     } else if (e != OK) {

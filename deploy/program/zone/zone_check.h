@@ -20,12 +20,14 @@ enum zone_status {
     ZONE_WRONG
 };
 
+#define ZONE_WHY_ABSENT "DNS has no such record"
+
 struct zone_verdict {
     enum zone_status status;
     char why[400]; /* printable ASCII; may be empty */
 };
 
-/* Only MX and SPF records need the facts. */
+/* Only MX, SPF and MTA-STS records need the facts. */
 struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_facts *facts, const struct zone_record *r);
 const char *zone_status_name(enum zone_status status);
 

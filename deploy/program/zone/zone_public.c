@@ -84,6 +84,47 @@ enum err zone_ports_parse(const char *text, struct zone_ports *out, struct buf *
     return OK;
 }
 
+enum err zone_ports_write(const struct zone_ports *ports, struct buf *out)
+{
+    if (ports->smtp != 0) {
+        TRY(buf_printf(out, "smtp=%u ", ports->smtp));
+    }
+    for (size_t i = 0; i < ZONE_SERVICES; i++) {
+        if (ports->services[i] != 0) {
+            TRY(buf_printf(out, "%s=%u ", zone_services[i].name, ports->services[i]));
+        }
+    }
+    return OK;
+}
+
+/* --- MTA-STS --- */
+
+enum err zone_mx_parse(const char *text, struct arena *arena, struct zone_hosts *out, struct buf *why)
+{
+    struct zone_hosts hosts = {.n = 0};
+    for (struct slice item = item_take(&text); item.n > 0; item = item_take(&text)) {
+        const char *name = arena_slice_str(arena, item);
+        if (name == NULL) {
+            return ERR_NOMEM;
+        }
+        if (hosts.n == ZONE_MX_MAX || zone_host_parse(name, arena, &hosts.list[hosts.n++]) != OK) {
+            return EXPLAIN(why, ERR_INVAL, "public.mx takes up to %d full host names", ZONE_MX_MAX);
+        }
+    }
+    *out = hosts;
+    return OK;
+}
+
+enum err zone_sts_mode_parse(const char *text, enum sts_mode *out, struct buf *why)
+{
+    if (text[0] == '\0') {
+        *out = STS_MODE_TESTING;
+    } else if (sts_mode_parse(slice_str(text), out) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "public.mta_sts takes testing, enforce or none");
+    }
+    return OK;
+}
+
 /* --- SPF --- */
 
 static bool spf_term_valid(struct slice text)
@@ -114,6 +155,23 @@ static bool is_blank(const char *text)
     return text[0] != '\0' && item_take(&text).n == 0;
 }
 
+static enum err web_fields_check(const Pb__PublicProfile *p, struct arena *arena, struct buf *why)
+{
+    struct zone_hosts mx;
+    struct zone_ports ports;
+    enum sts_mode mode;
+    if (strlen(p->mx) > VALUE_BYTES_MAX || is_blank(p->mx)) {
+        return EXPLAIN(why, ERR_INVAL, "public.mx is a list of one host or more, and %d bytes at most",
+                       VALUE_BYTES_MAX);
+    }
+    if (p->https[0] != '\0' && strcmp(p->https, "on") != 0 && strcmp(p->https, "off") != 0) {
+        return EXPLAIN(why, ERR_INVAL, "public.https takes on or off");
+    }
+    TRY(zone_mx_parse(p->mx, arena, &mx, why));
+    TRY(zone_sts_mode_parse(p->mta_sts, &mode, why));
+    return zone_ports_parse(p->listeners, &ports, why);
+}
+
 enum err zone_public_check(const Pb__PublicProfile *p, struct buf *why)
 {
     const char *host;
@@ -130,8 +188,17 @@ enum err zone_public_check(const Pb__PublicProfile *p, struct buf *why)
         return EXPLAIN(why, ERR_INVAL, "public.hostname takes a full host name, such as mail.example.org");
     }
     TRY(zone_ports_parse(p->ports, &ports, why));
+    TRY(web_fields_check(p, &arena, why));
     if (strcmp(p->spf, ZONE_SPF_UNKNOWN) == 0) {
         return OK;
     }
     return zone_spf_terms_parse("public.spf", p->spf, &terms, why);
+}
+
+enum err zone_public_check_whole(const Pb__PublicProfile *p, struct buf *why)
+{
+    if (strcmp(p->mta_sts, "enforce") == 0 && p->mx[0] == '\0') {
+        return EXPLAIN(why, ERR_INVAL, "public.mta_sts is `enforce`, so public.mx must name all MX hosts");
+    }
+    return zone_public_check(p, why);
 }

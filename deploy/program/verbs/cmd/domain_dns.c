@@ -1,4 +1,3 @@
-#include "deploy/program/open_ports.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/domains/dkim.h"
@@ -6,7 +5,6 @@
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_public.h"
 #include "proto/base/explain.h"
-#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "deploy/program/config.h"
 
@@ -15,9 +13,12 @@
 static const struct verb_param params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"check", PARAM_FLAG, PARAM_OPTION, "compare the records with DNS"},
-    {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an MX host, in place of the public host name"},
-    {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an SPF term for other servers that send the domain's mail"},
-    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "a proxy offers each listener on its standard port"},
+    {"mx", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an MX host, in place of the public host name",
+     .role = ROLE_OPERATOR},
+    {"spf", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED, "an SPF term for other servers that send the domain's mail",
+     .role = ROLE_OPERATOR},
+    {"standard_ports", PARAM_FLAG, PARAM_OPTION, "a proxy offers each listener on its standard port",
+     .role = ROLE_OPERATOR},
     {NULL},
 };
 
@@ -39,66 +40,40 @@ static enum err params_read(struct verb *v, struct zone_facts *f, struct buf *sp
     return OK;
 }
 
-/* Of the first listener that clients can reach; 0 without one. A proxy also reaches those on loopback. */
-static uint16_t listener_port(const char *listen, const struct zone_facts *f)
+static enum err gather_mx(struct verb *v, const struct config *config, const struct public_values *profile,
+                          uint16_t smtp_port, struct zone_facts *f, struct buf *why)
 {
-    size_t n;
-    uint64_t port = 0;
-    struct slice list = slice_str(listen);
-    if (!f->standard_ports) {
-        list = slice_str(open_ports_find(listen, &n));
+    struct zone_hosts named;
+    const bool own_listeners = !f->public_ports && profile->listeners.source == NULL;
+    if (f->n_mx > 0) {
+        return OK;
     }
-    struct slice address = piece_take(&list, ',');
-    while (slice_find(address, ':') < address.n) {
-        (void)piece_take(&address, ':');
+    TRY(zone_mx_parse(profile->mx.text, &v->arena, &named, why));
+    for (size_t i = 0; i < named.n; i++) {
+        f->mx[f->n_mx++] = named.list[i];
     }
-    if (slice_u64(address, &port) != OK) {
-        return 0;
-    }
-    return (uint16_t)port;
-}
-
-/* A balancer is taken to offer the standard ports. */
-static void gather_listeners(const struct config *config, struct zone_facts *f)
-{
-    const struct {
-        const char *listen;
-        const char *proxy_listen;
-    } listeners[ZONE_SERVICES] = {
-        [ZONE_SUBMISSIONS] = {config->submissions_listen, config->submissions_proxy_listen},
-        [ZONE_SUBMISSION] = {config->submission_listen, config->submission_proxy_listen},
-        [ZONE_IMAPS] = {config->imaps_listen, config->imaps_proxy_listen},
-        [ZONE_IMAP] = {config->imap_listen, config->imap_proxy_listen},
-        [ZONE_POP3S] = {config->pop3s_listen, config->pop3s_proxy_listen},
-        [ZONE_POP3] = {config->pop3_listen, config->pop3_proxy_listen},
-        [ZONE_SIEVE] = {config->managesieve_listen, config->managesieve_proxy_listen},
-    };
-    for (size_t i = 0; i < ZONE_SERVICES; i++) {
-        bool balanced = listeners[i].proxy_listen[0] != '\0';
-        f->ports[i] = balanced ? zone_services[i].standard_port : listener_port(listeners[i].listen, f);
-    }
-    if (f->n_mx == 0 && config->smtp_proxy_listen[0] != '\0') {
+    if (named.n == 0 && (smtp_port != 0 || (own_listeners && config->smtp_listen[0] != '\0'))) {
         f->mx[f->n_mx++] = f->host;
-    } else if (f->n_mx == 0 && config->smtp_listen[0] != '\0') {
-        f->mx[f->n_mx++] = f->host;
-        f->mx_needs_mapping = !f->standard_ports && listener_port(config->smtp_listen, f) != ZONE_SMTP_PORT;
-    }
-}
-
-static enum err gather_public_ports(const char *list, struct zone_facts *f, struct buf *why)
-{
-    struct zone_ports ports;
-    TRY(zone_ports_parse(list, &ports, why));
-    memcpy(f->ports, ports.services, sizeof(f->ports));
-    f->public_ports = true;
-    if (f->n_mx == 0 && ports.smtp != 0) {
-        f->mx[f->n_mx++] = f->host;
-        f->mx_needs_mapping = !f->standard_ports && ports.smtp != ZONE_SMTP_PORT;
+        f->mx_needs_mapping = !f->standard_ports && smtp_port != ZONE_SMTP_PORT;
     }
     return OK;
 }
 
-static enum err gather_host(struct verb *v, const struct config *config, const struct verb_public *profile,
+/* A proxy also reaches listeners on loopback. */
+static enum err gather_services(struct verb *v, const struct config *config, const struct public_values *profile,
+                                struct zone_facts *f, struct buf *why)
+{
+    struct zone_ports ports;
+    TRY(public_ports(profile, config, f->standard_ports, &ports, why));
+    memcpy(f->ports, ports.services, sizeof(f->ports));
+    f->public_ports = profile->ports.source != NULL;
+    if (strcmp(profile->https.text, "on") == 0) {
+        TRY(public_sts_policy(profile, f->host, &v->arena, &f->sts_policy, why));
+    }
+    return gather_mx(v, config, profile, ports.smtp, f, why);
+}
+
+static enum err gather_host(struct verb *v, const struct config *config, const struct public_values *profile,
                             struct zone_facts *f, struct buf *why)
 {
     const char *name = profile->hostname.text;
@@ -106,6 +81,10 @@ static enum err gather_host(struct verb *v, const struct config *config, const s
         name = config->hostname;
     }
     if (zone_host_parse(name, &v->arena, &f->host) != OK) {
+        verb_code(v, "no_hostname");
+        if (f->for_customer) {
+            return EXPLAIN(why, ERR_INVAL, "the server has no public host name yet; ask your provider");
+        }
         return EXPLAIN(why, ERR_INVAL,
                        "hostname is '%s', which DNS cannot point to: give the frontends' --config FILE, or --set "
                        "hostname=NAME, or store it with `pillarbox ctl public set --hostname NAME`",
@@ -154,16 +133,14 @@ static enum err relayed_note(struct verb *v, const char *domain)
 static enum err zone_gather(struct verb *v, const struct config *config, struct slice spf, struct zone_facts *f,
                             struct zone *out, struct buf *why)
 {
-    struct verb_public profile;
+    struct public_values profile;
     TRY(verb_public_get(v, config, &profile, why));
     TRY(gather_host(v, config, &profile, f, why));
-    if (profile.ports.text[0] != '\0') {
-        TRY(gather_public_ports(profile.ports.text, f, why));
-    } else {
-        gather_listeners(config, f);
-    }
+    TRY(gather_services(v, config, &profile, f, why));
     TRY(gather_readers(v, f));
-    TRY(relayed_note(v, f->domain));
+    if (!f->for_customer) {
+        TRY(relayed_note(v, f->domain));
+    }
     TRY(verb_spf_gather(v, config, &profile, spf, f, why));
     return zone_make(f, &v->arena, out);
 }
@@ -224,11 +201,11 @@ static enum err zone_compare(struct verb *v, const struct config *config, const 
         wrong = wrong || verdict.status >= ZONE_MISSING;
         unknown = unknown || verdict.status == ZONE_UNKNOWN;
     }
-    verb_end(v);
     if (wrong) {
-        return verb_fail_quietly(v, ERR_INVAL);
+        return verb_end_unhealthy(v, ERR_INVAL);
     }
-    if (unknown) {
+    if (unknown && verb_form(v) != FORM_DATA) {
+        verb_end(v);
         return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
     }
     return OK;
@@ -237,7 +214,7 @@ static enum err zone_compare(struct verb *v, const struct config *config, const 
 static enum err domain_dns_run(struct verb *v)
 {
     struct verb_dkim d;
-    struct zone_facts facts = {.ring = &d.ring};
+    struct zone_facts facts = {.ring = &d.ring, .for_customer = !verb_has_role(v, ROLE_OPERATOR)};
     struct zone zone = {0};
     SCOPED(config_fini) struct config config = {0};
     SCOPED_BUF(spf, TEXT_BYTES_MAX);
@@ -266,4 +243,6 @@ VERB(domain_dns) = {
     .forms = FORM_JSON,
     .errors = {VERB_DKIM_ERRORS},
     .run = domain_dns_run,
+    .route = "GET /v1/domains/{domain}/dns",
+    .role = ROLE_DOMAIN,
 };

@@ -11,6 +11,9 @@ static const struct verb_param params[] = {
     {"hostname", PARAM_TEXT, PARAM_OPTION, "as the key public.hostname", .label = "HOST"},
     {"ports", PARAM_TEXT, PARAM_OPTION, "as public.ports", .label = "LIST"},
     {"spf", PARAM_TEXT, PARAM_OPTION, "as public.spf", .label = "TERMS"},
+    {"mx", PARAM_TEXT, PARAM_OPTION, "as public.mx", .label = "HOSTS"},
+    {"https", PARAM_TEXT, PARAM_OPTION, "as public.https", .label = "on|off"},
+    {"mta_sts", PARAM_TEXT, PARAM_OPTION, "as public.mta_sts", .label = "MODE"},
     {NULL},
 };
 
@@ -27,16 +30,21 @@ static void profile_change(const struct verb *v, Pb__PublicProfile *io)
     field_change(v, "hostname", &io->hostname);
     field_change(v, "ports", &io->ports);
     field_change(v, "spf", &io->spf);
+    field_change(v, "mx", &io->mx);
+    field_change(v, "https", &io->https);
+    field_change(v, "mta_sts", &io->mta_sts);
 }
 
 /* given: the profile if none is stored yet. */
 static enum err profile_edit(struct verb *v, Pb__OpSettingSet *op, void *given)
 {
+    SCOPED_BUF(why, WHY_BYTES_MAX);
     const char *before = verb_public_state(v, op->setting);
     if (op->setting->public_profile == NULL) {
         op->setting->public_profile = given;
     }
     profile_change(v, op->setting->public_profile);
+    TRY(verb_fail_why(v, zone_public_check_whole(op->setting->public_profile, &why), &why));
     verb_audit(v, op->setting->name, before, verb_public_state(v, op->setting));
     return OK;
 }
@@ -58,9 +66,9 @@ static enum err public_set_run(struct verb *v)
 
 VERB(public_set) = {
     .name = "public set",
-    .help = "set the host name, ports and SPF terms for `domain dns`, written as the keys public.*; \"\" unsets one",
+    .help = "set what `domain dns` and mail programs get, written as the keys public.*; \"\" unsets one",
     .params = params,
-    .errors = {{ERR_LIMIT, "the name, the ports and the SPF terms may have 8 KiB together"}},
+    .errors = {{ERR_LIMIT, "the values may have 8 KiB together"}},
     .run = public_set_run,
     .route = "PATCH /v1/public",
 };

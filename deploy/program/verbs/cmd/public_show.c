@@ -12,7 +12,7 @@ static const struct verb_cell rows[] = {
     {NULL},
 };
 
-static void value_row(struct verb *v, const char *key, struct verb_public_value value)
+static void value_row(struct verb *v, const char *key, struct public_value value)
 {
     VERB_ROW(v, {"key", .text = key}, {"value", .text = value.text, .none = value.source == NULL},
              {"source", .text = value.source});
@@ -20,7 +20,7 @@ static void value_row(struct verb *v, const char *key, struct verb_public_value 
 
 static enum err public_show_run(struct verb *v)
 {
-    struct verb_public all;
+    struct public_values all;
     SCOPED(config_fini) struct config config = {0};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     TRY(verb_config(v, &config));
@@ -29,12 +29,15 @@ static enum err public_show_run(struct verb *v)
     value_row(v, "public.ports", all.ports);
     value_row(v, "public.spf", all.spf);
     value_row(v, "relay.smarthost", all.smarthosts);
+    value_row(v, "public.mx", all.mx);
+    value_row(v, "public.https", all.https);
+    value_row(v, "public.mta_sts", all.mta_sts);
     return OK;
 }
 
 VERB(public_show) = {
     .name = "public show",
-    .help = "show the host name, ports and SPF terms that `domain dns` uses, and who has set them",
+    .help = "show the host name, ports and other values that `domain dns` and mail programs get, and who has set them",
     .rows = rows,
     .forms = FORMS_ALL,
     .run = public_show_run,

@@ -121,7 +121,7 @@ static enum err own_terms_add(const char *public_spf, const struct senders *s, s
     return zone_spf_terms_parse("public.spf", public_spf, s->sources, why);
 }
 
-enum err verb_spf_gather(struct verb *v, const struct config *config, const struct verb_public *profile,
+enum err verb_spf_gather(struct verb *v, const struct config *config, const struct public_values *profile,
                          struct slice given, struct zone_facts *f, struct buf *why)
 {
     SCOPED_BUF(terms, TERMS_BYTES_MAX);

@@ -3,10 +3,13 @@
 #include <stdio.h>
 
 #include "deploy/program/routing.h"
+#include "deploy/program/zone/zone_summary.h"
+#include "proto/base/clock.h"
 #include "proto/base/scope.h"
 
-#define STRING_BYTES_MAX 255 /* of each string of a TXT record */
-#define TARGET_BYTES 300     /* two numbers and a name */
+#define STRING_BYTES_MAX 255  /* of each string of a TXT record */
+#define CUSTOMER_DNS_MS 15000 /* for all lookups of a run: the name servers are the customer's, and may be slow */
+#define TARGET_BYTES 300      /* two numbers and a name */
 
 const struct verb_cell verb_zone_cells[] = {
     {"purpose", CELL_TEXT, "MX, SPF, DKIM and so on"},
@@ -16,14 +19,17 @@ const struct verb_cell verb_zone_cells[] = {
     {"note", CELL_TEXT, "advice, or why it is left out"},
     {"status", CELL_TEXT, "of a check: how it compares with DNS"},
     {"reason", CELL_TEXT, "of a check: what is wrong"},
+    {"summary", CELL_TEXT, "a sentence: what the record is for, or after a check its state", .only = FORM_DATA},
     {NULL},
 };
 
-/* Of an MX or SRV record. */
+/* Of an MX, SRV or CNAME record. */
 static const char *target_text(const struct zone_record *r, char out[TARGET_BYTES])
 {
     if (r->type == DNS_SRV) {
         snprintf(out, TARGET_BYTES, "%u 1 %u %s.", r->preference, r->port, r->value);
+    } else if (r->type == DNS_CNAME) {
+        snprintf(out, TARGET_BYTES, "%s.", r->value);
     } else {
         snprintf(out, TARGET_BYTES, "%u %s.", r->preference, r->value);
     }
@@ -71,7 +77,8 @@ void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zon
     if (value != NULL && r->type != DNS_TXT) {
         value = target_text(r, target);
     }
-    struct verb_value row[7] = {{"purpose", .text = zone_purpose_name(r->purpose)},
+    char summary[ZONE_SUMMARY_BYTES];
+    struct verb_value row[8] = {{"purpose", .text = zone_purpose_name(r->purpose)},
                                 {"name", .text = or_empty(r->name)},
                                 {"type", .text = zone_type_name(r->type)},
                                 {"value", .text = value},
@@ -81,30 +88,50 @@ void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zon
         row[n++] = (struct verb_value){"status", .text = zone_status_name(verdict->status)};
         row[n++] = (struct verb_value){"reason", .text = or_empty(verdict->why)};
     }
+    row[n++] = (struct verb_value){"summary", .text = zone_summary(r, verdict, summary)};
     verb_row(v, row, n);
 }
+
+struct timed_resolver {
+    struct dns *client;
+    uint64_t until_ms;
+};
 
 static enum err resolver_lookup(void *user, const char *name, enum dns_type type, struct arena *arena,
                                 struct dns_answer *out)
 {
-    return dns_lookup(user, name, type, arena, out);
+    const struct timed_resolver *r = user;
+    if (clock_mono_ms(clock_system()) >= r->until_ms) {
+        return ERR_TIMEOUT;
+    }
+    return dns_lookup(r->client, name, type, arena, out);
 }
 
 enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct zone_dns *out)
 {
     struct dns_config cfg = routing_dns_config(config);
-    struct dns *client;
+    struct timed_resolver *r = arena_zalloc(&v->arena, sizeof(*r));
     SCOPED_BUF(why, 4096);
-    enum err e = dns_open(&cfg, &client, &why);
+    if (r == NULL) {
+        return verb_report(v, ERR_NOMEM, NULL);
+    }
+    r->until_ms = UINT64_MAX;
+    if (verb_is_scoped(v)) {
+        r->until_ms = clock_mono_ms(clock_system()) + CUSTOMER_DNS_MS;
+    }
+    enum err e = dns_open(&cfg, &r->client, &why);
     if (e != OK) {
         const struct slice text = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
         return verb_fail_plain(v, e, NULL, "DNS: %.*s", (int)text.n, (const char *)text.p);
     }
-    *out = (struct zone_dns){.lookup = resolver_lookup, .user = client, .arena = &v->arena};
+    *out = (struct zone_dns){.lookup = resolver_lookup, .user = r, .arena = &v->arena};
     return OK;
 }
 
 void verb_zone_dns_close(struct zone_dns *dns)
 {
-    dns_close(dns->user);
+    const struct timed_resolver *r = dns->user;
+    if (r != NULL) {
+        dns_close(r->client);
+    }
 }

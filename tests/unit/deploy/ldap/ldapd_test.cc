@@ -23,7 +23,8 @@ std::string filter(const char *pattern, const std::string &user)
 
 std::string post(const std::string &body, const std::string &fields = "")
 {
-    return "POST / HTTP/1.1\r\nHost: a\r\n" + fields + "content-length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
+    return "POST / HTTP/1.1\r\nHost: a\r\n" + fields + "content-length: " + std::to_string(body.size()) + "\r\n\r\n" +
+           body;
 }
 
 /* "USER PASSWORD BEARER", "more", or the error. */

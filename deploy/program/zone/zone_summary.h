@@ -1,0 +1,20 @@
+/* A record in plain sentences, for people who do not know its purpose by name. Pure. */
+#ifndef DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H
+#define DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H
+
+#include "deploy/program/zone/zone_check.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define ZONE_SUMMARY_BYTES 640
+
+/* What the record is for, or with a verdict what its state means. verdict may be NULL. Returns `out`. */
+const char *zone_summary(const struct zone_record *r, const struct zone_verdict *verdict, char out[ZONE_SUMMARY_BYTES]);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_ZONE_ZONE_SUMMARY_H */
