@@ -245,6 +245,14 @@ class Guards(AcmeCase):
         self.assertGreater(before, 0)
         self.assertLess(calls() - before, 10 + 10 * (time.monotonic() - began), "a few a second, and ACME's own rounds")
 
+    def test_https_listen_adds_its_names_as_far_as_there_is_room_and_shares_port_80(self):
+        server = self.new_server({"https.listen": f"127.0.0.1:{self.spare_port}", "acme.names": "a, b, c, d, autoconfig"}).start()
+        server.add_domain("new.here.test")
+        eventually(lambda: served(self.spare_port, "mta-sts.new.here.test", self.authority.root), "a certificate for the policy")
+        self.assertEqual({name.split(".")[0] for name in self.listed(server) if name != HOST}, {*"abcd", "autoconfig", "mta-sts"})
+        self.assertEqual(len(events(server, "acme.names_full")), 1)
+        self.assertIn("<domain>new.here.test<", self.ask("GET /mail/config-v1.1.xml HTTP/1.1\r\nHost: autoconfig.new.here.test\r\n\r\n"))
+
     def test_behind_a_balancer_only_requests_with_a_proxy_header_get_the_challenge(self):
         self.authority.faults["challenge", HOST] = Reply(None)
         server = self.new_server({"acme.lease": "20 s", "acme.listen": "", "acme.proxy_listen": f"127.0.0.1:{self.spare_port}",

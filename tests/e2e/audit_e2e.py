@@ -179,7 +179,8 @@ CHANGES_NOTHING = {"mail compare", "master list", "issuer list", "password list"
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
-                   "balance status", "shard list", "public show", "report list", "report print", "scrub status",
+                   "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
+                   "report list", "report print", "scrub status",
                    "sieve get", "sieve list", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line

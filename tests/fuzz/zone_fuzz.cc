@@ -53,6 +53,11 @@ void public_values_parse(const std::string &text)
     if (zone_host_parse(text.c_str(), &arena, &host) == OK) {
         assert_plain(slice_str(host));
     }
+    struct zone_hosts mx = {};
+    (void)!zone_mx_parse(text.c_str(), &arena, &mx, &why);
+    for (size_t i = 0; i < mx.n; i++) {
+        assert_plain(slice_str(mx.list[i]));
+    }
     if (zone_spf_terms_parse("public.spf", text.c_str(), &terms, &why) == OK) {
         assert_plain(buf_slice(&terms));
     }

@@ -33,13 +33,13 @@ const rows = () => Array.from({length: pane.gDBView?.rowCount ?? 0}, (_, i) => p
 
 
 class Thunderbird:
-    def __init__(self, profile: str, display: str, imaps_port: int, user: str, marionette_port: int) -> None:
+    def __init__(self, profile: str, display: str, imaps_port: int, user: str, marionette_port: int, preferences: dict[str, Any] | None = None) -> None:
         self.profile, self.user, self.port = profile, user, marionette_port
         own = {"mail.server.server1.port": imaps_port, "mail.server.server1.userName": user, "mail.identity.id1.useremail": user,
                "mail.server.server1.name": f"port {imaps_port}", "marionette.port": marionette_port}
         os.makedirs(profile)
         with open(os.path.join(profile, "user.js"), "w") as f:
-            f.writelines(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in (PREFERENCES | own).items())
+            f.writelines(f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in (PREFERENCES | own | (preferences or {})).items())
         with open(os.path.join(profile, "output"), "w") as output:
             self.process = subprocess.Popen(["thunderbird", "--profile", profile, "--no-remote", "--marionette", "--remote-allow-system-access"],
                                             stdout=output, stderr=output,
@@ -67,8 +67,8 @@ class Thunderbird:
         """Runs the body of an async function in the main window. It finds the arguments in `args`."""
         return self.call("WebDriver:ExecuteScript", script=f"return (async args => {{ {PRELUDE} {body} }})(arguments)", args=args)["value"]
 
-    def log_in(self, password: str, ca: str, x: int) -> None:
-        """Trusts the CA, puts the window at x, and opens INBOX."""
+    def connect(self, ca: str) -> None:
+        """Waits for the main window, and trusts the CA."""
         wait_port(self.port)
         self.marionette = socket.create_connection(("127.0.0.1", self.port), WAIT_S).makefile("rwb")
         self.receive()
@@ -77,12 +77,16 @@ class Thunderbird:
         eventually(lambda: self.run("return pane?.folderTree?.rowCount"), "the folder pane")
         with open(ca) as f:
             certificate = "".join(f.read().splitlines()[1:-1])
-        self.run("""Cc["@mozilla.org/security/x509certdb;1"].getService(Ci.nsIX509CertDB).addCertFromBase64(args[0], "C,,");
-                    window.moveTo(args[2], 0);
-                    window.resizeTo(args[3], args[4]);
-                    pane.paneLayout.messagePaneSplitter.height = args[4] / 2;
-                    server.password = args[1];
-                    server.getNewMessages(server.rootFolder, window.msgWindow, null);""", certificate, password, x, WIDTH, HEIGHT)
+        self.run('Cc["@mozilla.org/security/x509certdb;1"].getService(Ci.nsIX509CertDB).addCertFromBase64(args[0], "C,,")', certificate)
+
+    def log_in(self, password: str, ca: str, x: int) -> None:
+        """Connects, puts the window at x, and opens INBOX."""
+        self.connect(ca)
+        self.run("""window.moveTo(args[1], 0);
+                    window.resizeTo(args[2], args[3]);
+                    pane.paneLayout.messagePaneSplitter.height = args[3] / 2;
+                    server.password = args[0];
+                    server.getNewMessages(server.rootFolder, window.msgWindow, null);""", password, x, WIDTH, HEIGHT)
         eventually(lambda: "Archive" in self.folders(), "the list of folders")
         self.open("INBOX")
 
