@@ -161,12 +161,26 @@ static json_t *object_with_list(json_t *object, const char *key, char *const *te
     return object;
 }
 
+/* Takes the object, as object_with_list does. */
+static json_t *object_with_vacation(json_t *object, const Pb__Vacation *v)
+{
+    if (v != NULL &&
+        json_object_set_new(object, "vacation",
+                            json_pack("{sbsssssIsI}", "enabled", v->enabled, "subject", v->subject, "text", v->text,
+                                      "from", (json_int_t)v->from_s, "until", (json_int_t)v->until_s)) != 0) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}
+
 static enum err json_user(const struct import_entry *e, struct buf *out)
 {
     json_t *object = json_pack("{sssssIsIsb}", "address", e->address, "password", e->password, "quota_bytes",
                                json_quota(e->quota_bytes), "quota_messages", json_quota(e->quota_messages), "disabled",
                                e->disabled.value != 0);
     object = object_with_list(object, "login_names", e->login_names.items, e->login_names.n);
+    object = object_with_vacation(object, e->vacation);
     object = object_with_list(object, "blocked_senders", e->blocked.items, e->blocked.n);
     return object_append(object_with_list(object, "allowed_senders", e->allowed.items, e->allowed.n), out);
 }

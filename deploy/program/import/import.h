@@ -5,6 +5,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/hmap.h"
+#include "proto/schema/setting.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -74,6 +75,7 @@ struct import_entry {
     size_t n_targets;
     struct import_list blocked, allowed; /* the user's lists of senders */
     struct import_list login_names;
+    const Pb__Vacation *vacation; /* NULL: not given */
 };
 
 struct import_message {

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "deploy/program/import/reader.h"
+#include "deploy/program/import/vacation.h"
 #include "proto/base/scope.h"
 
 static void json_release(json_t **value)
@@ -63,10 +64,42 @@ static enum err value_append(enum import_field field, const json_t *value, struc
     return ERR_INVAL;
 }
 
+static enum err vacation_take(struct import_set *s, const json_t *value, struct import_row *row)
+{
+    Pb__Vacation made = PB__VACATION__INIT;
+    const char *subject = "";
+    const char *text = "";
+    const char *member;
+    int enabled = 1;
+    json_int_t from = 0;
+    json_int_t until = 0;
+    if (json_unpack((json_t *)(uintptr_t)value, "{s?bs?ss?ss?Is?I!}", "enabled", &enabled, "subject", &subject, "text",
+                    &text, "from", &from, "until", &until) != 0) {
+        return import_bad(s, row->line, "a vacation is an object of enabled, subject, text, from and until");
+    }
+    made.enabled = enabled;
+    made.subject = arena_strdup(&s->arena, subject);
+    made.text = arena_strdup(&s->arena, text);
+    made.from_s = from;
+    made.until_s = until;
+    row->vacation = arena_dup(&s->arena, &made, sizeof(made));
+    if (made.subject == NULL || made.text == NULL || row->vacation == NULL) {
+        return ERR_NOMEM;
+    }
+    const char *problem = import_vacation_problem(&made, &member);
+    if (problem != NULL) {
+        return import_bad(s, row->line, "in the vacation, %s", problem);
+    }
+    return OK;
+}
+
 static enum err member_take(struct import_set *s, struct slice key, const json_t *value, struct import_row *row)
 {
     struct import_column column = import_column_find(key);
     SCOPED_BUF(text, IMPORT_FILE_BYTES_MAX);
+    if (slice_eq_str(key, "vacation") && json_is_object(value)) {
+        return vacation_take(s, value, row);
+    }
     if (column.field == FIELD_IGNORED) {
         return import_ignored(s, row->line, "key", key);
     }

@@ -41,6 +41,7 @@ struct import_row {
     uint32_t line;
     struct slice cells[FIELD_N];
     uint64_t quota_unit;
+    const Pb__Vacation *vacation; /* checked, and in the set's arena; NULL: not given */
     bool exact;        /* spaces around a clear password belong to it */
     bool json;         /* addresses may have any characters, and only spaces separate those of a list */
     bool has_uid;      /* it is a line as those of /etc/passwd */

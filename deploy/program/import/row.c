@@ -246,6 +246,12 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
     TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
     TRY(logins_merge(s, r, e));
+    if (r->vacation != NULL && e->vacation != NULL) {
+        return import_bad(s, r->line, "%s has a vacation in an earlier line", e->address);
+    }
+    if (r->vacation != NULL) {
+        e->vacation = r->vacation;
+    }
     return aliases_merge(s, r, e);
 }
 

@@ -6,6 +6,7 @@
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/note.h"
 #include "deploy/program/verbs/param.h"
+#include "proto/base/hash.h"
 
 enum verb_write_mode verb_write_mode(const struct verb *v)
 {
@@ -55,6 +56,16 @@ enum err verb_precondition(struct verb *v, bool exists, uint64_t version)
 void verb_version(struct verb *v, uint64_t version)
 {
     etag_write(v->etag, version);
+}
+
+uint64_t verb_version_of_texts(uint64_t before, char *const *texts, size_t n)
+{
+    uint64_t parts[2] = {before, n};
+    for (size_t i = 0; i < n; i++) {
+        parts[0] = hash_stable(parts, sizeof(parts));
+        parts[1] = hash_stable(texts[i], strlen(texts[i]));
+    }
+    return hash_stable(parts, sizeof(parts));
 }
 
 void verb_created(struct verb *v)

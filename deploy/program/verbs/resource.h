@@ -20,6 +20,8 @@ bool verb_sets(const struct verb *v, const char *name);
 MUST_CHECK enum err verb_precondition(struct verb *v, bool exists, uint64_t version);
 /* The version of what the result shows, for its ETag. */
 void verb_version(struct verb *v, uint64_t version);
+/* A version for a list of texts, and for the version of what goes before them. */
+uint64_t verb_version_of_texts(uint64_t before, char *const *texts, size_t n);
 /* The thing was made by this run. */
 void verb_created(struct verb *v);
 

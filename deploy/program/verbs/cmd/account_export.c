@@ -4,6 +4,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/directory/vacation.h"
 #include "deploy/program/verbs/logins/login_names.h"
 #include "deploy/program/verbs/users/walk.h"
 #include "proto/base/scope.h"
@@ -35,6 +36,7 @@ struct export_job {
     size_t n_unfit, n_aliases_left;
     bool any_senders; /* some user of the cluster has lists of senders */
     bool any_logins;  /* or login names */
+    bool any_vacation;
     struct verb_progress progress;
 };
 
@@ -101,7 +103,12 @@ static enum err user_write(struct verb *v, const struct verb_user *u, struct exp
     if (x->any_senders && x->format == IMPORT_JSON) {
         TRY(verb_senders_get(v, u->name, &lists));
     }
+    const Pb__Vacation *vacation = NULL;
+    if (x->any_vacation && x->format == IMPORT_JSON) {
+        TRY(verb_vacation_get(v, u->name, &vacation));
+    }
     const struct import_entry e = {.address = u->name,
+                                   .vacation = vacation,
                                    .blocked = {lists.blocked.list, lists.blocked.n},
                                    .allowed = {lists.allowed.list, lists.allowed.n},
                                    .login_names = {names.list, names.n},
@@ -150,6 +157,7 @@ static enum err export_write(struct verb *v, struct export_job *x)
     if (export_has_users(x->format)) {
         TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_SENDERS, &x->any_senders));
         TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_LOGIN_NAMES, &x->any_logins));
+        TRY(settings_look_for(v, PB__SETTING_KIND__SETTING_VACATION, &x->any_vacation));
     }
     TRY(line_put(v, x, "", export_head(layout_of(x), &x->line)));
     if (export_has_users(x->format)) {
@@ -199,6 +207,9 @@ static enum err account_export_run(struct verb *v)
     }
     if (x.any_senders && x.format != IMPORT_JSON) {
         verb_warn(v, "users' lists of senders are written only by --format jsonl");
+    }
+    if (x.any_vacation && x.format != IMPORT_JSON) {
+        verb_warn(v, "users' vacation replies are written only by --format jsonl");
     }
     if (x.n_unfit > 0) {
         return verb_fail_quietly(v, ERR_INVAL);

@@ -3,11 +3,10 @@
 
 #include "deploy/program/local_time.h"
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/users/account.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/users/kept.h"
 #include "proto/base/bytes.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
-#include "proto/message/message.h"
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/name.h"
 
@@ -26,12 +25,12 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages"},
-    {"mailbox", PARAM_TEXT, PARAM_OPTION, "only those that were in this one", .label = "NAME", .otherwise = ""},
-    {"since", PARAM_TIME, PARAM_OPTION, "only those that were expunged then or later", .label = "TIME"},
-    {"until", PARAM_TIME, PARAM_OPTION, "only those that were expunged until then", .label = "TIME"},
-    {"into", PARAM_TEXT, PARAM_OPTION, "put them there, not where they were", .label = "FOLDER", .otherwise = "",
-     .check = folder_check},
+    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages", .role = ROLE_OPERATOR},
+    VERB_KEPT_PARAMS,
+    {"id", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
+     "only these, as `deleted messages` lists them", .excludes = "list", .member = "ids"},
+    {"into", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "put them there, not where they were", .label = "FOLDER",
+     .otherwise = "", .check = folder_check},
     {NULL},
 };
 
@@ -52,103 +51,28 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-/* A message that can come back. */
-struct found {
-    uint64_t ms;
-    uint32_t mailbox;
-    uint32_t uid;
-};
-
 struct undelete {
     struct verb *verb;
     const char *user;
-    struct shard_id shard;
-    struct account_id account;
-    const char *mailbox;
     const char *into;
-    uint64_t since_ms;
-    uint64_t until_ms;
-    bool list;
-    struct buf found; /* struct found each */
+    struct verb_kept_walk walk;
+    struct buf chosen; /* struct verb_kept_key each, sorted; empty: all are */
+    struct buf found;  /* the same, of those that can come back */
+    struct verb_progress progress;
 };
 
 /* --- what there is --- */
 
-static enum err header_describe(const void *of, struct buf *out)
-{
-    const struct slice *raw = of;
-    TRY(msg_header_decode(*raw, out));
-    uint8_t *p = (uint8_t *)(uintptr_t)buf_slice(out).p;
-    for (size_t i = 0; i < out->len; i++) {
-        if (p[i] == '\0') { /* would end the text */
-            p[i] = '?';
-        }
-    }
-    return OK;
-}
-
-/* texts: the mailbox's name, From and Subject. */
-static void kept_row(struct verb *v, const Pb__ReadKeptResult *r, size_t i, const struct slice texts[3])
+static enum err kept_row(struct verb *v, const struct verb_kept *kept, void *user)
 {
     char gone[32];
     char date[32];
-    local_time_format((int64_t)(get_le64(r->time_ms.data + 8 * i) / 1000), gone);
-    local_time_format((int64_t)get_le64(r->internal_s.data + 8 * i), date);
-    VERB_ROW(v, {"expunged", .text = gone}, {"mailbox", .text = arena_slice_str(&v->arena, texts[0])},
-             {"date", .text = date}, {"size", .number = get_le32(r->size.data + 4 * i)},
-             {"from", .text = verb_text_of(&v->arena, header_describe, &texts[1])},
-             {"subject", .text = verb_text_of(&v->arena, header_describe, &texts[2])});
-}
-
-static bool page_sound(const Pb__ReadKeptResult *r)
-{
-    size_t n = r->rows;
-    return r->time_ms.len == 8 * n && r->mailbox.len == 4 * n && r->uid.len == 4 * n && r->internal_s.len == 8 * n &&
-           r->size.len == 4 * n && r->lens.len == 12 * n;
-}
-
-static enum err take_page(struct undelete *u, const Pb__ReadKeptResult *r)
-{
-    size_t at = 0;
-    if (!page_sound(r)) {
-        return ERR_CORRUPT;
-    }
-    for (size_t i = 0; i < r->rows; i++) {
-        struct found f = {get_le64(r->time_ms.data + 8 * i), get_le32(r->mailbox.data + 4 * i),
-                          get_le32(r->uid.data + 4 * i)};
-        struct slice texts[3];
-        for (size_t t = 0; t < 3; t++) {
-            size_t n = get_le32(r->lens.data + 12 * i + 4 * t);
-            texts[t] = slice_sub(slice_make(r->texts.data, r->texts.len), at, at + n);
-            at += n;
-        }
-        if (u->list) {
-            kept_row(u->verb, r, i, texts);
-        } else {
-            TRY(buf_append(&u->found, &f, sizeof(f)));
-        }
-    }
-    return OK;
-}
-
-static enum err account_undelete_find(struct undelete *u)
-{
-    Pb__ReadKept req = PB__READ_KEPT__INIT;
-    req.account = u->account.v;
-    req.name = (char *)(uintptr_t)u->mailbox;
-    req.since_ms = u->since_ms;
-    req.until_ms = u->until_ms;
-    for (bool more = true; more;) {
-        ProtobufCMessage *reply = NULL;
-        TRY(verb_call(u->verb, u->shard, u->account, METHOD_KEPT, &req.base, &reply));
-        const Pb__ReadKeptResult *r = (const Pb__ReadKeptResult *)(const void *)reply;
-        TRY(take_page(u, r));
-        more = r->more;
-        req.from_ms = r->next_ms;
-        req.from_mailbox = r->next_mailbox;
-        req.from_uid = r->next_uid;
-        arena_reset(&u->verb->arena);
-    }
+    (void)user;
+    local_time_format((int64_t)(kept->key.ms / 1000), gone);
+    local_time_format(kept->internal_s, date);
+    VERB_ROW(v, {"expunged", .text = gone}, {"mailbox", .text = arena_slice_str(&v->arena, kept->mailbox)},
+             {"date", .text = date}, {"size", .number = kept->size}, {"from", .text = verb_kept_header(v, kept->from)},
+             {"subject", .text = verb_kept_header(v, kept->subject)});
     return OK;
 }
 
@@ -157,23 +81,74 @@ static enum err account_undelete_list(struct undelete *u)
 {
     TRY(verb_audit_access(u->verb, u->user, "read=expunged"));
     verb_list(u->verb, NULL);
-    return account_undelete_find(u);
+    return verb_kept_all(u->verb, &u->walk, kept_row, NULL);
 }
-
-/* --- bringing it back --- */
 
 static int by_mailbox_and_uid(const void *a, const void *b)
 {
-    const struct found *x = a;
-    const struct found *y = b;
+    const struct verb_kept_key *x = a;
+    const struct verb_kept_key *y = b;
     if (x->mailbox != y->mailbox) {
         return (x->mailbox > y->mailbox) - (x->mailbox < y->mailbox);
     }
     return (x->uid > y->uid) - (x->uid < y->uid);
 }
 
+static struct verb_kept_key *keys_sort(struct buf *keys, size_t *out_n)
+{
+    struct verb_kept_key *all = (void *)(uintptr_t)buf_slice(keys).p; /* allocated, so aligned */
+    *out_n = keys->len / sizeof(*all);
+    if (*out_n > 0) {
+        qsort(all, *out_n, sizeof(*all), by_mailbox_and_uid);
+    }
+    return all;
+}
+
+/* Also narrows the walk to their times. */
+static enum err chosen_take(struct undelete *u)
+{
+    const struct verb_texts ids = verb_texts(u->verb, "id");
+    Pb__ReadKept *request = &u->walk.request;
+    uint64_t first_ms = UINT64_MAX;
+    uint64_t last_ms = 0;
+    size_t n;
+    if (verb_cleared(u->verb, "id")) { /* an empty choice must not bring all back */
+        u->walk.more = false;
+    }
+    for (size_t i = 0; i < ids.n; i++) {
+        struct verb_kept_key key;
+        if (verb_kept_id_parse(ids.list[i], &key) != OK) {
+            return verb_refuse(u->verb, "id", "one of them is no id of a deleted message");
+        }
+        first_ms = u64_min(first_ms, key.ms);
+        last_ms = u64_max(last_ms, key.ms);
+        TRY(buf_append(&u->chosen, &key, sizeof(key)));
+    }
+    (void)keys_sort(&u->chosen, &n);
+    if (n > 0) {
+        request->since_ms = u64_max(request->since_ms, first_ms);
+    }
+    if (n > 0 && (request->until_ms == 0 || request->until_ms > last_ms)) {
+        request->until_ms = last_ms + 1;
+    }
+    return OK;
+}
+
+static enum err found_add(struct verb *v, const struct verb_kept *kept, void *user)
+{
+    struct undelete *u = user;
+    const size_t n = u->chosen.len / sizeof(kept->key);
+    (void)v;
+    if (n > 0 && bsearch(&kept->key, buf_slice(&u->chosen).p, n, sizeof(kept->key), by_mailbox_and_uid) == NULL) {
+        return OK;
+    }
+    return buf_append(&u->found, &kept->key, sizeof(kept->key));
+}
+
+/* --- bringing it back --- */
+
 /* Up to 1,000 of one mailbox. */
-static enum err bring_back(struct undelete *u, const struct found *list, size_t n, uint64_t *io_done)
+static enum err bring_back(struct undelete *u, const struct verb_kept_key *list, size_t n, uint64_t *io_done)
 {
     uint8_t packed[OP_UIDS_MAX * ROW_BYTES];
     Pb__OpUndelete op = PB__OP_UNDELETE__INIT;
@@ -182,21 +157,22 @@ static enum err bring_back(struct undelete *u, const struct found *list, size_t 
         put_le64(packed + i * ROW_BYTES, list[i].ms);
         put_le32(packed + i * ROW_BYTES + 8, list[i].uid);
     }
-    op.account = u->account.v;
+    op.account = u->walk.account.v;
     op.mailbox = list[0].mailbox;
     op.rows.data = packed;
     op.rows.len = n * ROW_BYTES;
     op.into = (char *)(uintptr_t)u->into;
     verb_audit(u->verb, u->user, arena_printf(&u->verb->arena, "expunged=%zu", n),
                arena_printf(&u->verb->arena, "back=%zu%s%s", n, u->into[0] != '\0' ? " into=" : "", u->into));
-    TRY(verb_call(u->verb, u->shard, u->account, METHOD_UNDELETE, &op.base, &reply));
+    TRY(verb_call(u->verb, u->walk.shard, u->walk.account, METHOD_UNDELETE, &op.base, &reply));
     *io_done += ((const Pb__OpUndeleteResult *)(const void *)reply)->messages;
+    verb_progress_add(&u->progress, n);
     arena_reset(&u->verb->arena);
     return OK;
 }
 
 /* In groups of one mailbox. */
-static enum err bring_back_groups(struct undelete *u, const struct found *all, size_t n, uint64_t *io_done)
+static enum err bring_back_groups(struct undelete *u, const struct verb_kept_key *all, size_t n, uint64_t *io_done)
 {
     for (size_t from = 0, to; from < n; from = to) {
         to = from + 1;
@@ -210,18 +186,21 @@ static enum err bring_back_groups(struct undelete *u, const struct found *all, s
 
 static enum err bring_back_all(struct undelete *u)
 {
-    struct found *all = (struct found *)(void *)(uintptr_t)buf_slice(&u->found).p; /* allocated, so aligned */
-    size_t n = u->found.len / sizeof(*all);
+    size_t n;
+    const struct verb_kept_key *all = keys_sort(&u->found, &n);
     uint64_t done = 0;
-    if (n > 0) {
-        qsort(all, n, sizeof(*all), by_mailbox_and_uid);
-    }
+    u->progress = verb_progress_begin(u->verb, "messages brought back", n);
     enum err e = bring_back_groups(u, all, n, &done);
+    verb_progress_end(&u->progress);
     VERB_FIELDS(u->verb, {"found", .number = n}, {"restored", .number = done});
     verb_end(u->verb);
     verb_say(u->verb, "%" PRIu64 " of %zu messages are back", done, n);
+    if (e == ERR_QUOTA && verb_form(u->verb) == FORM_DATA) {
+        return verb_fail(u->verb, e, NULL, "the mailbox has no room for them; %" PRIu64 " of %zu messages are back",
+                         done, n);
+    }
     TRY(e);
-    if (done < n) {
+    if (done < n && verb_form(u->verb) != FORM_DATA) { /* a program reads the numbers */
         return verb_fail_quietly(u->verb, ERR_STALE);
     }
     return OK;
@@ -231,28 +210,26 @@ static enum err bring_back_all(struct undelete *u)
 
 static void undelete_fini(struct undelete *u)
 {
+    buf_fini(&u->chosen);
     buf_fini(&u->found);
 }
 
 static enum err account_undelete_run(struct verb *v)
 {
-    SCOPED(undelete_fini)
-    struct undelete u = {.verb = v,
-                         .user = verb_text(v, "address"),
-                         .mailbox = verb_text(v, "mailbox"),
-                         .into = verb_text(v, "into"),
-                         .since_ms = verb_number(v, "since"),
-                         .until_ms = verb_number(v, "until"),
-                         .list = verb_given(v, "list")};
+    const bool list = verb_given(v, "list");
+    SCOPED(undelete_fini) struct undelete u = {.verb = v, .user = verb_text(v, "address"), .into = verb_text(v, "into")};
+    buf_init(&u.chosen, FOUND_BYTES_MAX);
     buf_init(&u.found, FOUND_BYTES_MAX);
-    if (!u.list && verb_form(v) == FORM_JSON) {
+    if (!list && verb_form(v) == FORM_JSON) {
         return verb_misuse(v, "list", "only the list is given as JSON");
     }
-    TRY(verb_missing(v, verb_account(v, u.user, &u.shard, &u.account), u.user, VERB_NO_USER));
-    if (u.list) {
+    TRY(verb_kept_open(v, &u.walk));
+    if (list) {
         return account_undelete_list(&u);
     }
-    TRY(account_undelete_find(&u));
+    u.walk.request.no_headers = true;
+    TRY(chosen_take(&u));
+    TRY(verb_kept_all(v, &u.walk, found_add, &u));
     return bring_back_all(&u);
 }
 
@@ -260,9 +237,12 @@ VERB(account_undelete) = {
     .name = "account undelete",
     .help = "bring back expunged messages, or list them (when, mailbox, date, size, From, Subject)",
     .params = params,
-    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--into FOLDER]",
+    .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--id ID]... [--into FOLDER]",
     .rows = rows,
     .fields = fields,
     .forms = FORMS_ALL,
     .run = account_undelete_run,
+    .route = "POST /v1/users/{address}/undelete",
+    .role = ROLE_USER,
+    .traits = VERB_LONG,
 };

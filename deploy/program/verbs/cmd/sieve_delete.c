@@ -4,7 +4,7 @@
 
 static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION, "the script"},
+    {"name", PARAM_TEXT, PARAM_ARG | PARAM_OPTION | PARAM_UNSCOPED, "the script"},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have dropped a global script"},
     {NULL},
 };
@@ -19,6 +19,10 @@ static enum err named_script_delete(struct verb_sieve *s, const char *name)
     const struct script_info *script = verb_scripts_named(&all, name);
     if (script == NULL) {
         return ERR_NOTFOUND;
+    }
+    if (verb_sieve_by_api(s->verb)) {
+        struct slice text;
+        TRY(verb_script_precondition(s, script, &text));
     }
     s->before = verb_sieve_words(s, script);
     s->after = "";
@@ -42,4 +46,6 @@ VERB(sieve_delete) = {
     .help = "delete a Sieve script: a global one, or one of a user that is not active",
     .params = params,
     .run = sieve_delete_run,
+    .route = "DELETE /v1/users/{address}/scripts/{name}",
+    .role = ROLE_USER,
 };

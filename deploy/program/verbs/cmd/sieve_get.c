@@ -1,10 +1,18 @@
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/sieve/sieve.h"
 #include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION, "the script; without it, the active or the only one"},
+    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION | PARAM_UNSCOPED, "the script; without it, the active or the only one"},
+    {NULL},
+};
+
+static const struct verb_cell fields[] = {
+    {"name", CELL_TEXT, "the script's name"},
+    {"text", CELL_TEXT, "as it was put"},
+    {"active", CELL_BOOL, "whether it runs at each delivery"},
     {NULL},
 };
 
@@ -25,12 +33,25 @@ static enum err sieve_get_run(struct verb *v)
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     TRY(verb_sieve_choose(&s, verb_text(v, "name"), &all, &name));
     TRY(verb_sieve_report(&s, name, script_text_get(&s, name, &text)));
-    return verb_write(v, text);
+    if (!verb_sieve_by_api(v)) {
+        return verb_write(v, text);
+    }
+    const bool active = verb_scripts_named(&all, name)->active;
+    const char *copy = arena_slice_str(&v->arena, text);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    verb_version(v, verb_script_version(text, active));
+    VERB_FIELDS(v, {"name", .text = name}, {"text", .text = copy}, {"active", .flag = active});
+    return OK;
 }
 
 VERB(sieve_get) = {
     .name = "sieve get",
     .help = "print a Sieve script as it was put; without a name the active one, or the only one",
     .params = params,
+    .fields = fields,
     .run = sieve_get_run,
+    .route = "GET /v1/users/{address}/scripts/{name}",
+    .role = ROLE_USER,
 };

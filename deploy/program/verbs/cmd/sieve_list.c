@@ -35,4 +35,6 @@ VERB(sieve_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = sieve_list_run,
+    .route = "GET /v1/users/{address}/scripts",
+    .role = ROLE_USER,
 };

@@ -1,3 +1,4 @@
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/sieve/sieve.h"
 #include "deploy/program/verbs/verb.h"
 #include "proto/base/scope.h"
@@ -6,15 +7,18 @@
 
 static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-"},
-    {"name", PARAM_TEXT, PARAM_OPTION, "its name; without it the file's, else the active script's, else main"},
+    {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-", .member = "text"},
+    {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its name; without it the file's, else the active script's, else main"},
     {"activate", PARAM_FLAG, PARAM_OPTION, "let it run for the user's mail"},
+    {"active", PARAM_BOOL, PARAM_OPTION, "whether it runs for the user's mail; without it that stays as it is",
+     .excludes = "activate"},
     {"no_wait", PARAM_FLAG, PARAM_OPTION, "do not wait until all frontends have heard of it"},
     {NULL},
 };
 
 static const struct verb_cell fields[] = {
     {"name", CELL_TEXT, "under which it is stored"},
+    {"text", CELL_TEXT, "as it was put", .optional = true},
     {"active", CELL_BOOL, "whether it runs at each delivery"},
     {NULL},
 };
@@ -38,7 +42,7 @@ static const char *name_choose(struct verb_sieve *s, const struct verb_scripts *
 static enum err global_put(struct verb_sieve *s, const char *name, struct slice text)
 {
     const bool runs = verb_sieve_global_runs(name);
-    if (verb_given(s->verb, "activate") && !runs) {
+    if (verb_given(s->verb, "active") || (verb_given(s->verb, "activate") && !runs)) {
         return verb_sieve_fail(s, ERR_INVAL,
                                "a global script runs by its name: give it --name before, or --name after");
     }
@@ -56,18 +60,54 @@ static enum err global_put(struct verb_sieve *s, const char *name, struct slice 
     return OK;
 }
 
+/* The API writes only what differs. old may be NULL. */
+static enum err text_store(struct verb_sieve *s, const struct script_info *old, const char *name,
+                           const struct verb_script_file *file)
+{
+    struct slice stored;
+    if (verb_sieve_by_api(s->verb)) {
+        TRY(verb_script_precondition(s, old, &stored));
+        if (old != NULL && slice_eq(stored, buf_slice(&file->text))) {
+            return OK;
+        }
+    }
+    if (old == NULL) {
+        verb_created(s->verb);
+    }
+    s->before = verb_sieve_words(s, old);
+    s->after = verb_sieve_words(s, &(struct script_info){.name = name, .bytes = (uint32_t)file->text.len});
+    return script_store_put(s->backend, &s->account, name, buf_slice(&file->text), buf_slice(&file->program));
+}
+
+/* A request to the API does not wait for the frontends' caches. */
+static enum err state_store(struct verb_sieve *s, const struct verb_scripts *all, const char *name, bool *io_active)
+{
+    const struct verb *v = s->verb;
+    const bool wanted = verb_given(v, "activate") || verb_number(v, "active") != 0;
+    const bool waits = !verb_given(v, "no_wait") && !verb_sieve_by_api(v);
+    if (!verb_given(v, "activate") && (!verb_given(v, "active") || wanted == *io_active)) {
+        return OK;
+    }
+    *io_active = wanted;
+    if (!wanted) {
+        name = "";
+    }
+    return verb_scripts_activate(s, all, name, waits);
+}
+
 static enum err personal_put(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
                              const struct verb_script_file *file)
 {
     const struct script_info *old = verb_scripts_named(all, name);
-    const bool active = verb_given(s->verb, "activate") || (old != NULL && old->active);
-    s->before = verb_sieve_words(s, old);
-    s->after = verb_sieve_words(s, &(struct script_info){.name = name, .bytes = (uint32_t)file->text.len});
-    TRY(script_store_put(s->backend, &s->account, name, buf_slice(&file->text), buf_slice(&file->program)));
-    if (verb_given(s->verb, "activate")) {
-        TRY(verb_scripts_activate(s, all, name, !verb_given(s->verb, "no_wait")));
+    const char *text = NULL;
+    bool active = old != NULL && old->active;
+    TRY(text_store(s, old, name, file));
+    TRY(state_store(s, all, name, &active));
+    if (verb_sieve_by_api(s->verb)) {
+        text = arena_slice_str(&s->verb->arena, buf_slice(&file->text));
     }
-    VERB_FIELDS(s->verb, {"name", .text = name}, {"active", .flag = active});
+    verb_version(s->verb, verb_script_version(buf_slice(&file->text), active));
+    VERB_FIELDS(s->verb, {"name", .text = name}, {"text", .text = text}, {"active", .flag = active});
     if (active) {
         verb_say(s->verb, "\"%s\" is stored, and active", name);
     } else {
@@ -102,4 +142,6 @@ VERB(sieve_put) = {
     .params = params,
     .fields = fields,
     .run = sieve_put_run,
+    .route = "PUT /v1/users/{address}/scripts/{name}",
+    .role = ROLE_USER,
 };

@@ -98,7 +98,7 @@ const char *verb_targets_text(struct verb *v, const struct verb_targets *t)
     return arena_slice_str(&v->arena, slice_sub(buf_slice(&text), 1, text.len));
 }
 
-static enum err alias_write(struct verb *v, const char *address, const struct verb_targets *old,
+static enum err alias_write(struct verb *v, const char *address, uint64_t forwarder, const struct verb_targets *old,
                             const struct verb_targets *made)
 {
     Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
@@ -112,13 +112,14 @@ static enum err alias_write(struct verb *v, const char *address, const struct ve
     op.n_targets = made->n;
     op.remove = made->n == 0;
     op.compare = true;
+    op.forwarder = forwarder;
     op.expected = old->list;
     op.n_expected = old->n;
     verb_audit(v, address, before, after);
     return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
 }
 
-enum err verb_alias_change(struct verb *v, const char *address, verb_alias_edit edit, void *user)
+enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit, void *user)
 {
     enum err e = ERR_STALE;
     for (int i = 0; i < CHANGE_TRIES && e == ERR_STALE; i++) {
@@ -126,9 +127,14 @@ enum err verb_alias_change(struct verb *v, const char *address, verb_alias_edit 
         struct verb_targets made = {.n = 0};
         TRY(verb_alias_get(v, address, &old));
         TRY(edit(v, &old, &made, user));
-        e = alias_write(v, address, &old, &made);
+        e = alias_write(v, address, forwarder, &old, &made);
     }
     return e;
+}
+
+enum err verb_alias_change(struct verb *v, const char *address, verb_alias_edit edit, void *user)
+{
+    return verb_alias_change_of(v, address, 0, edit, user);
 }
 
 struct replacement {

@@ -4,6 +4,7 @@
 #include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/resource.h"
 #include "proto/base/scope.h"
 #include "storage/directory/settings.h"
 
@@ -107,6 +108,25 @@ enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit
 }
 
 /* --- the verbs --- */
+
+const struct verb_cell verb_senders_fields[] = {
+    {"blocked", CELL_TEXTS, "addresses and @domains whose mail is refused, or goes to Junk; sorted"},
+    {"allowed", CELL_TEXTS, "those whose authenticated mail stays out of Junk; sorted"},
+    {NULL},
+};
+
+uint64_t verb_senders_version(const struct verb_senders *lists)
+{
+    const uint64_t blocked = verb_version_of_texts(0, lists->blocked.list, lists->blocked.n);
+    return verb_version_of_texts(blocked, lists->allowed.list, lists->allowed.n);
+}
+
+void verb_senders_give(struct verb *v, const struct verb_senders *lists)
+{
+    verb_version(v, verb_senders_version(lists));
+    VERB_FIELDS(v, {"blocked", .texts = lists->blocked.list, .n = lists->blocked.n},
+                {"allowed", .texts = lists->allowed.list, .n = lists->allowed.n});
+}
 
 const struct verb_param verb_senders_params[] = {
     {"user", PARAM_ADDRESS, PARAM_SUBJECT, "whose lists they are", .needs = "sender|file"},

@@ -21,6 +21,13 @@ MUST_CHECK enum err verb_senders_add_new(struct verb *v, const struct verb_sende
 MUST_CHECK enum err verb_senders_change(struct verb *v, const char *user, verb_senders_edit edit,
                                         const struct verb_senders *given);
 
+/* --- for `sender show`, `set` and `clear` --- */
+
+extern const struct verb_cell verb_senders_fields[];
+uint64_t verb_senders_version(const struct verb_senders *lists);
+/* Gives the fields and the version. */
+void verb_senders_give(struct verb *v, const struct verb_senders *lists);
+
 /* --- for `sender allow`, `block` and `remove` --- */
 
 extern const struct verb_param verb_senders_params[];

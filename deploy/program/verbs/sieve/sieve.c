@@ -62,9 +62,17 @@ static enum err postmaster_find(struct verb_sieve *s)
     return OK;
 }
 
+bool verb_sieve_by_api(const struct verb *v)
+{
+    return v->caller->principal != NULL;
+}
+
 enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *out)
 {
     *out = (struct verb_sieve){.verb = v, .owner = owner, .global = !mail_address_has_at(slice_str(owner))};
+    if (out->global && verb_sieve_by_api(v)) {
+        return verb_fail(v, ERR_NOTFOUND, "owner", "not found");
+    }
     if (out->global) {
         TRY(postmaster_find(out));
     } else {
@@ -95,6 +103,10 @@ enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum er
     if (e == ERR_NOTFOUND) {
         return verb_fail_on(v, e, NULL, s->owner, "there is no script \"%.600s\" (see `pillarbox ctl sieve list`)",
                             verb_safe(&v->arena, name));
+    }
+    if (e == ERR_LOCKED && verb_sieve_by_api(v)) {
+        verb_code(v, "script_active");
+        return verb_sieve_fail(s, ERR_NONEMPTY, "the script is active; deactivate it, or activate another one");
     }
     if (e == ERR_LOCKED) {
         return verb_sieve_fail(s, e,

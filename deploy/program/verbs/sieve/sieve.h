@@ -10,8 +10,8 @@ MUST_CHECK enum err verb_sieve_owner_check(struct verb *v, const struct verb_par
 
 // clang-format off
 #define VERB_SIEVE_OWNER_PARAM \
-    {"owner", PARAM_TEXT, PARAM_SUBJECT, "a user, or for global scripts a domain or *", \
-     .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check}
+    {"owner", PARAM_USER, PARAM_SUBJECT, "a user, or for global scripts a domain or *", \
+     .label = "(ADDRESS | DOMAIN | '*')", .check = verb_sieve_owner_check, .member = "address"}
 #define VERB_SIEVE_USER_PARAM \
     {"owner", PARAM_TEXT, PARAM_SUBJECT, "the user", .label = "ADDRESS", .check = verb_sieve_owner_check}
 // clang-format on
@@ -27,6 +27,8 @@ struct verb_sieve {
     const char *after;
 };
 
+/* The API's routes lie below a user, name scripts exactly, and reach no global ones. */
+bool verb_sieve_by_api(const struct verb *v);
 /* Reports its failure. Close it in either case. */
 MUST_CHECK enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *out);
 void verb_sieve_close(struct verb_sieve *s);
@@ -56,6 +58,11 @@ MUST_CHECK enum err verb_sieve_active_name(struct verb *v, struct shard_id shard
  * or else the only one. Reports its failure. */
 MUST_CHECK enum err verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_scripts *out_all,
                                       const char **out);
+/* For an ETag. */
+uint64_t verb_script_version(struct slice text, bool active);
+/* Checks If-Match and If-None-Match. script: the one of that name, or NULL. out_text: its text. */
+MUST_CHECK enum err verb_script_precondition(struct verb_sieve *s, const struct script_info *script,
+                                             struct slice *out_text);
 /* "": none is active. Without `waits` it returns before all frontends have heard of a user's first script. */
 MUST_CHECK enum err verb_scripts_activate(struct verb_sieve *s, const struct verb_scripts *all, const char *name,
                                           bool waits);

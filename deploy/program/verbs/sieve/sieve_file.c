@@ -44,6 +44,9 @@ enum err verb_script_file_read(struct verb *v, const char *param, struct verb_sc
     TRY(verb_fail_why(v, e, &why));
     encoding_warn(v, buf_slice(&out->text));
     e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
+    if (e == ERR_INVAL && verb_sieve_by_api(v)) {
+        return verb_fail(v, e, param, "line %u, column %u: %s", problem.line, problem.column, problem.text);
+    }
     if (e == ERR_INVAL) {
         verb_advise(v, "%s:%u:%u: %s", verb_safe(&v->arena, verb_input_label(v, param)), problem.line, problem.column,
                     verb_safe(&v->arena, problem.text));

@@ -1,6 +1,9 @@
 /* An owner's scripts: their list, the one that an operator means, and the active one. */
 #include "deploy/program/verbs/sieve/sieve.h"
 
+#include "deploy/program/verbs/resource.h"
+#include "proto/base/hash.h"
+
 enum err verb_scripts_list(struct verb_sieve *s, struct verb_scripts *out)
 {
     if (s->global) {
@@ -44,7 +47,7 @@ enum err verb_sieve_active_name(struct verb *v, struct shard_id shard, struct ac
 
 static const struct script_info *script_meant(struct verb_sieve *s, const struct verb_scripts *all, const char *word)
 {
-    if (verb_scripts_named(all, word) != NULL) {
+    if (verb_scripts_named(all, word) != NULL || verb_sieve_by_api(s->verb)) {
         return verb_scripts_named(all, word);
     }
     if (word != NULL) {
@@ -74,6 +77,21 @@ enum err verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_s
         return verb_sieve_fail(s, ERR_NOTFOUND, "there are no scripts (see `pillarbox ctl sieve put`)");
     }
     return verb_sieve_fail(s, ERR_INVAL, "name one of the scripts (see `pillarbox ctl sieve list`)");
+}
+
+uint64_t verb_script_version(struct slice text, bool active)
+{
+    return hash_stable(text.p, text.n) + active;
+}
+
+enum err verb_script_precondition(struct verb_sieve *s, const struct script_info *script, struct slice *out_text)
+{
+    *out_text = slice_str("");
+    if (script == NULL) {
+        return verb_precondition(s->verb, false, 0);
+    }
+    TRY(script_store_get(s->backend, &s->account, script->name, &s->verb->arena, out_text));
+    return verb_precondition(s->verb, true, verb_script_version(*out_text, script->active));
 }
 
 enum err verb_scripts_activate(struct verb_sieve *s, const struct verb_scripts *all, const char *name, bool waits)

@@ -20,6 +20,7 @@ enum verb_import_change {
     CHANGE_SOURCE = 1 << 9,      /* a user who exists becomes remote */
     CHANGE_LOGINS_NEW = 1 << 10, /* the user has no login names yet */
     CHANGE_LOGINS = 1 << 11,
+    CHANGE_VACATION = 1 << 12, /* the file has one. Without --update it is only for users who have none */
 };
 #define CHANGES_OF_USER                                                                                                \
     (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_QUOTA | CHANGE_DISABLED | CHANGE_SOURCE | CHANGE_LOGINS_NEW | CHANGE_LOGINS)

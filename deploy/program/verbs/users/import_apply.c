@@ -5,6 +5,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/senders.h"
+#include "deploy/program/verbs/directory/vacation.h"
 #include "deploy/program/verbs/logins/login_names.h"
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/default_namespace.h"
@@ -336,6 +337,27 @@ static enum err senders_write(struct verb *v, struct verb_import *job)
     return verb_parallel(v, VERB_CALLERS, job->set.n_entries, lists_write, job);
 }
 
+/* --- vacation replies --- */
+
+static enum err vacation_write(struct verb *v, size_t i, void *user)
+{
+    struct verb_import *job = user;
+    const struct import_entry *e = import_entry_at(&job->set, i);
+    char *name;
+    if ((verb_import_changes(job, i) & CHANGE_VACATION) == 0) {
+        return OK;
+    }
+    TRY(stored_name(v, job, e, &name));
+    TRY(verb_vacation_import(v, name, e->vacation, job->update));
+    verb_progress_add(&job->progress, 1);
+    return OK;
+}
+
+static enum err vacations_write(struct verb *v, struct verb_import *job)
+{
+    return verb_parallel(v, VERB_CALLERS, job->set.n_entries, vacation_write, job);
+}
+
 enum err verb_import_apply(struct verb *v, struct verb_import *job)
 {
     static const struct {
@@ -348,6 +370,7 @@ enum err verb_import_apply(struct verb *v, struct verb_import *job)
                   {"users given login names", CHANGES_OF_LOGINS, logins_write},
                   {"aliases set", CHANGE_ALIAS_NEW | CHANGE_TARGETS, aliases_write},
                   {"lists of senders set", CHANGE_SENDERS, senders_write},
+                  {"vacation replies set", CHANGE_VACATION, vacations_write},
                   {"missing users disabled", 0, verb_import_missing_disable}};
     for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++) {
         job->progress = verb_progress_begin(v, stages[i].what, changes_count(job, stages[i].changes));

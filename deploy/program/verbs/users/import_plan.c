@@ -19,7 +19,7 @@ unsigned verb_import_changes(const struct verb_import *job, size_t i)
         return job->found[i].changes;
     }
     return job->found[i].changes &
-           (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_SOURCE | CHANGE_LOGINS_NEW);
+           (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_VACATION | CHANGE_SOURCE | CHANGE_LOGINS_NEW);
 }
 
 uint32_t verb_import_threads(const struct verb_import *job)
@@ -262,7 +262,7 @@ static const char *entry_problem(const struct import_entry *e, const struct verb
 {
     bool user = e->password != NULL || found->is_user;
     bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
-                   e->blocked.n + e->allowed.n + e->login_names.n > 0;
+                   e->blocked.n + e->allowed.n + e->login_names.n > 0 || e->vacation != NULL;
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
         return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
     }
@@ -344,6 +344,9 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     }
     if (e->blocked.n + e->allowed.n > 0) {
         found->changes |= CHANGE_SENDERS;
+    }
+    if (e->vacation != NULL) {
+        found->changes |= CHANGE_VACATION;
     }
     bool sets_targets = (verb_import_changes(job, e->index) & (CHANGE_ALIAS_NEW | CHANGE_TARGETS)) != 0;
     if (sets_targets && !to_itself && (found->is_user || e->password != NULL)) {

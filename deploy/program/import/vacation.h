@@ -1,0 +1,18 @@
+/* What a vacation reply may have, for files and for verbs. */
+#ifndef DEPLOY_PROGRAM_IMPORT_VACATION_H
+#define DEPLOY_PROGRAM_IMPORT_VACATION_H
+
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* What is wrong with it, or NULL. *out_member is the member at fault. */
+const char *import_vacation_problem(const Pb__Vacation *vacation, const char **out_member);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_IMPORT_VACATION_H */

@@ -1,0 +1,36 @@
+#include "deploy/program/verbs/directory/forward.h"
+
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/resource.h"
+
+const struct verb_cell verb_forward_fields[] = {
+    {"targets", CELL_TEXTS, "where the user's mail goes, as it was written"},
+    {"keep_copy", CELL_BOOL, "whether the user gets it too"},
+    {NULL},
+};
+
+enum err verb_forward_of(struct verb *v, const char *user, const struct verb_targets *alias, struct verb_forward *out)
+{
+    struct verb_targets others = {.list = arena_calloc(&v->arena, alias->n + 1, sizeof(*others.list))};
+    if (others.list == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < alias->n; i++) {
+        if (!verb_name_same(v, alias->list[i], user)) {
+            others.list[others.n++] = alias->list[i];
+        }
+    }
+    *out = (struct verb_forward){others, others.n == 0 || others.n < alias->n};
+    return OK;
+}
+
+uint64_t verb_forward_version(const struct verb_forward *f)
+{
+    return verb_version_of_texts(f->keep_copy, f->targets.list, f->targets.n);
+}
+
+void verb_forward_give(struct verb *v, const struct verb_forward *f)
+{
+    verb_version(v, verb_forward_version(f));
+    VERB_FIELDS(v, {"targets", .texts = f->targets.list, .n = f->targets.n}, {"keep_copy", .flag = f->keep_copy});
+}
