@@ -239,6 +239,23 @@ TEST_F(Directory, an_alias_with_the_name_of_an_account_is_its_forward)
     EXPECT_EQ("NO_SUCH_USER", resolve("alice@example.test"));
 }
 
+TEST_F(Directory, a_forward_is_not_stored_once_its_user_has_lost_the_name)
+{
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    char *target = const_cast<char *>("x@y.test");
+    s.level = LEVEL_OWN_FORWARD;
+    Result added = add("alice@example.test");
+    op.address = const_cast<char *>("alice@example.test");
+    op.targets = &target;
+    op.n_targets = 1;
+    op.forwarder = UNPACK(Pb__OpDirAccountAddResult, pb__op_dir_account_add_result, added)->account;
+    ASSERT_EQ(OK, s.apply(METHOD_ALIAS_SET, &op.base, 0).status);
+    ASSERT_EQ(OK, remove("alice@example.test"));
+    EXPECT_EQ(ERR_NOTFOUND, s.apply(METHOD_ALIAS_SET, &op.base, 0).status);
+    ASSERT_EQ(OK, add("alice@example.test").status);
+    EXPECT_EQ(ERR_NOTFOUND, s.apply(METHOD_ALIAS_SET, &op.base, 0).status);
+}
+
 TEST_F(Directory, aliases_expand_and_loops_are_cut)
 {
     ASSERT_EQ(OK, add("alice@example.test").status);

@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""What users do for themselves through the API: vacation, forward, senders, scripts and deleted mail."""
+
+import urllib.parse
+
+import api
+import case
+from ctl_verbs import audit_lines
+from pillarbox import DOMAIN
+from queue_case import eventually
+
+
+class SelfCase(api.ApiCase):
+    settings = {"storage.undelete_retention": "1 d", **case.NO_WARNINGS}
+
+    def own(self, name):
+        """A new user, the user's client, and the path of the user's routes."""
+        user = self.new_user(name)
+        return user, self.api.token("user", scope=user), f"/users/{user}"
+
+    def changes(self, user):
+        """The audit log's lines about a user, once a later change has its own."""
+        self.marks = getattr(self, "marks", 0) + 1
+        mark = f"mark{self.marks}.{user}"
+        self.operator.put(f"/users/{user}/senders", {"blocked": [mark]})
+        self.operator.delete(f"/users/{user}/senders")
+        lines = eventually(lambda: (found := audit_lines(self.server.processes[0].log())) and mark in str(found[-1]) and found, "the log")
+        return [line for line in lines if user in str(line) and "mark" not in str(line)]
+
+    def refused(self, client, path, body, field, want=422):
+        self.assertEqual(client.put(path, body, want=want).get("field"), field, body)
+
+
+class Settings(SelfCase):
+    def test_a_vacation_reads_back_as_it_was_written(self):
+        user, me, base = self.own("away")
+        path = base + "/vacation"
+        none = {"enabled": False, "subject": "", "text": "", "from": None, "until": None, "active": False}
+        self.assertEqual(me.get(path), none)
+        wanted = {"enabled": True, "subject": ' "Weg" ${a} ', "text": 'a\r\nb\n.\n\\"\u202e\t', "from": 1000, "until": 4000000000}
+        self.assertEqual(me.put(path, wanted), {**wanted, "active": True})
+        first = me.call("GET", path)
+        self.assertEqual(first.json, {**wanted, "active": True})
+        for member, value in (("subject", "a\nBcc: x@far.test"), ("subject", "x" * 257), ("text", "x" * 8001), ("text", " \n"), ("text", "\x1b"),
+                              ("until", 999), ("until", "7d"), ("from", 10 ** 14), ("days", 3)):
+            self.refused(me, path, {**wanted, member: value}, member)
+        self.assertEqual(me.patch(path, {"enabled": False, "until": None}), {**wanted, "enabled": False, "until": None, "active": False})
+        for method in "PUT", "DELETE":
+            self.assertEqual(me.call(method, path, wanted if method == "PUT" else None, {"If-Match": first.headers["ETag"]}).status, 412)
+        self.assertEqual(me.put(path, {"text": "\"" * 8000}), {**none, "enabled": True, "text": "\"" * 8000, "active": True})
+        me.delete(path)
+        me.delete(path)
+        self.assertEqual(me.get(path), none)
+
+    def test_a_forward_reads_back_and_tells_nothing_of_its_targets(self):
+        user, me, base = self.own("leaves")
+        path = base + "/forward"
+        self.server.add_domain("foreign.test")
+        self.server.ctl("alias", "add", "list@foreign.test", "secret@far.test")
+        self.assertEqual(me.get(path), {"targets": [], "keep_copy": True})
+        for keep_copy in True, False:
+            for targets in ["list@foreign.test"], ["nobody@foreign.test"], ["Z@far.test", "a@far.test"]:
+                wanted = {"targets": targets, "keep_copy": keep_copy}
+                self.assertEqual([me.put(path, wanted), me.get(path)], [wanted] * 2)
+        for targets in ["@foreign.test"], ["no address"], ["a@far.test\r\nRCPT"], [user.upper()], [f"n{n}@far.test" for n in range(21)]:
+            self.refused(me, path, {"targets": targets}, "targets")
+        self.assertEqual(me.patch(path, {"keep_copy": True}), {**wanted, "keep_copy": True})
+        self.assertEqual(me.put(path, {"targets": [], "keep_copy": False}), {"targets": [], "keep_copy": True})
+        me.put(path, wanted)
+        me.delete(path)
+        self.assertNotIn(user, self.server.ctl("alias", "list").stdout)
+        self.operator.put("/users/list@foreign.test/forward", wanted, want=404)
+
+    def test_lists_of_senders_are_replaced_whole(self):
+        user, me, base = self.own("picky")
+        path = base + "/senders"
+        self.assertEqual(me.put(path, {"blocked": ["Ads@Shop.test", "spam.test"], "allowed": ["a@spam.test"]}),
+                         {"blocked": ["@spam.test", "ads@shop.test"], "allowed": ["a@spam.test"]})
+        self.assertEqual(me.patch(path, {"allowed": ["ads@shop.test"]}), {"blocked": ["@spam.test"], "allowed": ["ads@shop.test"]})
+        self.refused(me, path, {"blocked": ["a@far.test", "192.0.2.1"]}, "blocked")
+        self.refused(me, path, {"blocked": ["a@far.test"], "allowed": ["A@far.test"]}, "allowed")
+        me.put(path, {"blocked": [f"sender-number-{n}@far.test" for n in range(3000)]}, want=409)
+        self.assertEqual(me.get(path)["blocked"], ["@spam.test"])
+        me.delete(path)
+        self.assertEqual(me.get(path), {"blocked": [], "allowed": []})
+
+    def test_scripts_are_those_of_managesieve_and_never_global_ones(self):
+        user, me, base = self.own("rules")
+        name = "my rules ü"
+        path = f"{base}/scripts/{urllib.parse.quote(name)}"
+        me.put(base + "/vacation", {"text": "Away."})
+        script = {"name": name, "text": "# ü\r\nkeep;\n", "active": True}
+        self.assertEqual([me.put(path, script, want=201), me.put(path, {"text": script["text"]}, want=200), me.get(path)], [script] * 3)
+        self.assertEqual(me.get(base + "/scripts")["items"], [{"name": name, "bytes": 12, "active": True}])
+        self.assertRegex(me.put(path, {"text": "keep;\nfly;"}, want=422)["detail"], "line 2, column 1")
+        self.refused(me, path, {}, "text")
+        me.get(path + ".sieve", want=404)
+        self.assertEqual(me.delete(path, want=409)["code"], "script_active")
+        self.assertFalse(me.put(path, {**script, "active": False})["active"])
+        me.delete(path)
+        self.assertEqual([me.get(base + "/scripts")["items"], me.get(base + "/vacation")["text"]], [[], "Away."])
+        self.server.ctl("sieve", "put", DOMAIN, "--name", "shared", "--no-wait", stdin="keep;")
+        for client in me, self.api.token("domain", scope=DOMAIN), self.provider:
+            for owner in DOMAIN, "*":
+                client.get(f"/users/{owner}/scripts/shared", want=404)
+                client.put(f"/users/{owner}/scripts/before", {"text": "discard;"}, want=404)
+                client.delete(f"/users/{owner}/scripts/shared", want=404)
+
+    def test_a_repeated_put_writes_nothing(self):
+        user, me, base = self.own("twice")
+        bodies = {"vacation": {"text": "Away."}, "forward": {"targets": ["a@far.test"]}, "scripts/main": {"text": "keep;", "active": True}}
+        counts = []
+        for _ in range(2):
+            for path, body in bodies.items():
+                me.put(f"{base}/{path}", body)
+            counts.append(len(self.changes(user)))
+        self.assertEqual(counts, [4, 4])
+
+
+class Deleted(SelfCase):
+    def lose(self, user, folder, *subjects):
+        client = self.wire_imap(user)
+        for subject in subjects:
+            client.append(folder, f"From: Ann <ann@far.test>\r\nSubject: {subject}\r\n\r\nText.\r\n".encode())
+        for command in f"SELECT {folder}", "STORE 1:* +FLAGS.SILENT (\\Deleted)", "EXPUNGE":
+            client.must(command)
+
+    def count(self, user, folder):
+        return len(self.uids(self.imap(user, folder)))
+
+    def test_groups_and_chosen_messages_come_back_once(self):
+        user, me, base = self.own("careless")
+        self.lose(user, "INBOX", "one", "=?utf-8?q?zw=C3=B6i?=", "three")
+        self.lose(user, "Sent", "four", "five")
+        deleted = me.get(base + "/deleted")
+        self.assertEqual([deleted["retention_ms"], deleted["messages"]], [86400000, 5])
+        self.assertEqual([(g["mailbox"], g["messages"]) for g in deleted["groups"]], [("Sent", 2), ("INBOX", 3)])
+        messages = list(me.items(base + "/deleted/messages?limit=2"))
+        self.assertEqual([(m["from"], m["subject"]) for m in messages], [("Ann <ann@far.test>", s) for s in ("one", "zwöi", "three", "four", "five")])
+        self.assertEqual(me.post(base + "/undelete", {"ids": []})["found"], 0)
+        self.assertEqual(me.post(base + "/undelete", {"ids": ["1-2"]}, want=422)["field"], "ids")
+        group = {member: deleted["groups"][0][member] for member in ("mailbox", "since", "until")}
+        for body, restored in ({"ids": [messages[1]["id"]] * 2}, 1), (group, 2):
+            self.assertEqual([me.post(base + "/undelete", body)["restored"] for _ in range(2)], [restored, 0])
+        self.assertEqual([self.count(user, "INBOX"), self.count(user, "Sent")], [1, 2])
+        self.assertEqual([m["subject"] for m in me.items(base + "/deleted/messages")], ["one", "three"])
+
+    def test_administrators_bring_mail_back_without_seeing_it_and_within_the_quota(self):
+        user, me, base = self.own("helped")
+        admin = self.api.token("domain", scope=DOMAIN)
+        self.lose(user, "INBOX", "private")
+        for client in admin, self.provider:
+            client.get(base + "/deleted/messages", want=403)
+            client.post(base + "/undelete", {"list": True}, want=(403, 422))
+        self.server.ctl("user", "quota", user, "1")
+        self.assertIn("no room", admin.post(base + "/undelete", {}, want=409)["detail"])
+        self.server.ctl("user", "quota", user, "0")
+        self.assertEqual(admin.get(base + "/deleted")["messages"], 1)
+        self.assertEqual(admin.post(base + "/undelete", {"into": "Found"}), {"found": 1, "restored": 1})
+        self.assertEqual(self.count(user, "Found"), 1)
+
+
+if __name__ == "__main__":
+    case.main()
