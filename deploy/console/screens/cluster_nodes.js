@@ -1,0 +1,136 @@
+// Draws the nodes by zone. Each is a pillar box that fills up, beside a square for each of its replicas.
+import { button } from '../lib/actions.js';
+import { dialog } from '../lib/dialog.js';
+import { h, newId, svg, text } from '../lib/dom.js';
+import { bytes, count, number } from '../lib/format.js';
+import { badge, facts, row } from '../lib/ui.js';
+import { isUp } from './cluster_model.js';
+
+/** @typedef {import('./cluster_model.js').ClusterNode} ClusterNode */
+
+const LARGE_NODES_MAX = 9;
+const SQUARES_MAX = 160;
+const BODY = 'M5 15h30v41h-30z';
+const FRAME = 'M4.5 9C7 3.5 13 1 20 1s13 2.5 15.5 8H36a2.25 2.25 0 0 1 0 4.5H4A2.25 2.25 0 0 1 4 9zM4 57.5h32a2 2 0 0 1 2 2V62H2v-2.5a2 2 0 0 1 2-2z';
+
+/** @param {ClusterNode} node */
+const partOf = ({ used, capacity }) => (used !== null && capacity > 0 ? Math.min(used / capacity, 1) : null);
+
+/** @param {ClusterNode} node */
+function percent(node) {
+  const part = partOf(node);
+  if (part === null) return '–';
+  return part > 0 && part < 0.005 ? '<1%' : `${number(part * 100)}%`;
+}
+
+/** @param {ClusterNode} node */
+const toneOf = (node) => node.flags.find(([tone]) => tone !== 'info')?.[0] ?? 'info';
+
+/** @param {ClusterNode} node */
+function pillar(node) {
+  const part = partOf(node);
+  const height = part === null ? 0 : Math.max(part * 41, 1.5);
+  return svg('svg', { class: `pillar ${toneOf(node)} ${isUp(node) ? '' : 'absent'}`, viewBox: '0 0 40 62', 'aria-hidden': 'true' },
+    svg('path', { class: 'pillar-body', d: BODY }),
+    svg('rect', { class: 'pillar-fill', x: 5, y: 56 - height, width: 30, height }),
+    svg('path', { class: 'pillar-frame', d: FRAME }),
+    svg('rect', { class: 'pillar-slot', x: 12, y: 20, width: 16, height: 3, rx: 1.5 }));
+}
+
+/** @param {ClusterNode} node */
+function squares({ id, shards, moves }) {
+  const replicaMoves = moves.filter(({ what }) => what === 'replica');
+  const kinds = new Map(shards.map(({ shard, leader }) => [shard, leader === id ? 'leader' : 'replica']));
+  for (const { shard, to } of replicaMoves) kinds.set(shard, to === id ? 'arriving' : 'leaving');
+  if (kinds.size === 0 || kinds.size > SQUARES_MAX) return null;
+  return h('div', { class: 'squares', 'aria-hidden': 'true' },
+    [...kinds].sort(([a], [b]) => a - b).map(([shard, kind]) => h('i', { class: kind, title: `${shardName(shard)}: ${kind}` })));
+}
+
+/** @param {number} shard */
+export const shardName = (shard) => (shard === 0 ? 'Directory' : `Shard ${shard}`);
+
+/** @param {ClusterNode} node */
+function movesOf({ id, moves }) {
+  const arriving = moves.filter(({ to }) => to === id).length;
+  return { arriving, leaving: moves.length - arriving };
+}
+
+/** @param {ClusterNode} node */
+function movesInWords(node) {
+  const { arriving, leaving } = movesOf(node);
+  return [arriving > 0 && `${arriving} arriving`, leaving > 0 && `${leaving} leaving`].filter(Boolean).join(', ');
+}
+
+/** @param {ClusterNode} node */
+const useInWords = ({ used, capacity }) => (used === null ? 'Has not reported' : `${bytes(used)} of ${bytes(capacity)}`);
+
+/** @param {ClusterNode} node */
+const badges = ({ flags }) => flags.map(([tone, label]) => badge(tone, label));
+
+/** @param {ClusterNode} node */
+function largeNode(node) {
+  return h('li', { class: 'node' },
+    pillar(node),
+    h('div', { class: 'node-words' },
+      h('p', { class: 'node-name' }, h('strong', {}, `Node ${node.id}`), badges(node)),
+      node.host && h('p', { class: 'muted node-host' }, text(node.host)),
+      h('p', {}, partOf(node) !== null && [h('strong', {}, percent(node)), ' '], h('span', { class: 'muted' }, useInWords(node)))),
+    h('div', { class: 'node-shards' },
+      squares(node),
+      h('p', { class: 'muted' }, [`Leads ${number(node.leads)} of ${count(node.replicas, 'shard')}`, movesInWords(node)].filter(Boolean).join(' · '))));
+}
+
+/** @param {ClusterNode} node */
+function showNode(node) {
+  dialog(`Node ${node.id}`, (close) => [
+    facts([
+      ['State', node.flags.length ? row(badges(node)) : badge('ok', 'Up')],
+      node.host !== '' && ['Host', text(node.host)],
+      node.zone !== '' && ['Zone', text(node.zone)],
+      ['Storage', useInWords(node)],
+      ['Leads', `${number(node.leads)} of ${count(node.replicas, 'shard')}`],
+      node.requests !== null && ['Requests', `${number(node.requests)} a minute`],
+      node.moves.length > 0 && ['Moves', movesInWords(node)],
+    ]),
+    squares(node),
+    row(button('Close', close, { reads: true })),
+  ]);
+}
+
+/** Its name stays the same, so that it keeps the focus when the screen is refreshed. @param {ClusterNode} node */
+function smallNode(node) {
+  const { arriving, leaving } = movesOf(node);
+  const [flag] = node.flags;
+  const id = newId();
+  const attributes = { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, 'aria-label': `Node ${node.id}`, 'aria-describedby': id };
+  return h('li', {}, h('button', { ...attributes, onclick: () => showNode(node) },
+    pillar(node),
+    h('strong', {}, node.id),
+    h('span', { id, class: 'node-notes' },
+      h('span', {}, flag && flag[1] !== 'Nearly full' ? flag[1].replace(/ [+-].*/, '') : percent(node)),
+      h('span', {}, h('i', { class: 'leader' }), h('span', { class: 'hidden' }, 'leads '), number(node.leads)),
+      node.moves.length > 0 && h('span', { class: 'node-moves', title: movesInWords(node) },
+        h('span', { 'aria-hidden': 'true' }, arriving >= leaving ? '↓' : '↑'), h('span', { class: 'hidden' }, movesInWords(node))))));
+}
+
+/** @param {ClusterNode[]} nodes */
+export function drawNodes(nodes) {
+  const large = nodes.length <= LARGE_NODES_MAX;
+  const zones = [...new Set(nodes.map(({ zone }) => zone))].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  return h('div', { class: 'zones' }, zones.map((zone) => {
+    const own = nodes.filter((node) => node.zone === zone);
+    return h('div', { class: 'zone' },
+      (zone || zones.length > 1) && h('h3', {}, zone ? text(zone) : 'No zone', own.length > 1 && h('span', { class: 'muted' }, count(own.length, 'node'))),
+      h('ul', { class: large ? 'nodes' : 'nodes small' }, own.map(large ? largeNode : smallNode)));
+  }));
+}
+
+/** What the marks mean. @param {ClusterNode[]} nodes */
+export function drawKey(nodes) {
+  const moving = nodes.some(({ moves }) => moves.length > 0);
+  const entries = nodes.length <= LARGE_NODES_MAX
+    ? ['leader', 'replica', ...(moving ? ['arriving', 'leaving'] : [])].map((kind) => [h('i', { class: kind }), kind])
+    : [[h('i', { class: 'leader' }), 'shards led'], ...(moving ? [['↓ arriving'], ['↑ leaving']] : [])];
+  return h('p', { class: 'key', 'aria-hidden': 'true' }, entries.map((entry) => h('span', {}, entry)));
+}
