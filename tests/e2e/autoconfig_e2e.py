@@ -11,7 +11,9 @@ import tempfile
 from urllib.parse import quote
 from xml.etree import ElementTree
 
+import api
 import case
+import dns_lab
 import ports
 from certificates import Authority
 from pillarbox import DOMAIN, Server
@@ -189,6 +191,47 @@ class Policy(RoutingCase):
         eventually(lambda: self.check("strict.test") == right | {"autodiscover": "wrong", "mta-sts": "optional", "_mta-sts": "wrong"}, "the mistakes")
         self.host.ctl("public", "set", "--https", "off")
         self.assertEqual(self.check("strict.test"), {"_mta-sts": "skipped", "autoconfig": "skipped"})
+
+
+class Customers(api.ApiCase):
+    """The API's configuration has other listeners than the frontend's."""
+
+    users = ("alice", "bob")
+
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = cls.enterClassContext(dns_lab.DnsLab(f"{HOST} A 127.0.0.1\n{DOMAIN} MX 10 old.far.test"))
+        cls.imaps, cls.submission_port, https = ports.block()[:3]
+        cls.settings = {**cls.lab.settings(), "https.listen": f"127.0.0.1:{https}", "relay.smarthost": "secret.far.test", "smtp.listen": "",
+                        "imaps.proxy_listen": f"127.0.0.1:{cls.imaps}", "submission.proxy_listen": f"127.0.0.1:{cls.submission_port}",
+                        "proxy.networks": "127.0.0.1", "public.mx": HOST}
+        cls.api_settings = {"https.listen": "", "imaps.proxy_listen": "", "submission.proxy_listen": ""}
+        super().setUpClass()
+        eventually(lambda: "public.written" in cls.server.logs(), "the frontend's profile")
+
+    def test_a_user_gets_his_own_settings(self):
+        alice, bob = map(self.address, self.users)
+        client = self.api.token("user", scope=alice)
+        self.assertEqual(client.get(f"/users/{alice}/client-settings"), {"user": alice, "username": alice, "servers": [
+            {"protocol": "imap", "host": HOST, "port": 993, "security": "tls"}, {"protocol": "smtp", "host": HOST, "port": 587, "security": "starttls"}]})
+        self.assertEqual(plistlib.loads(client.get(f"/users/{alice}/apple.mobileconfig").encode())["PayloadContent"][0]["EmailAddress"], alice)
+        for page in ("client-settings", "apple.mobileconfig"):
+            client.get(f"/users/{bob}/{page}", 404)
+
+    def test_an_administrator_gets_records_in_plain_words_and_nothing_of_the_operators(self):
+        client, path = self.api.token("domain", scope=DOMAIN), f"/domains/{DOMAIN}/dns"
+        rows = client.items(path + "?check=true")
+        self.assertEqual({(r["purpose"], r["status"]) for r in rows}, {
+            ("MX", "wrong"), ("SPF", "skipped"), ("DKIM", "missing"), ("DMARC", "missing"), ("MTA-STS", "optional"), ("TLS-RPT", "skipped"),
+            ("autoconfig", "optional")})
+        summaries = {r["name"]: r["summary"] for r in reversed(rows)}
+        self.assertEqual(summaries[DOMAIN], f"The published record is wrong: it does not lead to {HOST}.")
+        self.assertRegex(summaries["_mta-sts." + DOMAIN], "^Do not publish .* old.far.test")
+        self.assertNotRegex(json.dumps([rows, client.get(path)]), r"--[a-z]|ctl |\.listen|public\.|secret\.far")
+        self.assertIn("secret.far.test", json.dumps(self.operator.get(path + "?check=true")))
+        for query in ("mx=" + DOMAIN, "spf=a:internal.test", "standard_ports=true"):
+            for caller in (client, self.provider):
+                caller.get(f"{path}?check=true&{query}", 403)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@
 
 using net_test::Client;
 
-const conn_proto net_test::line_proto = {}; /* the fixture's default, which no test here uses */
+const struct conn_proto net_test::line_proto = {}; /* the fixture's default, which no test here uses */
 
 namespace
 {
