@@ -13,7 +13,16 @@
 
 struct api_auth {
     struct api_passwords *passwords;
+    const char *console_url;
+    struct arena arena;
 };
+
+static enum err api_auth_start(struct api_auth *a, const struct config *c, struct backend *backend, struct buf *why)
+{
+    arena_init(&a->arena, ARENA_BYTES);
+    TRY(console_url(c, &a->arena, &a->console_url));
+    return api_passwords_open(c, backend, &a->passwords, why);
+}
 
 enum err api_auth_open(const struct config *c, struct backend *backend, struct api_auth **out, struct buf *why)
 {
@@ -21,9 +30,9 @@ enum err api_auth_open(const struct config *c, struct backend *backend, struct a
     if (a == NULL) {
         return ERR_NOMEM;
     }
-    enum err e = api_passwords_open(c, backend, &a->passwords, why);
+    enum err e = api_auth_start(a, c, backend, why);
     if (e != OK) {
-        mem_free(a);
+        api_auth_close(a);
         return e;
     }
     *out = a;
@@ -34,6 +43,7 @@ void api_auth_close(struct api_auth *a)
 {
     if (a != NULL) {
         api_passwords_close(a->passwords);
+        arena_fini(&a->arena);
         mem_free(a);
     }
 }
@@ -126,7 +136,7 @@ enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_
                            struct api_identity *out)
 {
     const Pb__TokenState *state;
-    *out = (struct api_identity){.bearer.password_check = bearer_password_check,
+    *out = (struct api_identity){.bearer = {.console_url = a->console_url, .password_check = bearer_password_check},
                                  .principal = {.role = ROLE_ANYONE, .token = &out->bearer},
                                  .login = "anyone",
                                  .auth = a,

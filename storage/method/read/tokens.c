@@ -21,6 +21,7 @@ struct token_page {
     size_t max;
     Pb__TokenState *list[PAGE_TOKENS_MAX];
     size_t n;
+    bool more;
 };
 
 static bool token_page_is_full(const struct token_page *p)
@@ -74,6 +75,7 @@ static enum err token_range_read(struct token_page *p, const struct key *range)
         TRY(token_page_take(p, rest));
         e = scan_next(&sc, &rest, &value);
     }
+    p->more = e == OK;
     return store_optional(e);
 }
 
@@ -109,9 +111,10 @@ static enum err token_tenant_read(struct token_page *p)
     dir_tenant_domains_key(&k, &p->store, tenant.id);
     TRY(scan_open(&sc, &p->store, &k));
     key_bytes(&k, domain.p, domain.n);
-    for (e = scan_seek(&sc, &k, &domain, &value); e == OK && !token_page_is_full(p); p->looks++) {
+    for (e = scan_seek(&sc, &k, &domain, &value); e == OK && !p->more;) {
         TRY(token_place_read(p, PB__TOKEN_ROLE__TOKEN_DOMAIN, slice_sub(domain, 0, DIR_DOMAIN_BYTES_MAX)));
         e = scan_next(&sc, &domain, &value);
+        p->more = p->more || (e == OK && ++p->looks >= PAGE_LOOKS_MAX);
     }
     return store_optional(e);
 }
@@ -153,7 +156,7 @@ static enum err tokens_run(struct read_context *rc, const ProtobufCMessage *requ
     } else {
         TRY(token_page_read(&p));
     }
-    if (token_page_is_full(&p)) {
+    if (p.more) {
         answer.next = pb_bytes(slice_sub(key_slice(&p.at), p.kind.n, p.at.n));
     }
     answer.tokens = p.list;

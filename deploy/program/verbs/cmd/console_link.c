@@ -13,7 +13,7 @@ static const struct verb_param params[] = {
      .otherwise = "operator"},
     VERB_SCOPE_PARAMS,
     {"valid", PARAM_DURATION, PARAM_OPTION, "how long it waits to be used, up to 7 days", .label = "AGE",
-     .otherwise = "1m"},
+     .otherwise = "60s"},
     {"url", PARAM_WORD, PARAM_OPTION, "the console's address, in place of the key api.url", .role = ROLE_OPERATOR},
     {NULL},
 };
@@ -29,8 +29,13 @@ static const struct verb_cell fields[] = {
 static enum err link_base_find(struct verb *v, const char **out)
 {
     SCOPED(config_fini) struct config config = {0};
+    const struct verb_bearer *bearer = verb_principal(v)->token;
     *out = verb_text(v, "url");
     if (*out != NULL) {
+        return OK;
+    }
+    if (bearer != NULL) {
+        *out = bearer->console_url;
         return OK;
     }
     TRY(verb_config(v, &config));

@@ -15,6 +15,7 @@ extern "C" {
 struct verb_bearer {
     const Pb__Token *token; /* NULL: a stranger */
     char client[INET6_ADDRSTRLEN];
+    const char *console_url; /* of the process that serves it; may be NULL */
     /* Checks a user's own password as a login does, within the same limits. ERR_AUTH, ERR_THROTTLED. */
     enum err (*password_check)(struct verb *v, const char *address, struct slice password);
 };
