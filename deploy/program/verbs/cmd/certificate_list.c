@@ -1,9 +1,15 @@
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/acme/acme_plan.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
+
+static const struct verb_param params[] = {
+    {"domain", PARAM_OUR_DOMAIN, PARAM_OPTIONAL_SUBJECT, "only this one's names"},
+    {NULL},
+};
 
 static const struct verb_cell rows[] = {
     {"name", CELL_TEXT, "the host name"},
@@ -64,11 +70,29 @@ static enum err pause_find(struct verb *v, struct listing *l)
     return OK;
 }
 
+static enum err domain_name_rows(struct verb *v, struct listing *l)
+{
+    const char *domain;
+    Pb__Setting *setting;
+    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, domain, &setting));
+    if (setting == NULL) {
+        return OK;
+    }
+    return name_rows(v, setting, l);
+}
+
 static enum err certificate_list_run(struct verb *v)
 {
     struct listing l = {.now_s = clock_wall_s(clock_system())};
     TRY(verb_require(v, FEATURE_ACME));
     TRY(pause_find(v, &l));
+    if (verb_given(v, "domain")) {
+        return domain_name_rows(v, &l);
+    }
+    if (verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, NULL, "all certificates need the role provider");
+    }
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_HOST, name_rows, &l));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, name_rows, &l);
 }
@@ -76,7 +100,11 @@ static enum err certificate_list_run(struct verb *v)
 VERB(certificate_list) = {
     .name = "certificate list",
     .help = "list the names that ACME looks after, with expiry, next try and last error",
+    .params = params,
     .rows = rows,
     .forms = FORMS_ALL,
+    .missing = VERB_NO_SUCH_DOMAIN,
     .run = certificate_list_run,
+    .route = "GET /v1/domains/{domain}/certificates, GET /v1/certificates",
+    .role = ROLE_DOMAIN,
 };

@@ -3,9 +3,12 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/acme/acme_plan.h"
+#include "proto/base/clock.h"
+
+#define CUSTOMER_WAIT_S (15 * 60)
 
 static const struct verb_param params[] = {
-    {"name", PARAM_WORD, PARAM_SUBJECT, "a host name, or a hosted domain"},
+    {"name", PARAM_WORD, PARAM_SUBJECT, "a host name, or a hosted domain", .member = "domain"},
     {NULL},
 };
 
@@ -55,10 +58,46 @@ static enum err name_renew(struct verb *v, const char *ascii)
     return e;
 }
 
+/* All customers share the authority's limits. So one of them only brings the next try of a failed name forward, and not
+ * to now. ERR_EXISTS: there is nothing to change. */
+static enum err retry_sooner(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    const Pb__AcmeNames *names = acme_names_of(op->setting);
+    const int64_t soon_s = clock_wall_s(clock_system()) + CUSTOMER_WAIT_S;
+    enum err e = ERR_EXISTS;
+    (void)user;
+    if (names == NULL) {
+        return ERR_NOTFOUND;
+    }
+    for (size_t i = 0; i < names->n_names; i++) {
+        Pb__AcmeName *n = names->names[i];
+        if (n->failures > 0 && n->next_try_s > soon_s) {
+            verb_audit(v, op->setting->name, "", arena_printf(&v->arena, "name=%s next_try=soon", n->name));
+            n->next_try_s = soon_s;
+            e = OK;
+        }
+    }
+    return e;
+}
+
+static enum err customer_renew(struct verb *v)
+{
+    const char *domain;
+    TRY(verb_domain_find(v, verb_text(v, "name"), &domain));
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, domain, retry_sooner, NULL);
+    if (e == ERR_EXISTS) {
+        return OK;
+    }
+    return e;
+}
+
 static enum err certificate_renew_run(struct verb *v)
 {
     const char *ascii;
     TRY(verb_require(v, FEATURE_ACME));
+    if (verb_is_scoped(v)) {
+        return customer_renew(v);
+    }
     TRY(verb_domain_new(v, verb_text(v, "name"), &ascii));
     TRY(name_renew(v, ascii));
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ACME_ACCOUNT, "*", end_pause, NULL);
@@ -75,4 +114,6 @@ VERB(certificate_renew) = {
     .missing = "ACME looks after no such name (see `pillarbox ctl certificate list`)",
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = certificate_renew_run,
+    .route = "POST /v1/domains/{domain}/certificates/renew",
+    .role = ROLE_TENANT,
 };

@@ -8,7 +8,7 @@
 
 static const struct verb_param params[] = {
     VERB_DKIM_DOMAIN_PARAM,
-    {"selector", PARAM_TEXT, PARAM_POSITION, "this key instead of all pending ones"},
+    {"selector", PARAM_TEXT, PARAM_POSITION | PARAM_UNSCOPED, "this key instead of all pending ones"},
     {"force", PARAM_FLAG, PARAM_OPTION, "without a look into DNS"},
     {NULL},
 };
@@ -27,7 +27,8 @@ static enum err check_published(struct verb *v, struct verb_dkim *d, const struc
     if (verdict.status == ZONE_OK) {
         return OK;
     }
-    return verb_fail_on(v, ERR_PERM, NULL, d->stored,
+    verb_code(v, "not_in_dns");
+    return verb_fail_on(v, ERR_NOPARENT, NULL, d->stored,
                         "%s: %s. Publish what `domain dns` prints and try again, or add --force", r.name, verdict.why);
 }
 
@@ -88,4 +89,6 @@ VERB(dkim_activate) = {
     .forms = FORM_LINES,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_activate_run,
+    .route = "POST /v1/domains/{domain}/dkim/activate",
+    .role = ROLE_TENANT,
 };

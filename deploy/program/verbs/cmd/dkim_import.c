@@ -21,7 +21,7 @@ static enum err selector_check(struct verb *v, const struct verb_param *p, const
 static const struct verb_param params[] = {
     VERB_DKIM_DOMAIN_PARAM,
     {"selector", PARAM_WORD, PARAM_ARG, "the key's name in DNS", .check = selector_check},
-    {"file", PARAM_INPUT, PARAM_ARG, "the private key"},
+    {"file", PARAM_INPUT, PARAM_ARG, "the private key", .member = "private_key"},
     {NULL},
 };
 
@@ -62,4 +62,5 @@ VERB(dkim_import) = {
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_import_run,
+    .route = "POST /v1/domains/{domain}/dkim/import",
 };

@@ -17,6 +17,9 @@ static enum err setting_rows(struct verb *v, const Pb__Setting *setting, void *u
 static enum err dkim_list_run(struct verb *v)
 {
     struct verb_dkim d;
+    if (!verb_given(v, "domain") && verb_is_scoped(v)) {
+        return ERR_PERM;
+    }
     if (!verb_given(v, "domain")) {
         return verb_setting_list(v, PB__SETTING_KIND__SETTING_DKIM, setting_rows, NULL);
     }
@@ -33,4 +36,6 @@ VERB(dkim_list) = {
     .forms = FORMS_ALL,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_list_run,
+    .route = "GET /v1/domains/{domain}/dkim",
+    .role = ROLE_DOMAIN,
 };

@@ -28,4 +28,6 @@ VERB(dkim_rotate) = {
     .rows = verb_zone_cells,
     .errors = {VERB_DKIM_ERRORS},
     .run = dkim_rotate_run,
+    .route = "POST /v1/domains/{domain}/dkim/rotate",
+    .role = ROLE_TENANT,
 };

@@ -49,4 +49,6 @@ VERB(domain_default_namespace) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_default_namespace_run,
+    .route = "PATCH /v1/domains/{domain}/default-namespace",
+    .role = ROLE_TENANT,
 };

@@ -1,18 +1,18 @@
 #include <stdio.h>
 
-#include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/users/quota.h"
-#include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/domains/state.h"
 #include "storage/directory/directory.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none"},
-    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes"},
+    {"bytes", PARAM_BYTES, PARAM_POSITION, "sets the default; 0: none", .member = "quota_bytes"},
+    {"messages", PARAM_NUMBER, PARAM_POSITION, "and that of messages; 0: none", .needs = "bytes",
+     .member = "quota_messages"},
     {"existing", PARAM_FLAG, PARAM_OPTION, "users with no quota, or with the old default, get it too",
      .needs = "bytes"},
     {NULL},
@@ -29,7 +29,6 @@ struct defaults {
     char domain[DIR_DOMAIN_BYTES_MAX + 1]; /* as it is stored; a walk over the users resets the arena */
     struct verb_quota old;
     struct verb_quota now;
-    Pb__Quota value;
     bool existing;
     uint64_t users; /* that got it */
 };
@@ -46,7 +45,6 @@ static enum err user_follow(struct verb *v, const Pb__DirectoryItem *item, void 
     const Pb__ReadAccountResult *row;
     struct shard_id shard = {item->shard};
     struct account_id account = {item->account};
-    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
     enum err e = verb_account_read(v, shard, account, &row);
     if (e == ERR_NOTFOUND) { /* removed meanwhile */
         return OK;
@@ -57,25 +55,8 @@ static enum err user_follow(struct verb *v, const Pb__DirectoryItem *item, void 
     if (own || quota_same(&has, &d->now)) {
         return OK;
     }
-    op.account = item->account;
-    op.quota_bytes = d->now.bytes;
-    op.quota_messages = d->now.messages;
-    verb_audit(v, item->name, verb_quota_words(v, has.bytes, has.messages),
-               verb_quota_words(v, d->now.bytes, d->now.messages));
     d->users++;
-    return verb_call(v, shard, account, METHOD_QUOTA_SET, &op.base, NULL);
-}
-
-static enum err default_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
-{
-    struct defaults *d = user;
-    pb__quota__init(&d->value);
-    d->value.bytes = d->now.bytes;
-    d->value.messages = d->now.messages;
-    op->setting->quota = &d->value;
-    verb_audit(v, d->domain, verb_quota_words(v, d->old.bytes, d->old.messages),
-               verb_quota_words(v, d->now.bytes, d->now.messages));
-    return OK;
+    return verb_quota_store(v, &(struct verb_quota_change){item->name, shard, account, has, d->now});
 }
 
 static enum err default_read(struct verb *v, const char *domain, struct defaults *d)
@@ -95,7 +76,7 @@ static enum err default_write(struct verb *v, struct defaults *d)
     if (quota_same(&d->old, &d->now)) {
         return OK;
     }
-    return verb_setting_change(v, PB__SETTING_KIND__SETTING_QUOTA, d->domain, default_edit, d);
+    return verb_default_quota_set(v, d->domain, d->now);
 }
 
 static enum err domain_default_quota_run(struct verb *v)
@@ -122,4 +103,7 @@ VERB(domain_default_quota) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_default_quota_run,
+    .route = "POST /v1/domains/{domain}/default-quota",
+    .role = ROLE_TENANT,
+    .traits = VERB_LONG,
 };

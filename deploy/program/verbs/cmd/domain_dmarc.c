@@ -1,14 +1,9 @@
-#include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/directory/setting.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/domains/state.h"
 
-#define POLICIES 3
-
-/* The choices stand in the order of Pb__Incoming__Policy. */
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
-    {"policy", PARAM_CHOICE, PARAM_POSITION, "sets it", .choices = "mark|quarantine|reject"},
+    {"policy", PARAM_CHOICE, PARAM_POSITION, "sets it", .choices = VERB_DMARC_CHOICES},
     {NULL},
 };
 
@@ -18,40 +13,16 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
-static const char *const names[POLICIES] = {
-    [PB__INCOMING__POLICY__MARK] = "mark",
-    [PB__INCOMING__POLICY__QUARANTINE] = "quarantine",
-    [PB__INCOMING__POLICY__REJECT] = "reject",
-};
-
-static const char *name_of(const Pb__Setting *setting)
-{
-    if (setting == NULL || setting->incoming == NULL || (unsigned)setting->incoming->dmarc >= POLICIES) {
-        return names[PB__INCOMING__POLICY__MARK];
-    }
-    return names[setting->incoming->dmarc];
-}
-
-static enum err policy_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
-{
-    const char *old = name_of(op->setting);
-    op->setting->incoming = user;
-    verb_audit(v, op->setting->name, old, name_of(op->setting));
-    return OK;
-}
-
 static enum err domain_dmarc_run(struct verb *v)
 {
-    Pb__Incoming value = PB__INCOMING__INIT;
-    Pb__Setting *setting;
+    Pb__Incoming__Policy policy;
     const char *domain;
     TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
     if (verb_given(v, "policy")) {
-        value.dmarc = (Pb__Incoming__Policy)verb_number(v, "policy");
-        TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_INCOMING, domain, policy_edit, &value));
+        TRY(verb_dmarc_set(v, domain, (Pb__Incoming__Policy)verb_number(v, "policy")));
     }
-    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_INCOMING, domain, &setting));
-    VERB_FIELDS(v, {"domain", .text = domain}, {"dmarc", .text = name_of(setting)});
+    TRY(verb_dmarc_get(v, domain, &policy));
+    VERB_FIELDS(v, {"domain", .text = domain}, {"dmarc", .text = verb_dmarc_name(policy)});
     return OK;
 }
 

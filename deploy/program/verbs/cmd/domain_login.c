@@ -11,9 +11,10 @@
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
     {"url", PARAM_TEXT, PARAM_OPTION, "it is asked whether a password is right", .check = verb_external_url_check},
-    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token for it", .label = "FILE", .needs = "url"},
+    {"token_file", PARAM_INPUT, PARAM_OPTION, "a bearer token for it", .label = "FILE", .needs = "url",
+     .member = "token"},
     {"ca_file", PARAM_INPUT, PARAM_OPTION, "the CA certificates to trust for it, in place of the system's",
-     .label = "FILE", .needs = "url"},
+     .label = "FILE", .needs = "url", .member = "ca"},
     {"off", PARAM_FLAG, PARAM_OPTION, "the stored passwords count again", .excludes = "url"},
     {NULL},
 };
@@ -100,4 +101,6 @@ VERB(domain_login) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_login_run,
+    .route = "PATCH /v1/domains/{domain}/login",
+    .traits = VERB_LONG,
 };

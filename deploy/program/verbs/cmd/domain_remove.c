@@ -1,47 +1,52 @@
-#include <stdio.h>
-
-#include "deploy/program/verbs/directory/alias.h"
-#include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/directory/list.h"
-#include "deploy/program/verbs/directory/names.h"
-#include "storage/directory/directory.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/domains/remove.h"
+#include "deploy/program/verbs/domains/state.h"
+#include "deploy/program/verbs/tenants/ties.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_OUR_DOMAIN, PARAM_SUBJECT, "the domain"},
+    {"recursive", PARAM_FLAG, PARAM_OPTION, "also remove its aliases, and its users with their mail"},
     {NULL},
 };
 
-/* ERR_PERM: it is an alias domain that leads to "@domain". */
-static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void *domain)
+static enum err domain_contents_remove(struct verb *v, struct verb_domain_state *s)
 {
-    const struct verb_targets targets = {item->targets, item->n_targets};
-    if (verb_targets_domain(&targets) == NULL || verb_targets_find(v, &targets, domain) != 0) {
+    if (!verb_given(v, "recursive") && s->hosted.counted && s->counts.users + s->counts.aliases > 0) {
+        return ERR_NONEMPTY;
+    }
+    if (!verb_given(v, "recursive")) {
         return OK;
     }
-    return verb_fail(v, ERR_PERM, "domain", "the alias domain %s leads to it (see `domain alias --off`)",
-                     item->name + 1);
+    struct verb_progress progress = verb_progress_begin(v, "users removed", s->counts.users);
+    enum err e = verb_domain_empty(v, &s->hosted, &progress);
+    verb_progress_end(&progress);
+    return e;
 }
 
+/* A tenant's identities for the domain are cut before it goes, and again when the tenant can add no more. */
 static enum err domain_remove_run(struct verb *v)
 {
-    const char *domain;
-    Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
-    char whole[DIR_ADDRESS_BYTES_MAX]; /* the walk resets the arena */
-    TRY(verb_domain_find(v, verb_text(v, "domain"), &domain));
-    snprintf(whole, sizeof(whole), "@%s", domain);
-    TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_check, whole));
-    op.name = whole + 1;
-    op.remove = 1;
-    verb_audit(v, op.name, "hosted=yes", "");
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_SET, &op.base, NULL);
+    struct verb_domain_state s;
+    TRY(verb_domain_state_read(v, verb_text(v, "domain"), &s));
+    TRY(verb_precondition(v, true, verb_domain_version(&s)));
+    TRY(verb_ties_check(v, s.name, VERB_NO_KEEPER));
+    TRY(domain_contents_remove(v, &s));
+    if (s.hosted.tenant == 0) {
+        return verb_domain_drop(v, &s.hosted);
+    }
+    TRY(verb_ties_cut(v, s.name, VERB_NO_KEEPER));
+    TRY(verb_domain_drop(v, &s.hosted));
+    return verb_ties_cut(v, s.name, VERB_NO_KEEPER);
 }
 
 VERB(domain_remove) = {
     .name = "domain remove",
-    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases)",
+    .help = "stop accepting mail for a domain, and delete its DKIM keys (refused while it has users or aliases, unless "
+            "--recursive)",
     .params = params,
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_NONEMPTY, "it still has users or aliases"}},
     .run = domain_remove_run,
+    .route = "DELETE /v1/domains/{domain}",
+    .role = ROLE_TENANT,
+    .traits = VERB_LONG,
 };

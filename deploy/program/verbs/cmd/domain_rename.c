@@ -12,6 +12,8 @@
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/logins/masters.h"
+#include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/owner.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/program/verbs/verb.h"
@@ -23,7 +25,7 @@
 
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the old domain"},
-    {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG, "the new one; it may be ours already"},
+    {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED, "the new one; it may be ours already", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "remove the old domain"},
     {NULL},
 };
@@ -59,6 +61,8 @@ struct renaming {
     bool keeps_anyone; /* the cluster has shares, and the new domain has no users of its own */
     bool begun;
     uint64_t conflicts;
+    struct verb_transfer arrival; /* of the new domain */
+    uint64_t new_aliases;         /* that stay behind, if the old addresses do */
     uint64_t users;
     uint64_t aliases;
     struct batch batch;
@@ -110,6 +114,7 @@ static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *
     if (!counterpart_is_free(v, &t, item->name)) {
         conflict_say(v, user, t.name);
     }
+    ((struct renaming *)user)->new_aliases += t.alias.n == 0;
     return OK;
 }
 
@@ -141,10 +146,58 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *item, void 
     TRY(user_or_null(v, item->name, &forwarder));
     TRY(counterpart_find(v, user, item->name, &t));
     TRY(is_copy(v, user, item, &t, &copy));
-    if (forwarder == NULL && !copy && !has_moved(v, item, t.name) && !counterpart_is_free(v, &t, item->name)) {
+    if (forwarder != NULL || copy || has_moved(v, item, t.name)) {
+        return OK;
+    }
+    if (!counterpart_is_free(v, &t, item->name)) {
         conflict_say(v, user, t.name);
     }
+    ((struct renaming *)user)->new_aliases += t.alias.n == 0;
     return OK;
+}
+
+/* --- the owner --- */
+
+/* A new domain gets the old one's owner. *out_limited: that is a tenant whose aliases need counting. */
+static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limited)
+{
+    struct verb_transfer old;
+    const Pb__Tenant *owner;
+    TRY(verb_transfer_open(v, r->old_domain, &old));
+    TRY(verb_transfer_open(v, r->new_domain, &r->arrival));
+    if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */
+        return ERR_NOTFOUND;
+    }
+    *out_limited = false;
+    if (old.from == 0) {
+        return OK;
+    }
+    if (!r->arrival.exists) {
+        TRY(verb_transfer_plan(v, old.from_name, &r->arrival));
+    }
+    TRY(verb_tenant_by_id(v, old.from, &owner));
+    *out_limited = r->arrival.to == old.from && r->names.keep_old && owner->limits->aliases != 0;
+    return OK;
+}
+
+static enum err names_check(struct verb *v, struct renaming *r)
+{
+    const Pb__Tenant *owner;
+    bool limited;
+    TRY(arrival_plan(v, r, &limited));
+    if (r->merges || limited) {
+        TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
+        TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));
+    }
+    if (r->conflicts > 0) {
+        verb_code(v, "address_taken");
+        return verb_fail(v, ERR_EXISTS, "new_domain", "nothing was changed; rename or remove those addresses first");
+    }
+    if (!limited) {
+        return OK;
+    }
+    TRY(verb_tenant_by_id(v, r->arrival.to, &owner));
+    return verb_room_require(v, DIR_ALIASES, owner, r->new_aliases);
 }
 
 /* --- whom `anyone` will mean --- */
@@ -297,10 +350,30 @@ static enum err user_move(struct verb *v, size_t i, void *user)
 {
     struct renaming *r = user;
     struct member *m = &r->batch.members[i];
+    struct verb_rename names = {.keep_old = r->names.keep_old};
     const char *name;
     TRY(verb_rename_address(v, &r->names, m->name, &name));
-    TRY(verb_rename_in_directory(v, m->name, name, m->account.v));
+    TRY(verb_rename_init(v, m->name, name, &names));
+    TRY(verb_rename_in_directory(v, &names, m->shard, m->account));
     return account_tell(v, r, name, m);
+}
+
+/* Where the old addresses go, the copy takes the place of its original under a tenant's limit. */
+static enum err alias_copy(struct verb *v, const struct renaming *r, const Pb__DirectoryItem *item,
+                           const struct counterpart *t)
+{
+    const struct verb_targets targets = {item->targets, item->n_targets};
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    if (r->names.keep_old || r->arrival.to == 0 || t->alias.n > 0) {
+        return verb_alias_replace(v, t->name, &targets, NULL);
+    }
+    op.address = (char *)(uintptr_t)t->name;
+    op.targets = item->targets;
+    op.n_targets = item->n_targets;
+    op.compare = true;
+    op.replaces = true;
+    verb_audit(v, t->name, "", verb_targets_text(v, &targets));
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
 }
 
 /* The copy keeps the old targets, as the new ones may not be there yet. The old catch-all or alias domain keeps its
@@ -324,7 +397,7 @@ static enum err alias_move(struct verb *v, const Pb__DirectoryItem *item, void *
     if (t.user != NULL) {
         return ERR_EXISTS;
     }
-    TRY(verb_alias_replace(v, t.name, &(struct verb_targets){item->targets, item->n_targets}, NULL));
+    TRY(alias_copy(v, r, item, &t));
     r->aliases++;
     if (mail_address_is_whole_domain(item->name)) {
         return OK;
@@ -355,14 +428,11 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
 {
     TRY(verb_require(v, FEATURE_ACCOUNTS));
     TRY(verb_rename_check_domain(v, r->old_domain));
-    if (r->merges) {
-        TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
-        TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));
-    }
-    if (r->conflicts > 0) {
-        return verb_fail(v, ERR_EXISTS, "new_domain", "nothing was changed; rename or remove those addresses first");
-    }
+    TRY(names_check(v, r));
     TRY(anyone_decide(v, r));
+    if (r->arrival.to != r->arrival.from) {
+        TRY(verb_transfer_run(v, &r->arrival));
+    }
     verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),
                arena_printf(&v->arena, "name=%s", r->new_domain));
     TRY(domain_set(v, r->new_domain, false));
@@ -432,7 +502,7 @@ static enum err domain_rename_run(struct verb *v)
     if (strcmp(r.old_domain, r.new_domain) == 0) {
         return verb_fail(v, ERR_INVAL, "new_domain", "%s and %s are the same domain", from, to);
     }
-    enum err e = domain_rename(v, &r);
+    enum err e = verb_tenant_refusal(v, domain_rename(v, &r), to, (struct verb_growth){.users = 1});
     if (e != OK && r.begun) {
         return verb_rename_interrupted(v, e, r.old_domain);
     }
@@ -453,4 +523,7 @@ VERB(domain_rename) = {
     .fields = fields,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = domain_rename_run,
+    .route = "POST /v1/domains/{domain}/rename",
+    .role = ROLE_TENANT,
+    .traits = VERB_LONG,
 };

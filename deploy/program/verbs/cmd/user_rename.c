@@ -1,5 +1,6 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"
 
@@ -50,7 +51,8 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
-    return verb_rename_in_directory(v, r->names.from, r->names.to, r->account.v);
+    e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
+    return verb_tenant_refusal(v, e, r->names.to, (struct verb_growth){.aliases = r->names.keep_old});
 }
 
 static enum err user_rename(struct verb *v, struct renaming *r)

@@ -169,13 +169,20 @@ enum err verb_rename_check_domain(struct verb *v, const char *domain)
 
 /* --- the user --- */
 
-enum err verb_rename_in_directory(struct verb *v, const char *from, const char *to, uint64_t account)
+/* The quota is for a tenant's sum: the old domain may have no reservation of it. */
+enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, struct shard_id shard,
+                                  struct account_id account)
 {
+    static const Pb__ReadAccountResult none = PB__READ_ACCOUNT_RESULT__INIT;
+    const Pb__ReadAccountResult *row = &none;
     Pb__OpDirAccountRename op = PB__OP_DIR_ACCOUNT_RENAME__INIT;
-    op.from = (char *)(uintptr_t)from;
-    op.to = (char *)(uintptr_t)to;
-    op.account = account;
-    verb_audit(v, from, arena_printf(&v->arena, "name=%s", from), arena_printf(&v->arena, "name=%s", to));
+    TRY(store_optional(verb_account_read(v, shard, account, &row)));
+    op.from = (char *)(uintptr_t)r->from;
+    op.to = (char *)(uintptr_t)r->to;
+    op.account = account.v;
+    op.quota_bytes = row->quota_bytes;
+    op.alias_goes = !r->keep_old;
+    verb_audit(v, r->from, arena_printf(&v->arena, "name=%s", r->from), arena_printf(&v->arena, "name=%s", r->to));
     return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
 }
 

@@ -28,8 +28,10 @@ MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, str
                                            struct account_id account);
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);
 
-/* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. */
-MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const char *from, const char *to, uint64_t account);
+/* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. ERR_QUOTA: a
+ * tenant's limit, for verb_tenant_refusal. */
+MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, struct shard_id shard,
+                                             struct account_id account);
 /* Tells the account, if it does not know the name yet. Its sessions end. In another domain it loses the rights of
  * anyone; *out is for verb_unshared_warn, and is empty after a failure. */
 MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard,

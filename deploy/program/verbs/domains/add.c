@@ -35,9 +35,13 @@ static enum err first_keys(struct verb *v, struct verb_dkim *d, void *user)
     return OK;
 }
 
-static enum err keys_add(struct verb *v, const char *domain)
+enum err verb_domain_first_keys(struct verb *v, const char *domain)
 {
     struct verb_dkim d;
+    const char *in_dns;
+    if (verb_dns_name(v, domain, &in_dns) == ERR_INVAL) {
+        return OK;
+    }
     enum err e = verb_dkim_open(v, domain, &d);
     if (e == OK) {
         e = verb_dkim_change(v, &d, first_keys, NULL);
@@ -53,10 +57,9 @@ static enum err keys_add(struct verb *v, const char *domain)
 enum err verb_domain_add(struct verb *v, const char *domain, bool with_dkim)
 {
     bool is_new;
-    const char *in_dns;
     TRY(verb_report(v, domain_store(v, domain, &is_new), domain));
-    if (!is_new || !with_dkim || verb_dns_name(v, domain, &in_dns) == ERR_INVAL) {
+    if (!is_new || !with_dkim) {
         return OK;
     }
-    return keys_add(v, domain);
+    return verb_domain_first_keys(v, domain);
 }

@@ -3,36 +3,35 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/users/account.h"
 #include "proto/message/mail_address.h"
 
 #define SETTLE_TRIES 20
 
 /* --- refusals --- */
 
-static bool would_exceed(uint64_t count, uint64_t more, uint64_t limit)
+enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__Tenant *t, uint64_t more)
 {
-    return more > 0 && limit != 0 && count + more > limit;
-}
-
-static enum err limit_report(struct verb *v, const Pb__Tenant *t, const char *name, struct verb_growth growth)
-{
-    if (would_exceed(t->counts->aliases, growth.aliases, t->limits->aliases) ||
-        (growth.aliases > 0 && growth.users == 0)) {
-        verb_code(v, "aliases_limit");
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "the tenant may have %" PRIu64 " aliases, and has %" PRIu64,
-                            t->limits->aliases, t->counts->aliases);
+    const struct {
+        const char *code;
+        const char *what;
+        uint64_t count;
+        uint64_t limit;
+    } all[DIR_LIMITS] = {
+        [DIR_DOMAINS] = {"domains_limit", "domains", t->counts->domains, t->limits->domains},
+        [DIR_USERS] = {"users_limit", "users", t->counts->users, t->limits->users},
+        [DIR_ALIASES] = {"aliases_limit", "aliases", t->counts->aliases, t->limits->aliases},
+        [DIR_QUOTA_BYTES] = {"quota_limit", "bytes of quota", t->counts->quota_bytes, t->limits->quota_bytes},
+    };
+    const uint64_t count = all[measure].count;
+    const uint64_t limit = all[measure].limit;
+    if (more == 0 || limit == 0 || (count <= limit && more <= limit - count)) {
+        return OK;
     }
-    if (would_exceed(t->counts->users, growth.users, t->limits->users) ||
-        (growth.users > 0 && t->limits->quota_bytes == 0)) {
-        verb_code(v, "users_limit");
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "the tenant may have %" PRIu64 " users, and has %" PRIu64,
-                            t->limits->users, t->counts->users);
-    }
-    verb_code(v, "quota_limit");
-    return verb_fail_on(v, ERR_LIMIT, NULL, name,
-                        "each user of the tenant needs a quota, and their sum may be %" PRIu64 " bytes; %" PRIu64
-                        " are given out",
-                        t->limits->quota_bytes, t->counts->quota_bytes);
+    verb_code(v, all[measure].code);
+    return verb_fail(v, ERR_LIMIT, NULL,
+                     "the tenant's limit of %s is %" PRIu64 "; it has %" PRIu64 ", and this needs %" PRIu64 " more",
+                     all[measure].what, limit, count, more);
 }
 
 enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struct verb_growth growth)
@@ -42,10 +41,21 @@ enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struc
     if (e != ERR_QUOTA) {
         return e;
     }
-    if (verb_domain_owner(v, name, &domain) != OK || verb_tenant_by_id(v, domain->tenant, &tenant) != OK) {
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "a limit of the tenant is reached");
+    TRY(verb_domain_owner(v, name, &domain));
+    if (domain->tenant == 0) { /* the sum of the domain's quotas would overflow */
+        return verb_fail_on(v, ERR_LIMIT, NULL, name, "the quota is too large");
     }
-    return limit_report(v, tenant, name, growth);
+    TRY(verb_tenant_by_id(v, domain->tenant, &tenant));
+    TRY(verb_room_require(v, DIR_USERS, tenant, growth.users));
+    TRY(verb_room_require(v, DIR_ALIASES, tenant, growth.aliases));
+    if (tenant->limits->quota_bytes == 0) { /* there is room again by now, or a batch had several tenants' names */
+        return verb_fail_on(v, ERR_LIMIT, NULL, name, "a limit of the tenant was reached");
+    }
+    verb_code(v, "quota_limit");
+    return verb_fail_on(v, ERR_LIMIT, NULL, name,
+                        "each user of the tenant needs a quota, and their sum may be %" PRIu64 " bytes; %" PRIu64
+                        " are given out",
+                        tenant->limits->quota_bytes, tenant->counts->quota_bytes);
 }
 
 /* --- quotas --- */
@@ -112,11 +122,14 @@ static enum err account_quota_write(struct verb *v, const struct verb_quota_chan
     return OK;
 }
 
-/* Of changes that run at the same time, the last reservation counts. Whoever has written the account looks again, and
- * copies the reservation until it stays the same. */
-static enum err quota_settle(struct verb *v, const struct verb_quota_change *c, struct verb_quota has)
+/* Of changes that run at the same time, the last reservation counts. Whoever has written one of the two reads both
+ * again, and copies the reservation until they agree. */
+static enum err quota_settle(struct verb *v, const struct verb_quota_change *c)
 {
     for (int i = 0; i < SETTLE_TRIES; i++) {
+        const Pb__ReadAccountResult *row;
+        TRY(verb_account_read(v, c->shard, c->account, &row));
+        struct verb_quota has = {row->quota_bytes, row->quota_messages};
         struct verb_quota reserved = has;
         TRY(verb_quota_reserved(v, c->name, c->account, &reserved.bytes));
         if (reserved.bytes == has.bytes) {
@@ -149,6 +162,6 @@ enum err verb_quota_store(struct verb *v, const struct verb_quota_change *c)
     if (e == OK) {
         TRY(account_quota_write(v, c, c->after, &has));
     }
-    TRY(quota_settle(v, c, has));
+    TRY(quota_settle(v, c));
     return verb_tenant_refusal(v, e, c->name, (struct verb_growth){.users = 0});
 }

@@ -6,6 +6,11 @@
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/verbs/users/quota.h"
+#include "storage/directory/tenants.h"
+
+/* For a check before the first write. Fails with ERR_LIMIT and the limit's code unless the tenant has room for so many
+ * more. */
+MUST_CHECK enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__Tenant *t, uint64_t more);
 
 /* What a write was to add to the tenant that owns the name. */
 struct verb_growth {

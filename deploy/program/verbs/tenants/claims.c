@@ -1,0 +1,186 @@
+#include "deploy/program/verbs/tenants/claims.h"
+
+#include <inttypes.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/setting.h"
+#include "proto/base/clock.h"
+#include "proto/base/rng.h"
+
+#define RECORD_NAME "_pillarbox-claim.%s"
+#define RECORD_VALUE "pillarbox-claim=%s"
+
+enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
+{
+    if (verb_is_scoped(v)) {
+        return verb_tenant_by_id(v, verb_principal(v)->tenant_id, out);
+    }
+    if (!verb_given(v, "tenant")) {
+        return verb_misuse(v, "tenant", "it is missing");
+    }
+    return verb_missing(v, verb_tenant_get(v, verb_text(v, "tenant"), out), verb_text(v, "tenant"), VERB_NO_TENANT);
+}
+
+/* --- the stored claims --- */
+
+static const char *claims_name(struct verb *v, const Pb__Tenant *tenant)
+{
+    return arena_printf(&v->arena, "%" PRIu64, tenant->id);
+}
+
+enum err verb_claims_get(struct verb *v, const Pb__Tenant *tenant, const Pb__DomainClaims **out)
+{
+    Pb__Setting *setting;
+    const char *name = claims_name(v, tenant);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_CLAIMS, name, &setting));
+    *out = NULL;
+    if (setting != NULL) {
+        *out = setting->claims;
+    }
+    return OK;
+}
+
+struct claims_change {
+    const Pb__Tenant *tenant;
+    const char *domain;
+    bool drop;
+    const Pb__DomainClaim *claim; /* of that domain */
+    Pb__DomainClaims value;
+    Pb__DomainClaim *list[VERB_CLAIMS_MAX + 1];
+};
+
+static enum err claim_new(struct verb *v, const char *domain, Pb__DomainClaim **out)
+{
+    Pb__DomainClaim *claim = arena_alloc(&v->arena, sizeof(*claim));
+    char *token = arena_printf(&v->arena, "%016" PRIx64 "%016" PRIx64, rng_u64(rng_system()), rng_u64(rng_system()));
+    if (claim == NULL || token == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__domain_claim__init(claim);
+    claim->domain = (char *)(uintptr_t)domain;
+    claim->token = token;
+    claim->created_s = clock_wall_s(clock_system());
+    *out = claim;
+    return OK;
+}
+
+static enum err claim_insert(struct verb *v, struct claims_change *c, size_t at)
+{
+    if (c->claim != NULL) {
+        return ERR_EXISTS;
+    }
+    if (c->value.n_claims == VERB_CLAIMS_MAX) {
+        verb_code(v, "claims_limit");
+        return verb_fail(v, ERR_LIMIT, NULL, "a tenant may have %d open claims; remove one first", VERB_CLAIMS_MAX);
+    }
+    memmove(c->list + at + 1, c->list + at, (c->value.n_claims++ - at) * sizeof(Pb__DomainClaim *));
+    TRY(claim_new(v, c->domain, &c->list[at]));
+    c->claim = c->list[at];
+    verb_audit(v, c->tenant->name, "", arena_printf(&v->arena, "claim=%s", c->domain));
+    return OK;
+}
+
+static enum err claims_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct claims_change *c = user;
+    const Pb__DomainClaims *old = op->setting->claims;
+    size_t at = 0;
+    pb__domain_claims__init(&c->value);
+    c->value.claims = c->list;
+    c->claim = NULL;
+    for (size_t i = 0; old != NULL && i < old->n_claims && i < VERB_CLAIMS_MAX; i++) {
+        const int order = strcmp(old->claims[i]->domain, c->domain);
+        at += order < 0;
+        if (order == 0) {
+            c->claim = old->claims[i];
+        } else {
+            c->list[c->value.n_claims++] = old->claims[i];
+        }
+    }
+    if (!c->drop) {
+        TRY(claim_insert(v, c, at));
+    } else if (c->claim != NULL) {
+        verb_audit(v, c->tenant->name, arena_printf(&v->arena, "claim=%s", c->domain), "");
+    } else {
+        return ERR_NOTFOUND;
+    }
+    verb_audit_scope(v, c->tenant->name, NULL);
+    op->setting->claims = &c->value;
+    op->remove = c->value.n_claims == 0;
+    return OK;
+}
+
+static enum err claims_write(struct verb *v, struct claims_change *c)
+{
+    const char *name = claims_name(v, c->tenant);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    return verb_setting_change(v, PB__SETTING_KIND__SETTING_CLAIMS, name, claims_edit, c);
+}
+
+enum err verb_claim_open(struct verb *v, const Pb__Tenant *tenant, const char *domain, const Pb__DomainClaim **out,
+                         bool *out_new)
+{
+    struct claims_change c = {.tenant = tenant, .domain = domain};
+    enum err e = claims_write(v, &c);
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    *out = c.claim;
+    *out_new = e == OK;
+    return OK;
+}
+
+enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *domain)
+{
+    return claims_write(v, &(struct claims_change){.tenant = tenant, .domain = domain, .drop = true});
+}
+
+/* --- the record --- */
+
+enum err verb_claim_look_up(struct verb *v, const struct zone_dns *dns, const Pb__DomainClaim *claim, bool *out_found)
+{
+    struct dns_answer answer;
+    const char *name = arena_printf(&v->arena, RECORD_NAME, claim->domain);
+    const char *value = arena_printf(&v->arena, RECORD_VALUE, claim->token);
+    if (name == NULL || value == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(dns->lookup(dns->user, name, DNS_TXT, &v->arena, &answer));
+    *out_found = false;
+    for (size_t i = 0; i < answer.n_records; i++) {
+        *out_found = *out_found || slice_eq_str(answer.records[i].data, value);
+    }
+    return OK;
+}
+
+const struct verb_cell verb_claim_cells[] = {
+    {"tenant", CELL_TEXT, "whose claim it is"},
+    {"domain", CELL_TEXT, "as DNS spells it"},
+    {"record_name", CELL_TEXT, "the name of the TXT record that proves the claim"},
+    {"record_value", CELL_TEXT, "its text"},
+    {"found", CELL_BOOL, "whether DNS has it; no value: DNS was not asked, or did not answer"},
+    {"granted", CELL_BOOL, "whether the domain is the tenant's now"},
+    {"created", CELL_TIME, "when the claim was made", .only = FORM_JSON},
+    {NULL},
+};
+
+enum err verb_claim_give(struct verb *v, const struct verb_claim_state *s,
+                         void (*give)(struct verb *, struct verb_value *, size_t))
+{
+    const bool none = s->claim->token[0] == '\0';
+    const char *name = arena_printf(&v->arena, RECORD_NAME, s->claim->domain);
+    const char *value = arena_printf(&v->arena, RECORD_VALUE, s->claim->token);
+    if (name == NULL || value == NULL) {
+        return ERR_NOMEM;
+    }
+    give(v, VERB_VALUES({"tenant", .text = s->tenant}, {"domain", .text = s->claim->domain},
+                        {"record_name", .text = name, .none = none}, {"record_value", .text = value, .none = none},
+                        {"found", .flag = s->found, .none = !s->checked}, {"granted", .flag = s->granted},
+                        {"created", .seconds = s->claim->created_s, .none = none}));
+    return OK;
+}

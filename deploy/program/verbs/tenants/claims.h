@@ -1,0 +1,44 @@
+/* A tenant's claims of domains. Whoever can publish a claim's record in the domain's DNS controls the domain. */
+#ifndef DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H
+#define DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H
+
+#include "deploy/program/verbs/tenants/tenant.h"
+#include "deploy/program/zone/zone_dns.h"
+
+#define VERB_CLAIMS_MAX 20 /* of one tenant */
+
+#define VERB_CLAIM_TENANT_PARAM                                                                                        \
+    {                                                                                                                  \
+        "tenant", PARAM_TENANT, PARAM_OPTION, "whose claim it is; a tenant need not name itself", .label = "TENANT"    \
+    }
+
+/* The tenant of that parameter, or else the caller's. Reports its failure. */
+MUST_CHECK enum err verb_claimant(struct verb *v, const Pb__Tenant **out);
+
+/* Domains are as DNS spells them. Results lie in the arena. */
+
+/* *out is NULL if the tenant has none. */
+MUST_CHECK enum err verb_claims_get(struct verb *v, const Pb__Tenant *tenant, const Pb__DomainClaims **out);
+/* Finds the claim, or makes it. Reports that the tenant has too many. */
+MUST_CHECK enum err verb_claim_open(struct verb *v, const Pb__Tenant *tenant, const char *domain,
+                                    const Pb__DomainClaim **out, bool *out_new);
+/* ERR_NOTFOUND. */
+MUST_CHECK enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *domain);
+/* Whether DNS has the claim's record. The errors are those of dns_lookup. */
+MUST_CHECK enum err verb_claim_look_up(struct verb *v, const struct zone_dns *dns, const Pb__DomainClaim *claim,
+                                       bool *out_found);
+
+struct verb_claim_state {
+    const char *tenant;
+    const Pb__DomainClaim *claim; /* its token is empty if the domain was the tenant's before */
+    bool checked;
+    bool found;
+    bool granted;
+};
+
+extern const struct verb_cell verb_claim_cells[];
+/* give: verb_row or verb_fields. */
+MUST_CHECK enum err verb_claim_give(struct verb *v, const struct verb_claim_state *s,
+                                    void (*give)(struct verb *, struct verb_value *, size_t));
+
+#endif /* DEPLOY_PROGRAM_VERBS_TENANTS_CLAIMS_H */

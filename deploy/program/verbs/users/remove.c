@@ -1,0 +1,92 @@
+#include "deploy/program/verbs/users/remove.h"
+
+#include <inttypes.h>
+
+#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/removed.h"
+
+static const char *account_words(struct verb *v, uint64_t account, uint64_t messages, uint64_t bytes)
+{
+    return arena_printf(&v->arena, "account=%" PRIu64 " messages=%" PRIu64 " bytes=%" PRIu64, account, messages, bytes);
+}
+
+static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r)
+{
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    struct shard_id shard = {t->shard};
+    struct account_id account = {t->account};
+    struct verb_queue_counts queued = {.oldest_ms = 0};
+    const Pb__ReadAccountResult *row;
+    struct verb_unshared unshared;
+    enum err e = verb_queue_count(v, shard, account, &queued);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no queue */
+        TRY(e);
+    }
+    TRY(verb_account_read(v, shard, account, &row));
+    /* After a rename that was cut short it is kept under this name. */
+    e = verb_rename_in_shard(v, t->name, shard, account, &unshared);
+    verb_unshared_warn(v, t->name, &unshared);
+    if (e != ERR_UNSUPPORTED) {
+        TRY(e);
+    }
+    TRY(verb_removed_directory_save(v, t->name, &op.directory));
+    op.account = t->account;
+    op.erase = r->erase;
+    verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
+    TRY(verb_call(v, shard, account, METHOD_ACCOUNT_REMOVE, &op.base, NULL));
+    r->dropped = queued.recipients[PB__QUEUE_ITEM__STATE__ANY];
+    return verb_removed_is_kept(v, shard, account, &r->kept);
+}
+
+/* The account with its mail goes first, then the name. If the second step fails, the name refuses mail, and the command
+ * can be repeated. */
+static enum err user_remove(struct verb *v, const char *address, struct verb_removal *r)
+{
+    const Pb__ResolvedTarget *t;
+    Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    TRY(verb_account_find(v, address, &t));
+    enum err e = mail_remove(v, t, r);
+    if (e == ERR_NOTFOUND) { /* only the name is left */
+        verb_audit(v, t->name, account_words(v, t->account, 0, 0), "");
+    } else {
+        TRY(e);
+    }
+    op.name = t->name;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
+}
+
+static enum err kept_erase(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
+{
+    struct verb_removal *r = user;
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = a->account;
+    op.erase = true;
+    r->erased++;
+    verb_audit(v, a->name, account_words(v, a->account, a->used_messages, a->used_bytes), "");
+    return verb_call(v, shard, (struct account_id){a->account}, METHOD_ACCOUNT_REMOVE, &op.base, NULL);
+}
+
+/* Nothing of the address is left: neither its user, nor an account that had it before. */
+static enum err user_erase(struct verb *v, const char *address, struct verb_removal *r)
+{
+    char *name;
+    TRY(verb_name(v, address, &name));
+    TRY(verb_removed_list(v, name, kept_erase, r));
+    enum err e = user_remove(v, address, r);
+    if (e == ERR_NOTFOUND && r->erased > 0) {
+        return OK;
+    }
+    return e;
+}
+
+enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io)
+{
+    if (io->erase) {
+        return user_erase(v, address, io);
+    }
+    return user_remove(v, address, io);
+}

@@ -1,0 +1,17 @@
+/* The removal of a user. A run that ends early is finished by the next one. */
+#ifndef DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H
+#define DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H
+
+#include "deploy/program/verbs/verb.h"
+
+struct verb_removal {
+    bool erase; /* keep no account that has had the address. The other members are results */
+    bool kept;
+    uint64_t dropped; /* queued recipients */
+    size_t erased;    /* accounts that were removed earlier */
+};
+
+/* ERR_NOTFOUND. */
+MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);
+
+#endif /* DEPLOY_PROGRAM_VERBS_USERS_REMOVE_H */
