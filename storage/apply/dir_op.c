@@ -50,9 +50,9 @@ enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const 
     return dir_account_put(&ox->store, n, out);
 }
 
-enum err dir_op_assigned(struct op_context *ox, const struct dir_account *a, Pb__OpDirAccountAddResult *io)
+enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a, Pb__OpDirAccountAddResult *io)
 {
-    enum err e = dir_quota_get(&ox->store, a->account, &io->quota_bytes);
+    enum err e = dir_quota_get(&ox->store, n, &io->quota_bytes);
     io->account = a->account.v;
     io->shard = a->shard.v;
     io->reserved = e == OK;
@@ -81,6 +81,6 @@ enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const 
     TRY(dir_account_del(&ox->store, n));
     TRY(dir_tokens_del_user(&ox->store, ox->arena, n));
     TRY(dir_renamed_del(&ox->store, a->account));
-    TRY(dir_quota_del(&ox->store, a->account));
+    TRY(dir_quota_del(&ox->store, n));
     return dir_settings_del_user(&ox->store, ox->arena, n);
 }

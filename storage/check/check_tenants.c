@@ -1,12 +1,10 @@
 /* The counts of domains and tenants are those of their rows, and the rows that lead to a tenant agree with it. */
-#include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/tenants.h"
 
 struct tenants_walk {
     struct check_run *run;
     struct dir_serials serials;
-    uint64_t reservations; /* of users in counted domains */
     struct dir_domain domain;
     uint64_t tenant;
     struct dir_usage sum; /* of that tenant's domains */
@@ -21,32 +19,15 @@ static enum err tenants_row_exists(struct check_run *r, struct key *prefix, stru
 
 /* --- domains --- */
 
-static enum err domain_user_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
-{
-    struct tenants_walk *w = ctx;
-    struct dir_account user;
-    uint64_t bytes;
-    bool reserved = false;
-    (void)prefix;
-    (void)rest;
-    if (dir_account_decode(value, &user) == OK) {
-        TRY(check_found(dir_quota_get(&w->run->store, user.account, &bytes), &reserved));
-    }
-    w->reservations += reserved;
-    return OK;
-}
-
 static enum err domain_counts_check(struct tenants_walk *w, const struct key *prefix, struct slice name)
 {
-    struct key k;
     struct dir_usage usage;
     uint64_t budget = UINT64_MAX;
     TRY(dir_domain_count(&w->run->store, name, &budget, &usage));
     if (memcmp(&usage, &w->domain.usage, sizeof(usage)) != 0) {
         check_problem_row(w->run, prefix, name, "the counts of a domain are wrong");
     }
-    dir_key_name(&k, &w->run->store, DIRECTORY_NAMES, &(struct dir_name){.domain = name});
-    return check_walk(w->run, &k, w, domain_user_row);
+    return OK;
 }
 
 static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
@@ -74,11 +55,18 @@ static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct sl
 static enum err reservation_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct tenants_walk *w = ctx;
-    (void)value;
-    if (w->reservations == 0) {
-        check_problem_row(w->run, prefix, rest, "more reserved quotas than users of counted domains have");
-    } else {
-        w->reservations--;
+    struct dir_name name;
+    struct dir_account user;
+    uint8_t seq;
+    bool found = false;
+    if (value.n == 8 && dir_key_split(DIRECTORY_QUOTAS, rest, &name, &seq) == OK) {
+        TRY(check_found(dir_account_get(&w->run->store, &name, &user), &found));
+    }
+    if (found) {
+        TRY(check_found(dir_domain_get(&w->run->store, name.domain, &w->domain), &found));
+    }
+    if (!found || !w->domain.counted) {
+        check_problem_row(w->run, prefix, rest, "a reserved quota of no user in a counted domain");
     }
     return OK;
 }

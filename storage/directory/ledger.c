@@ -111,11 +111,11 @@ enum err dir_ledger_sub(struct dir_ledger *l, struct slice domain, struct dir_us
     return ledger_domain_change(l, domain, usage_lower, &usage);
 }
 
-enum err dir_ledger_sub_user(struct dir_ledger *l, struct slice domain, struct account_id account)
+enum err dir_ledger_sub_user(struct dir_ledger *l, const struct dir_name *user)
 {
     uint64_t bytes = 0;
-    TRY(store_optional(dir_quota_get(l->store, account, &bytes)));
-    return dir_ledger_sub(l, domain, dir_usage_of_user(bytes));
+    TRY(store_optional(dir_quota_get(l->store, user, &bytes)));
+    return dir_ledger_sub(l, user->domain, dir_usage_of_user(bytes));
 }
 
 enum err dir_ledger_tenant_add(struct dir_ledger *l, uint64_t tenant, struct dir_usage usage)
@@ -170,10 +170,10 @@ enum err dir_ledger_store(const struct dir_ledger *l)
     return OK;
 }
 
-enum err dir_ledger_reserve(const struct dir_ledger *l, struct slice domain, struct account_id account, uint64_t bytes)
+enum err dir_ledger_reserve(const struct dir_ledger *l, const struct dir_name *user, uint64_t bytes)
 {
-    if (!dir_ledger_has(l, domain)) {
+    if (!dir_ledger_has(l, user->domain)) {
         return OK;
     }
-    return dir_quota_put(l->store, account, bytes);
+    return dir_quota_put(l->store, user, bytes);
 }

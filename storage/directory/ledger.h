@@ -29,7 +29,7 @@ struct dir_usage dir_usage_of_alias(void);
 MUST_CHECK enum err dir_ledger_add(struct dir_ledger *l, struct slice domain, struct dir_usage usage);
 MUST_CHECK enum err dir_ledger_sub(struct dir_ledger *l, struct slice domain, struct dir_usage usage);
 /* Takes a user away, with the quota that is reserved for it. */
-MUST_CHECK enum err dir_ledger_sub_user(struct dir_ledger *l, struct slice domain, struct account_id account);
+MUST_CHECK enum err dir_ledger_sub_user(struct dir_ledger *l, const struct dir_name *user);
 /* The same for a tenant alone, which gains or loses a whole domain. Tenant 0 is passed over. */
 MUST_CHECK enum err dir_ledger_tenant_add(struct dir_ledger *l, uint64_t tenant, struct dir_usage usage);
 MUST_CHECK enum err dir_ledger_tenant_sub(struct dir_ledger *l, uint64_t tenant, struct dir_usage usage);
@@ -40,7 +40,7 @@ bool dir_ledger_has(const struct dir_ledger *l, struct slice domain);
 MUST_CHECK enum err dir_ledger_check(const struct dir_ledger *l);
 MUST_CHECK enum err dir_ledger_store(const struct dir_ledger *l);
 /* Stores the quota of a user who was entered, if the domain is counted. */
-MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, struct slice domain, struct account_id account,
+MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, const struct dir_name *user,
                                        uint64_t bytes);
 
 #ifdef __cplusplus

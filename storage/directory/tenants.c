@@ -278,12 +278,13 @@ enum err dir_domain_suspended(const struct store *s, struct slice domain, bool *
     return OK;
 }
 
-static enum err user_count(const struct store *s, struct slice value, struct dir_usage *io)
+static enum err user_count(const struct store *s, struct slice domain, struct slice local, struct dir_usage *io)
 {
-    struct dir_account user;
     uint64_t bytes = 0;
-    TRY(dir_account_decode(value, &user));
-    TRY(store_optional(dir_quota_get(s, user.account, &bytes)));
+    if (local.n > DIR_LOCAL_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    TRY(store_optional(dir_quota_get(s, &(struct dir_name){local, domain}, &bytes)));
     io->of[DIR_USERS]++;
     io->of[DIR_QUOTA_BYTES] += bytes;
     io->of[DIR_UNLIMITED_USERS] += bytes == 0;
@@ -323,7 +324,7 @@ static enum err table_count(const struct store *s, enum directory_table table, s
         }
         (*io_budget)--;
         if (table == DIRECTORY_NAMES) {
-            TRY(user_count(s, value, io));
+            TRY(user_count(s, domain, rest, io));
         } else {
             TRY(alias_count(s, domain, rest, io));
         }
@@ -342,23 +343,23 @@ enum err dir_domain_count(const struct store *s, struct slice domain, uint64_t *
 
 /* --- reserved quotas --- */
 
-enum err dir_quota_get(const struct store *s, struct account_id a, uint64_t *out_bytes)
+enum err dir_quota_get(const struct store *s, const struct dir_name *user, uint64_t *out_bytes)
 {
     struct key k;
-    key_by_id(&k, s, DIRECTORY_QUOTAS, a.v);
+    dir_key_name(&k, s, DIRECTORY_QUOTAS, user);
     return number_row_get(s, &k, out_bytes);
 }
 
-enum err dir_quota_put(const struct store *s, struct account_id a, uint64_t bytes)
+enum err dir_quota_put(const struct store *s, const struct dir_name *user, uint64_t bytes)
 {
     struct key k;
-    key_by_id(&k, s, DIRECTORY_QUOTAS, a.v);
+    dir_key_name(&k, s, DIRECTORY_QUOTAS, user);
     return number_row_put(s, &k, bytes);
 }
 
-enum err dir_quota_del(const struct store *s, struct account_id a)
+enum err dir_quota_del(const struct store *s, const struct dir_name *user)
 {
     struct key k;
-    key_by_id(&k, s, DIRECTORY_QUOTAS, a.v);
+    dir_key_name(&k, s, DIRECTORY_QUOTAS, user);
     return store_del_any(s, &k);
 }

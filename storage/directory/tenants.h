@@ -86,10 +86,10 @@ MUST_CHECK enum err dir_domain_count(const struct store *s, struct slice domain,
 /* --- reserved quotas: only users of counted domains have one --- */
 
 /* ERR_NOTFOUND. */
-MUST_CHECK enum err dir_quota_get(const struct store *s, struct account_id a, uint64_t *out_bytes);
-MUST_CHECK enum err dir_quota_put(const struct store *s, struct account_id a, uint64_t bytes);
+MUST_CHECK enum err dir_quota_get(const struct store *s, const struct dir_name *user, uint64_t *out_bytes);
+MUST_CHECK enum err dir_quota_put(const struct store *s, const struct dir_name *user, uint64_t bytes);
 /* Nothing happens when there is none. */
-MUST_CHECK enum err dir_quota_del(const struct store *s, struct account_id a);
+MUST_CHECK enum err dir_quota_del(const struct store *s, const struct dir_name *user);
 
 #ifdef __cplusplus
 }

@@ -29,8 +29,8 @@ static enum err dir_account_add_commit(struct op_context *ox, const void *reques
     TRY(dir_op_assign(ox, &p->assigner, &p->name, &a));
     TRY(dir_counts_put(&ox->store, &p->assigner.counts));
     TRY(dir_ledger_store(&p->ledger));
-    TRY(dir_ledger_reserve(&p->ledger, p->name.domain, a.account, req->quota_bytes));
-    TRY(dir_op_assigned(ox, &a, &answer));
+    TRY(dir_ledger_reserve(&p->ledger, &p->name, req->quota_bytes));
+    TRY(dir_op_assigned(ox, &p->name, &a, &answer));
     return pb_pack(&answer.base, result);
 }
 

@@ -75,7 +75,7 @@ static enum err add_one(struct op_context *ox, struct plan *p, const struct dir_
         return e;
     }
     TRY(dir_op_assign(ox, &p->assigner, n, out));
-    return dir_ledger_reserve(&p->ledger, n->domain, out->account, quota_bytes);
+    return dir_ledger_reserve(&p->ledger, n, quota_bytes);
 }
 
 static enum err dir_account_add_many_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -92,7 +92,7 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
         struct dir_account a;
         TRY(add_one(ox, p, &p->names[i], quota_asked(req, i), &a));
         pb__op_dir_account_add_result__init(&rows[i]);
-        TRY(dir_op_assigned(ox, &a, &rows[i]));
+        TRY(dir_op_assigned(ox, &p->names[i], &a, &rows[i]));
         answer.accounts[i] = &rows[i];
     }
     answer.n_accounts = req->n_names;

@@ -16,7 +16,7 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_account_get(&ox->store, &p->name, &p->account));
     p->ledger = dir_op_ledger(ox);
-    TRY(dir_ledger_sub_user(&p->ledger, p->name.domain, p->account.account));
+    TRY(dir_ledger_sub_user(&p->ledger, &p->name));
     return dir_counts_get(&ox->store, ox->head.level, &p->counts);
 }
 

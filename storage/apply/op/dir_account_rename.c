@@ -40,8 +40,8 @@ static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename
 {
     p->quota_bytes = req->quota_bytes;
     p->ledger.waived = (unsigned)(req->alias_goes != 0) << DIR_ALIASES;
-    TRY(store_optional(dir_quota_get(&ox->store, p->account.account, &p->quota_bytes)));
-    TRY(dir_ledger_sub_user(&p->ledger, p->from.domain, p->account.account));
+    TRY(store_optional(dir_quota_get(&ox->store, &p->from, &p->quota_bytes)));
+    TRY(dir_ledger_sub_user(&p->ledger, &p->from));
     TRY(dir_ledger_add(&p->ledger, p->to.domain, dir_usage_of_user(p->quota_bytes)));
     TRY(dir_ledger_add(&p->ledger, p->from.domain, dir_usage_of_alias()));
     return dir_ledger_check(&p->ledger);
@@ -102,8 +102,8 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     TRY(dir_alias_del(&ox->store, &p->from));
     TRY(dir_alias_put(&ox->store, &p->from, &pointer));
     TRY(dir_ledger_store(&p->ledger));
-    TRY(dir_quota_del(&ox->store, p->account.account));
-    TRY(dir_ledger_reserve(&p->ledger, p->to.domain, p->account.account, p->quota_bytes));
+    TRY(dir_quota_del(&ox->store, &p->from));
+    TRY(dir_ledger_reserve(&p->ledger, &p->to, p->quota_bytes));
     TRY(dir_tokens_rename(&ox->store, ox->arena, p->from_text, p->to_text));
     return move_settings(ox, p);
 }

@@ -14,11 +14,10 @@ struct plan {
 
 static enum err restore_count(struct op_context *ox, const Pb__OpDirAccountRestore *req, struct plan *p)
 {
-    const struct account_id account = {req->account};
     p->ledger = dir_op_ledger(ox);
-    TRY(store_optional(dir_renamed_get(&ox->store, account, ox->arena, &p->earlier)));
+    TRY(store_optional(dir_renamed_get(&ox->store, (struct account_id){req->account}, ox->arena, &p->earlier)));
     if (p->earlier.domain.n > 0) {
-        TRY(dir_ledger_sub_user(&p->ledger, p->earlier.domain, account));
+        TRY(dir_ledger_sub_user(&p->ledger, &p->earlier));
     }
     TRY(dir_ledger_add(&p->ledger, p->name.domain, dir_usage_of_user(req->quota_bytes)));
     return dir_ledger_check(&p->ledger);
@@ -67,7 +66,7 @@ static enum err dir_account_restore_commit(struct op_context *ox, const void *re
         TRY(dir_account_put(&ox->store, &p->name, &a));
         TRY(dir_counts_put(&ox->store, &p->counts));
         TRY(dir_ledger_store(&p->ledger));
-        TRY(dir_ledger_reserve(&p->ledger, p->name.domain, a.account, req->quota_bytes));
+        TRY(dir_ledger_reserve(&p->ledger, &p->name, req->quota_bytes));
     }
     return dir_renamed_put(&ox->store, a.account, &p->name);
 }

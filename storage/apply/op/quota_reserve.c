@@ -5,40 +5,45 @@
 #define RESERVATIONS_MAX 500
 
 struct plan {
-    const Pb__QuotaReservation *taken[RESERVATIONS_MAX];
+    struct {
+        struct dir_name name;
+        uint64_t bytes;
+    } taken[RESERVATIONS_MAX];
     size_t n;
     struct dir_ledger ledger;
 };
 
-/* ERR_EXISTS: the account has a reservation, or gets one by this request. */
-static enum err unreserved_check(struct op_context *ox, const struct plan *p, uint64_t account)
+/* Whether the user has a reservation, or gets one by this request. */
+static enum err is_reserved(struct op_context *ox, const struct plan *p, const struct dir_name *name, bool *out)
 {
     uint64_t bytes;
-    for (size_t i = 0; i < p->n; i++) {
-        if (p->taken[i]->account == account) {
-            return ERR_EXISTS;
-        }
-    }
-    enum err e = dir_quota_get(&ox->store, (struct account_id){account}, &bytes);
-    if (e == OK) {
-        return ERR_EXISTS;
+    enum err e = dir_quota_get(&ox->store, name, &bytes);
+    *out = e == OK;
+    for (size_t i = 0; i < p->n && !*out; i++) {
+        *out = slice_eq(p->taken[i].name.local, name->local) && slice_eq(p->taken[i].name.domain, name->domain);
     }
     return store_optional(e);
 }
 
-static enum err reservation_plan(struct op_context *ox, const Pb__QuotaReservation *r, struct plan *p)
+static enum err reservation_plan(struct op_context *ox, const Pb__OpQuotaReserve *req, size_t i, struct plan *p)
 {
     struct dir_name name;
     struct dir_account user;
-    TRY(dir_name_parse(ox->arena, slice_str(r->name), &name));
+    bool reserved;
+    TRY(dir_name_parse(ox->arena, slice_str(req->users[i]->name), &name));
     TRY(dir_account_get(&ox->store, &name, &user));
-    if (user.account.v != r->account) {
+    if (user.account.v != req->users[i]->account) {
         return ERR_NOTFOUND;
     }
-    TRY(dir_ledger_sub_user(&p->ledger, name.domain, user.account));
-    TRY(dir_ledger_add(&p->ledger, name.domain, dir_usage_of_user(r->bytes)));
+    TRY(is_reserved(ox, p, &name, &reserved));
+    if (reserved && req->existing) {
+        return OK;
+    }
+    TRY(dir_ledger_sub_user(&p->ledger, &name));
+    TRY(dir_ledger_add(&p->ledger, name.domain, dir_usage_of_user(req->users[i]->bytes)));
     if (dir_ledger_has(&p->ledger, name.domain)) {
-        p->taken[p->n++] = r;
+        p->taken[p->n].name = name;
+        p->taken[p->n++].bytes = req->users[i]->bytes;
     }
     return OK;
 }
@@ -55,15 +60,11 @@ static enum err quota_reserve_prepare(struct op_context *ox, const void *request
         return ERR_INVAL;
     }
     if (!req->existing) {
-        TRY(reservation_plan(ox, req->users[0], p));
+        TRY(reservation_plan(ox, req, 0, p));
         return dir_ledger_check(&p->ledger);
     }
     for (size_t i = 0; i < req->n_users; i++) {
-        enum err e = unreserved_check(ox, p, req->users[i]->account);
-        if (e != ERR_EXISTS) {
-            TRY(e);
-            TRY(store_optional(reservation_plan(ox, req->users[i], p)));
-        }
+        TRY(store_optional(reservation_plan(ox, req, i, p)));
     }
     return OK;
 }
@@ -75,7 +76,7 @@ static enum err quota_reserve_commit(struct op_context *ox, const void *request,
     (void)result;
     for (size_t i = 0; i < p->n; i++) {
         ox->changed = true;
-        TRY(dir_quota_put(&ox->store, (struct account_id){p->taken[i]->account}, p->taken[i]->bytes));
+        TRY(dir_quota_put(&ox->store, &p->taken[i].name, p->taken[i].bytes));
     }
     return dir_ledger_store(&p->ledger);
 }

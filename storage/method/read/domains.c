@@ -88,11 +88,11 @@ static enum err hosted_visit(void *ctx, struct slice name)
 }
 
 /* Operations give all spellings to one owner. Should they differ all the same, none of them is a tenant's. */
-static enum err hosted_find(struct domain_listing *l)
+static enum err hosted_find(struct domain_listing *l, struct slice name)
 {
     struct dir_spellings ours;
     struct dir_domain d;
-    TRY(dir_domain_find(&l->store, l->arena, slice_str(l->req->name), &ours));
+    TRY(dir_domain_find(&l->store, l->arena, name, &ours));
     if (ours.n == 0) {
         return OK;
     }
@@ -104,10 +104,23 @@ static enum err hosted_find(struct domain_listing *l)
             d.tenant = 0;
         }
     }
-    TRY(hosted_add(l, ours.list[0], &d));
-    enum err e = dir_quota_get(&l->store, (struct account_id){l->req->account}, &l->answer.reserved_bytes);
-    l->answer.reserved = e == OK;
-    return store_optional(e);
+    return hosted_add(l, ours.list[0], &d);
+}
+
+/* ERR_NOTFOUND: it has none. */
+static enum err reservation_find(struct domain_listing *l)
+{
+    struct dir_name name;
+    struct dir_account user;
+    TRY(dir_name_parse(l->arena, slice_str(l->req->name), &name));
+    TRY(hosted_find(l, name.domain));
+    TRY(dir_account_get(&l->store, &name, &user));
+    if (user.account.v != l->req->account) {
+        return ERR_NOTFOUND;
+    }
+    TRY(dir_quota_get(&l->store, &name, &l->answer.reserved_bytes));
+    l->answer.reserved = true;
+    return OK;
 }
 
 static enum err hosted_list(struct read_context *rc, struct domain_listing *l)
@@ -135,8 +148,10 @@ static enum err domains_run(struct read_context *rc, const ProtobufCMessage *req
     if (l.answer.domains == NULL) {
         return ERR_NOMEM;
     }
-    if (req->name[0] != '\0') {
-        TRY(hosted_find(&l));
+    if (req->account != 0) {
+        TRY(store_optional(reservation_find(&l)));
+    } else if (req->name[0] != '\0') {
+        TRY(hosted_find(&l, slice_str(req->name)));
     } else {
         TRY(hosted_list(rc, &l));
     }

@@ -4,7 +4,6 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/users/account.h"
-#include "proto/message/mail_address.h"
 
 #define SETTLE_TRIES 20
 
@@ -70,7 +69,7 @@ static enum err reservation_read(struct verb *v, const char *name, struct accoun
 {
     Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
     const Pb__ReadDomainsResult *r;
-    req.name = (char *)(uintptr_t)mail_address_domain(name);
+    req.name = (char *)(uintptr_t)name;
     req.account = account.v;
     enum err e = verb_domains_read(v, &req, &r);
     if (e == ERR_UNSUPPORTED) {
