@@ -1,7 +1,7 @@
 // Draws the nodes by zone. Each is a pillar box that fills up, beside a square for each of its replicas.
 import { button } from '../lib/actions.js';
 import { dialog } from '../lib/dialog.js';
-import { h, newId, svg, text } from '../lib/dom.js';
+import { h, svg, text } from '../lib/dom.js';
 import { bytes, count, number } from '../lib/format.js';
 import { badge, facts, row } from '../lib/ui.js';
 import { isUp } from './cluster_model.js';
@@ -75,7 +75,7 @@ function largeNode(node) {
     h('div', { class: 'node-words' },
       h('p', { class: 'node-name' }, h('strong', {}, `Node ${node.id}`), badges(node)),
       node.host && h('p', { class: 'muted node-host' }, text(node.host)),
-      h('p', {}, partOf(node) !== null && [h('strong', {}, percent(node)), ' '], h('span', { class: 'muted' }, useInWords(node)))),
+      h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted' }, useInWords(node)))),
     h('div', { class: 'node-shards' },
       squares(node),
       h('p', { class: 'muted' }, [`Leads ${number(node.leads)} of ${count(node.replicas, 'shard')}`, movesInWords(node)].filter(Boolean).join(' · '))));
@@ -98,16 +98,14 @@ function showNode(node) {
   ]);
 }
 
-/** Its name stays the same, so that it keeps the focus when the screen is refreshed. @param {ClusterNode} node */
+/** By its `name` it keeps the focus when the screen is refreshed. @param {ClusterNode} node */
 function smallNode(node) {
   const { arriving, leaving } = movesOf(node);
   const [flag] = node.flags;
-  const id = newId();
-  const attributes = { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, 'aria-label': `Node ${node.id}`, 'aria-describedby': id };
-  return h('li', {}, h('button', { ...attributes, onclick: () => showNode(node) },
+  return h('li', {}, h('button', { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, name: `node-${node.id}`, onclick: () => showNode(node) },
     pillar(node),
-    h('strong', {}, node.id),
-    h('span', { id, class: 'node-notes' },
+    h('strong', {}, h('span', { class: 'hidden' }, 'Node '), node.id),
+    h('span', { class: 'node-notes' },
       h('span', {}, flag && flag[1] !== 'Nearly full' ? flag[1].replace(/ [+-].*/, '') : percent(node)),
       h('span', {}, h('i', { class: 'leader' }), h('span', { class: 'hidden' }, 'leads '), number(node.leads)),
       node.moves.length > 0 && h('span', { class: 'node-moves', title: movesInWords(node) },
@@ -117,7 +115,7 @@ function smallNode(node) {
 /** @param {ClusterNode[]} nodes */
 export function drawNodes(nodes) {
   const large = nodes.length <= LARGE_NODES_MAX;
-  const zones = [...new Set(nodes.map(({ zone }) => zone))].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  const zones = [...new Set(nodes.map(({ zone }) => zone))];
   return h('div', { class: 'zones' }, zones.map((zone) => {
     const own = nodes.filter((node) => node.zone === zone);
     return h('div', { class: 'zone' },
