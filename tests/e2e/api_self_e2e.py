@@ -109,12 +109,12 @@ class Settings(SelfCase):
     def test_a_repeated_put_writes_nothing(self):
         user, me, base = self.own("twice")
         bodies = {"vacation": {"text": "Away."}, "forward": {"targets": ["a@far.test"]}, "scripts/main": {"text": "keep;", "active": True}}
-        counts = []
+        counts = [len(self.changes(user))]
         for _ in range(2):
             for path, body in bodies.items():
                 me.put(f"{base}/{path}", body)
             counts.append(len(self.changes(user)))
-        self.assertEqual(counts, [4, 4])
+        self.assertEqual([count - counts[0] for count in counts], [0, 4, 4])
 
 
 class Deleted(SelfCase):
@@ -151,7 +151,8 @@ class Deleted(SelfCase):
         self.lose(user, "INBOX", "private")
         for client in admin, self.provider:
             client.get(base + "/deleted/messages", want=403)
-            client.post(base + "/undelete", {"list": True}, want=(403, 422))
+            client.post(base + "/undelete", {"list": True}, want=403)
+        self.operator.post(base + "/undelete", {"list": True}, want=422)
         self.server.ctl("user", "quota", user, "1")
         self.assertIn("no room", admin.post(base + "/undelete", {}, want=409)["detail"])
         self.server.ctl("user", "quota", user, "0")

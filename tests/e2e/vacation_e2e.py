@@ -17,7 +17,7 @@ SUBJECT = 'Away "${x}" =?utf-8?q?plain?= \\'
 
 
 class VacationCase(SieveCase):
-    settings = {"storage.undelete_retention": "1 d"}
+    settings = {"storage.undelete_retention": "1 d", **case.NO_WARNINGS}
 
     def away(self, *options, script=None):
         """A new user. No frontend has heard of the user, so there is nothing to wait for."""
@@ -115,6 +115,24 @@ class Limits(VacationCase):
         self.server.ctl("forward", "set", user, target, "--keep-copy", "no")
         self.fill(user)
         self.assertEqual(self.subjects(self.write(user), target), [["Away"], ["a note"]])
+
+    def test_a_sender_who_has_to_retry_gets_one_reply(self):
+        user, deputy, sender = self.away(), self.fill(self.new_user(fresh(DOMAIN))), fresh()
+        self.server.ctl("forward", "set", user, deputy, "--keep-copy", "no")
+        message = note(user, author=sender)
+        self.assertRegex(transact(self.lmtp(), sender, [user], message), "^[45]52")
+        self.server.ctl("user", "quota", deputy, "0")
+        self.deliver(user, message, sender)
+        self.assertEqual([self.subjects(sender), self.where(deputy)["INBOX"]], [[["Away"]], 1])
+
+    def test_each_of_many_recipients_answers(self):
+        self.server.add_domain("many.test")
+        users = [f"u{n}@many.test" for n in range(100)]
+        self.server.ctl("account", "import", "-", stdin="\n".join(json.dumps({"address": u, "password": "*", "vacation": {"text": "Away."}}) for u in users))
+        sender = fresh()
+        self.smtp().sendmail(sender, users, note(",\r\n ".join(users), author=sender))
+        self.assertEqual(len(self.left(sender)), len(users))
+        self.assertNotIn("sieve.problem", self.server.logs())
 
     def test_two_users_who_are_away_do_not_answer_each_others_replies(self):
         one, other = self.away(), self.away()

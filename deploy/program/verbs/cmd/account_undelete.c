@@ -25,7 +25,7 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages", .role = ROLE_OPERATOR},
+    {"list", PARAM_FLAG, PARAM_OPTION, "only list the messages; not in the API", .role = ROLE_OPERATOR},
     VERB_KEPT_PARAMS,
     {"id", PARAM_TEXT, PARAM_OPTION | PARAM_REPEATED | PARAM_NULLABLE | PARAM_UNSCOPED,
      "only these, as `deleted messages` lists them", .excludes = "list", .member = "ids"},
@@ -222,6 +222,9 @@ static enum err account_undelete_run(struct verb *v)
     buf_init(&u.found, FOUND_BYTES_MAX);
     if (!list && verb_form(v) == FORM_JSON) {
         return verb_misuse(v, "list", "only the list is given as JSON");
+    }
+    if (list && v->caller->principal != NULL) {
+        return verb_refuse(v, "list", "the API lists them at /deleted/messages");
     }
     TRY(verb_kept_open(v, &u.walk));
     if (list) {

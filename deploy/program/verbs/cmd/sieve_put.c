@@ -125,6 +125,9 @@ static enum err sieve_put_run(struct verb *v)
     TRY(verb_script_file_read(v, "file", &file));
     TRY(verb_scripts_list(&s, &all));
     const char *name = name_choose(&s, &all);
+    if (!script_name_is_valid(slice_str(name)) && verb_sieve_by_api(v)) {
+        return verb_fail(v, ERR_INVAL, "name", "a name has up to 512 bytes of UTF-8, without control characters");
+    }
     if (!script_name_is_valid(slice_str(name))) {
         return verb_sieve_fail(&s, ERR_INVAL,
                                "give the script a --name: up to 512 bytes of UTF-8, without control characters");
