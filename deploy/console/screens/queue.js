@@ -28,7 +28,8 @@ async function apply(change, done, { filter, reload }, reason) {
   try {
     const result = await api.post(`/queue/${change}`, { ...filter, ...(reason && { reason }) });
     if (result.recipients > 0) toast(`Mail for ${count(result.recipients, 'recipient')} ${done}.`);
-    else toast('No such mail is in the queue any more.', 'info');
+    if (result.pending > 0) toast('Some of it is being sent right now. That is changed only if the attempt fails.', 'info');
+    if (result.recipients + result.pending === 0) toast('No such mail is in the queue any more.', 'info');
   } finally {
     await reload();
   }
@@ -136,7 +137,7 @@ function overview() {
 function messages(by, name) {
   /** @param {any} m */
   function why(m) {
-    const reason = m.held || m.account_held || m.reply;
+    const reason = m.held || m.reply;
     return h('div', { class: 'reasons' }, reason ? text(reason) : 'Not tried yet', m.state === 'waiting' && m.due && h('p', {}, 'Next attempt ', when(m.due)));
   }
   /** @type {import('../lib/live.js').Live} */
