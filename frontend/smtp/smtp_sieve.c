@@ -123,9 +123,9 @@ static enum err answer_for(struct smtp_session *s, const struct script_mail *m, 
         TRY(smtp_sender_lists_check(s, t, buf_slice(&m->content->header), m->verdicts, &listed));
     }
     (void)snprintf(r.account.name, sizeof(r.account.name), "%s", t->name);
-    r.junk = listed == SMTP_LISTED_BLOCKED || (s->envelope.junk && listed != SMTP_LISTED_ALLOWED) ||
-             (m->verdicts != NULL &&
-              dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE);
+    r.junk =
+        listed == SMTP_LISTED_BLOCKED || (s->envelope.junk && listed != SMTP_LISTED_ALLOWED) ||
+        (m->verdicts != NULL && dmarc_disposition_of(m->verdicts, s->cfg->trusted_sealers).policy != DMARC_POLICY_NONE);
     return script_answer(m, &r);
 }
 

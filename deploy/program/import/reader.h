@@ -42,11 +42,11 @@ struct import_row {
     struct slice cells[FIELD_N];
     uint64_t quota_unit;
     const Pb__Vacation *vacation; /* checked, and in the set's arena; NULL: not given */
-    bool exact;        /* spaces around a clear password belong to it */
-    bool json;         /* addresses may have any characters, and only spaces separate those of a list */
-    bool has_uid;      /* it is a line as those of /etc/passwd */
-    bool shadow;       /* it is a line of a shadow file, so its password is a hash */
-    bool targets_once; /* another line with targets for the address is a mistake */
+    bool exact;                   /* spaces around a clear password belong to it */
+    bool json;                    /* addresses may have any characters, and only spaces separate those of a list */
+    bool has_uid;                 /* it is a line as those of /etc/passwd */
+    bool shadow;                  /* it is a line of a shadow file, so its password is a hash */
+    bool targets_once;            /* another line with targets for the address is a mistake */
 };
 
 /* A text's lines, from 1 on. */

@@ -217,7 +217,8 @@ static void undelete_fini(struct undelete *u)
 static enum err account_undelete_run(struct verb *v)
 {
     const bool list = verb_given(v, "list");
-    SCOPED(undelete_fini) struct undelete u = {.verb = v, .user = verb_text(v, "address"), .into = verb_text(v, "into")};
+    SCOPED(undelete_fini)
+    struct undelete u = {.verb = v, .user = verb_text(v, "address"), .into = verb_text(v, "into")};
     buf_init(&u.chosen, FOUND_BYTES_MAX);
     buf_init(&u.found, FOUND_BYTES_MAX);
     if (!list && verb_form(v) == FORM_JSON) {

@@ -32,7 +32,8 @@ static enum err deleted_message_give(struct verb *v, const struct verb_kept *kep
     VERB_ROW(v, {"id", .text = id}, {"deleted_at", .seconds = (int64_t)(kept->key.ms / 1000)},
              {"mailbox", .text = arena_slice_str(&v->arena, kept->mailbox)},
              {"received_at", .seconds = kept->internal_s}, {"size", .number = kept->size},
-             {"from", .text = verb_kept_header(v, kept->from)}, {"subject", .text = verb_kept_header(v, kept->subject)});
+             {"from", .text = verb_kept_header(v, kept->from)},
+             {"subject", .text = verb_kept_header(v, kept->subject)});
     (*left)--;
     return OK;
 }

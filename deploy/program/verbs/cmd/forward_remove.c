@@ -7,7 +7,8 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static enum err forward_remove_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *name)
+static enum err forward_remove_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made,
+                                    void *name)
 {
     struct verb_forward forward;
     (void)made;

@@ -5,7 +5,8 @@
 
 static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
-    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION | PARAM_UNSCOPED, "the script; without it, the active or the only one"},
+    {"name", PARAM_TEXT, PARAM_POSITION | PARAM_OPTION | PARAM_UNSCOPED,
+     "the script; without it, the active or the only one"},
     {NULL},
 };
 

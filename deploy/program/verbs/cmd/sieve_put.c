@@ -8,7 +8,8 @@
 static const struct verb_param params[] = {
     VERB_SIEVE_OWNER_PARAM,
     {"file", PARAM_INPUT, PARAM_POSITION, "the script", .otherwise = "-", .member = "text"},
-    {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its name; without it the file's, else the active script's, else main"},
+    {"name", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
+     "its name; without it the file's, else the active script's, else main"},
     {"activate", PARAM_FLAG, PARAM_OPTION, "let it run for the user's mail"},
     {"active", PARAM_BOOL, PARAM_OPTION, "whether it runs for the user's mail; without it that stays as it is",
      .excludes = "activate"},

@@ -41,10 +41,10 @@ static enum err page_visit(struct verb *v, const Pb__ReadKeptResult *r, verb_kep
         return ERR_CORRUPT;
     }
     for (size_t i = 0; i < r->rows; i++) {
-        struct verb_kept kept = {
-            .key = {get_le64(r->time_ms.data + 8 * i), get_le32(r->mailbox.data + 4 * i), get_le32(r->uid.data + 4 * i)},
-            .internal_s = (int64_t)get_le64(r->internal_s.data + 8 * i),
-            .size = get_le32(r->size.data + 4 * i)};
+        struct verb_kept kept = {.key = {get_le64(r->time_ms.data + 8 * i), get_le32(r->mailbox.data + 4 * i),
+                                         get_le32(r->uid.data + 4 * i)},
+                                 .internal_s = (int64_t)get_le64(r->internal_s.data + 8 * i),
+                                 .size = get_le32(r->size.data + 4 * i)};
         kept.mailbox = text_cut(&texts, r->lens.data + 12 * i);
         kept.from = text_cut(&texts, r->lens.data + 12 * i + 4);
         kept.subject = text_cut(&texts, r->lens.data + 12 * i + 8);
