@@ -2,9 +2,12 @@
 
 #include <sched.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
+
+#define CUSTOMER_THREADS 2
 
 struct steps {
     const struct verb *verb;
@@ -12,7 +15,11 @@ struct steps {
     void *user;
     size_t n, next;
     enum err failed; /* atomic */
-    bool unanswered; /* of the step that failed */
+
+    /* Of the step that failed. */
+    bool unanswered;
+    enum err reported;
+    const char *code;
 };
 
 uint32_t verb_cores(void)
@@ -29,6 +36,8 @@ static void steps_fail(struct steps *s, const struct verb *v, enum err e)
     enum err none = OK;
     if (e != OK && __atomic_compare_exchange_n(&s->failed, &none, e, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
         s->unanswered = v->unanswered;
+        s->reported = v->reported;
+        s->code = v->code;
     }
 }
 
@@ -71,6 +80,9 @@ static void step_run(void *owner, void *memory, void *work)
 
 enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user)
 {
+    if (verb_is_scoped(v)) {
+        threads = (uint32_t)size_min(threads, CUSTOMER_THREADS);
+    }
     struct steps s = {.verb = v, .step = step, .user = user, .n = n};
     const struct pool_config cfg = {.name = "pb-ctl",
                                     .threads = (uint32_t)size_min(threads, n),
@@ -86,5 +98,9 @@ enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step ste
     TRY(pool_open(&cfg, &pool));
     pool_close(pool);
     v->unanswered = s.unanswered;
+    if (s.failed != OK && s.reported == s.failed) {
+        verb_code(v, s.code);
+        return verb_fail_as(v, VERB_FAILED, s.failed);
+    }
     return s.failed;
 }

@@ -9,9 +9,10 @@
 /* Threads for steps that hash passwords. */
 uint32_t verb_cores(void);
 
-/* v is the thread's own, and its arena lasts for the step. A step gives no result, and reports no failure. */
+/* v is the thread's own, and its arena lasts for the step. A step gives no result. It may report its failure. */
 typedef enum err (*verb_step)(struct verb *v, size_t i, void *user);
-/* Runs the steps 0 to n - 1 in any order. The first error is returned, and no step begins after it. */
+/* Runs the steps 0 to n - 1 in any order. The first error is returned, and no step begins after it. A caller with
+ * a scope gets two threads at most. */
 MUST_CHECK enum err verb_parallel(struct verb *v, uint32_t threads, size_t n, verb_step step, void *user);
 
 #endif /* DEPLOY_PROGRAM_VERBS_PARALLEL_H */

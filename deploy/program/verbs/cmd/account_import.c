@@ -40,15 +40,20 @@ static const struct verb_param params[] = {
     {"file", PARAM_INPUT, PARAM_ARG, "with the users and aliases"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only say what would be done"},
     {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
-    {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet"},
+    {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet", .role = ROLE_PROVIDER},
     {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
-    {"format", PARAM_WORD, PARAM_OPTION, "otherwise it is guessed", .label = "NAME", .check = import_format_check},
-    {"encoding", PARAM_TEXT, PARAM_OPTION, "of the file", .label = "NAME"},
-    {"columns", PARAM_TEXT, PARAM_OPTION, "what a table's columns are, with commas between them", .label = "NAMES"},
+    {"format", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "otherwise it is guessed", .label = "NAME",
+     .check = import_format_check},
+    {"encoding", PARAM_TEXT, PARAM_OPTION, "of the file", .label = "NAME", .role = ROLE_OPERATOR},
+    {"columns", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "what a table's columns are, with commas between them",
+     .label = "NAMES"},
     {"domain", PARAM_NEW_DOMAIN, PARAM_OPTION | PARAM_STRICT, "for names that have none"},
-    {"scheme", PARAM_WORD, PARAM_OPTION, "for passwords that name none", .label = "NAME", .check = scheme_check},
-    {"quota_unit", PARAM_WORD, PARAM_OPTION, "for quotas that name none", .label = "UNIT", .check = unit_check},
-    {"source", PARAM_WORD, PARAM_OPTION, "make the users remote, if they are new or never had mail", .label = "NAME"},
+    {"scheme", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "for passwords that name none", .label = "NAME",
+     .check = scheme_check},
+    {"quota_unit", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "for quotas that name none", .label = "UNIT",
+     .check = unit_check},
+    {"source", PARAM_WORD, PARAM_OPTION, "make the users remote, if they are new or never had mail", .label = "NAME",
+     .role = ROLE_OPERATOR},
     {"disable_missing", PARAM_FLAG, PARAM_OPTION, "disable the users of the file's domains who are not in it"},
     {"force", PARAM_FLAG, PARAM_OPTION, "also if those are more than 5 %", .needs = "disable_missing"},
     {NULL},
@@ -174,6 +179,12 @@ static bool messages_are_text(const struct verb *v)
     return (verb_form(v) & FORMS_TEXT) != 0;
 }
 
+/* A program gets one failure, so a step's own stays the last. */
+static bool is_explained(const struct verb *v, enum err e)
+{
+    return e != OK && e == v->reported && verb_form(v) == FORM_DATA;
+}
+
 static enum err file_take(struct verb *v, struct import_set *set)
 {
     SCOPED_BUF(file, IMPORT_FILE_BYTES_MAX);
@@ -195,13 +206,18 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         e = verb_import_plan(v, job);
     }
     import_messages_sort(&job->set);
-    if (messages_are_text(v) || e != OK) {
+    if (messages_are_text(v) || (e != OK && verb_form(v) != FORM_DATA)) {
         verb_file_messages(v, verb_input_label(v, "file"), &job->set);
+    }
+    if (is_explained(v, e)) {
+        return e;
     }
     if (e != OK) {
         return verb_fail(v, e, NULL, "nothing was written: %s", err_text(e));
     }
-    if (!job->set.unreadable && (job->set.n_bad == 0 || verb_given(v, "skip_bad"))) {
+    /* To a program, the problems are the result of a dry run. */
+    if ((!job->set.unreadable && (job->set.n_bad == 0 || verb_given(v, "skip_bad"))) ||
+        (job->dry_run && verb_form(v) == FORM_DATA)) {
         return OK;
     }
     if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
@@ -288,6 +304,9 @@ static enum err account_import_run(struct verb *v)
         return OK;
     }
     enum err e = verb_import_apply(v, &job);
+    if (is_explained(v, e)) {
+        return e;
+    }
     if (e != OK) {
         return verb_fail(v, e, NULL, "stopped at about %zu %s: %s; the same command adds the rest", job.progress.done,
                          job.progress.what, err_text(e));
@@ -304,4 +323,7 @@ VERB(account_import) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = account_import_run,
+    .route = "POST /v1/user-imports",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

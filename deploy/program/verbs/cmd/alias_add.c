@@ -29,4 +29,6 @@ VERB(alias_add) = {
     .fields = verb_alias_targets_fields,
     .missing = VERB_NO_DOMAIN,
     .run = alias_add_run,
+    .route = "PUT|PATCH /v1/aliases/{address}",
+    .role = ROLE_DOMAIN,
 };

@@ -27,4 +27,6 @@ VERB(alias_add_target) = {
     .fields = verb_alias_targets_fields,
     .missing = VERB_NO_DOMAIN,
     .run = alias_add_target_run,
+    .route = "POST /v1/aliases/{address}/targets",
+    .role = ROLE_DOMAIN,
 };

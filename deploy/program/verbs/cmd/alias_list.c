@@ -1,30 +1,35 @@
-#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/directory/scope.h"
 
 static const struct verb_param params[] = {
-    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"},
+    VERB_LIST_PARAMS,
     {NULL},
 };
 
 static const struct verb_cell rows[] = {
     {"alias", CELL_TEXT, "the address or @DOMAIN, as it is stored"},
     {"targets", CELL_TEXTS, "where its mail goes"},
+    {"forward", CELL_BOOL, "whether the address is a user's", .only = FORM_DATA},
     {"spelling", CELL_TEXT, "the address as people write it, if it is stored otherwise", .optional = true,
      .only = FORM_LINES},
     {NULL},
 };
 
-static void alias_row(struct verb *v, const Pb__DirectoryItem *item)
+static enum err alias_rows(struct verb *v, Pb__DirectoryItem *const *items, size_t n)
 {
-    const char *people = verb_name_for_people(v, item->name);
-    VERB_ROW(v, {"alias", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
-             {"targets", .texts = item->targets, .n = item->n_targets}, {"spelling", .text = people});
+    for (size_t i = 0; i < n; i++) {
+        const Pb__DirectoryItem *item = items[i];
+        const char *people = verb_name_for_people(v, item->name);
+        VERB_ROW(v, {"alias", .text = item->name, .shown = verb_form(v) == FORM_TABLE ? people : NULL},
+                 {"targets", .texts = item->targets, .n = item->n_targets}, {"forward", .flag = item->account != 0},
+                 {"spelling", .text = people});
+    }
+    return OK;
 }
 
 static enum err alias_list_run(struct verb *v)
 {
-    return verb_list_rows(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, verb_text(v, "domain"), alias_row);
+    return verb_list_page(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_rows);
 }
 
 VERB(alias_list) = {
@@ -35,4 +40,6 @@ VERB(alias_list) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = alias_list_run,
+    .route = "GET /v1/aliases",
+    .role = ROLE_DOMAIN,
 };

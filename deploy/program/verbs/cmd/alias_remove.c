@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/directory/alias_targets.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/verb.h"
 
@@ -7,16 +7,18 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
+static enum err alias_remove_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
+{
+    (void)made;
+    (void)user;
+    return verb_alias_removable(v, old);
+}
+
 static enum err alias_remove_run(struct verb *v)
 {
     char *name;
-    struct verb_targets old;
     TRY(verb_name(v, verb_text(v, "address"), &name));
-    TRY(verb_alias_replace(v, name, &(struct verb_targets){.n = 0}, &old));
-    if (old.n == 0) {
-        return ERR_NOTFOUND;
-    }
-    return OK;
+    return verb_alias_change(v, name, alias_remove_edit, NULL);
 }
 
 VERB(alias_remove) = {
@@ -25,4 +27,6 @@ VERB(alias_remove) = {
     .params = params,
     .missing = VERB_NO_ALIAS,
     .run = alias_remove_run,
+    .route = "DELETE /v1/aliases/{address}",
+    .role = ROLE_DOMAIN,
 };

@@ -1,10 +1,10 @@
-#include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/directory/alias_targets.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_TEXT, PARAM_SUBJECT, "the alias, or the user who forwards"},
-    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED, "one of its targets"},
+    {"target", PARAM_TEXT, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "one of its targets"},
     {NULL},
 };
 
@@ -19,9 +19,7 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
     const struct verb_texts texts = verb_texts(v, "target");
     const struct verb_targets given = {texts.list, texts.n};
     size_t *out_left = user;
-    if (old->n == 0) {
-        return ERR_NOTFOUND;
-    }
+    TRY(verb_alias_removable(v, old));
     for (size_t i = 0; i < given.n; i++) {
         if (verb_targets_find(v, old, given.list[i]) == old->n) {
             return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"), "%s is none of its targets",
@@ -57,4 +55,6 @@ VERB(alias_remove_target) = {
     .fields = fields,
     .missing = VERB_NO_ALIAS,
     .run = alias_remove_target_run,
+    .route = "DELETE /v1/aliases/{address}/targets/{target}",
+    .role = ROLE_DOMAIN,
 };

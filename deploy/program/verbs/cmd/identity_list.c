@@ -1,6 +1,8 @@
 #include <stdio.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/aliases_of.h"
+#include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/verb.h"
@@ -24,9 +26,18 @@ static void identity_row(struct verb *v, const char *user, const char *address, 
 
 static enum err grant_rows(struct verb *v, const Pb__Setting *setting, void *user)
 {
+    struct verb_texts grants = {.n = 0};
+    bool own = false;
     (void)user;
-    for (size_t i = 0; setting != NULL && i < setting->identities->n_grants; i++) {
-        identity_row(v, setting->name, setting->identities->grants[i], "grant");
+    if (setting != NULL) {
+        TRY(verb_in_scope(v, setting->name, &own));
+    }
+    if (own) {
+        const Pb__Identities *all = setting->identities;
+        TRY(verb_names_in_view(v, (struct verb_texts){all->grants, all->n_grants}, &grants));
+    }
+    for (size_t i = 0; i < grants.n; i++) {
+        identity_row(v, setting->name, grants.list[i], "grant");
     }
     return OK;
 }
@@ -60,4 +71,6 @@ VERB(identity_list) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = identity_list_run,
+    .route = "GET /v1/identities",
+    .role = ROLE_DOMAIN,
 };

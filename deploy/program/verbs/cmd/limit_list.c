@@ -20,13 +20,7 @@ static void values_row(struct verb *v, const char *name, const char *scope, Pb__
     if (values == NULL) {
         return;
     }
-    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
-        const Pb__LimitValue *value = *limit_value(values, kind);
-        row[2 + kind] = (struct verb_value){verb_limit_names[kind].field, .none = value == NULL};
-        if (value != NULL) {
-            row[2 + kind].number = value->value;
-        }
-    }
+    verb_limit_cells_fill(values, row + 2);
     verb_row(v, row, 2 + LIMIT_KINDS);
 }
 
@@ -49,4 +43,6 @@ VERB(limit_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = limit_list_run,
+    .route = "GET /v1/limits",
+    .role = ROLE_PROVIDER,
 };

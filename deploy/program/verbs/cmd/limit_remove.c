@@ -15,7 +15,8 @@ static const struct verb_param params[] = {
 
 static enum err limit_remove_run(struct verb *v)
 {
-    struct verb_limit_edit edit = {.values = {NULL}};
+    struct verb_limit_edit edit = {.removes = true};
+    Pb__LimitValues left;
     bool any = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         edit.named[kind] = verb_given(v, verb_limit_names[kind].field);
@@ -24,7 +25,7 @@ static enum err limit_remove_run(struct verb *v)
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS && !any; kind++) {
         edit.named[kind] = true;
     }
-    return verb_limit_change(v, &edit);
+    return verb_limit_change(v, &edit, &left);
 }
 
 VERB(limit_remove) = {
@@ -33,4 +34,6 @@ VERB(limit_remove) = {
     .params = params,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_remove_run,
+    .route = "DELETE /v1/limits/{name}, DELETE /v1/users/{address}/limits",
+    .role = ROLE_PROVIDER,
 };

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/sending/limit.h"
 #include "deploy/program/verbs/verb.h"
 
@@ -16,7 +17,7 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 }
 
 #define LIMIT_PARAM(name, help, most)                                                                                  \
-    name, PARAM_NUMBER, PARAM_OPTION, help, .label = "N", .max = (most), .check = limit_check
+    name, PARAM_NUMBER, PARAM_OPTION | PARAM_NULLABLE, help, .label = "N", .max = (most), .check = limit_check
 
 static const struct verb_param params[] = {
     VERB_LIMIT_SUBJECT_PARAMS,
@@ -29,22 +30,42 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
+#define SET_CELL(name) name, CELL_NUMBER, "0: no limit; no value: it is inherited"
+
+static const struct verb_cell fields[] = {
+    {"total", CELL_BOOL, "whether these are of the users together"},
+    {SET_CELL("messages_hour")},
+    {SET_CELL("messages_day")},
+    {SET_CELL("recipients_hour")},
+    {SET_CELL("recipients_day")},
+    {SET_CELL("failed_percent")},
+    {NULL},
+};
+
 static enum err limit_set_run(struct verb *v)
 {
-    struct verb_limit_edit edit;
+    struct verb_limit_edit edit = {.removes = false};
     Pb__LimitValue values[LIMIT_KINDS];
+    Pb__LimitValues now;
+    struct verb_value result[1 + LIMIT_KINDS] = {{"total", .flag = verb_given(v, "total")}};
     bool any = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const char *name = verb_limit_names[kind].field;
         pb__limit_value__init(&values[kind]);
-        values[kind].value = (uint32_t)verb_number(v, verb_limit_names[kind].field);
-        edit.values[kind] = &values[kind];
-        edit.named[kind] = verb_given(v, verb_limit_names[kind].field);
+        values[kind].value = (uint32_t)verb_number(v, name);
+        if (verb_given(v, name)) {
+            edit.values[kind] = &values[kind];
+        }
+        edit.named[kind] = verb_sets(v, name);
         any = any || edit.named[kind];
     }
     if (!any) {
         return verb_misuse(v, NULL, "it needs a limit");
     }
-    return verb_limit_change(v, &edit);
+    TRY(verb_limit_change(v, &edit, &now));
+    verb_limit_cells_fill(&now, result + 1);
+    verb_fields(v, result, 1 + LIMIT_KINDS);
+    return OK;
 }
 
 VERB(limit_set) = {
@@ -52,6 +73,9 @@ VERB(limit_set) = {
     .help =
         "limit what each of these users may send to other servers, or with --total all together; none or 0: no limit",
     .params = params,
+    .fields = fields,
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = limit_set_run,
+    .route = "PUT|PATCH /v1/limits/{name}, PUT|PATCH /v1/users/{address}/limits",
+    .role = ROLE_PROVIDER,
 };

@@ -48,4 +48,6 @@ VERB(limit_show) = {
     .fields = fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = limit_show_run,
+    .route = "GET /v1/limits/{name}, GET /v1/users/{address}/limits",
+    .role = ROLE_USER,
 };

@@ -1,9 +1,9 @@
 #include "deploy/program/verbs/users/share.h"
 
 static const struct verb_param params[] = {
-    {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is"},
-    {"grantee", PARAM_WORD, PARAM_ARG, "a user of the owner's domain, or anyone for all of them"},
-    {"folder", PARAM_WORD, PARAM_ARG, "its full name", .excludes = "all"},
+    {"owner", PARAM_USER, PARAM_SUBJECT, "whose folder it is", .member = "address"},
+    {"grantee", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "a user of the owner's domain, or anyone for all of them"},
+    {"folder", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "its full name", .excludes = "all"},
     {"all", PARAM_FLAG, PARAM_OPTION, "all folders, also those that are made later"},
     {"recursive", PARAM_FLAG, PARAM_OPTION, "also the folders below it", .needs = "folder"},
     VERB_RIGHTS_PARAM,
@@ -17,7 +17,7 @@ static enum err share_add_run(struct verb *v)
                                   .subtree = verb_given(v, "all") || verb_given(v, "recursive"),
                                   .rights = verb_rights(v, VERB_RIGHTS_READ)};
     TRY(verb_share_user(v, verb_text(v, "owner"), &owner));
-    TRY(verb_share_grantee(v, owner.name, verb_text(v, "grantee"), &change.identifier));
+    TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
     return verb_share_set(v, &owner, &change);
 }
 
@@ -26,4 +26,6 @@ VERB(share_add) = {
     .help = "give a user, or anyone of the domain, rights on another's folder, in place of earlier ones; default: read",
     .params = params,
     .run = share_add_run,
+    .route = "PUT /v1/users/{address}/shares/{grantee}",
+    .role = ROLE_DOMAIN,
 };

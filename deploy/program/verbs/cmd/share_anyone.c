@@ -99,4 +99,7 @@ VERB(share_anyone) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_SUCH_DOMAIN,
     .run = share_anyone_run,
+    .route = "PUT /v1/domains/{domain}/sharing",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

@@ -1,8 +1,9 @@
+#include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/users/share.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
-    {"user", PARAM_USER, PARAM_SUBJECT, "an owner or a grantee"},
+    {"user", PARAM_USER, PARAM_SUBJECT, "an owner or a grantee", .member = "address"},
     {NULL},
 };
 
@@ -20,11 +21,18 @@ static enum err owner_rows(struct verb *v, struct account_ref owner, const char 
     struct share_right *rights;
     size_t n;
     SCOPED_ARENA(arena, v->arena.limit_bytes);
+    bool seen; /* a rename can leave rights in another domain, where they do not count */
+    TRY(verb_in_view(v, owner.name, &seen));
+    if (!seen) {
+        return OK;
+    }
     owner.actor = NULL;
     TRY(shares_get(v->backend, &owner, NULL, &arena, &rights, &n));
     for (const struct share_right *r = rights; r < rights + n; r++) {
         char letters[RIGHTS_TEXT_BYTES];
-        if (only == NULL || strcmp(r->identifier, only) == 0 || strcmp(r->identifier, GRANTEE_ANYONE_NAME) == 0) {
+        const bool anyone = strcmp(r->identifier, GRANTEE_ANYONE_NAME) == 0;
+        TRY(verb_in_view(v, r->identifier, &seen));
+        if (anyone || (seen && (only == NULL || strcmp(r->identifier, only) == 0))) {
             VERB_ROW(v, {"owner", .text = owner.name},
                      {"folder", .text = r->folder, .shown = r->folder[0] == '\0' ? "(new folders)" : NULL},
                      {"grantee", .text = r->identifier}, {"rights", .text = rights_format(r->rights, false, letters)});
@@ -58,4 +66,6 @@ VERB(share_list) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = share_list_run,
+    .route = "GET /v1/users/{address}/shares",
+    .role = ROLE_USER,
 };

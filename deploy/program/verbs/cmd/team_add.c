@@ -3,6 +3,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/identity.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/share.h"
 #include "frontend/auth/auth.h"
@@ -22,9 +23,10 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
 
 static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the team's address"},
-    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED, "a user of the same domain"},
-    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED, "to be made beside the usual ones", .label = "NAME",
-     .check = folder_check},
+    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user of the same domain",
+     .member = "members"},
+    {"folder", PARAM_WORD, PARAM_OPTION | PARAM_REPEATED | PARAM_UNSCOPED, "to be made beside the usual ones",
+     .label = "NAME", .check = folder_check, .member = "folders"},
     VERB_RIGHTS_PARAM,
     {"no_send", PARAM_FLAG, PARAM_OPTION, "these members may not send as the team"},
     {NULL},
@@ -44,7 +46,7 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
     TRY(verb_domain_find(v, mail_address_domain(team), &domain));
     for (size_t i = 0; i < members.n; i++) {
         const char *name;
-        TRY(verb_share_grantee(v, team, members.list[i], &name));
+        TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
             strcmp(mail_address_domain(name), domain) != 0) {
             return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s", domain);
@@ -119,6 +121,9 @@ static enum err team_add_run(struct verb *v)
         TRY(member_add(v, &team, members.list[i], &revoked));
     }
     verb_identity_await(revoked);
+    if (created) {
+        verb_created(v);
+    }
     VERB_FIELDS(v, {"team", .text = team.name}, {"created", .flag = created},
                 {"members", .texts = members.list, .n = members.n});
     verb_say(v, "%s %s; these members have all its folders%s", team.name, created ? "was made" : "existed already",
@@ -135,4 +140,7 @@ VERB(team_add) = {
     .missing = VERB_NO_DOMAIN,
     .errors = {{ERR_EXISTS, "it is an alias; remove that first (see `pillarbox ctl alias remove`)"}},
     .run = team_add_run,
+    .route = "POST /v1/teams/{address}/members",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

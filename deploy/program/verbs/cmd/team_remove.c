@@ -3,7 +3,7 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the team's address"},
-    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED, "a user who leaves it"},
+    {"member", PARAM_WORD, PARAM_ARG | PARAM_REPEATED | PARAM_UNSCOPED, "a user who leaves it"},
     {NULL},
 };
 
@@ -15,7 +15,7 @@ static enum err team_remove_run(struct verb *v)
     TRY(verb_share_user(v, verb_text(v, "address"), &team));
     for (size_t i = 0; i < members.n; i++) {
         struct share_change change = {.folder = "", .subtree = true};
-        TRY(verb_share_grantee(v, team.name, members.list[i], &change.identifier));
+        TRY(verb_share_grantee(v, "member", team.name, members.list[i], &change.identifier));
         TRY(verb_share_set(v, &team, &change));
         if (strcmp(change.identifier, GRANTEE_ANYONE_NAME) != 0) {
             TRY(verb_identity_revoke(v, change.identifier, team.id, &revoked));
@@ -30,4 +30,7 @@ VERB(team_remove) = {
     .help = "take members out of a team: they lose its folders and may not send as it; the mailbox stays",
     .params = params,
     .run = team_remove_run,
+    .route = "DELETE /v1/teams/{address}/members/{member}",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

@@ -34,14 +34,18 @@ static enum err numbered_name(struct verb *v, size_t i, void *user, char **out)
     return OK;
 }
 
+static struct verb_quota numbered_quota(size_t i, void *user)
+{
+    (void)i;
+    return ((const struct numbered *)user)->quota;
+}
+
 static enum err numbered_row(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row)
 {
     const struct numbered *all = user;
     (void)v;
     (void)i;
     io_row->credentials = all->credentials;
-    io_row->quota_bytes = all->quota.bytes;
-    io_row->quota_messages = all->quota.messages;
     return OK;
 }
 
@@ -52,7 +56,7 @@ static enum err user_add_many_run(struct verb *v)
     const uint64_t count = verb_number(v, "count");
     Pb__Credentials credentials = PB__CREDENTIALS__INIT;
     struct numbered all = {.credentials = &credentials};
-    const struct verb_batch_maker maker = {1, &all, numbered_name, numbered_row};
+    const struct verb_batch_maker maker = {1, &all, numbered_name, numbered_quota, numbered_row};
     TRY(verb_credentials(v, &credentials));
     TRY(verb_domain_find(v, domain, &all.domain));
     TRY(verb_quota_default(v, all.domain, &all.quota));

@@ -1,4 +1,4 @@
-#include "deploy/program/verbs/users/login.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/verb.h"
 
 static const struct verb_param params[] = {
@@ -8,7 +8,9 @@ static const struct verb_param params[] = {
 
 static enum err user_disable_run(struct verb *v)
 {
-    return verb_login_set(v, verb_text(v, "address"), true);
+    struct verb_user_row user;
+    TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
+    return verb_user_disabled_set(v, &user, true);
 }
 
 VERB(user_disable) = {

@@ -1,7 +1,6 @@
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/credentials.h"
 #include "deploy/program/verbs/verb.h"
-#include "frontend/auth/auth.h"
-#include "frontend/auth/credentials_hash.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_NEW_ADDRESS, PARAM_SUBJECT, "the user's address and login"},
@@ -14,15 +13,9 @@ static enum err user_import_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     Pb__Credentials credentials = PB__CREDENTIALS__INIT;
-    struct slice text;
-    TRY(verb_secret(v, "hash", &text));
-    text = slice_sub(text, (size_t)(slice_trim(text).p - text.p), text.n);
-    enum err e = credentials_import(text, verb_text(v, "scheme"), &v->arena, &credentials);
-    if (e != OK && e != ERR_NOMEM) {
-        return verb_fail_on(v, ERR_INVAL, "hash", address, "the hash %s%s", hash_problem(e),
-                            e == ERR_NOTFOUND ? ": write {SCHEME} before it, or give --scheme" : "");
-    }
-    TRY(e);
+    struct verb_password hash;
+    TRY(verb_hash_take(v, "hash", verb_text(v, "scheme"), &hash));
+    TRY(verb_password_make(v, &hash, &credentials));
     return verb_account_make(v, address, &credentials, NULL);
 }
 

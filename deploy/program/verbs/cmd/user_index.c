@@ -26,6 +26,9 @@ static enum err switch_set(struct verb *v, struct verb_exchange *x, const Pb__Re
     Pb__OpIndexSet op = PB__OP_INDEX_SET__INIT;
     op.account = x->account.v;
     op.off = strcmp(verb_text(v, "state"), "off") == 0;
+    if ((op.off != 0) == (before->index_off != 0)) {
+        return OK;
+    }
     x->message = &op.base;
     verb_audit(v, before->name, switch_words(before->index_off), switch_words(op.off));
     return verb_exchange(v, x);
@@ -53,4 +56,6 @@ VERB(user_index) = {
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
     .run = user_index_run,
+    .route = "PUT /v1/users/{address}/index",
+    .role = ROLE_DOMAIN,
 };

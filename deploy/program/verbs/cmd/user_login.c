@@ -15,7 +15,8 @@ static enum err login_name_check(struct verb *v, const struct verb_param *p, con
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED, "these replace the present ones", .check = login_name_check},
+    {"name", PARAM_WORD, PARAM_POSITION | PARAM_REPEATED | PARAM_NULLABLE, "these replace the present ones",
+     .check = login_name_check, .member = "login_names"},
     {"off", PARAM_FLAG, PARAM_OPTION, "remove all", .excludes = "name"},
     {NULL},
 };
@@ -84,7 +85,7 @@ static enum err user_login_run(struct verb *v)
     const struct verb_texts wanted = verb_texts(v, "name");
     TRY(verb_user_find(v, verb_text(v, "address"), &user));
     TRY(verb_login_names_get(v, user->name, &names));
-    if ((wanted.n > 0 || verb_given(v, "off")) && !verb_login_names_same(names, wanted)) {
+    if ((wanted.n > 0 || verb_given(v, "off") || verb_cleared(v, "name")) && !verb_login_names_same(names, wanted)) {
         TRY(login_names_replace(v, user, wanted));
         TRY(source_name_warn(v, user, names, wanted));
         names = wanted;
@@ -102,4 +103,6 @@ VERB(user_login) = {
     .missing = VERB_NO_USER,
     .errors = {{ERR_EXISTS, "another user has one of these names"}},
     .run = user_login_run,
+    .route = "PUT /v1/users/{address}/login-names",
+    .role = ROLE_PROVIDER,
 };

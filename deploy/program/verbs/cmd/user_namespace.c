@@ -38,4 +38,6 @@ VERB(user_namespace) = {
     .forms = FORMS_ALL,
     .errors = {{ERR_NONEMPTY, "a folder was made below INBOX meanwhile; try again"}},
     .run = user_namespace_run,
+    .route = "PUT /v1/users/{address}/namespace",
+    .role = ROLE_DOMAIN,
 };

@@ -1,38 +1,53 @@
-#include "deploy/program/verbs/audit.h"
-#include "frontend/auth/auth.h"
-#include "deploy/program/verbs/verb.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/tokens/bearer.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/credentials.h"
-#include "deploy/program/verbs/users/account.h"
+#include "frontend/auth/auth.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
-    {"none", PARAM_FLAG, PARAM_OPTION, "leave only application passwords and tokens"},
+    {"none", PARAM_FLAG, PARAM_OPTION, "leave only application passwords and tokens", .role = ROLE_DOMAIN},
+    {"old_password", PARAM_SECRET, 0, "the present password; only the API asks for it", .label = "Old password"},
     VERB_PASSWORD_PARAM,
     {NULL},
 };
 
+/* A password of our own would outlast the user's removal from the server that checks it now. */
+static enum err external_password_refuse(struct verb *v, const struct verb_user_row *user)
+{
+    const Pb__ResolvedTarget *found;
+    TRY(verb_account_find(v, user->name, &found));
+    if (found->has_login_url && strcmp(credentials_scheme_of(user->row->credentials).name, "none") == 0) {
+        verb_code(v, "external_password");
+        return verb_fail(v, ERR_PERM, NULL, "another server checks this password; change it there");
+    }
+    return OK;
+}
+
+static enum err own_password_take(struct verb *v, const struct verb_user_row *user, Pb__Credentials *out)
+{
+    struct verb_password password;
+    TRY(verb_password_take(v, "password", &password));
+    TRY(external_password_refuse(v, user));
+    TRY(verb_password_confirm(v, "old_password", user->name));
+    return verb_password_make(v, &password, out);
+}
+
 static enum err user_passwd_run(struct verb *v)
 {
-    struct shard_id shard;
-    struct account_id account;
-    const Pb__ReadAccountResult *now;
-    const char *change = "new";
-    Pb__Credentials cred = PB__CREDENTIALS__INIT;
-    Pb__OpCredentialsSet op = PB__OP_CREDENTIALS_SET__INIT;
-    TRY(verb_account(v, verb_text(v, "address"), &shard, &account));
+    struct verb_user_row user;
+    Pb__Credentials made = PB__CREDENTIALS__INIT;
+    TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
     if (verb_given(v, "none")) {
         TRY(verb_require(v, FEATURE_APP_PASSWORDS));
-        cred.password_off = true;
-        change = "off";
+        TRY(verb_administrator_guard(v, "address", user.name));
+        made.password_off = true;
+    } else if (v->caller->principal != NULL) {
+        TRY(own_password_take(v, &user, &made));
     } else {
-        TRY(verb_credentials(v, &cred));
+        TRY(verb_credentials(v, &made));
     }
-    TRY(verb_account_read(v, shard, account, &now));
-    op.account = account.v;
-    op.credentials = &cred;
-    verb_audit(v, now->name, arena_printf(&v->arena, "scheme=%s", credentials_scheme_of(now->credentials).name),
-               arena_printf(&v->arena, "scheme=%s password=%s", credentials_scheme_of(&cred).name, change));
-    return verb_call(v, shard, account, METHOD_CREDENTIALS_SET, &op.base, NULL);
+    return verb_user_credentials_set(v, &user, &made);
 }
 
 VERB(user_passwd) = {
@@ -41,4 +56,6 @@ VERB(user_passwd) = {
     .params = params,
     .missing = VERB_NO_USER,
     .run = user_passwd_run,
+    .route = "POST /v1/users/{address}/password",
+    .role = ROLE_USER,
 };

@@ -1,10 +1,8 @@
 #include <inttypes.h>
 
-#include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/users/usage.h"
-#include "deploy/program/verbs/users/quota.h"
-#include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/change.h"
+#include "deploy/program/verbs/users/usage.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -28,31 +26,16 @@ static void quota_say(struct verb *v, const struct verb_usage *u)
     }
 }
 
-static enum err quota_set(struct verb *v, struct shard_id shard, struct account_id account,
-                          const Pb__ReadAccountResult *before)
-{
-    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
-    op.account = account.v;
-    op.quota_bytes = verb_number(v, "bytes");
-    op.quota_messages = verb_number(v, "messages");
-    verb_audit(v, before->name, verb_quota_words(v, before->quota_bytes, before->quota_messages),
-               verb_quota_words(v, op.quota_bytes, op.quota_messages));
-    return verb_call(v, shard, account, METHOD_QUOTA_SET, &op.base, NULL);
-}
-
 static enum err user_quota_run(struct verb *v)
 {
-    struct shard_id shard;
-    struct account_id account;
-    const Pb__ReadAccountResult *r;
-    TRY(verb_account(v, verb_text(v, "address"), &shard, &account));
-    TRY(verb_account_read(v, shard, account, &r));
+    struct verb_user_row user;
+    TRY(verb_user_row_find(v, verb_text(v, "address"), &user));
     if (verb_given(v, "bytes")) {
-        TRY(quota_set(v, shard, account, r));
-        TRY(verb_account_read(v, shard, account, &r));
+        TRY(verb_user_quota_set(v, &user, (struct verb_quota){verb_number(v, "bytes"), verb_number(v, "messages")}));
+        TRY(verb_account_read(v, user.shard, user.account, &user.row));
     }
-    const struct verb_usage usage = verb_usage_of(r);
-    verb_usage_give(v, r->name, &usage, verb_fields);
+    const struct verb_usage usage = verb_usage_of(user.row);
+    verb_usage_give(v, user.row->name, &usage, verb_fields);
     if (verb_form(v) == FORM_LINES) {
         quota_say(v, &usage);
     }

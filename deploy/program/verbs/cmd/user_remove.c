@@ -1,5 +1,6 @@
 #include <inttypes.h>
 
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/remove.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
@@ -19,6 +20,7 @@ static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
+    TRY(verb_administrator_guard(v, "address", address));
     enum err e = verb_user_remove(v, address, &r);
     if (r.dropped > 0) {
         verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);
@@ -39,4 +41,6 @@ VERB(user_remove) = {
     .fields = fields,
     .missing = VERB_NO_USER,
     .run = user_remove_run,
+    .route = "DELETE /v1/users/{address}",
+    .role = ROLE_DOMAIN,
 };

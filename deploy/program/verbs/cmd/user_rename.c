@@ -1,12 +1,13 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
-    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG, "the new address and login"},
+    {"new_address", PARAM_NEW_ADDRESS, PARAM_ARG | PARAM_OWNED, "the new address and login", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "the old address gets no more mail"},
     {NULL},
 };
@@ -81,6 +82,7 @@ static enum err rename_explain(struct verb *v, const struct renaming *r, enum er
         return verb_rename_interrupted(v, e, verb_text(v, "address"));
     }
     if (e == ERR_EXISTS) {
+        verb_code(v, "address_taken");
         return verb_fail(v, e, "new_address", "%s is a user already, or an alias of others", to);
     }
     if (e == ERR_NOTFOUND && r->found) {
@@ -97,6 +99,7 @@ static enum err user_rename_run(struct verb *v)
     if (verb_name_same(v, from, to)) {
         return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
     }
+    TRY(verb_administrator_guard(v, "address", from));
     enum err e = user_rename(v, &r);
     if (e != OK) {
         return rename_explain(v, &r, e);
@@ -114,4 +117,7 @@ VERB(user_rename) = {
     .fields = fields,
     .missing = VERB_NO_USER,
     .run = user_rename_run,
+    .route = "POST /v1/users/{address}/rename",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

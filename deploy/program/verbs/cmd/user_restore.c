@@ -5,6 +5,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "deploy/program/verbs/users/share.h"
@@ -15,7 +16,8 @@
 
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "that the user had"},
-    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION, "the address that the user is to have", .label = "NEW-ADDRESS"},
+    {"as", PARAM_NEW_ADDRESS, PARAM_OPTION | PARAM_OWNED, "the address that the user is to have",
+     .label = "NEW-ADDRESS", .member = "to"},
     {"account", PARAM_NUMBER, PARAM_OPTION, "which one, as `user removed` lists it", .label = "ID", .min = 1},
     {NULL},
 };
@@ -78,7 +80,9 @@ static enum err name_put(struct verb *v, const struct restoring *r, char *name)
     op.name = name;
     op.account = r->found->account;
     op.shard = r->shard.v;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+    op.quota_bytes = r->found->quota_bytes;
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+    return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = 1});
 }
 
 /* A removal that was cut short has left the old name. It is replaced and not removed: another restore may be under way,
@@ -141,6 +145,22 @@ static enum err revival_missed(struct verb *v, struct restoring *r)
     return same ? OK : ERR_NOTFOUND;
 }
 
+/* Only who names the account may give one tenant's mail to another. */
+static enum err kept_owner_check(struct verb *v, const struct restoring *r)
+{
+    const Pb__HostedDomain *domain;
+    if (r->found->tenant == 0 || r->wanted != 0) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, r->name, &domain));
+    if (domain->tenant != r->found->tenant) {
+        return verb_fail(v, ERR_PERM, "account",
+                         "the account %" PRIu64 " was another tenant's; name it with --account to hand its mail over",
+                         r->found->account);
+    }
+    return OK;
+}
+
 static enum err user_restore(struct verb *v, const char *address, const char *as, struct restoring *r)
 {
     char *old_name;
@@ -150,6 +170,7 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
     if (r->found == NULL) {
         return ERR_NOTFOUND;
     }
+    TRY(kept_owner_check(v, r));
     TRY(name_give(v, r));
     enum err e = account_revive(v, r);
     if (e == ERR_NOTFOUND) {
@@ -163,7 +184,9 @@ static void shares_restore(struct verb *v, const struct restoring *r)
 {
     const struct account_ref owner = owner_of(r);
     if (verb_share_announce(v, &owner) != OK) {
-        verb_warn_on(v, r->name, "if it shares with anyone, repeat one `pillarbox ctl share add` to have that listed");
+        verb_warn_on(
+            v, r->name,
+            "if it shares with anyone, give one such right again to have that listed (see `pillarbox ctl share add`)");
     }
 }
 
@@ -173,6 +196,7 @@ static enum err user_restore_run(struct verb *v)
     struct restoring r = {.wanted = verb_number(v, "account")};
     enum err e = user_restore(v, verb_text(v, "address"), as, &r);
     if (e == ERR_EXISTS) {
+        verb_code(v, "address_taken");
         return verb_fail(v, e, "as", "%s is a user or an alias now; name another address with --as", as);
     }
     if (r.found != NULL && !r.named) {
@@ -193,4 +217,7 @@ VERB(user_restore) = {
     .fields = fields,
     .missing = "no such account is kept (see `pillarbox ctl user removed`, and storage.undelete_retention)",
     .run = user_restore_run,
+    .route = "POST /v1/users/{address}/restore",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

@@ -1,12 +1,17 @@
 #include <stdio.h>
 
+#include "deploy/program/verbs/access.h"
+#include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/aliases_of.h"
+#include "deploy/program/verbs/directory/identity.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/senders.h"
 #include "deploy/program/verbs/logins/login_names.h"
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/users/namespace.h"
 #include "deploy/program/verbs/users/session.h"
@@ -50,7 +55,7 @@ static const struct verb_cell fields[] = {
     {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
     {"text_index", CELL_BOOL, "whether the user's mail is indexed"},
     VERB_NAMESPACE_CELLS,
-    {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end"},
+    {"forward", CELL_TEXTS, "where a forward takes the user's mail in the end; for a customer, its targets"},
     {"sieve_script", CELL_TEXT, "the active script"},
     {"blocked_senders", CELL_NUMBER, "entries on that list"},
     {"allowed_senders", CELL_NUMBER, "entries on that list"},
@@ -120,6 +125,7 @@ static enum err account_show(struct verb *v, const struct showing *s)
     TRY(verb_account_read(v, s->shard, s->account, &r));
     struct verb_usage usage = verb_usage_of(r);
     struct credentials_scheme scheme = credentials_scheme_of(r->credentials);
+    verb_version(v, verb_user_version(r));
     verb_usage_give(v, s->name, &usage, verb_fields);
     VERB_FIELDS(v, {"account", .number = s->account.v}, {"shard", .number = s->shard.v},
                 {"disabled", .flag = r->disabled}, {"password_scheme", .text = scheme.name},
@@ -130,12 +136,24 @@ static enum err account_show(struct verb *v, const struct showing *s)
     return logins_show(v, s, r->credentials);
 }
 
+/* A customer must not learn where another's aliases lead. */
+static enum err forward_targets_show(struct verb *v, const struct showing *s)
+{
+    struct verb_targets targets;
+    TRY(verb_alias_get(v, s->name, &targets));
+    VERB_FIELDS(v, {"forward", .texts = targets.list, .n = targets.n});
+    return OK;
+}
+
 /* Where the mail goes in the end: aliases among the forward's targets are expanded. */
 static enum err forward_show(struct verb *v, const struct showing *s)
 {
     const Pb__ReadResolveResult *r;
     char *addresses[DIR_TARGETS_MAX];
     size_t n = 0;
+    if (verb_is_scoped(v)) {
+        return forward_targets_show(v, s);
+    }
     TRY(verb_resolve(v, s->name, &r));
     for (; r->forwarded != NULL && n < r->forwarded->n_targets && n < DIR_TARGETS_MAX; n++) {
         const Pb__ResolvedTarget *t = r->forwarded->targets[n];
@@ -166,17 +184,13 @@ static enum err senders_show(struct verb *v, const struct showing *s)
 
 static enum err sending_show(struct verb *v, const struct showing *s)
 {
-    Pb__Setting *setting;
+    struct verb_texts grants;
     struct verb_limit_use use;
-    Pb__Identities identities = PB__IDENTITIES__INIT;
     struct verb_queue_counts queued = {.oldest_ms = 0};
     const Pb__ResolvedTarget user = {.account = s->account.v, .shard = s->shard.v};
-    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_IDENTITIES, s->name, &setting));
+    TRY(verb_identity_grants(v, s->name, &grants));
     TRY(verb_queue_count(v, s->shard, s->account, &queued));
-    if (setting != NULL) {
-        identities = *setting->identities;
-    }
-    VERB_FIELDS(v, {"identities", .texts = identities.grants, .n = identities.n_grants},
+    VERB_FIELDS(v, {"identities", .texts = grants.list, .n = grants.n},
                 {"queued_recipients", .number = queued.recipients[PB__QUEUE_ITEM__STATE__ANY]},
                 {"queued_since", .number = queued.oldest_ms});
     TRY(verb_limit_use_read(v, &(struct verb_limit_subject){s->name, mail_address_domain(s->name), &user}, &use));
@@ -231,4 +245,6 @@ VERB(user_show) = {
     .fields = fields,
     .forms = FORMS_ALL,
     .run = user_show_run,
+    .route = "GET /v1/users/{address}",
+    .role = ROLE_USER,
 };

@@ -3,6 +3,7 @@
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/usage.h"
 #include "proto/base/scope.h"
@@ -35,8 +36,8 @@ static const struct verb_param params[] = {
     {"name", PARAM_WORD, PARAM_OPTIONAL_SUBJECT, "only this domain or user", .label = "DOMAIN | ADDRESS"},
     {"sort", PARAM_CHOICE, PARAM_OPTION, "the order; the largest come first", .choices = "name|size|messages|percent",
      .check = sort_check},
-    {"over", PARAM_WORD, PARAM_OPTION, "only users who use this much or more", .label = "PERCENT%|BYTES",
-     .otherwise = "0B", .check = over_check},
+    {"over", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "only users who use this much or more",
+     .label = "PERCENT%|BYTES", .otherwise = "0B", .check = over_check},
     {NULL},
 };
 
@@ -146,9 +147,10 @@ static enum err users_find(struct verb *v, const char *name, struct report *r)
         TRY(verb_account_find(v, name, &user));
         return report_add(r, user->name, user->shard, user->account);
     }
-    if (name[0] != '\0') {
-        TRY(verb_domain_find(v, name, &stored));
+    if (name[0] == '\0') {
+        return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, item_add, r);
     }
+    TRY(verb_domain_find(v, name, &stored));
     return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, name, item_add, r);
 }
 
@@ -224,4 +226,6 @@ VERB(user_usage) = {
     .forms = FORMS_ALL,
     .missing = "there is no such user or domain",
     .run = user_usage_run,
+    .route = "GET /v1/usage",
+    .role = ROLE_DOMAIN,
 };

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
@@ -116,7 +117,8 @@ static enum err alias_write(struct verb *v, const char *address, uint64_t forwar
     op.expected = old->list;
     op.n_expected = old->n;
     verb_audit(v, address, before, after);
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    return verb_tenant_refusal(v, e, address, (struct verb_growth){.aliases = 1});
 }
 
 enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit, void *user)

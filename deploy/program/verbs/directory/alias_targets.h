@@ -15,4 +15,8 @@ typedef enum err (*verb_targets_edit)(struct verb *v, const struct verb_targets 
 MUST_CHECK enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const char **out_address,
                                               struct verb_targets *out_old);
 
+/* Before targets are taken away. ERR_NOTFOUND: there are none. It reports a precondition that fails, and an alias
+ * domain that the caller may not change. */
+MUST_CHECK enum err verb_alias_removable(struct verb *v, const struct verb_targets *old);
+
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIAS_TARGETS_H */

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/directory/alias.h"
-#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/scope.h"
 #include "proto/base/hash.h"
 #include "proto/base/hmap.h"
 #include "proto/base/rng.h"
@@ -142,7 +142,7 @@ enum err verb_aliases_of(struct verb *v, const char *user, struct account_id acc
     enum err e = own_add(&search, user);
     while (e == OK && search.reaching.count > known) {
         known = search.reaching.count;
-        e = verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_visit, &search);
+        e = verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_visit, &search);
     }
     hmap_fini(&search.asked);
     hmap_fini(&search.reaching);

@@ -1,4 +1,4 @@
-/* The aliases that lead to an account, by however many steps. */
+/* The aliases that lead to an account, by however many steps. Only those in the caller's view are followed. */
 #ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_ALIASES_OF_H
 

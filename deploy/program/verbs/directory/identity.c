@@ -1,15 +1,26 @@
 #include "deploy/program/verbs/directory/identity.h"
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/scope.h"
+#include "deploy/program/verbs/resource.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
+
+#define GRANTS_AT_ONCE_MAX 1000
 
 const struct verb_param verb_identity_params[] = {
     {"user", PARAM_ADDRESS, PARAM_SUBJECT, "who sends"},
     {"address", PARAM_ADDRESS, PARAM_ARG | PARAM_REPEATED | PARAM_CATCH_ALL,
      "the sender's address, or @DOMAIN for all of a domain", .label = "ADDRESS|@DOMAIN"},
+    {NULL},
+};
+
+const struct verb_cell verb_identity_fields[] = {
+    {"user", CELL_TEXT, "who sends"},
+    {"grants", CELL_TEXTS, "as which further addresses, or as all of which @DOMAIN"},
     {NULL},
 };
 
@@ -92,6 +103,93 @@ enum err verb_identity_change(struct verb *v, verb_identity_edit edit)
     }
     TRY(verb_account_find(v, verb_text(v, "user"), &account));
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, account->name, grants_edit, &change);
+}
+
+/* --- all grants of a user --- */
+
+static struct verb_texts grants_of(const Pb__Setting *setting)
+{
+    if (setting == NULL || setting->identities == NULL) {
+        return (struct verb_texts){.n = 0};
+    }
+    return (struct verb_texts){setting->identities->grants, setting->identities->n_grants};
+}
+
+enum err verb_identity_grants(struct verb *v, const char *user, struct verb_texts *out)
+{
+    Pb__Setting *setting;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_IDENTITIES, user, &setting));
+    return verb_names_in_view(v, grants_of(setting), out);
+}
+
+enum err verb_identity_give(struct verb *v, const char *user)
+{
+    struct verb_texts grants;
+    TRY(verb_identity_grants(v, user, &grants));
+    verb_version(v, verb_version_of_texts(0, grants.list, grants.n));
+    VERB_FIELDS(v, {"user", .text = user}, {"grants", .texts = grants.list, .n = grants.n});
+    return OK;
+}
+
+static bool grants_have(struct verb_texts grants, const char *address)
+{
+    return grant_find(&(Pb__Identities){.grants = grants.list, .n_grants = grants.n}, address) < grants.n;
+}
+
+/* The grants that the caller cannot see stay. ERR_EXISTS: nothing changes. */
+static enum err grants_replace_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
+{
+    struct grants_change *change = user;
+    Pb__Identities *made = &change->identities;
+    const struct verb_texts old = grants_of(op->setting);
+    struct verb_texts seen;
+    TRY(verb_names_in_view(v, old, &seen));
+    TRY(verb_precondition(v, true, verb_version_of_texts(0, seen.list, seen.n)));
+    pb__identities__init(made);
+    made->grants = arena_calloc(&v->arena, old.n + change->addresses.n + 1, sizeof(char *));
+    if (made->grants == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < old.n; i++) {
+        if (!grants_have(seen, old.list[i]) || grants_have(change->addresses, old.list[i])) {
+            made->grants[made->n_grants++] = old.list[i];
+        }
+    }
+    const size_t kept = made->n_grants;
+    for (size_t i = 0; i < change->addresses.n; i++) {
+        if (grant_find(made, change->addresses.list[i]) == made->n_grants) {
+            made->grants[made->n_grants++] = change->addresses.list[i];
+        }
+    }
+    if (kept == old.n && made->n_grants == kept) {
+        return ERR_EXISTS;
+    }
+    verb_audit(v, op->setting->name, verb_targets_text(v, &(struct verb_targets){old.list, old.n}),
+               verb_targets_text(v, &(struct verb_targets){made->grants, made->n_grants}));
+    op->setting->identities = made;
+    op->remove = made->n_grants == 0;
+    return OK;
+}
+
+enum err verb_identity_replace(struct verb *v, const char *address, const char *param)
+{
+    const Pb__ResolvedTarget *user;
+    struct grants_change change = {.addresses = verb_texts(v, param)};
+    if (change.addresses.n > GRANTS_AT_ONCE_MAX) {
+        return verb_fail(v, ERR_INVAL, param, "there are more than %d grants", GRANTS_AT_ONCE_MAX);
+    }
+    for (size_t i = 0; i < change.addresses.n; i++) {
+        if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK ||
+            domain_name_problem(mail_address_split_str(change.addresses.list[i]).domain, DOMAIN_REMOTE) != NULL) {
+            return verb_fail(v, ERR_INVAL, param, "grant %zu is neither user@domain nor @domain", i + 1);
+        }
+    }
+    TRY(verb_account_find(v, address, &user));
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_IDENTITIES, user->name, grants_replace_edit, &change);
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    return verb_identity_give(v, user->name);
 }
 
 /* --- one grant, for other verbs --- */

@@ -1,6 +1,5 @@
 #include "deploy/program/verbs/directory/list.h"
 
-#include "deploy/program/verbs/directory/names.h"
 #include <stdio.h>
 
 #define PAGE 500
@@ -27,31 +26,4 @@ enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const
         snprintf(after, sizeof(after), "%s", r->items[r->n_items - 1]->name);
         arena_reset(&v->arena);
     }
-}
-
-struct listing {
-    void (*row)(struct verb *v, const Pb__DirectoryItem *item);
-    size_t n;
-};
-
-static enum err item_give(struct verb *v, const Pb__DirectoryItem *item, void *user)
-{
-    struct listing *l = user;
-    l->row(v, item);
-    if (++l->n % PAGE == 0) {
-        return verb_flush(v);
-    }
-    return OK;
-}
-
-enum err verb_list_rows(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
-                        void (*row)(struct verb *v, const Pb__DirectoryItem *item))
-{
-    const char *stored;
-    if (domain == NULL) {
-        domain = "";
-    } else {
-        TRY(verb_domain_find(v, domain, &stored));
-    }
-    return verb_list_visit(v, what, domain, item_give, &(struct listing){row});
 }

@@ -9,9 +9,5 @@
 MUST_CHECK enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
                                     enum err (*visit)(struct verb *v, const Pb__DirectoryItem *item, void *user),
                                     void *user);
-/* The same for a verb that gives them as its rows. The domain must exist; NULL: all domains. The walk ends when nobody
- * reads the rows. */
-MUST_CHECK enum err verb_list_rows(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
-                                   void (*row)(struct verb *v, const Pb__DirectoryItem *item));
 
 #endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_LIST_H */

@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
@@ -128,6 +129,10 @@ static enum err sources_exist(struct verb *v, bool *io_any)
 
 static enum err source_refuse(struct verb *v, const char *name, const char *source)
 {
+    if (verb_is_scoped(v)) {
+        return verb_fail(v, ERR_LOCKED, NULL, "%s cannot be renamed while its mail moves in",
+                         verb_safe(&v->arena, name));
+    }
     return verb_fail(v, ERR_LOCKED, NULL,
                      "the source %s knows %s by this address; rename it after `pillarbox ctl account switch`", source,
                      verb_safe(&v->arena, name));
@@ -351,10 +356,21 @@ static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void 
     return e;
 }
 
+/* To another customer the old address is one elsewhere: its aliases are not changed, and it does not learn the new one.
+ */
+static enum err aliases_follow(struct verb *v, void *rename)
+{
+    const uint64_t tenant = verb_principal(v)->tenant_id;
+    if (verb_is_scoped(v) && tenant != 0) {
+        return verb_tenant_visit(v, tenant, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
+    }
+    return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
+}
+
 enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
 {
     void *user = (void *)(uintptr_t)r;
-    TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_follow, user));
+    TRY(aliases_follow(v, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
 }

@@ -38,12 +38,24 @@ enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out)
     return verb_missing(v, subject_find(v, name, out), name, "there is no such user or domain");
 }
 
+void verb_limit_cells_fill(Pb__LimitValues *values, struct verb_value out[LIMIT_KINDS])
+{
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const Pb__LimitValue *value = *limit_value(values, kind);
+        out[kind] = (struct verb_value){verb_limit_names[kind].field, .none = value == NULL};
+        if (value != NULL) {
+            out[kind].number = value->value;
+        }
+    }
+}
+
 /* What a change is made of. The setting that is written points into it. */
 struct editing {
     struct verb_limit_edit edit;
     bool total;
     Pb__SendLimits limits;
     Pb__LimitValues values;
+    Pb__LimitValues now;
 };
 
 static enum err values_describe(Pb__LimitValues *values, const char *prefix, struct buf *out)
@@ -64,6 +76,15 @@ static enum err limits_describe(const void *of, struct buf *out)
     return values_describe(limits->total, "total_", out);
 }
 
+static bool limit_differs(const Pb__LimitValue *a, const Pb__LimitValue *b)
+{
+    if (a == NULL || b == NULL) {
+        return a != b;
+    }
+    return a->value != b->value;
+}
+
+/* ERR_EXISTS: nothing changes. */
 static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
 {
     struct editing *e = user;
@@ -80,13 +101,14 @@ static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     bool changed = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         Pb__LimitValue **value = limit_value(*values, kind);
-        if (e->edit.named[kind] && *value != e->edit.values[kind]) {
+        if (e->edit.named[kind] && limit_differs(*value, e->edit.values[kind])) {
             *value = e->edit.values[kind];
             changed = true;
         }
     }
+    e->now = **values;
     if (!changed) {
-        return ERR_NOTFOUND;
+        return ERR_EXISTS;
     }
     if (pb__limit_values__get_packed_size(*values) == 0) {
         *values = NULL;
@@ -96,7 +118,7 @@ static enum err limits_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit)
+enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, Pb__LimitValues *out)
 {
     struct editing editing = {.edit = *edit, .total = verb_given(v, "total")};
     struct verb_limit_subject subject = {.name = NULL};
@@ -105,5 +127,12 @@ enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit)
         return verb_refuse(v, "total", "--total is for a domain or --all");
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_LIMITS, subject.name, limits_edit, &editing);
+    *out = editing.now;
+    if (e == ERR_EXISTS && !edit->removes) {
+        return OK;
+    }
+    if (e == ERR_EXISTS) {
+        e = ERR_NOTFOUND;
+    }
     return verb_missing(v, e, subject.name, "no such limit is set (see `pillarbox ctl limit list`)");
 }

@@ -14,8 +14,8 @@ extern const struct verb_limit_name verb_limit_names[LIMIT_KINDS];
 
 // clang-format off
 #define VERB_LIMIT_SUBJECT_PARAMS \
-    {"name", PARAM_TEXT, PARAM_SUBJECT, "a user, a domain, or * for all", .label = "USER | DOMAIN", .excludes = "all"}, \
-    {"all", PARAM_FLAG, PARAM_OPTION, "all users"}
+    {"name", PARAM_TEXT, PARAM_SUBJECT, "a user, a domain, or * for all", .label = "USER | DOMAIN", .excludes = "all", .member = "address"}, \
+    {"all", PARAM_FLAG, PARAM_OPTION, "all users", .role = ROLE_PROVIDER}
 #define VERB_LIMIT_TOTAL_PARAM {"total", PARAM_FLAG, PARAM_OPTION, "of these users together, not of each"}
 // clang-format on
 
@@ -29,12 +29,17 @@ struct verb_limit_subject {
 /* Looks up what VERB_LIMIT_SUBJECT_PARAMS name. */
 MUST_CHECK enum err verb_limit_subject(struct verb *v, struct verb_limit_subject *out);
 
+/* The cells that are named after the limits. */
+void verb_limit_cells_fill(Pb__LimitValues *values, struct verb_value out[LIMIT_KINDS]);
+
 struct verb_limit_edit {
     bool named[LIMIT_KINDS];
     Pb__LimitValue *values[LIMIT_KINDS]; /* NULL removes a limit that is named */
+    bool removes;                        /* it is an error if none of those is set */
 };
 
-/* Changes the limits of the subject: those of each user, or with VERB_LIMIT_TOTAL_PARAM their total. */
-MUST_CHECK enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit);
+/* Changes the limits of the subject: those of each user, or with VERB_LIMIT_TOTAL_PARAM their total. Nothing is
+ * written if they are so already. *out: those limits as they are now. */
+MUST_CHECK enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, Pb__LimitValues *out);
 
 #endif /* DEPLOY_PROGRAM_VERBS_SENDING_LIMIT_H */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/verbs/access.h"
 #include "proto/base/clock.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
@@ -112,7 +113,11 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *su
         out->rows[out->n_rows++] = each_row(&all, kind);
     }
     for (size_t i = all.n; i > 0; i--) {
-        total_rows_add(&all.list[i - 1], out);
+        bool own; /* a total tells what others send */
+        TRY(verb_in_scope(v, all.list[i - 1].name, &own));
+        if (own) {
+            total_rows_add(&all.list[i - 1], out);
+        }
     }
     return OK;
 }

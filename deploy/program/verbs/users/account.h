@@ -3,6 +3,7 @@
 #define DEPLOY_PROGRAM_VERBS_USERS_ACCOUNT_H
 
 #include "deploy/program/verbs/call.h"
+#include "deploy/program/verbs/users/quota.h"
 
 /* Looks an account up by name. ERR_NOTFOUND. */
 MUST_CHECK enum err verb_account(struct verb *v, const char *name, struct shard_id *out_shard,
@@ -14,5 +15,7 @@ MUST_CHECK enum err verb_account_read(struct verb *v, struct shard_id shard, str
  * quota, with other bytes unless quota_bytes is NULL. */
 MUST_CHECK enum err verb_account_make(struct verb *v, const char *address, Pb__Credentials *cred,
                                       const uint64_t *quota_bytes);
+/* The same for a name as it is stored, with this quota. ERR_EXISTS. Both report a limit of the tenant. */
+MUST_CHECK enum err verb_account_create(struct verb *v, char *name, Pb__Credentials *cred, struct verb_quota quota);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_ACCOUNT_H */

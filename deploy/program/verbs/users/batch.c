@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "frontend/auth/auth.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -70,6 +71,8 @@ struct round {
     const struct verb_batch_maker *maker;
     size_t first, n;
     struct verb_batch_item *items;
+    uint64_t *quotas; /* in bytes, as the directory has reserved them */
+    size_t refused;   /* a batch that has met a tenant's limit; atomic */
 };
 
 void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row)
@@ -86,18 +89,27 @@ void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row)
 
 static enum err names_reserve(struct verb *v, size_t batch, void *user)
 {
-    const struct round *r = user;
+    struct round *r = user;
     const size_t at = batch * VERB_BATCH_MAX;
     char *names[VERB_BATCH_MAX];
+    uint64_t quotas[VERB_BATCH_MAX];
     ProtobufCMessage *reply = NULL;
     Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
     op.names = names;
     op.n_names = size_min(r->n - at, VERB_BATCH_MAX);
+    op.quota_bytes = quotas;
+    op.n_quota_bytes = op.n_names;
     for (size_t i = 0; i < op.n_names; i++) {
         TRY(r->maker->name(v, r->first + at + i, r->maker->user, &names[i]));
+        quotas[i] = r->maker->quota(r->first + at + i, r->maker->user).bytes;
     }
     TRY(verb_shards(v, &op.shards));
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply));
+    enum err e =
+        verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply);
+    if (e == ERR_QUOTA) {
+        __atomic_store_n(&r->refused, batch, __ATOMIC_RELAXED);
+    }
+    TRY(e);
     const Pb__OpDirAccountAddManyResult *placed = (const Pb__OpDirAccountAddManyResult *)(const void *)reply;
     if (placed->n_accounts != op.n_names) {
         return ERR_CORRUPT;
@@ -105,13 +117,18 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
     for (size_t i = 0; i < op.n_names; i++) {
         r->items[at + i] =
             (struct verb_batch_item){{placed->accounts[i]->shard}, {placed->accounts[i]->account}, r->first + at + i};
+        r->quotas[at + i] = quotas[i];
+        if (placed->accounts[i]->reserved) {
+            r->quotas[at + i] = placed->accounts[i]->quota_bytes;
+        }
     }
     return OK;
 }
 
 static enum err accounts_make(struct verb *v, const struct verb_batch_item *items, size_t n, const void *user)
 {
-    const struct verb_batch_maker *maker = user;
+    const struct round *r = user;
+    const struct verb_batch_maker *maker = r->maker;
     Pb__OpAccountCreate rows[VERB_BATCH_MAX];
     Pb__OpAccountCreate *list[VERB_BATCH_MAX];
     const Pb__OpAccountCreate *previous = NULL;
@@ -120,6 +137,8 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
         list[i] = &rows[i];
         pb__op_account_create__init(&rows[i]);
         rows[i].account = items[i].account.v;
+        rows[i].quota_bytes = r->quotas[items[i].index - r->first];
+        rows[i].quota_messages = maker->quota(items[i].index, maker->user).messages;
         TRY(maker->name(v, items[i].index, maker->user, &rows[i].name));
         TRY(maker->row(v, items[i].index, maker->user, &rows[i]));
         TRY(verb_namespace_inherit(v, previous, &rows[i]));
@@ -131,20 +150,34 @@ static enum err accounts_make(struct verb *v, const struct verb_batch_item *item
     return verb_call(v, items[0].shard, (struct account_id){0}, METHOD_ACCOUNT_CREATE_MANY, &op.base, NULL);
 }
 
+static enum err round_reserve(struct verb *v, struct round *r)
+{
+    char *name;
+    enum err e = verb_parallel(v, r->maker->threads, (r->n + VERB_BATCH_MAX - 1) / VERB_BATCH_MAX, names_reserve, r);
+    if (e != ERR_QUOTA) {
+        return e;
+    }
+    const size_t at = r->refused * VERB_BATCH_MAX;
+    TRY(r->maker->name(v, r->first + at, r->maker->user, &name));
+    return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = size_min(r->n - at, VERB_BATCH_MAX)});
+}
+
 enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n)
 {
     uint32_t shards;
     SCOPED_ARENA(arena, ARENA_BYTES);
     TRY(verb_shards(v, &shards));
     const size_t most = size_min(n, u64_max((size_t)shards * ROUND_SHARD_ACCOUNTS, ROUND_ACCOUNTS_MIN));
-    struct round r = {.maker = maker, .items = arena_calloc(&arena, most + 1, sizeof(*r.items))};
-    if (r.items == NULL) {
+    struct round r = {.maker = maker,
+                      .items = arena_calloc(&arena, most + 1, sizeof(*r.items)),
+                      .quotas = arena_calloc(&arena, most + 1, sizeof(*r.quotas))};
+    if (r.items == NULL || r.quotas == NULL) {
         return ERR_NOMEM;
     }
     for (; r.first < n; r.first += r.n) {
         r.n = size_min(n - r.first, most);
-        TRY(verb_parallel(v, maker->threads, (r.n + VERB_BATCH_MAX - 1) / VERB_BATCH_MAX, names_reserve, &r));
-        TRY(batches_run(v, maker->threads, r.items, r.n, accounts_make, maker));
+        TRY(round_reserve(v, &r));
+        TRY(batches_run(v, maker->threads, r.items, r.n, accounts_make, &r));
     }
     return OK;
 }

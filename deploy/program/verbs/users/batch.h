@@ -4,6 +4,7 @@
 #define DEPLOY_PROGRAM_VERBS_USERS_BATCH_H
 
 #include "deploy/program/verbs/parallel.h"
+#include "deploy/program/verbs/users/quota.h"
 
 #define VERB_BATCH_MAX 200
 
@@ -17,13 +18,14 @@ struct verb_batch_maker {
     uint32_t threads;
     void *user;
     enum err (*name)(struct verb *v, size_t i, void *user, char **out);
-    /* Fills in the credentials and the quota. */
+    struct verb_quota (*quota)(size_t i, void *user);
+    /* Fills in the credentials. */
     enum err (*row)(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row);
 };
 
 /* Reserves some thousand names, makes their accounts, and goes on with the next ones. Accounts that exist are left as
  * they are; a name that was only reserved gets its account. ERR_NOTFOUND: a domain is not ours. ERR_EXISTS: a name is
- * an alias. */
+ * an alias. Reports a limit of a tenant. */
 MUST_CHECK enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n);
 /* The audit log's words for a new account. */
 void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row);

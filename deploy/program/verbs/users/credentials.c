@@ -2,13 +2,16 @@
 
 #include <string.h>
 
+#include "deploy/program/verbs/access.h"
 #include "frontend/auth/auth.h"
-#include "frontend/auth/credentials_hash.h"
+#include "frontend/auth/credentials_digest.h"
 #include "deploy/program/verbs/verb.h"
 #include "proto/base/rng.h"
+#include "proto/base/scope.h"
 
 #define HASH_BYTES_MIN 20
 #define SCHEME_BYTES_MAX 24
+#define BCRYPT_PASSWORD_BYTES 72
 
 /* "{SSHA}...": a hash as other servers write it. */
 static bool has_scheme(struct slice text)
@@ -41,23 +44,129 @@ static bool has_fields(struct slice text)
     return text.n >= HASH_BYTES_MIN && text.p[0] == '$' && dollars >= 3;
 }
 
+static void parsed_wipe(struct password_hash *h)
+{
+    explicit_bzero(h, sizeof(*h));
+}
+
+/* A clear password may end in a space. */
+static struct slice without_leading_space(struct slice text)
+{
+    return slice_sub(text, (size_t)(slice_trim(text).p - text.p), text.n);
+}
+
+/* e: what hash_parse has said of it. */
+static bool looks_like_hash(struct slice text, enum err e)
+{
+    return e == OK || e == ERR_LIMIT || e == ERR_INVAL || has_scheme(slice_trim(text)) || has_fields(slice_trim(text));
+}
+
+static enum err password_of_hash(struct verb *v, const struct password_hash *h, struct verb_password *out)
+{
+    SCOPED_BUF(formatted, 2 * HASH_TEXT_BYTES_MAX);
+    struct slice text = slice_make(h->text, h->text_n);
+    if (h->kind != HASH_CLEAR) {
+        TRY(hash_format(h, &formatted));
+        text = buf_slice(&formatted);
+    }
+    const char *copy = arena_slice_str(&v->arena, text);
+    if (copy == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = (struct verb_password){slice_make(copy, text.n), h->kind != HASH_CLEAR, hash_is_unsalted(h)};
+    return OK;
+}
+
 enum err verb_credentials(struct verb *v, Pb__Credentials *out)
 {
-    struct slice text;
-    TRY(verb_secret(v, "password", &text));
-    struct slice trimmed = slice_trim(text);
-    enum err e = credentials_import(slice_sub(text, (size_t)(trimmed.p - text.p), text.n), NULL, &v->arena, out);
-    if (e == ERR_NOMEM) {
-        return e;
-    }
+    SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
+    struct verb_password p = {.is_hash = false};
+    TRY(verb_secret(v, "password", &p.text));
+    enum err e = hash_parse(without_leading_space(p.text), NULL, &h);
     if (e == OK) {
         verb_warn_plain(v, "that is a password hash, or names its scheme, and was taken so");
-        return OK;
-    }
-    if (e == ERR_LIMIT || e == ERR_INVAL || has_scheme(trimmed) || has_fields(trimmed)) {
+        TRY(password_of_hash(v, &h, &p));
+    } else if (looks_like_hash(p.text, e)) {
         return verb_fail_plain(v, ERR_INVAL, "password",
                                "that looks like a password hash, but %s; it was not made the password",
                                hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
     }
-    return credentials_make(text, rng_system(), &v->arena, out);
+    return verb_password_make(v, &p, out);
+}
+
+enum err verb_password_take(struct verb *v, const char *param, struct verb_password *out)
+{
+    SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
+    struct slice text;
+    TRY(verb_secret(v, param, &text));
+    if (text.n == 0 || text.n > HASH_CLEAR_BYTES_MAX || slice_find(text, '\0') < text.n ||
+        slice_find(text, '\r') < text.n || slice_find(text, '\n') < text.n) {
+        return verb_fail(v, ERR_INVAL, param, "a password is one line of 1 to %d bytes", HASH_CLEAR_BYTES_MAX);
+    }
+    if (looks_like_hash(text, hash_parse(without_leading_space(text), NULL, &h))) {
+        return verb_fail(v, ERR_INVAL, param, "that looks like a password hash; it was not made the password");
+    }
+    *out = (struct verb_password){.text = text};
+    return OK;
+}
+
+enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, struct verb_password *out)
+{
+    SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
+    const char *hint = "";
+    struct slice text;
+    TRY(verb_secret(v, param, &text));
+    enum err e = hash_parse(without_leading_space(text), scheme, &h);
+    if (e == OK && h.costly && verb_is_scoped(v)) {
+        e = ERR_LIMIT;
+    }
+    if (e == OK) {
+        return password_of_hash(v, &h, out);
+    }
+    if (e == ERR_NOTFOUND && verb_param_find(v->def, "scheme") != NULL) {
+        hint = ": write {SCHEME} before it, or give --scheme";
+    }
+    return verb_fail_on(v, ERR_INVAL, param, verb_subject(v), "the hash %s%s", hash_problem(e), hint);
+}
+
+/* DES and bcrypt read only the beginning of a password, so they would take a new one for the old one. */
+static bool hash_reads_all(const Pb__Credentials *has, struct slice password)
+{
+    const char *scheme = credentials_scheme_of(has).name;
+    return strcmp(scheme, "DES-CRYPT") != 0 && (strcmp(scheme, "BLF-CRYPT") != 0 || password.n < BCRYPT_PASSWORD_BYTES);
+}
+
+enum err verb_password_is_set(const struct verb_password *p, const Pb__Credentials *has, bool *out)
+{
+    SCOPED_BUF(stored, 2 * HASH_TEXT_BYTES_MAX);
+    if (p->is_hash) {
+        TRY(credentials_export(has, &stored));
+        *out = slice_eq(buf_slice(&stored), p->text) ||
+               credentials_digest_compare(has->imported, &(struct digest_key){.id = 0}, p->text) == DIGEST_SAME;
+        return OK;
+    }
+    const enum err e = credentials_verify(has, p->text);
+    if (e != ERR_AUTH) {
+        TRY(e);
+    }
+    *out = e == OK && hash_reads_all(has, p->text);
+    return OK;
+}
+
+enum err verb_password_make(struct verb *v, const struct verb_password *p, Pb__Credentials *out)
+{
+    struct digest_key key = {.id = 0};
+    if (!p->is_hash) {
+        return credentials_make(p->text, rng_system(), &v->arena, out);
+    }
+    TRY(credentials_import(p->text, NULL, &v->arena, out));
+    enum err e = verb_require(v, FEATURE_IMPORT_DIGEST);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    if (p->unsalted) {
+        key.id = DIGEST_KEY_STRETCHED;
+    }
+    return credentials_digest_make(&key, p->text, rng_system(), &v->arena, &out->imported);
 }

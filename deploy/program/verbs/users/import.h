@@ -33,6 +33,7 @@ struct verb_import_found {
     struct account_id account; /* 0: the directory has no such user */
     bool is_user;              /* and the account was made too */
     bool is_alias;
+    bool is_alias_domain;
     unsigned changes;        /* that would make it what the entry says */
     const char *old_targets; /* with CHANGE_TARGETS */
     bool unreachable;        /* a target is elsewhere, and SMTP cannot name it */
@@ -45,6 +46,7 @@ struct verb_import_found {
 
 struct verb_import_domain {
     const char *stored; /* its spelling in the directory; NULL: it is not ours */
+    bool foreign;       /* it lies outside the caller's scope, and counts as not ours */
     bool create;
     size_t n_wanted; /* entries that say something */
     struct verb_quota quota;
@@ -93,6 +95,11 @@ MUST_CHECK enum err verb_import_credentials(struct verb *v, const struct verb_im
                                             const char *hash, Pb__Credentials **out);
 MUST_CHECK enum err verb_import_password_update(struct verb *v, const struct verb_import *job,
                                                 const struct import_entry *e, const Pb__ReadAccountResult *has);
+
+/* --- import_scope.c --- */
+
+/* Makes the entries bad that ask for more than the caller may do. It comes before anything is looked up for them. */
+MUST_CHECK enum err verb_import_scope_check(struct verb *v, struct verb_import *job);
 
 /* --- import_logins.c --- */
 

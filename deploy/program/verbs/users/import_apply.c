@@ -1,4 +1,6 @@
 /* Makes the changes of an import's plan. */
+#include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include <inttypes.h>
@@ -92,17 +94,20 @@ static enum err clear_hash(struct verb *v, size_t i, void *user)
     return OK;
 }
 
+static struct verb_quota new_quota(const struct verb_import *job, const struct import_entry *e)
+{
+    const struct verb_quota *usual = &job->domains[e->domain->index].quota;
+    return (struct verb_quota){given_or(e->quota_bytes, usual->bytes), given_or(e->quota_messages, usual->messages)};
+}
+
 static enum err row_fill(struct verb *v, struct verb_import *job, const struct new_user *u, Pb__OpAccountCreate *io_row)
 {
     const struct import_entry *e = u->entry;
-    const struct verb_quota *quota = &job->domains[e->domain->index].quota;
     TRY(verb_import_credentials(v, job, e, u->hash, &io_row->credentials));
     if (job->source != NULL) {
         io_row->source = (char *)(uintptr_t)job->source;
     }
     io_row->credentials->disabled = e->disabled.value != 0;
-    io_row->quota_bytes = given_or(e->quota_bytes, quota->bytes);
-    io_row->quota_messages = given_or(e->quota_messages, quota->messages);
     verb_progress_add(&job->progress, !e->clear); /* the others were counted when they were hashed */
     return OK;
 }
@@ -111,6 +116,12 @@ static enum err user_name(struct verb *v, size_t i, void *user, char **out)
 {
     const struct round *r = user;
     return stored_name(v, r->job, r->users[i].entry, out);
+}
+
+static struct verb_quota user_quota(size_t i, void *user)
+{
+    const struct round *r = user;
+    return new_quota(r->job, r->users[i].entry);
 }
 
 static enum err user_row(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row)
@@ -126,8 +137,12 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
     const struct round *r = user;
     const struct verb_import_found *found = &r->job->found[r->reserved[i].entry->index];
     Pb__OpAccountCreate row = PB__OP_ACCOUNT_CREATE__INIT;
+    const struct verb_quota quota = new_quota(r->job, r->reserved[i].entry);
     row.account = found->account.v;
+    row.quota_bytes = quota.bytes;
+    row.quota_messages = quota.messages;
     TRY(stored_name(v, r->job, r->reserved[i].entry, &row.name));
+    TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));
     verb_batch_audit(v, &row);
@@ -136,7 +151,7 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
 
 static enum err round_run(struct verb *v, struct round *r)
 {
-    const struct verb_batch_maker maker = {VERB_CALLERS, r, user_name, user_row};
+    const struct verb_batch_maker maker = {VERB_CALLERS, r, user_name, user_quota, user_row};
     TRY(verb_parallel(v, verb_cores(), r->n_clear, clear_hash, r));
     TRY(verb_parallel(v, VERB_CALLERS, r->n_reserved, reserved_make, r));
     TRY(verb_batch_make(v, &maker, r->n));
@@ -184,29 +199,6 @@ static enum err users_make(struct verb *v, struct verb_import *job)
 
 /* --- users that exist --- */
 
-static enum err quota_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
-                             const Pb__ReadAccountResult *has)
-{
-    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
-    op.account = found->account.v;
-    op.quota_bytes = given_or(e->quota_bytes, has->quota_bytes);
-    op.quota_messages = given_or(e->quota_messages, has->quota_messages);
-    verb_audit(v, has->name, verb_quota_words(v, has->quota_bytes, has->quota_messages),
-               verb_quota_words(v, op.quota_bytes, op.quota_messages));
-    return verb_call(v, found->shard, found->account, METHOD_QUOTA_SET, &op.base, NULL);
-}
-
-static enum err disabled_update(struct verb *v, const struct import_entry *e, const struct verb_import_found *found,
-                                const Pb__ReadAccountResult *has)
-{
-    static const char *const words[] = {"disabled=no", "disabled=yes"};
-    Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
-    op.account = found->account.v;
-    op.disabled = e->disabled.value != 0;
-    verb_audit(v, has->name, words[has->disabled != 0], words[op.disabled]);
-    return verb_call(v, found->shard, found->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
-}
-
 /* Only the account's shard knows of mail that was deleted long ago. */
 static enum err source_update(struct verb *v, const struct verb_import *job, struct verb_import_found *found,
                               const Pb__ReadAccountResult *has)
@@ -236,20 +228,25 @@ static enum err user_update(struct verb *v, size_t i, void *user)
     const struct import_entry *e = import_entry_at(&job->set, i);
     struct verb_import_found *found = &job->found[i];
     const Pb__ReadAccountResult *has;
+    char *name;
     unsigned changes = verb_import_changes(job, i);
     if ((changes & CHANGES_OF_ACCOUNT) == 0) {
         return OK;
     }
     TRY(verb_account_read(v, found->shard, found->account, &has));
+    TRY(stored_name(v, job, e, &name));
+    const struct verb_user_row row = {name, found->shard, found->account, has};
     if ((changes & (CHANGE_PASSWORD | CHANGE_HASH | CHANGE_DIGEST)) !=
         0) { /* first, while the version is the one that was read */
         TRY(verb_import_password_update(v, job, e, has));
     }
     if ((changes & CHANGE_QUOTA) != 0) {
-        TRY(quota_update(v, e, found, has));
+        const struct verb_quota quota = {given_or(e->quota_bytes, has->quota_bytes),
+                                         given_or(e->quota_messages, has->quota_messages)};
+        TRY(verb_user_quota_set(v, &row, quota));
     }
     if ((changes & CHANGE_DISABLED) != 0) {
-        TRY(disabled_update(v, e, found, has));
+        TRY(verb_user_disabled_set(v, &row, e->disabled.value != 0));
     }
     if ((changes & CHANGE_SOURCE) != 0) {
         TRY(source_update(v, job, found, has));
@@ -304,7 +301,8 @@ static enum err alias_write(struct verb *v, size_t i, void *user)
     }
     verb_audit(v, op.address, arena_slice_str(&v->arena, slice_str(job->found[i].old_targets)),
                arena_slice_str(&v->arena, slice_trim(buf_slice(&words))));
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL));
+    enum err written = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_ALIAS_SET, &op.base, NULL);
+    TRY(verb_tenant_refusal(v, written, op.address, (struct verb_growth){.aliases = 1}));
     verb_progress_add(&job->progress, 1);
     return OK;
 }

@@ -1,4 +1,5 @@
 /* Which domains of a file are ours, and which may be made. */
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/directory/list.h"
@@ -8,6 +9,7 @@
 
 #define MODELS_MAX 2000
 #define FEW_ENTRIES 2
+#define CUSTOMER_DOMAINS_MAX 10000
 
 /* The domains of which another one may be a misspelling: ours, and those that the file has often. */
 struct models {
@@ -91,7 +93,13 @@ static enum err domain_look_up(struct verb *v, struct verb_import *job, const st
 {
     struct verb_import_domain *ours = &job->domains[d->index];
     const char *stored;
+    bool own;
     arena_reset(&v->arena);
+    TRY(verb_in_scope(v, d->name, &own));
+    if (!own) {
+        ours->foreign = true;
+        return import_go_on(import_bad(&job->set, d->line, "the domain '%s' is not one of yours", d->name));
+    }
     enum err e = verb_domain_find(v, d->name, &stored);
     if (e == ERR_NOTFOUND) {
         return OK;
@@ -114,11 +122,15 @@ enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
         const struct import_entry *e = import_entry_at(&job->set, i);
         job->domains[e->domain->index].n_wanted += !e->bad && (e->named || e->password != NULL || e->n_targets > 0);
     }
-    TRY(models_find(v, job, &models));
+    if (!verb_is_scoped(v)) {
+        TRY(models_find(v, job, &models));
+    } else if (job->set.n_domains > CUSTOMER_DOMAINS_MAX) {
+        return ERR_LIMIT;
+    }
     for (size_t i = 0; i < job->set.n_domains; i++) {
         const struct import_domain *d = import_domain_at(&job->set, i);
         TRY(domain_look_up(v, job, d));
-        if (job->domains[i].stored == NULL && job->domains[i].n_wanted > 0) {
+        if (job->domains[i].stored == NULL && !job->domains[i].foreign && job->domains[i].n_wanted > 0) {
             TRY(import_go_on(missing_decide(job, &models, d)));
         }
     }

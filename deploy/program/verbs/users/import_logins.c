@@ -1,4 +1,5 @@
 /* The login names of an import. One list of the directory has those of all users. */
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/directory/setting.h"
@@ -51,7 +52,7 @@ static enum err file_addresses_compare(struct verb_import *job)
 
 enum err verb_import_logins_compare(struct verb *v, struct verb_import *job)
 {
-    if (job->set.entries_by_login.count == 0) {
+    if (job->set.entries_by_login.count == 0 || verb_is_scoped(v)) {
         return OK;
     }
     TRY(verb_require(v, FEATURE_LOGIN_NAMES));

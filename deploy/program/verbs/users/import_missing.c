@@ -1,7 +1,8 @@
 /* `account import --disable-missing`. */
+#include "deploy/program/verbs/tokens/bearer.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/import.h"
 
-#include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/batch.h"
 
@@ -24,8 +25,10 @@ enum err verb_import_missing_note(struct verb_import *job, const Pb__DirectoryIt
 static enum err missing_visit(struct verb *v, size_t i, const Pb__ReadAccountResult *account, void *user)
 {
     bool *enabled = user;
-    (void)v;
     enabled[i] = !account->disabled;
+    if (enabled[i]) {
+        return verb_administrator_guard(v, "disable_missing", account->name);
+    }
     return OK;
 }
 
@@ -52,12 +55,8 @@ static enum err missing_disable(struct verb *v, size_t i, void *user)
     struct verb_import *job = user;
     const struct verb_batch_item *item = &missing_items(job)[i];
     const Pb__ReadAccountResult *has;
-    Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
     TRY(verb_account_read(v, item->shard, item->account, &has));
-    op.account = item->account.v;
-    op.disabled = true;
-    verb_audit(v, has->name, "disabled=no", "disabled=yes");
-    TRY(verb_call(v, item->shard, item->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+    TRY(verb_user_disabled_set(v, &(struct verb_user_row){has->name, item->shard, item->account, has}, true));
     verb_progress_add(&job->progress, 1);
     return OK;
 }

@@ -1,4 +1,6 @@
 /* Compares the entries of a file with the cluster. */
+#include "deploy/program/verbs/access.h"
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/users/batch.h"
@@ -90,6 +92,7 @@ static enum err name_visit(struct verb *v, const Pb__DirectoryItem *item, void *
         return OK;
     }
     found->is_alias = true;
+    found->is_alias_domain = mail_address_is_whole_domain(item->targets[0]);
     if (e->n_targets > 0 && !targets_same(e, item)) {
         return targets_differ(job, item, found);
     }
@@ -145,6 +148,9 @@ static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountR
     if (job->source != NULL && (e->password != NULL || e->named)) {
         source_compare(job->source, has, found);
     }
+    if (e->password != NULL || (found->changes & CHANGE_DISABLED) != 0) {
+        TRY(verb_administrator_guard(v, "file", e->address));
+    }
     if (e->password == NULL) {
         return OK;
     }
@@ -192,6 +198,10 @@ static enum err target_elsewhere_look_up(struct verb *v, const char *target, str
     if (mail_address_valid(slice_str(target), MAIL_ADDRESS_REMOTE)) {
         return OK;
     }
+    if (verb_is_scoped(v)) { /* who must not learn which domains are ours */
+        found->unreachable = true;
+        return OK;
+    }
     TRY(verb_resolve(v, target, &r));
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         found->unreachable = true;
@@ -209,16 +219,19 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
     TRY(import_address_fold(&v->arena, slice_str(target), &address));
     const struct import_entry *e = import_entry_find(&job->set, address);
     const struct import_domain *d = import_domain_find(&job->set, mail_address_domain(address));
-    if (mail_address_is_whole_domain(target)) {
+    if (mail_address_is_whole_domain(target) && !verb_is_scoped(v)) {
         return target_domain_look_up(v, job, d, target, found);
     }
-    if (d == NULL) {
+    if (d == NULL || job->domains[d->index].foreign) {
         return target_elsewhere_look_up(v, target, found);
     }
     if (strchr(address, '+') != NULL || (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
         return OK;
     }
     TRY(verb_resolve(v, target, &r));
+    if (r->n_aliases > 0 && verb_is_scoped(v)) { /* it may lead through another customer's names */
+        return OK;
+    }
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || job->domains[d->index].create) {
         found->nobody = target;
     }
@@ -258,7 +271,8 @@ static bool names_itself(struct verb *v, const struct import_entry *e)
 }
 
 /* NULL: it can be done. */
-static const char *entry_problem(const struct import_entry *e, const struct verb_import_found *found, bool to_itself)
+static const char *entry_problem(const struct verb *v, const struct import_entry *e,
+                                 const struct verb_import_found *found, bool to_itself)
 {
     bool user = e->password != NULL || found->is_user;
     bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
@@ -266,11 +280,14 @@ static const char *entry_problem(const struct import_entry *e, const struct verb
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
         return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
     }
+    if (found->is_alias_domain && e->n_targets > 0 && verb_is_scoped(v)) {
+        return "is an alias domain, and has no catch-all of its own";
+    }
     if (found->unreachable) {
         return "has a target to which no mail can be sent";
     }
     if (e->password != NULL && found->is_alias && found->account.v == 0) {
-        return "is an alias here, and cannot become a user before `pillarbox ctl alias remove`";
+        return "is an alias here, and cannot become a user before that is removed";
     }
     if (user && e->only_alias) {
         return "is a user, and stands among the aliases of another address";
@@ -327,7 +344,7 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
 {
     struct verb_import_found *found = &job->found[e->index];
     bool to_itself = names_itself(v, e);
-    const char *problem = entry_problem(e, found, to_itself);
+    const char *problem = entry_problem(v, e, found, to_itself);
     if (problem != NULL) {
         e->bad = true;
         return import_bad(&job->set, e->line, "%s %s", e->address, problem);
@@ -380,6 +397,7 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
         return ERR_NOMEM;
     }
     TRY(verb_import_plan_domains(v, job));
+    TRY(verb_import_scope_check(v, job));
     TRY(names_find(v, job));
     TRY(verb_import_key(v, job));
     TRY(verb_import_logins_compare(v, job));

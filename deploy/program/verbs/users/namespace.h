@@ -6,9 +6,9 @@
 #include "proto/rpc/namespace.h"
 
 #define VERB_NAMESPACE_PARAMS                                                                                          \
-    {"prefix", PARAM_TEXT, PARAM_OPTION, "INBOX. or INBOX/, or '' for none", .label = "TEXT"},                         \
+    {"prefix", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "INBOX. or INBOX/, or '' for none", .label = "TEXT"},        \
     {                                                                                                                  \
-        "separator", PARAM_TEXT, PARAM_OPTION, "/ or .", .label = "CHAR"                                               \
+        "separator", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "/ or .", .label = "CHAR"                              \
     }
 
 #define VERB_NAMESPACE_CELLS                                                                                           \

@@ -1,7 +1,9 @@
 #include "deploy/program/verbs/users/removed.h"
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/tenant.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 
@@ -23,6 +25,19 @@ static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadR
     return OK;
 }
 
+/* A customer has only what was removed while the domain was its own. */
+static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, bool *out)
+{
+    const Pb__HostedDomain *domain;
+    TRY(verb_in_scope(v, a->name, out));
+    if (!*out || !verb_is_scoped(v)) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, a->name, &domain));
+    *out = verb_domain_inherits(domain, a->tenant, a->generation);
+    return OK;
+}
+
 static enum err shard_list(struct verb *v, struct shard_id shard, const char *name, verb_removed_visit visit,
                            void *user)
 {
@@ -32,7 +47,11 @@ static enum err shard_list(struct verb *v, struct shard_id shard, const char *na
         const Pb__ReadRemovedResult *page;
         TRY(page_read(v, shard, &req, &page));
         for (size_t i = 0; i < page->n_accounts; i++) {
-            TRY(visit(v, shard, page->accounts[i], user));
+            bool wanted;
+            TRY(kept_is_callers(v, page->accounts[i], &wanted));
+            if (wanted) {
+                TRY(visit(v, shard, page->accounts[i], user));
+            }
         }
         req.after = page->next;
         if (name[0] == '\0') {
@@ -85,6 +104,10 @@ enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufC
     Pb__Setting *settings[USER_KINDS_MAX];
     Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
     struct verb_targets forward;
+    const Pb__HostedDomain *domain;
+    TRY(verb_domain_owner(v, name, &domain));
+    d.tenant = domain->tenant;
+    d.generation = domain->generation;
     d.settings = settings;
     TRY(settings_save(v, name, &d));
     TRY(verb_alias_get(v, name, &forward));
@@ -98,6 +121,45 @@ enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufC
     return OK;
 }
 
+/* Leaves a tenant's user only the grants for that tenant's domains: another may have got a domain meanwhile. */
+static enum err kept_grants_filter(struct verb *v, const char *name, Pb__Identities *io)
+{
+    const Pb__HostedDomain *own;
+    size_t n = 0;
+    TRY(verb_domain_owner(v, name, &own));
+    for (size_t i = 0; i < io->n_grants; i++) {
+        const Pb__HostedDomain *granted = NULL;
+        enum err e = verb_domain_owner(v, io->grants[i], &granted);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+        }
+        if ((granted == NULL && own->tenant == 0) || (granted != NULL && granted->tenant == own->tenant)) {
+            io->grants[n++] = io->grants[i];
+        }
+    }
+    if (n < io->n_grants) {
+        verb_warn_on(v, name, "its grants for domains of other owners do not come back");
+    }
+    io->n_grants = n;
+    return OK;
+}
+
+static enum err kept_setting_restore(struct verb *v, const char *name, Pb__Setting *setting)
+{
+    if (setting->identities != NULL) {
+        TRY(kept_grants_filter(v, name, setting->identities));
+        if (setting->identities->n_grants == 0) {
+            return OK;
+        }
+    }
+    enum err e = verb_setting_copy(v, setting, name);
+    if (e == ERR_EXISTS) {
+        verb_warn_on(v, name, "its login names do not come back, since another user has one of them");
+        return OK;
+    }
+    return e;
+}
+
 enum err verb_removed_directory_restore(struct verb *v, const char *name, const char *old_name,
                                         ProtobufCBinaryData packed)
 {
@@ -105,12 +167,7 @@ enum err verb_removed_directory_restore(struct verb *v, const char *name, const 
     TRY(pb_unpack(&pb__user_directory__descriptor, slice_make(packed.data, packed.len), &v->arena, &message));
     const Pb__UserDirectory *d = (const Pb__UserDirectory *)(const void *)message;
     for (size_t i = 0; i < d->n_settings; i++) {
-        enum err e = verb_setting_copy(v, d->settings[i], name);
-        if (e == ERR_EXISTS) {
-            verb_warn_on(v, name, "its login names do not come back, since another user has one of them");
-        } else {
-            TRY(e);
-        }
+        TRY(kept_setting_restore(v, name, d->settings[i]));
     }
     struct verb_targets forward = {d->forward, d->n_forward};
     struct verb_rename names;

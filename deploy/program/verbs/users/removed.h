@@ -8,7 +8,7 @@
 typedef enum err (*verb_removed_visit)(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *account,
                                        void *user);
 /* Visits those that had the name (as it is stored), with their `directory`; they stay in the arena. With "" it visits
- * all, and resets the arena between pages. */
+ * all, and resets the arena between pages. A caller with a scope gets only its own. */
 MUST_CHECK enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user);
 /* Whether this one is kept. */
 MUST_CHECK enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
@@ -54,7 +55,7 @@ enum err verb_share_user(struct verb *v, const char *address, struct account_ref
     return OK;
 }
 
-enum err verb_share_grantee(struct verb *v, const char *owner, const char *given, const char **out)
+enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given, const char **out)
 {
     const Pb__ResolvedTarget *user;
     if (slice_ieq_str(slice_str(given), GRANTEE_ANYONE_NAME)) {
@@ -67,6 +68,7 @@ enum err verb_share_grantee(struct verb *v, const char *owner, const char *given
     if (given == NULL) {
         return ERR_NOMEM;
     }
+    TRY(verb_scope_require(v, param, given, true));
     TRY(verb_user_find(v, given, &user));
     *out = user->name;
     return OK;
@@ -257,6 +259,11 @@ void verb_unshared_warn(struct verb *v, const char *address, const struct verb_u
     }
     if (u->named < u->n) {
         snprintf(rest, sizeof(rest), " and %zu more", u->n - u->named);
+    }
+    if (verb_is_scoped(v)) {
+        verb_warn_on(v, address, "the rights of anyone were meant for its old domain, and are removed [%s%s]", u->text,
+                     rest);
+        return;
     }
     verb_warn_on(v, address,
                  "the rights of anyone were meant for its old domain, and are removed [%s%s]; `pillarbox ctl share add "

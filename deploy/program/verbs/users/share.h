@@ -11,15 +11,18 @@
 
 #define VERB_RIGHTS_PARAM                                                                                              \
     {                                                                                                                  \
-        "rights", PARAM_WORD, PARAM_OPTION, "read, write, all, or letters of lrswipkxtea", .check = verb_rights_check  \
+        "rights", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "read, write, all, or letters of lrswipkxtea",            \
+            .check = verb_rights_check                                                                                 \
     }
 MUST_CHECK enum err verb_rights_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out);
 uint32_t verb_rights(const struct verb *v, uint32_t otherwise);
 
 /* A user by its own address. ERR_UNSUPPORTED: the cluster's level is too low for shares. */
 MUST_CHECK enum err verb_share_user(struct verb *v, const char *address, struct account_ref *out);
-/* "anyone", or the address of a user as it is stored. A name without "@" is one of the owner's domain. */
-MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *owner, const char *given, const char **out);
+/* "anyone", or the address of a user as it is stored. A name without "@" is one of the owner's domain. One outside
+ * the caller's scope is forbidden. */
+MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given,
+                                       const char **out);
 /* Replaces rights, with a line in the audit log. */
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
 

@@ -30,8 +30,7 @@ uint64_t verb_usage_percent(const struct verb_usage *u)
     return u64_max(percent_of(u->used_bytes, u->quota_bytes), percent_of(u->used_messages, u->quota_messages));
 }
 
-/* Scripts get the 0. */
-static const char *quota_shown(const struct verb *v, uint64_t quota)
+const char *verb_quota_shown(const struct verb *v, uint64_t quota)
 {
     return quota == 0 && verb_form(v) == FORM_TABLE ? "none" : NULL;
 }
@@ -39,10 +38,11 @@ static const char *quota_shown(const struct verb *v, uint64_t quota)
 void verb_usage_give(struct verb *v, const char *user, const struct verb_usage *u,
                      void (*give)(struct verb *v, struct verb_value *values, size_t n))
 {
-    give(v, VERB_VALUES({"user", .text = user}, {"used_bytes", .number = u->used_bytes},
-                        {"quota_bytes", .number = u->quota_bytes, .shown = quota_shown(v, u->quota_bytes)},
-                        {"used_messages", .number = u->used_messages},
-                        {"quota_messages", .number = u->quota_messages, .shown = quota_shown(v, u->quota_messages)},
-                        {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u)},
-                        {"kept_bytes", .number = u->kept_bytes}, {"kept_messages", .number = u->kept_messages}));
+    give(v,
+         VERB_VALUES({"user", .text = user}, {"used_bytes", .number = u->used_bytes},
+                     {"quota_bytes", .number = u->quota_bytes, .shown = verb_quota_shown(v, u->quota_bytes)},
+                     {"used_messages", .number = u->used_messages},
+                     {"quota_messages", .number = u->quota_messages, .shown = verb_quota_shown(v, u->quota_messages)},
+                     {"percent", .number = verb_usage_percent(u), .none = !verb_usage_has_quota(u)},
+                     {"kept_bytes", .number = u->kept_bytes}, {"kept_messages", .number = u->kept_messages}));
 }

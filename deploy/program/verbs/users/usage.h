@@ -17,6 +17,8 @@ struct verb_usage verb_usage_of(const Pb__ReadAccountResult *account);
 bool verb_usage_has_quota(const struct verb_usage *u);
 /* Of the quota that is nearer to its end, rounded down; 0 without one. */
 uint64_t verb_usage_percent(const struct verb_usage *u);
+/* For a cell's `shown`: "none" in a table. Scripts get the 0. */
+const char *verb_quota_shown(const struct verb *v, uint64_t quota);
 
 /* The cells that verb_usage_give fills. */
 /* clang-format off */

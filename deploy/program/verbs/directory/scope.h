@@ -1,0 +1,33 @@
+/* The users and aliases that a caller may be told of. */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
+
+#include "deploy/program/verbs/page.h"
+#include "deploy/program/verbs/verb.h"
+
+/* As verb_in_scope, but a user may also be told of the names of its own domain. */
+MUST_CHECK enum err verb_in_view(struct verb *v, const char *name, bool *out);
+/* Those of the names that are in view, in the arena. */
+MUST_CHECK enum err verb_names_in_view(struct verb *v, struct verb_texts names, struct verb_texts *out);
+
+typedef enum err (*verb_item_visit)(struct verb *v, const Pb__DirectoryItem *item, void *user);
+/* As verb_list_visit, for all that is in view. */
+MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What what, verb_item_visit visit,
+                                    void *user);
+/* The same for the domains of the tenant with this id. */
+MUST_CHECK enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryList__What what,
+                                      verb_item_visit visit, void *user);
+
+/* clang-format off */
+#define VERB_LIST_PARAMS \
+    {"domain", PARAM_DOMAIN, PARAM_OPTIONAL_SUBJECT | PARAM_STRICT, "only those of this domain"}, \
+    {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "only addresses that contain this", .label = "TEXT"}, \
+    VERB_PAGE_PARAMS
+/* clang-format on */
+
+/* Gives the rows of the directory's items, of which there are up to VERB_PAGE_ROWS_MAX. */
+typedef enum err (*verb_items_give)(struct verb *v, Pb__DirectoryItem *const *items, size_t n);
+/* Runs a verb that has these parameters. */
+MUST_CHECK enum err verb_list_page(struct verb *v, Pb__ReadDirectoryList__What what, verb_items_give give);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H */
