@@ -1,5 +1,5 @@
 pb_library(pb_storage
-  DIRS storage/mailbox storage/directory storage/queue storage/abuse storage/search storage/text storage/apply storage/method storage/scheduler
+  DIRS storage/mailbox storage/directory storage/queue storage/abuse storage/audit storage/search storage/text storage/apply storage/method storage/scheduler
   LINK pb_base pb_schema pb_message pb_pack pb_rpc pb_replication pb_kv PkgConfig::UTF8PROC)
 pb_table(pb_storage storage/apply/op storage_op storage_op)
 pb_table(pb_storage storage/method/read storage_method storage_method)

@@ -4,8 +4,8 @@
 
 static void files_stamp(const struct config *c, struct file_stamp *s)
 {
-    const char *const paths[] = {c->cluster_certificate, c->cluster_key, c->cluster_node_ca, c->cluster_frontend_ca,
-                                 c->cluster_operator_ca};
+    const char *const paths[] = {c->cluster_certificate, c->cluster_key,         c->cluster_node_ca,
+                                 c->cluster_frontend_ca, c->cluster_operator_ca, c->cluster_api_ca};
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
         file_stamp_add(s, paths[i]);
     }

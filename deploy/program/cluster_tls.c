@@ -1,6 +1,6 @@
 #include "deploy/program/cluster_tls.h"
 
-#define CAS_MAX 3
+#define CAS_MAX 4
 
 static bool is_set(const char *value)
 {
@@ -23,7 +23,8 @@ static enum err keys_check(const struct config *c, struct buf *why)
     } rest[] = {{"cluster.key", c->cluster_key, false},
                 {"cluster.node_ca", c->cluster_node_ca, false},
                 {"cluster.frontend_ca", c->cluster_frontend_ca, true},
-                {"cluster.operator_ca", c->cluster_operator_ca, true}};
+                {"cluster.operator_ca", c->cluster_operator_ca, true},
+                {"cluster.api_ca", c->cluster_api_ca, true}};
     bool certificate = is_set(c->cluster_certificate);
     for (size_t i = 0; i < sizeof(rest) / sizeof(rest[0]); i++) {
         if (!certificate && is_set(rest[i].value)) {
@@ -53,6 +54,10 @@ static struct rpc_tls_config side_config(const struct config *c, enum cluster_si
     if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_operator_ca)) {
         cas->callers[n] = RPC_CALLER_OPERATOR;
         cas->paths[n++] = c->cluster_operator_ca;
+    }
+    if (side == CLUSTER_SIDE_RPC && is_set(c->cluster_api_ca)) {
+        cas->callers[n] = RPC_CALLER_API;
+        cas->paths[n++] = c->cluster_api_ca;
     }
     return (struct rpc_tls_config){.certificate = c->cluster_certificate,
                                    .key = c->cluster_key,

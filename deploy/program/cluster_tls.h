@@ -1,5 +1,5 @@
 /* The mutual TLS of a cluster's connections (deploy/docs/CLUSTER.md, "Links") from the keys cluster.certificate, key,
- * node_ca, frontend_ca and operator_ca. */
+ * node_ca, frontend_ca, operator_ca and api_ca. */
 #ifndef DEPLOY_PROGRAM_CLUSTER_TLS_H
 #define DEPLOY_PROGRAM_CLUSTER_TLS_H
 

@@ -509,7 +509,7 @@ const struct config_key config_keys[] = {
     MS("relay.history", relay_history_ms, "7 d", 0, 365 * DAY,
        "How long `pillarbox ctl trace` knows what became of a message (role storage)."),
     BYTES("relay.history_size", relay_history_bytes, "16 MiB", 64 * KIB, TIB,
-          "The most that storage nodes keep of that history for each shard. A message takes about 400 bytes."),
+          "The most that storage nodes keep of that history for each shard. A message takes 150 to 500 bytes."),
     MS("relay.lease", relay_lease_ms, "5 min", SECOND, 15 * MINUTE,
        "How long mail that a relay has taken is given to no other. Mail of a relay that crashes is this late, and up "
        "to a quarter more."),

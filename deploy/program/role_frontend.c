@@ -10,6 +10,7 @@
 #include "frontend/net/server.h"
 #include "frontend/pop3/pop3.h"
 #include "frontend/proxy/proxy.h"
+#include "frontend/smtp/smtp_refusals.h"
 #include "frontend/source/source.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend.h"
@@ -50,6 +51,7 @@ struct frontend {
     struct proxies *proxies;
     struct abuse *abuse; /* NULL: nothing needs it */
     struct srs_rate *srs_rate;
+    struct smtp_refusals *refusals;
     struct dkim_signer *signer;
     struct incoming incoming;
     struct script_config scripts;
@@ -268,6 +270,7 @@ static void smtp_make(struct frontend *f)
     f->smtp.auth = f->auth;
     f->smtp.abuse = f->abuse;
     f->smtp.srs_rate = f->srs_rate;
+    f->smtp.refusals = f->refusals;
     f->smtp.scripts = &f->scripts;
     f->smtp.hostname = c->hostname;
     f->smtp.recipients_max = (uint32_t)c->smtp_recipients_max;
@@ -448,6 +451,7 @@ static void frontend_free(struct frontend *f)
     incoming_close(&f->incoming);
     dkim_signer_close(f->signer);
     srs_rate_close(f->srs_rate);
+    smtp_refusals_close(f->refusals);
     abuse_free(f->abuse);
     if (f->auth != NULL) {
         auth_close(f->auth);
@@ -471,6 +475,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(abuse_open(f->config, f->backend, &f->abuse, why));
     TRY(srs_rate_open(f->backend, &f->srs_rate));
+    TRY(smtp_refusals_open(f->backend, &f->refusals));
     TRY(dkim_signer_open(f->backend, &f->signer));
     protocols_make(f);
     TRY(incoming_open(f->config, &f->incoming, &f->smtp, why));

@@ -125,6 +125,8 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
                      .holds = c->limits_tell_user},
         .history_ms = c->relay_history_ms,
         .history_bytes = c->relay_history_bytes,
+        .audit_ms = c->audit_retention_ms,
+        .audit_bytes = c->audit_bytes,
         .copy_bytes_per_s = c->storage_copy_bytes_per_s,
         .scrub_bytes_per_s = c->storage_scrub_bytes_per_s,
         .scrub_interval_ms = c->storage_scrub_interval_ms,

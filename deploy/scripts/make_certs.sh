@@ -1,15 +1,16 @@
 #!/bin/sh
 # CAs and certificates of a cluster's processes and operators (deploy/docs/operating/cluster.md).
 #
-#   make_certs.sh DIR [--nodes N] [--frontends N] [--operators N]
+#   make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N]
 #
 # Makes in DIR, all mode 0600: node-ca.pem and node-ca.key, the same for frontend-ca and operator-ca (10 years), and for
 # each process and operator node-1.pem and node-1.key ..., frontend-1.pem ..., operator-1.pem ... (2 years). What is there already stays as it is, so a later
 # run with larger numbers adds processes, and deleting a pair before a run renews it. The CAs' keys belong in a safe.
+# With --apis it also makes api-ca, and api-1 ... for `pillarbox api`.
 set -eu
 
 usage() {
-    echo "usage: make_certs.sh DIR [--nodes N] [--frontends N] [--operators N]" >&2
+    echo "usage: make_certs.sh DIR [--nodes N] [--frontends N] [--operators N] [--apis N]" >&2
     exit 2
 }
 
@@ -29,12 +30,14 @@ shift
 nodes=3
 frontends=1
 operators=1
+apis=0
 while [ $# -gt 0 ]; do
     [ $# -ge 2 ] || usage
     case $1 in
     --nodes) nodes=$(number "$2") ;;
     --frontends) frontends=$(number "$2") ;;
     --operators) operators=$(number "$2") ;;
+    --apis) apis=$(number "$2") ;;
     *) usage ;;
     esac
     shift 2
@@ -110,3 +113,5 @@ ca operator-ca operator
 leaves node "$nodes"
 leaves frontend "$frontends"
 leaves operator "$operators"
+[ "$apis" -eq 0 ] || ca api-ca API
+leaves api "$apis"

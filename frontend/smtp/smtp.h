@@ -89,6 +89,7 @@ struct smtp_server_config {
     const char *trusted_sealers; /* "domain, domain" */
     struct dmarc_counter *dmarc_counter;
     struct filters *filters;
+    struct smtp_refusals *refusals; /* of all roles */
 
     /* Mail that leaves. */
     bool relay_accept; /* false: addresses elsewhere are refused */

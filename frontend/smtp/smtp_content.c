@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/queue.h"
+#include "proto/rpc/trace_id.h"
 
 #define FIELDS_BYTES_MAX 2048
 
@@ -365,6 +366,10 @@ static enum err sign_and_commit(struct smtp_content *c)
         c->outgoing.flags |= QUEUE_FLAG_TLS_OPTIONAL;
     }
     TRY(submit_content_end(&c->outgoing));
+    if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */
+        c->session->envelope.message_id =
+            arena_slice_str(c->session->envelope.arena, trace_id_bare(smtp_head_id(&c->head)));
+    }
     smtp_body_deliver(&c->body, &c->outgoing);
     return OK;
 }

@@ -134,6 +134,7 @@ struct smtp_envelope {
     bool sent_copy;
     struct slice sent_bcc; /* the fields that only that copy has */
     size_t hold_bytes;     /* of the configured reason for holding mails */
+    char *message_id;      /* at delivery: for the trace. NULL: the cluster has no FEATURE_TRACE */
     char *held;            /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
     bool per_rcpt;    /* LMTP */

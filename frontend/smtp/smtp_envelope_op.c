@@ -97,6 +97,11 @@ enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t commit_shard
         (out->n_wait > 0 || out->n_handoffs > 0 || out->outcomes)) { /* storage logs later what became of them */
         out->id = (char *)(uintptr_t)e->id;
     }
+    if (e->message_id != NULL) {
+        out->id = (char *)(uintptr_t)e->id;
+        out->message_id = e->message_id;
+        out->traced = true;
+    }
     return OK;
 }
 

@@ -19,6 +19,9 @@
 static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
 {
     size_t texts = 2 * (strlen(e->reverse_path) + strlen(m->tenant)) + slice_str(m->delivered_to).n + e->hold_bytes;
+    if (m->delivered_to != NULL && strcmp(m->delivered_to, m->tenant) != 0) {
+        texts += strlen(m->delivered_to); /* QueueMessage.named */
+    }
     TRY(smtp_envelope_charge(e, texts + strlen(e->options.envid) + (e->user != NULL ? USER_MAIL_BYTES : MAIL_BYTES)));
     if (e->n_mails == SMTP_MAILS_MAX) {
         return ERR_LIMIT;

@@ -1,7 +1,14 @@
 #include "frontend/smtp/smtp_log.h"
 
+#include <stdio.h>
+
 #include "frontend/sieve_host/script_decide.h"
+#include "frontend/smtp/smtp_refusals.h"
 #include "proto/base/log.h"
+#include "proto/message/mail_address.h"
+#include "proto/rpc/trace_id.h"
+
+#define TRACED_TEXT_BYTES 512
 
 /* What differs from line to line. */
 struct line {
@@ -127,13 +134,51 @@ static void log_rcpt(struct smtp_session *s, const struct smtp_log_message *m, c
     }
 }
 
+/* A stranger who asks for relaying concerns none of our domains. */
+static void refusal_trace(const struct smtp_session *s, struct slice to, struct slice message_id,
+                          const struct smtp_status *st)
+{
+    Pb__TraceEvent event = PB__TRACE_EVENT__INIT;
+    Pb__QueueReply reply = PB__QUEUE_REPLY__INIT;
+    char address[TRACED_TEXT_BYTES];
+    char id[TRACED_TEXT_BYTES];
+    char *recipient = address;
+    if (s->cfg->refusals == NULL || !mail_address_has_at(to) || to.n >= sizeof(address) ||
+        (!s->authenticated && strcmp(st->text, SMTP_NO_RELAY_TEXT) == 0)) {
+        return;
+    }
+    message_id = trace_id_bare(message_id);
+    snprintf(address, sizeof(address), "%.*s", (int)to.n, (const char *)to.p);
+    snprintf(id, sizeof(id), "%.*s", (int)message_id.n, (const char *)message_id.p);
+    event.id = (char *)(uintptr_t)s->envelope.id;
+    event.sender = s->envelope.reverse_path;
+    event.tenant = (char *)(uintptr_t)(s->authenticated ? s->account.name : "");
+    event.recipients = &recipient;
+    event.n_recipients = 1;
+    event.message_id = id;
+    if (st->code < 400) {
+        event.kind = PB__TRACE_EVENT__KIND__DISCARDED;
+        event.reason = (char *)(uintptr_t) "a filter has asked for that";
+    } else {
+        event.kind = PB__TRACE_EVENT__KIND__REFUSED;
+        event.reply = &reply;
+        reply.status = (char *)(uintptr_t)st->enhanced;
+        reply.text = (char *)(uintptr_t)st->text;
+    }
+    smtp_refusals_add(s->cfg->refusals, &event);
+}
+
 void smtp_log_reply(struct smtp_session *s, const struct smtp_log_message *m, const struct smtp_rcpt *r,
                     const struct smtp_status *st)
 {
     const struct smtp_envelope *e = &s->envelope;
     for (uint32_t i = 0; i < e->n_rcpts; i++) {
-        if (r == NULL || r == &e->rcpts[i]) {
-            log_rcpt(s, m, &e->rcpts[i], st);
+        if (r != NULL && r != &e->rcpts[i]) {
+            continue;
+        }
+        log_rcpt(s, m, &e->rcpts[i], st);
+        if (st->code >= 400 || e->discarded) {
+            refusal_trace(s, slice_str(e->rcpts[i].address), m->message_id, st);
         }
     }
 }
@@ -150,4 +195,5 @@ void smtp_log_refused(const struct smtp_session *s, struct slice to, const struc
                      .begin_ms = s->envelope.begin_ms,
                      .st = st};
     write_line(s, &l);
+    refusal_trace(s, to, l.message_id, st);
 }

@@ -1,5 +1,5 @@
 /* The mail log: where is my message? Every event has the same fields, whatever the protocol; operating/trouble.md
- * says what they mean. */
+ * says what they mean. Refusals also go to the trace (smtp_refusals.h). */
 #ifndef FRONTEND_SMTP_SMTP_LOG_H
 #define FRONTEND_SMTP_SMTP_LOG_H
 
@@ -8,6 +8,8 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+#define SMTP_NO_RELAY_TEXT "relaying denied"
 
 struct smtp_log_message {
     struct slice message_id; /* as in the header */

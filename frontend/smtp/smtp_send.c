@@ -3,6 +3,7 @@
 #include "frontend/smtp/smtp_sent.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
 
 static bool mail_leaves_from(const struct smtp_mail *m, uint32_t commit_shard)
@@ -70,6 +71,37 @@ void smtp_send_set_origin(const struct smtp_session *s, Pb__Origin *origin, Pb__
     }
 }
 
+/* The alias whose targets a mail has. "": it has none. "*": they are of aliases in several domains, or only some of its
+ * recipients. */
+static char *forwarder_of(const struct smtp_envelope *e, uint32_t index)
+{
+    char *found = NULL;
+    for (const struct smtp_remote *r = e->remotes; r < e->remotes + e->n_remotes; r++) {
+        if (r->mail == index && found == NULL) {
+            found = r->alias;
+        } else if (r->mail == index && strcmp(mail_address_domain(found), mail_address_domain(r->alias)) != 0) {
+            return (char *)(uintptr_t) "*";
+        }
+    }
+    return found != NULL ? found : (char *)(uintptr_t)protobuf_c_empty_string;
+}
+
+/* The trace hides where an alias leads from all but its owner. What the mail's tenant says already is left out. */
+static void rows_set_forwarder(const struct submit *m, size_t first, const struct smtp_envelope *e, uint32_t index)
+{
+    const struct smtp_mail *from = &e->mails[index];
+    char *forwarder = forwarder_of(e, index);
+    for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
+        Pb__QueueMessage *row = m->mails[i]->message;
+        if (strcmp(forwarder, from->tenant) != 0) {
+            row->forwarder = forwarder;
+        }
+        if (from->delivered_to != NULL && strcmp(from->delivered_to, from->tenant) != 0) {
+            row->named = (char *)(uintptr_t)from->delivered_to;
+        }
+    }
+}
+
 /* rcpts: room for all remotes of the envelope. */
 static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32_t index, struct submit_rcpt *rcpts)
 {
@@ -93,7 +125,10 @@ static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32
     for (uint32_t i = 0; i < e->n_targets; i++) {
         m->kept = m->kept || e->targets[i].account.v == from->account.v;
     }
-    return submit_add(m, &mail);
+    const size_t first = m->n_mails;
+    TRY(submit_add(m, &mail));
+    rows_set_forwarder(m, first, e, index);
+    return OK;
 }
 
 static enum err add_mails(struct submit *m, const struct smtp_envelope *e, uint32_t commit_shard)
@@ -123,6 +158,7 @@ static void take_delivery(const Pb__OpDeliver *local, Pb__OpSend *op)
     op->outcomes = local->outcomes;
     op->wait = local->wait;
     op->n_wait = local->n_wait;
+    op->message_id = local->message_id;
 }
 
 static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb__OpSend *op,

@@ -135,7 +135,7 @@ static const struct rpc_ca *cas_nearest(const struct rpc_cas *cas, const STACK_O
 {
     const struct rpc_ca *ca = NULL;
     for (size_t i = 0; ca == NULL && i < sk_X509_num(chain); i++) {
-        for (enum rpc_caller c = RPC_CALLER_NODE; ca == NULL && c <= RPC_CALLER_OPERATOR; c++) {
+        for (enum rpc_caller c = RPC_CALLER_NODE; ca == NULL && c <= RPC_CALLER_API; c++) {
             ca = cas_listed_as(cas, c, sk_X509_value(chain, i));
         }
     }

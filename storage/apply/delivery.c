@@ -10,6 +10,7 @@
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
 #define DELIVER_RECORD_BYTES_MAX (6u * 1024 * 1024)
+#define MESSAGE_ID_BYTES_MAX 1000
 
 static enum err check_handoffs(const struct op_context *ox, const Pb__OpDeliver *req)
 {
@@ -145,6 +146,12 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     accounts[n] = ox->head.account.v;
     TRY(check_handoffs(ox, req));
     TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), accounts, n + 1, &d->mail));
+    if (strlen(req->message_id) > MESSAGE_ID_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    if (req->message_id[0] != '\0' && ox->head.level >= LEVEL_TRACE) {
+        d->mail.message_id = req->message_id;
+    }
     return prepare_scripted(ox, req, d);
 }
 

@@ -3,6 +3,7 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/level.h"
 #include "replication/volume.h"
+#include "storage/apply/audit_stamp.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
 #include "storage/apply/op_internal.h"
@@ -165,16 +166,25 @@ static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, con
     return fsm_execute(f, ox, op, req, owner);
 }
 
+/* ERR_INVAL. */
+static enum err fsm_unpack(struct op_context *ox, const struct storage_op *op, struct slice bytes,
+                           Pb__AuditStamp **out_stamp, ProtobufCMessage **out)
+{
+    TRY(audit_stamp_take(ox, &bytes, out_stamp));
+    return pb_unpack(method_info(op->method)->request, bytes, ox->arena, out);
+}
+
 static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct slice op_bytes)
 {
     struct op_account *owner;
     ProtobufCMessage *req;
+    Pb__AuditStamp *stamp;
     bool found;
     const struct storage_op *op = storage_op_find(ox->head.method);
     if (op == NULL) {
         return put_status(&f->value, ERR_UNSUPPORTED);
     }
-    enum err e = pb_unpack(method_info(op->method)->request, op_bytes, &f->arena, &req);
+    enum err e = fsm_unpack(ox, op, op_bytes, &stamp, &req);
     if (e == ERR_INVAL) {
         return put_status(&f->value, e);
     }
@@ -187,7 +197,13 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     } else if (f->value.len < APPLY_RESULT_HEAD_BYTES) {
         return ERR_CORRUPT;
     }
-    if (op->finish == NULL || get_le32(buf_slice(&f->value).p) != OK) {
+    if (get_le32(buf_slice(&f->value).p) != OK) {
+        return OK;
+    }
+    if (stamp != NULL && !found) {
+        TRY(audit_stamp_store(ox, stamp));
+    }
+    if (op->finish == NULL) {
         return OK;
     }
     if (found) {

@@ -89,6 +89,10 @@ static enum err handoff_put_at(struct op_context *ox, const struct key *k, const
     if (ox->head.level >= LEVEL_NOTICES) {
         op.origin = req->origin;
     }
+    if (ox->head.level >= LEVEL_TRACE) {
+        op.message_id = req->message_id;
+        op.traced = req->traced;
+    }
     if (ox->head.level >= LEVEL_COPIES_WAIT) {
         op.id = req->id;
         op.wait = &first; /* having any element says that the copy waits here already */

@@ -98,6 +98,7 @@ static enum err hold_undeliverable(struct queue_mail *m, Pb__QueueParcel *conten
     TRY(queue_mail_trace(m, (struct trace){.kind = PB__TRACE_EVENT__KIND__HELD,
                                            .recipients = addresses,
                                            .n_recipients = content->n_rcpts,
+                                           .local = content->domain[0] == '\0',
                                            .reason = "nobody can be told of the failure"}));
     return queue_mail_add(m, row, content);
 }

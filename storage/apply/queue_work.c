@@ -128,6 +128,8 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
 {
     event.ms = m->q->now_ms;
     event.message = m->message;
+    event.scoped = m->q->ox->head.level >= LEVEL_TRACE;
+    event.accepted_ms = m->row.accepted_ms;
     return trace_append(m->q->store, &event);
 }
 
@@ -182,6 +184,7 @@ enum err queue_parcel_trace(const struct queue_parcel *p, struct rcpt_set who, s
 {
     const char *addresses[QUEUE_PARCEL_RCPTS_MAX];
     event.recipients = addresses;
+    event.local = p->content->domain[0] == '\0';
     for (size_t i = 0; i < p->content->n_rcpts; i++) {
         if (rcpt_set_has(who, i)) {
             addresses[event.n_recipients++] = p->content->rcpts[i]->address;

@@ -1,5 +1,6 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/outcome.h"
+#include "storage/apply/delivery_trace.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/queue_limits.h"
@@ -263,12 +264,16 @@ static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct loc
     return queue_failure_add(&in->mail, &f);
 }
 
-static enum err notify_local(struct intake *in, const Pb__Recipient *r, struct local_result result)
+static enum err notify_local(struct intake *in, size_t recipient)
 {
+    const Pb__Recipient *r = in->s->req->recipients[recipient];
+    const struct local_result result = result_of(in, r, in->s->delivery.statuses[recipient]);
     const char *address = r->address;
     Pb__QueueParcel notice = PB__QUEUE_PARCEL__INIT;
     TRY(queue_reply_new(in->mail.q->ox, result.status, result.text, &notice.reply));
-    struct trace event = {.kind = result.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply};
+    struct trace event = {
+        .kind = result.kind, .recipients = &address, .n_recipients = 1, .reply = notice.reply, .local = true};
+    TRY(delivery_trace_describe(in->mail.q->ox, &in->s->delivery, r, recipient, &event));
     TRY(queue_mail_trace(&in->mail, event));
     if (result.action == PB__QUEUE_ACTION__ACTION_FAILED && in->mail.q->ox->head.level >= LEVEL_NOTICES) {
         return fail_local(in, r, result, notice.reply);
@@ -291,7 +296,7 @@ static enum err trace_locals(const struct intake *in, Pb__Recipient *const *reci
 {
     const char *addresses[OP_RECIPIENTS_MAX];
     struct trace event = {
-        .kind = PB__TRACE_EVENT__KIND__ACCEPTED, .recipients = addresses, .due_ms = in->s->release_ms};
+        .kind = PB__TRACE_EVENT__KIND__ACCEPTED, .recipients = addresses, .due_ms = in->s->release_ms, .local = true};
     for (size_t i = 0; i < n; i++) {
         if (recipients[i]->address[0] != '\0') {
             addresses[event.n_recipients++] = recipients[i]->address;
@@ -314,7 +319,7 @@ static enum err take_locals(struct intake *in)
     for (size_t i = 0; i < req->n_recipients; i++) {
         bool tried = (d->away[i] == 0 && !d->statuses[i]->queued) || d->statuses[i]->waits;
         if (tried && req->recipients[i]->address[0] != '\0') {
-            TRY(notify_local(in, req->recipients[i], result_of(in, req->recipients[i], d->statuses[i])));
+            TRY(notify_local(in, i));
         }
     }
     return OK;
@@ -335,6 +340,9 @@ static enum err take_mail(struct queue_work *q, struct sending *s, size_t positi
         .accepted_ms = q->now_ms,
         .first_due_ms = u64_max(q->now_ms, in.from->release_ms),
     };
+    if (s->delivery.mail.message_id != NULL) {
+        in.mail.message->message_id = s->delivery.mail.message_id;
+    }
     if (in.location->away == 0 && in.from->n_parcels > 0) {
         TRY(take_remotes(&in));
     }

@@ -15,6 +15,7 @@ static Pb__OpSend request_for(const struct op_context *ox, const struct sending 
     op.n_recipients = h->n_recipients;
     op.reverse_path = s->req->reverse_path;
     op.id = s->req->id;
+    op.message_id = s->delivery.mail.message_id;
     op.handoff = true;
     op.outcomes = delivery_has_outcomes(ox, &s->local);
     op.wait_until_ms = s->req->wait_until_ms;

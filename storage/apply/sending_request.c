@@ -140,5 +140,6 @@ Pb__OpDeliver sending_local_delivery(const Pb__OpSend *req)
     op.n_wait = req->n_wait;
     op.id = req->id;
     op.outcomes = req->outcomes;
+    op.message_id = req->message_id;
     return op;
 }

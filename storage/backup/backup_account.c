@@ -94,7 +94,7 @@ static enum err email_strip(struct filter *f, const struct load_row *row)
 static bool table_is_needed(const struct filter *f, uint8_t table)
 {
     bool for_others = table == SHARD_HANDOFFS || table == SHARD_PENDING;
-    return table != SHARD_TRACES && table != SHARD_ABUSE && (f->shared || !for_others);
+    return table != SHARD_TRACES && table != SHARD_ABUSE && table != SHARD_AUDIT && (f->shared || !for_others);
 }
 
 /* A chunk would be charged to an account that is not there. */

@@ -187,6 +187,7 @@ enum err storage_check(struct kv_txn *t, const uint8_t prefix[5], const struct c
     TRY(check_traces(&r));
     TRY(check_accounts(&r));
     TRY(check_abuse(&r));
+    TRY(check_audit(&r));
     TRY(check_kept_shard(&r));
     TRY(check_queue_shard(&r));
     TRY(check_bodies(&r));

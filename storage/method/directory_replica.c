@@ -9,17 +9,28 @@ bool directory_replica_asked(const struct rpc_head *h)
 }
 
 /* A replica hears that an entry is committed only with the next message. So the writes that a busy cluster makes all
+<<<<<<< HEAD
  * the time must not count, or no replica would ever answer. Counts and tokens change no answer, and after a move the
+=======
+ * the time must not count, or no replica would ever answer. Counts and histories change no answer, and after a move the
+>>>>>>> f7a0142b (wip)
  * account's old shard names the new one. */
 static bool changes_answers(struct slice command)
 {
+    static const enum method harmless[] = {
+        METHOD_SEND_COUNT, METHOD_TLS_COUNT, METHOD_DMARC_COUNT, METHOD_TOKEN_SET, METHOD_AUDIT_ADD,
+        METHOD_AUDIT_DROP, METHOD_TRACE_ADD, METHOD_TRACE_DROP,  METHOD_PURGE,     METHOD_DIR_ACCOUNT_MOVE};
     struct entry_head head;
     struct slice op;
     if (entry_decode(command, &head, &op) != OK) {
         return true;
     }
-    return head.method != METHOD_SEND_COUNT && head.method != METHOD_TLS_COUNT && head.method != METHOD_DMARC_COUNT &&
-           head.method != METHOD_TOKEN_SET && head.method != METHOD_PURGE && head.method != METHOD_DIR_ACCOUNT_MOVE;
+    for (size_t i = 0; i < sizeof(harmless) / sizeof(harmless[0]); i++) {
+        if (head.method == harmless[i]) {
+            return false;
+        }
+    }
+    return true;
 }
 
 enum err directory_replica_begin(struct volume *v, uint64_t index, struct read_context *rc)

@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
+#include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
 #include "storage/node/jobs/account_moves.h"
 #include "storage/node/jobs/balancer.h"
@@ -79,6 +80,16 @@ static enum err proxies_make(struct node *n)
 static void proxies_unmake(struct node *n)
 {
     proxy_table_free(n->common.proxies);
+}
+
+static enum err activity_make(struct node *n)
+{
+    return activity_new(&n->common.activity);
+}
+
+static void activity_unmake(struct node *n)
+{
+    activity_free(n->common.activity);
 }
 
 static enum err store_open(struct node *n)
@@ -524,6 +535,7 @@ static const struct component {
 } components[] = {
     {peers_make, peers_unmake}, /* the volume lets go of received frames when it is closed */
     {proxies_make, proxies_unmake},
+    {activity_make, activity_unmake},
     {store_open, store_close},
     {replicas_open, replicas_close},
     {indexer_make, indexer_unmake},
@@ -612,6 +624,8 @@ static void node_init(struct node *n, const struct node_config *cfg, struct buf 
                                      .warnings = cfg->warnings,
                                      .history_ms = cfg->history_ms,
                                      .history_bytes = cfg->history_bytes,
+                                     .audit_ms = cfg->audit_ms,
+                                     .audit_bytes = cfg->audit_bytes,
                                      .reserve_bytes = cfg->reserve_bytes,
                                      .self_started = cfg->self_started,
                                      .level_known = level_known(cfg)};

@@ -11,9 +11,11 @@
 #define ROW_RECIPIENTS_MAX 128
 #define FIELD_HEAD_BYTES 3 /* tag and length of a packed string */
 
-/* With these an event without recipients takes under 3,000 bytes, so a row has room for one at least. */
+/* With these an event without recipients takes under 3,650 bytes, so a row has room for one at least. */
 #define WORD_BYTES_MAX 128
 #define ADDRESS_BYTES_MAX 400
+#define NAME_BYTES 320 /* an event has two: of aliases, or of a user and a folder */
+#define MESSAGE_ID_BYTES_MAX 255
 
 /* --- rows --- */
 
@@ -101,6 +103,26 @@ static void draft_message(struct draft *d, const Pb__QueueMessage *m)
     }
 }
 
+/* What storage/queue/queue_scope.c goes by. A forwarder answers only for the recipients of its own mail. */
+static void draft_scope(struct draft *d, const struct trace *t)
+{
+    const Pb__QueueMessage *m = t->message;
+    const bool forwarded = (m->flags & QUEUE_FLAG_FORWARDED) != 0;
+    d->event.message_id = draft_text(d, m->message_id, MESSAGE_ID_BYTES_MAX);
+    d->event.accepted_ms = t->accepted_ms < t->ms ? t->accepted_ms : 0;
+    if ((m->flags & QUEUE_FLAG_REMOTE) == 0 && !(forwarded && t->local)) {
+        d->event.role = m->forwarder[0] == '\0' ? PB__TRACE_EVENT__ROLE__AUTHOR : PB__TRACE_EVENT__ROLE__ORIGIN;
+    }
+    if (t->account != NULL || t->folder != NULL) {
+        d->event.account = draft_text(d, t->account, NAME_BYTES);
+        d->event.folder = draft_text(d, t->folder, NAME_BYTES);
+    } else if (d->event.role != PB__TRACE_EVENT__ROLE__NONE) {
+        const bool by_tenant = forwarded && m->forwarder[0] == '\0';
+        d->event.forwarder = draft_text(d, by_tenant ? m->tenant : m->forwarder, NAME_BYTES);
+        d->event.named = draft_text(d, m->named, NAME_BYTES);
+    }
+}
+
 static void draft_reply(struct draft *d, const Pb__QueueReply *reply)
 {
     pb__queue_reply__init(&d->reply);
@@ -124,6 +146,9 @@ static void draft_init(struct draft *d, const struct trace *t)
         draft_message(d, t->message);
     } else {
         d->event.sender = draft_text(d, t->account_name, ADDRESS_BYTES_MAX);
+    }
+    if (t->message != NULL && t->scoped) {
+        draft_scope(d, t);
     }
     if (t->reply != NULL) {
         draft_reply(d, t->reply);
@@ -155,6 +180,19 @@ static enum err append_row(const struct store *s, uint64_t ms, const Pb__TraceEv
     put_le64(value, ms);
     size_t packed_bytes = pb__trace_event__pack(event, value + TIME_BYTES);
     return store_put(s, &k, slice_make(value, TIME_BYTES + packed_bytes));
+}
+
+Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *message_id)
+{
+    Pb__QueueMessage m = PB__QUEUE_MESSAGE__INIT;
+    m.id = id;
+    m.reverse_path = reverse_path;
+    m.tenant = login;
+    m.message_id = message_id;
+    if (login[0] == '\0') {
+        m.flags = QUEUE_FLAG_FORWARDED; /* it came from another server */
+    }
+    return m;
 }
 
 enum err trace_append(const struct store *s, const struct trace *t)

@@ -1,4 +1,4 @@
-/* A shard's bounded history of mail that leaves. Rows are packed TraceEvents, and stay in the shard where they
+/* A shard's bounded history of mail. Rows are packed TraceEvents, and stay in the shard where they
  * happened. A row's key is the number of bytes that were appended before it: so rows lie in the order of apply, and the
  * size of the history needs no row of its own. */
 #ifndef STORAGE_QUEUE_TRACE_H
@@ -24,7 +24,16 @@ struct trace {
     const char *tls;
     const char *reason; /* of a hold, or of an operator's command */
     uint64_t due_ms;    /* of the next attempt */
+
+    bool scoped; /* the entry has LEVEL_TRACE, so the event says who may see it. The rest counts only then */
+    bool local;  /* the recipients are addresses as the sender has named them, and need not be the mail's own */
+    uint64_t accepted_ms; /* of the message; 0: now */
+    const char *account;  /* that the recipient has led to, if that has another name */
+    const char *folder;
 };
+
+/* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */
+Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *message_id);
 
 /* Appends one row, or as many as the recipients need. Texts that are too long are cut. Fails only as the store does. */
 MUST_CHECK enum err trace_append(const struct store *s, const struct trace *t);

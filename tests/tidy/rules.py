@@ -42,7 +42,7 @@ EDGES = {
     "storage/node/jobs/": NODE + ["storage/node/cluster/", "storage/node/requests/", "storage/node/jobs/",
                                   "storage/node/balance/", "storage/node/writer/placement_source.h",
                                   "storage/node/writer/store_metrics.h",
-                                  "storage/scheduler/", "storage/queue/hold.h"],
+                                  "storage/scheduler/", "storage/queue/hold.h", "storage/audit/"],
     "frontend/net/": ["proto/", "frontend/net/"],
     "frontend/backend/": ["proto/", "frontend/net/", "frontend/backend/"],
     "frontend/limits/": ["proto/", "frontend/backend/", "frontend/limits/"],

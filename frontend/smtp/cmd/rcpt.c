@@ -8,7 +8,7 @@
 #include "proto/base/scope.h"
 
 static const struct smtp_status accepted = {250, "2.1.5", "recipient ok"};
-static const struct smtp_status no_relay = {550, "5.7.1", "relaying denied"};
+static const struct smtp_status no_relay = {550, "5.7.1", SMTP_NO_RELAY_TEXT};
 static const struct smtp_status no_domains = {451, "4.3.5", "this server has no mail domains yet, try again later"};
 static const struct smtp_status too_many = {452, "4.5.3", "too many recipients for one transaction"};
 

@@ -3,6 +3,7 @@
  * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
  * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/pending.h). */
 #include "storage/apply/delivery.h"
+#include "storage/apply/delivery_trace.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/sending.h"
 
@@ -81,6 +82,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
         TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));
     }
     TRY(delivery_activate_pending(ox, d, 0));
+    TRY(delivery_trace(ox, d));
     TRY(give_up_refused(ox, d));
     TRY(delivery_end(ox, d));
     answer.recipients = d->statuses;
@@ -106,6 +108,9 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
 static uint8_t deliver_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
+    if (field >= 14) { /* message_id, traced */
+        return LEVEL_TRACE;
+    }
     if (field >= 11) { /* outcomes, pending */
         return LEVEL_SIEVE;
     }

@@ -6,10 +6,12 @@
 #include "storage/queue/hold.h"
 #include "storage/queue/parcel.h"
 #include "storage/queue/queue_filter.h"
+#include "storage/queue/queue_scope.h"
 #include "storage/queue/queued.h"
 
-#define ITEMS_MAX 1000 /* what one OpQueueChange takes */
-#define LOOK_MAX 4000  /* accounts and parcels read in one call */
+#define ITEMS_MAX 1000       /* what one OpQueueChange takes */
+#define LOOK_MAX 4000        /* accounts and parcels read in one call */
+#define DESTINATIONS_MAX 100 /* each takes under 1 KiB */
 #define ITEM_BYTES_MAX (32 * 1024)
 #define SCRATCH_BYTES (1024 * 1024)
 #define CURSOR_BYTES 20
@@ -28,6 +30,10 @@ struct page {
     uint32_t items;
     uint64_t recipients[STATES];
     uint64_t oldest_ms;
+    uint32_t items_max;
+    struct arena *arena;
+    Pb__QueueDestination **destinations; /* NULL: they are not asked for */
+    size_t n_destinations;
 };
 
 static Pb__QueueItem__State shown_state(const struct parcel_row *row, const struct hold *hold)
@@ -62,6 +68,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     Pb__QueueItem *items[] = {&item};
     Pb__QueueRef ref = PB__QUEUE_REF__INIT;
     char stopped[] = "the queue is stopped: see `pillarbox ctl queue status`";
+    char paused[] = "the provider has stopped the queue";
     char in_line[] = "it waits for the account's earlier mail, or for the end of its hold";
     ref.account = parcel->id.account.v;
     ref.email = parcel->id.email;
@@ -74,7 +81,7 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     if (item.state == PB__QUEUE_ITEM__STATE__HELD) {
         explain_hold(p, &parcel->row, &item);
     } else if (item.state == PB__QUEUE_ITEM__STATE__READY && p->stop.on) {
-        item.held = stopped;
+        item.held = p->filter->scope == NULL ? stopped : paused;
     } else if (item.due_ms == QUEUE_DUE_NEVER) {
         item.held = in_line;
         item.due_ms = 0;
@@ -83,6 +90,47 @@ static enum err item_pack(struct page *p, const struct parcel *parcel, Pb__Queue
     result.n_items = 1;
     p->items++;
     return pb_pack(&result.base, p->meta);
+}
+
+static enum err destination_find(struct page *p, const Pb__QueueItem *item, Pb__QueueDestination **out)
+{
+    Pb__QueueDestination fresh = PB__QUEUE_DESTINATION__INIT;
+    for (size_t i = 0; i < p->n_destinations; i++) {
+        if (p->destinations[i]->state == item->state && strcmp(p->destinations[i]->domain, item->parcel->domain) == 0) {
+            *out = p->destinations[i];
+            return OK;
+        }
+    }
+    fresh.domain = arena_strdup(p->arena, item->parcel->domain);
+    fresh.state = item->state;
+    fresh.oldest_ms = UINT64_MAX;
+    *out = arena_dup(p->arena, &fresh, sizeof(fresh));
+    if (fresh.domain == NULL || *out == NULL) {
+        return ERR_NOMEM;
+    }
+    p->destinations[p->n_destinations++] = *out;
+    return OK;
+}
+
+static enum err destination_count(struct page *p, const struct parcel_row *row, const Pb__QueueItem *item)
+{
+    Pb__QueueDestination *d;
+    const char *reason = "";
+    TRY(destination_find(p, item, &d));
+    if (item->state == PB__QUEUE_ITEM__STATE__HELD && row->state != PARCEL_HELD) {
+        reason = p->hold.reason;
+    } else if (item->parcel->reply != NULL) {
+        reason = item->parcel->reply->text;
+    }
+    if (d->reason[0] == '\0' && reason[0] != '\0') {
+        d->reason = arena_strdup(p->arena, reason);
+    }
+    if (d->reason == NULL) {
+        return ERR_NOMEM;
+    }
+    d->recipients += item->parcel->n_rcpts;
+    d->oldest_ms = u64_min(d->oldest_ms, item->accepted_ms);
+    return OK;
 }
 
 static enum err check_parcel(struct page *p, const struct parcel *parcel)
@@ -102,22 +150,27 @@ static enum err check_parcel(struct page *p, const struct parcel *parcel)
         return OK;
     }
     TRY(parcel_unpack(parcel, &scratch, &item.parcel));
-    if (!queue_filter_parcel(&scratch, f, item.parcel)) {
+    if (!queue_scope_has_parcel(f->scope, item.message, item.parcel, queued.accepted_ms) ||
+        !queue_filter_parcel(&scratch, f, item.parcel)) {
         return OK;
     }
     p->recipients[item.state] += item.parcel->n_rcpts;
     p->oldest_ms = u64_min(p->oldest_ms, queued.accepted_ms);
+    item.accepted_ms = queued.accepted_ms;
+    if (p->destinations != NULL) {
+        return destination_count(p, &parcel->row, &item);
+    }
     if (p->count_only) {
         return OK;
     }
-    item.accepted_ms = queued.accepted_ms;
     item.size = queued.size;
     return item_pack(p, parcel, item);
 }
 
 static enum err take_step(struct page *p)
 {
-    if (p->looked++ == LOOK_MAX || p->items == ITEMS_MAX || p->meta->len > REPLY_BYTES_MAX - ITEM_BYTES_MAX) {
+    if (p->looked++ == LOOK_MAX || p->items == p->items_max || p->n_destinations == DESTINATIONS_MAX ||
+        p->meta->len > REPLY_BYTES_MAX - ITEM_BYTES_MAX) {
         return ERR_LIMIT;
     }
     return OK;
@@ -203,6 +256,8 @@ static enum err page_answer(struct page *p)
     result.recipients = p->recipients;
     result.n_recipients = STATES;
     result.oldest_ms = p->oldest_ms;
+    result.destinations = p->destinations;
+    result.n_destinations = p->n_destinations;
     return pb_pack(&result.base, p->meta);
 }
 
@@ -215,8 +270,17 @@ static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *
                      .filter = &all,
                      .count_only = req->count_only,
                      .meta = meta,
-                     .oldest_ms = UINT64_MAX};
+                     .oldest_ms = UINT64_MAX,
+                     .items_max = ITEMS_MAX,
+                     .arena = rc->arena};
+    Pb__QueueDestination *destinations[DESTINATIONS_MAX];
     (void)attach;
+    if (req->limit != 0) {
+        p.items_max = u32_min(req->limit, ITEMS_MAX);
+    }
+    if (req->count_only && req->destinations) {
+        p.destinations = destinations;
+    }
     if (req->filter != NULL) {
         p.filter = req->filter;
     }

@@ -3,6 +3,7 @@
 #include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "storage/node/jobs/audit_collect.h"
 #include "storage/node/jobs/purge_due.h"
 #include "storage/node/jobs/retention.h"
 #include "storage/node/jobs/summaries.h"
@@ -15,6 +16,7 @@ struct housekeeper {
     struct job job;
     struct purge_walk *purge;         /* by shard */
     struct summaries_pass *summaries; /* by shard */
+    struct audit_sent *audit;         /* by shard */
 };
 
 static void purge_all(struct housekeeper *h)
@@ -31,6 +33,7 @@ static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
     do {
+        audit_collect_tick(&h->worker, h->audit, &h->job.stopping);
         purge_all(h);
         retention_tick(&h->worker, &h->job.stopping);
         trace_prune_tick(&h->worker, &h->job.stopping);
@@ -42,6 +45,7 @@ static void housekeeper_free(struct housekeeper *h)
 {
     mem_sparse_free(h->purge);
     mem_sparse_free(h->summaries);
+    mem_sparse_free(h->audit);
     mem_free(h);
 }
 
@@ -54,7 +58,9 @@ enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
     h->worker = *by;
     h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
     h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));
-    if (h->purge == NULL || h->summaries == NULL || job_start(&h->job, "pb-housekeeper", housekeeper_run, h) != OK) {
+    h->audit = mem_sparse(SHARDS_MAX + 1, sizeof(*h->audit));
+    if (h->purge == NULL || h->summaries == NULL || h->audit == NULL ||
+        job_start(&h->job, "pb-housekeeper", housekeeper_run, h) != OK) {
         housekeeper_free(h);
         return ERR_NOMEM;
     }

@@ -44,7 +44,7 @@ static bool prune_round(const struct worker *by, const bool *stop)
 {
     bool pruned = false;
     bool failed = false;
-    for (struct shard_id shard = {1}; shard.v < node_n_shards(by->node) && !__atomic_load_n(stop, __ATOMIC_RELAXED);
+    for (struct shard_id shard = {0}; shard.v < node_n_shards(by->node) && !__atomic_load_n(stop, __ATOMIC_RELAXED);
          shard.v++) {
         enum err e = prune_next(by, &shard);
         if (e == OK) {

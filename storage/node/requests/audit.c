@@ -1,5 +1,6 @@
 #include "storage/node/requests/audit.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -8,14 +9,20 @@
 #include "proto/base/log.h"
 #include "proto/base/log_out.h"
 #include "proto/base/mem.h"
+#include "proto/message/utf8.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/audit.pb-c.h"
+#include "storage/apply/audit_stamp.h"
 #include "storage/mailbox/pb.h"
+#include "storage/node/cluster/cluster.h"
+#include "storage/node/cluster/node_table.h"
 
 #define WORDS_TAG ((2047 << 3) | 2) /* Audited.audit, length-delimited */
-#define WORDS_ARENA_BYTES (1024 * 1024)
+#define WORDS_ARENA_BYTES (4 * 1024 * 1024)
 #define CHANGES_MAX 1000
 #define CLAIM_BYTES 64 /* short, so that a line always has room for the change */
+#define NAME_BYTES 320 /* these two: so that a stored line fits into a row */
+#define STATE_BYTES 1024
 #define RECENT_IDS 256
 #define FIELDS_MAX 16
 #define LINE_BYTES 600 /* about as much as a line has besides its change */
@@ -27,6 +34,7 @@ struct recent {
 };
 
 struct audit {
+    const struct cluster *cluster;
     pthread_mutex_t lock;
     struct recent done;
     struct recent unsure;
@@ -37,7 +45,8 @@ struct audit {
 struct pending {
     struct audit *audit;
     struct arena arena;
-    const Pb__Audit *words; /* NULL: it came without */
+    Pb__Audit *words;   /* NULL: it came without */
+    struct buf stamped; /* the request with its stamp */
     size_t promised_bytes;
     char user[CLAIM_BYTES]; /* the name of the peer's uid */
 };
@@ -47,12 +56,13 @@ struct line {
     size_t n;
 };
 
-enum err audit_new(struct audit **out)
+enum err audit_new(const struct cluster *c, struct audit **out)
 {
     struct audit *a = mem_zalloc(sizeof(*a));
     if (a == NULL) {
         return ERR_NOMEM;
     }
+    a->cluster = c;
     (void)pthread_mutex_init(&a->lock, NULL);
     *out = a;
     return OK;
@@ -123,6 +133,9 @@ static void changes_write(struct line common, const Pb__Audit *words, enum err s
 {
     line_add_claim(&common, "claimed_login", words->login);
     line_add_claim(&common, "claimed_host", words->host);
+    if (words->client[0] != '\0') {
+        line_add_claim(&common, "claimed_client", words->client);
+    }
     line_add_claim(&common, "verb", words->verb);
     if (words->n_changes == 0 && status == OK) {
         log_write(LOG_LEVEL_INFO, "audit.step", "a further write of an operator's command", common.fields, common.n);
@@ -155,6 +168,9 @@ static void lines_write(const struct pending *p, const struct rpc_request *r, en
 {
     struct line l = {.n = 0};
     char id[33];
+    if (r->head.method == METHOD_AUDIT_ADD && p->words != NULL) { /* the read before it has had these words */
+        return;
+    }
     u128_hex(&r->head.request_id, id);
     line_add(&l, LOG_STR("request", id));
     line_add(&l, LOG_STR("method", method_info(r->head.method)->name));
@@ -168,12 +184,102 @@ static void lines_write(const struct pending *p, const struct rpc_request *r, en
     }
 }
 
+/* --- stamps --- */
+
+/* The text lies in the arena, unless it is empty. */
+static void text_cut(char *text, size_t bytes_max)
+{
+    enum utf8_stop stop;
+    if (strnlen(text, bytes_max + 1) > bytes_max) {
+        const size_t whole = utf8_valid_bytes(slice_make(text, bytes_max), &stop);
+        text[stop == UTF8_INVALID ? bytes_max : whole] = '\0';
+    }
+}
+
+static void words_cut(Pb__Audit *words)
+{
+    text_cut(words->verb, CLAIM_BYTES);
+    text_cut(words->login, NAME_BYTES);
+    text_cut(words->host, CLAIM_BYTES);
+    text_cut(words->client, CLAIM_BYTES);
+    for (size_t i = 0; i < words->n_changes; i++) {
+        text_cut(words->changes[i]->subject, NAME_BYTES);
+        text_cut(words->changes[i]->before, STATE_BYTES);
+        text_cut(words->changes[i]->after, STATE_BYTES);
+    }
+}
+
+/* A copy, since the log has the words as they came. A write without words is stored by its method. */
+static enum err words_to_store(struct pending *p, const struct rpc_request *r, struct slice packed, Pb__Audit **out)
+{
+    ProtobufCMessage *message;
+    TRY(pb_unpack(&pb__audit__descriptor, packed, &p->arena, &message));
+    Pb__Audit *words = (Pb__Audit *)(void *)message;
+    if (p->words == NULL) {
+        Pb__AuditChange change = PB__AUDIT_CHANGE__INIT;
+        change.subject = arena_printf(&p->arena, "shard %u account %" PRIu64, r->head.shard.v, r->head.account.v);
+        change.after = arena_printf(&p->arena, "method=%s", method_info(r->head.method)->name);
+        Pb__AuditChange *only = arena_dup(&p->arena, &change, sizeof(change));
+        words->changes = arena_dup(&p->arena, &only, sizeof(only));
+        words->n_changes = 1;
+        if (change.subject == NULL || change.after == NULL || only == NULL || words->changes == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    words_cut(words);
+    *out = words;
+    return OK;
+}
+
+/* A chunk is no entry of apply's, and a restore replaces all rows of its shard. */
+static bool gets_stamp(const struct pending *p, unsigned method)
+{
+    if (!method_info(method)->write || method == METHOD_STAGE_CHUNK || method == METHOD_RESTORE ||
+        node_table_level(p->audit->cluster->table) < LEVEL_AUDIT) {
+        return false;
+    }
+    return p->words != NULL ? p->words->n_changes > 0 : !is_minor_step(method);
+}
+
+static const char *peer_name(const struct pending *p, const struct rpc_peer *peer)
+{
+    if (peer->subject[0] != '\0') {
+        return peer->subject;
+    }
+    return p->user[0] != '\0' ? p->user : peer->address;
+}
+
+static enum err stamp_put(struct pending *p, struct rpc_request *r, struct slice packed_words)
+{
+    Pb__AuditStamped front = PB__AUDIT_STAMPED__INIT;
+    Pb__AuditStamp stamp = PB__AUDIT_STAMP__INIT;
+    TRY(words_to_store(p, r, packed_words, &stamp.audit));
+    stamp.peer = (char *)(uintptr_t)peer_name(p, r->peer);
+    stamp.keep_bytes = p->audit->cluster->node->audit_bytes;
+    front.stamp = &stamp;
+    TRY(pb_pack(&front.base, &p->stamped));
+    TRY(buf_append_slice(&p->stamped, r->meta));
+    r->meta = buf_slice(&p->stamped);
+    return OK;
+}
+
+/* Only a node passes a stamp on. Without TLS nothing tells a node from another caller. */
+static bool has_false_stamp(const struct rpc_request *r)
+{
+    struct slice request = r->meta;
+    struct slice stamp;
+    const bool of_node = !r->head.forward && (r->caller == RPC_CALLER_NODE || r->caller == RPC_CALLER_ANYBODY ||
+                                              r->caller == RPC_CALLER_LOCAL);
+    return !of_node && audit_stamp_split(&request, &stamp);
+}
+
 /* --- requests --- */
 
 static void pending_free(struct pending *p)
 {
     (void)__atomic_sub_fetch(&p->audit->promised_bytes, p->promised_bytes, __ATOMIC_RELAXED);
     arena_fini(&p->arena);
+    buf_fini(&p->stamped);
     mem_free(p);
 }
 
@@ -227,7 +333,7 @@ static enum err room_promise(struct pending *p, size_t words_bytes)
     return OK;
 }
 
-static enum err words_take(struct pending *p, struct rpc_request *r)
+static enum err words_take(struct pending *p, struct rpc_request *r, struct slice *out_packed)
 {
     ProtobufCMessage *message;
     struct reader in = reader_make(r->meta);
@@ -236,12 +342,29 @@ static enum err words_take(struct pending *p, struct rpc_request *r)
     if (in.failed || pb_unpack(&pb__audit__descriptor, packed, &p->arena, &message) != OK) {
         return ERR_INVAL;
     }
-    p->words = (const Pb__Audit *)(const void *)message;
+    p->words = (Pb__Audit *)(void *)message;
+    *out_packed = packed;
     if (p->words->n_changes > CHANGES_MAX) {
         return ERR_INVAL;
     }
     r->meta = slice_sub(r->meta, r->meta.n - reader_left(&in), r->meta.n);
     return room_promise(p, packed.n);
+}
+
+static enum err request_prepare(struct pending *p, struct rpc_request *r)
+{
+    struct slice packed = slice_str("");
+    if (has_words(r->meta)) {
+        TRY(words_take(p, r, &packed));
+    }
+    if (has_false_stamp(r)) {
+        return ERR_PERM;
+    }
+    user_find(r->peer, p->user);
+    if (!gets_stamp(p, r->head.method)) {
+        return OK;
+    }
+    return stamp_put(p, r, packed);
 }
 
 /* Only ctl and a node that joins ask for their requests to be passed on. A node that passes one on takes that wish off,
@@ -253,12 +376,15 @@ static bool is_audited(const struct rpc_request *r)
         r->head.method == METHOD_NODE_CLAIM) {
         return false;
     }
-    bool of_operator = r->head.forward || r->caller == RPC_CALLER_OPERATOR;
+    bool of_operator = r->head.forward || r->caller == RPC_CALLER_OPERATOR || r->caller == RPC_CALLER_API;
     return has_words(r->meta) || (of_operator && method_info(r->head.method)->write);
 }
 
 enum err audit_take(struct audit *a, struct rpc_request *r)
 {
+    if (has_false_stamp(r)) {
+        return ERR_PERM;
+    }
     if (!is_audited(r)) {
         return OK;
     }
@@ -268,12 +394,12 @@ enum err audit_take(struct audit *a, struct rpc_request *r)
     }
     p->audit = a;
     arena_init(&p->arena, WORDS_ARENA_BYTES);
-    enum err e = has_words(r->meta) ? words_take(p, r) : OK;
+    buf_init(&p->stamped, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES - r->attach.n);
+    enum err e = request_prepare(p, r);
     if (e != OK) {
         pending_free(p);
         return e;
     }
-    user_find(r->peer, p->user);
     r->on_reply = on_reply;
     r->on_reply_user = p;
     return OK;

@@ -12,12 +12,14 @@
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/secret.h"
+#include "storage/node/requests/api_methods.h"
 
 #define LOG_PAUSE_MS 1000
 #define ARENA_BYTES (64 * 1024)
 #define SETTING_ARENA_BYTES (256 * 1024)
 
-METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total", "Requests of frontends that only operators may make");
+METRIC_COUNTER(metric_refused, "pillarbox_rpc_forbidden_total",
+               "Requests of frontends and of the API that only operators may make");
 
 /* Operators without a CA of their own have the same certificates as frontends. */
 static bool is_frontend(const struct callers *c, const struct rpc_request *r)
@@ -54,7 +56,9 @@ static void log_refusal(struct callers *c, const struct rpc_request *r)
     metric_inc(&metric_refused);
     if ((last == 0 || now - last >= LOG_PAUSE_MS) &&
         __atomic_compare_exchange_n(&c->refused_ms, &last, now, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
-        log_warn("rpc.forbidden", "a frontend asked for what only operators may",
+        log_warn("rpc.forbidden",
+                 r->caller == RPC_CALLER_API ? "the API asked for what only operators may"
+                                             : "a frontend asked for what only operators may",
                  LOG_STR("method", method_info(r->head.method)->name), LOG_U64("account", r->head.account.v),
                  LOG_U64("shard", r->head.shard.v));
     }
@@ -131,13 +135,21 @@ static bool frontend_may(const struct rpc_request *r)
     return method_for_frontends(r->head.method);
 }
 
-bool callers_allow(struct callers *c, struct rpc_request *r)
+static bool caller_may(const struct callers *c, struct rpc_request *r)
 {
+    if (r->caller == RPC_CALLER_API) { /* it is checked here for the node that the request is passed on to */
+        return api_may_call(r->head.method, r->meta) && !(r->head.method == METHOD_MAP && is_nodes_map(r));
+    }
     if (!is_frontend(c, r) && !is_frontend_as_node(r)) {
         return true;
     }
     r->head.forward = false; /* the next node would take it for a request of this one */
-    if (frontend_may(r)) {
+    return frontend_may(r);
+}
+
+bool callers_allow(struct callers *c, struct rpc_request *r)
+{
+    if (caller_may(c, r)) {
         return true;
     }
     log_refusal(c, r);

@@ -1,5 +1,5 @@
 /* What a caller may ask of a storage node: frontends only what they need (METHOD_FRONTEND_LIST, and the
- * list of domains). Any thread. */
+ * list of domains), and the API what api_methods.h allows. Any thread. */
 #ifndef STORAGE_NODE_REQUESTS_CALLERS_H
 #define STORAGE_NODE_REQUESTS_CALLERS_H
 

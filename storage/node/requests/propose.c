@@ -5,10 +5,12 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/schema/op.pb-c.h"
+#include "storage/apply/audit_stamp.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
 #include "storage/mailbox/row.h"
+#include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/node_table.h"
@@ -35,6 +37,7 @@ struct node_write {
     void (*done)(struct node_write *w, enum err status, struct slice result);
     void (*own_done)(void *user, enum err status, struct slice result);
     void *user;
+    uint64_t began_us;
     uint8_t data[]; /* entry header and op */
 };
 
@@ -69,10 +72,15 @@ static bool level_allows(const struct proposer *p, unsigned method, struct slice
 /* What can be refused by the bytes of a request and the cluster's level alone. */
 static enum err check_bytes(const struct proposer *p, const struct rpc_request *r)
 {
-    if (!level_allows(p, r->head.method, r->meta)) {
+    struct slice op = r->meta;
+    struct slice stamp;
+    if (audit_stamp_split(&op, &stamp) && node_table_level(p->cluster->table) < LEVEL_AUDIT) {
+        return ERR_UNAVAILABLE; /* the node that has stamped it has heard of the level first */
+    }
+    if (!level_allows(p, r->head.method, op)) {
         return ERR_UNSUPPORTED;
     }
-    return storage_packed_check(r->head.method, r->meta, r->attach);
+    return storage_packed_check(r->head.method, op, r->attach);
 }
 
 /* Whether a packed message has a field (length-delimited ones and varints are stepped over; that is all that
@@ -143,6 +151,15 @@ static unsigned write_method(const struct node_write *w)
     return get_le16(w->data + 2);
 }
 
+static void write_count(const struct node_write *w, struct slice result)
+{
+    const struct node_common *n = w->proposer->node;
+    const uint64_t now_ms = clock_wall_ms(n->clock);
+    activity_count_write(n->activity, now_ms, clock_perf_us() - w->began_us);
+    activity_count_mail(n->activity, now_ms, write_method(w), slice_sub(w->p.data, ENTRY_HEAD_BYTES, w->p.data.n),
+                        result);
+}
+
 static void write_done(struct proposal *proposal, enum err status, struct slice result)
 {
     struct node_write *w = (struct node_write *)(void *)proposal; /* its first member */
@@ -158,6 +175,9 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     }
     status = err_from_wire(get_le32(result.p));
     result = slice_sub(result, APPLY_RESULT_HEAD_BYTES, result.n);
+    if (status == OK) {
+        write_count(w, result);
+    }
     if (status == OK && makes_handoffs(write_method(w)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
         p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
     }
@@ -205,6 +225,7 @@ static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_
     }
     if (w != NULL) {
         w->proposer = p;
+        w->began_us = clock_perf_us();
         w->p.shard = shard;
         w->p.grows = storage_op_grows(method);
         w->p.done = write_done;
@@ -230,7 +251,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
     }
     uint64_t term;
     enum err e = check_bytes(p, r);
-    if (e == ERR_UNSUPPORTED && !volume_leads(p->node->volume, r->head.shard, &term)) {
+    if ((e == ERR_UNSUPPORTED || e == ERR_UNAVAILABLE) && !volume_leads(p->node->volume, r->head.shard, &term)) {
         forward_or_refuse(p->cluster, r); /* a node that has just joined does not know the cluster's level yet */
         return;
     }

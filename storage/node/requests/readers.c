@@ -7,6 +7,7 @@
 #include "proto/base/pool.h"
 #include "proto/base/verified.h"
 #include "storage/method/abuse_sums.h"
+#include "storage/method/activity.h"
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
@@ -106,6 +107,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .sessions = all->sessions,
         .proxies = n->proxies,
         .sums = all->sums,
+        .activity = n->activity,
         .node = &all->info,
         .arena = &rd->arena,
     };
@@ -121,6 +123,12 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         return ERR_LIMIT;
     }
     return OK;
+}
+
+/* Deliveries read the directory, and frontends ask about clients all the time. */
+static bool reads_mail(const struct rpc_request *r)
+{
+    return r->head.shard.v != 0 && r->head.method != METHOD_GUARD_COUNT && r->head.method != METHOD_GUARD_RECALL;
 }
 
 static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struct kv_txn *t, uint64_t term)
@@ -140,8 +148,13 @@ static void reader_answer(struct reader_thread *rd, struct rpc_request *r, struc
     if (r->head.method == METHOD_MAP) {
         maps_count_answered(r->meta.n, rd->meta.len);
     }
+    const bool of_mail = reads_mail(r) && !storage_method_local(r->head.method);
     rpc_request_reply(r, e, hint, buf_slice(&rd->meta), buf_slice(&rd->attach));
-    metric_observe_us(&metric_read, clock_perf_us() - start);
+    const uint64_t us = clock_perf_us() - start;
+    metric_observe_us(&metric_read, us);
+    if (of_mail) {
+        activity_count_read(rd->all->node->activity, clock_wall_ms(rd->all->node->clock), us);
+    }
 }
 
 static void replica_answer(struct reader_thread *rd, struct rpc_request *r)
@@ -159,12 +172,6 @@ static void replica_answer(struct reader_thread *rd, struct rpc_request *r)
     }
     metric_inc(&metric_replica_answered);
     rpc_request_reply(r, OK, 0, buf_slice(&rd->meta), slice_str(""));
-}
-
-/* Deliveries read the directory, and frontends ask about clients all the time. */
-static bool reads_mail(const struct rpc_request *r)
-{
-    return r->head.shard.v != 0 && r->head.method != METHOD_GUARD_COUNT && r->head.method != METHOD_GUARD_RECALL;
 }
 
 static enum err snapshot_begin(const struct readers *p, const struct rpc_request *r, struct kv_txn **out)

@@ -20,7 +20,7 @@ enum err requests_open(struct requests *r, const struct requests_config *cfg)
     if (r->counts == NULL) {
         return ERR_NOMEM;
     }
-    TRY(audit_new(&r->audit));
+    TRY(audit_new(cfg->cluster, &r->audit));
     TRY(proposer_new(cfg->cluster, cfg->writer, &r->callers, &cfg->on, &r->proposer));
     const struct facts own = {
         .node = r->node, .cluster = cfg->cluster, .writer = cfg->writer, .indexer = cfg->indexer, .scrub = cfg->scrub};

@@ -10,7 +10,7 @@ namespace
 {
 
 struct Keys {
-    std::string certificate, key, node_ca, frontend_ca, operator_ca;
+    std::string certificate, key, node_ca, frontend_ca, operator_ca, api_ca;
 };
 
 enum err open_side(const Keys &k, enum cluster_side side, struct rpc_tls **out, std::string *why = nullptr)
@@ -22,6 +22,7 @@ enum err open_side(const Keys &k, enum cluster_side side, struct rpc_tls **out, 
     c.cluster_node_ca = k.node_ca.c_str();
     c.cluster_frontend_ca = k.frontend_ca.c_str();
     c.cluster_operator_ca = k.operator_ca.c_str();
+    c.cluster_api_ca = k.api_ca.c_str();
     struct buf text;
     buf_init(&text, 4096);
     enum err e = cluster_tls_open(&c, side, out, &text);

@@ -1,0 +1,18 @@
+/* The form in which the trace keeps a Message-ID, and in which it is asked for one. */
+#ifndef PROTO_RPC_TRACE_ID_H
+#define PROTO_RPC_TRACE_ID_H
+
+#include "proto/base/slice.h"
+
+/* What lies between the first "<" and the next ">". A value without them stays as it is. */
+static inline struct slice trace_id_bare(struct slice value)
+{
+    const size_t open = slice_find(value, '<');
+    if (open >= value.n) {
+        return value;
+    }
+    value = slice_sub(value, open + 1, value.n);
+    return slice_sub(value, 0, slice_find(value, '>'));
+}
+
+#endif /* PROTO_RPC_TRACE_ID_H */

@@ -1,0 +1,25 @@
+/* The stamp in front of an operator's write (proto/schema/audit.proto). The entry that makes the change stores its
+ * lines, so both happen or neither, and a retry that is answered from its record stores nothing. */
+#ifndef STORAGE_APPLY_AUDIT_STAMP_H
+#define STORAGE_APPLY_AUDIT_STAMP_H
+
+#include "proto/schema/audit.pb-c.h"
+#include "storage/apply/op.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Takes the packed stamp off the front of a request. False: it has none, and *io_request stays. */
+bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp);
+
+/* Takes the stamp off the entry's operation. *out is NULL if there is none. ERR_INVAL: its lines cannot be stored. */
+MUST_CHECK enum err audit_stamp_take(struct op_context *ox, struct slice *io_op, Pb__AuditStamp **out);
+/* After the operation has succeeded. Fails only as the store does. */
+MUST_CHECK enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *stamp);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_AUDIT_STAMP_H */

@@ -1,0 +1,57 @@
+/* OpTraceAdd: the directory's history takes what frontends have refused or discarded. It has no other events, so a
+ * flood of spam cannot push out those of accepted mail. ERR_INVAL, ERR_LIMIT. */
+#include "storage/apply/op.h"
+#include "storage/queue/trace.h"
+
+#define ADD_EVENTS_MAX 500
+
+static enum err trace_add_prepare(struct op_context *ox, const void *request, void *plan)
+{
+    const Pb__OpTraceAdd *req = request;
+    (void)plan;
+    if (req->n_events > ADD_EVENTS_MAX) {
+        return ERR_LIMIT;
+    }
+    for (size_t i = 0; i < req->n_events; i++) {
+        const Pb__TraceEvent *e = req->events[i];
+        if (e->n_recipients != 1 ||
+            (e->kind != PB__TRACE_EVENT__KIND__REFUSED && e->kind != PB__TRACE_EVENT__KIND__DISCARDED)) {
+            return ERR_INVAL;
+        }
+    }
+    if (ox->head.shard.v != 0) {
+        return ERR_INVAL;
+    }
+    return OK;
+}
+
+static enum err trace_add_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpTraceAdd *req = request;
+    (void)plan;
+    (void)result;
+    for (size_t i = 0; i < req->n_events; i++) {
+        const Pb__TraceEvent *e = req->events[i];
+        const char *recipient = e->recipients[0];
+        Pb__QueueMessage message = trace_message(e->id, e->sender, e->tenant, e->message_id);
+        const struct trace event = {.kind = e->kind,
+                                    .ms = ox->head.entry_ms,
+                                    .message = &message,
+                                    .recipients = &recipient,
+                                    .n_recipients = 1,
+                                    .reply = e->reply,
+                                    .reason = e->reason,
+                                    .scoped = true,
+                                    .local = true};
+        TRY(trace_append(&ox->store, &event));
+    }
+    return OK;
+}
+
+STORAGE_OP(trace_add) = {
+    .method = METHOD_TRACE_ADD,
+    .level = LEVEL_TRACE,
+    .grows = true,
+    .prepare = trace_add_prepare,
+    .commit = trace_add_commit,
+};

@@ -1,0 +1,103 @@
+/* Audit lines: each can be read and is in its lists, the lists have no others, and the owners' sizes are right. */
+#include "proto/base/hash.h"
+#include "proto/base/scope.h"
+#include "storage/audit/audit_rows.h"
+#include "storage/check/check_internal.h"
+
+struct audit_walk {
+    struct check_run *run;
+    struct counts owners; /* (hash of the owner's key, 0): value = bytes of its lines, less its stored size */
+    uint64_t listed;      /* rows that the lines have in lists */
+    uint64_t in_lists;    /* rows that the lists have */
+};
+
+static enum err owner_count(struct audit_walk *w, struct slice owner, uint64_t plus, uint64_t minus)
+{
+    struct counted *c = counts_get(&w->owners, hash_table_key(owner.p, owner.n), 0);
+    if (c == NULL) {
+        return ERR_NOMEM;
+    }
+    c->value += plus - minus;
+    return OK;
+}
+
+static enum err listing_check(struct audit_walk *w, struct key *k, const Pb__AuditLine *line)
+{
+    struct slice value;
+    audit_key_id(k, line);
+    w->listed++;
+    return store_required(store_get(&w->run->store, k, &value));
+}
+
+static enum err audit_line_check(struct audit_walk *w, struct slice id, const Pb__AuditLine *line, size_t bytes)
+{
+    const Pb__AuditScope *scope = line->change->scope;
+    struct key k = {.n = 0};
+    audit_key_id(&k, line);
+    if (!slice_eq(key_slice(&k), id)) {
+        return ERR_CORRUPT;
+    }
+    k.n = 0;
+    audit_key_owner(&k, scope->tenant, scope->domain);
+    TRY(owner_count(w, key_slice(&k), audit_line_cost(bytes), 0));
+    audit_key(&k, &w->run->store, AUDIT_BY_OWNER);
+    audit_key_owner(&k, scope->tenant, scope->domain);
+    TRY(listing_check(w, &k, line));
+    if (scope->domain[0] == '\0') {
+        return OK;
+    }
+    audit_key(&k, &w->run->store, AUDIT_BY_DOMAIN);
+    audit_key_domain(&k, scope->domain);
+    key_u64(&k, scope->generation);
+    return listing_check(w, &k, line);
+}
+
+static enum err audit_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct audit_walk *w = ctx;
+    Pb__AuditLine *line;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    const uint8_t table = rest.n > 0 ? rest.p[0] : 0;
+    if (table == AUDIT_LINES) {
+        TRY(audit_line_unpack(value, &arena, &line));
+        return audit_line_check(w, slice_sub(rest, 1, rest.n), line, value.n);
+    }
+    if (table == AUDIT_OUTBOX && rest.n == 1 + sizeof(uint64_t)) {
+        return audit_line_unpack(value, &arena, &line);
+    }
+    if (table == AUDIT_SIZES && value.n == sizeof(uint64_t)) {
+        return owner_count(w, slice_sub(rest, 1, rest.n), 0, get_le64(value.p));
+    }
+    if (table == AUDIT_BY_OWNER || table == AUDIT_BY_DOMAIN) {
+        w->in_lists++;
+    } else {
+        check_problem_row(w->run, prefix, rest, "a row of the audit log of no known form");
+    }
+    return OK;
+}
+
+static enum err audit_tables_check(struct audit_walk *w)
+{
+    struct key k;
+    key_shard(&k, &w->run->store, SHARD_AUDIT);
+    TRY(check_walk(w->run, &k, w, audit_row_check));
+    if (w->in_lists != w->listed) {
+        check_problem(w->run, &k, "the lists of the audit log differ from its lines");
+    }
+    struct hmap_iter it = hmap_iter_make(&w->owners.map);
+    for (struct hmap_node *n = hmap_iter_next(&it); n != NULL; n = hmap_iter_next(&it)) {
+        if (HMAP_ENTRY(n, struct counted, node)->value != 0) {
+            check_problem(w->run, &k, "the size of an owner's audit lines differs from their rows");
+        }
+    }
+    return OK;
+}
+
+enum err check_audit(struct check_run *r)
+{
+    struct audit_walk w = {.run = r};
+    counts_init(&w.owners);
+    enum err e = audit_tables_check(&w);
+    counts_fini(&w.owners);
+    return e;
+}

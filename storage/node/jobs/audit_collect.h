@@ -1,0 +1,25 @@
+/* Sends the audit lines of the shards that this node leads to the directory, and drops old ones (storage/audit). It
+ * blocks; the housekeeper's thread. */
+#ifndef STORAGE_NODE_JOBS_AUDIT_COLLECT_H
+#define STORAGE_NODE_JOBS_AUDIT_COLLECT_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* How far a shard's outbox has been sent. Zero at first. */
+struct audit_sent {
+    uint64_t term;
+    uint64_t position; /* of the next line */
+};
+
+/* sent: by shard. */
+void audit_collect_tick(const struct worker *by, struct audit_sent *sent, const bool *stop);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_AUDIT_COLLECT_H */

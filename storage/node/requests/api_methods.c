@@ -1,0 +1,59 @@
+#include "storage/node/requests/api_methods.h"
+
+#include "proto/base/scope.h"
+#include "proto/rpc/frame.h"
+#include "proto/rpc/method.h"
+#include "proto/schema/audit.pb-c.h"
+#include "proto/schema/damage.pb-c.h"
+#include "storage/mailbox/pb.h"
+
+#define REQUEST_ARENA_BYTES (4 * RPC_FRAME_BYTES_MAX)
+
+/* A method that is not here is refused. None of these changes nodes or shards, copies rows, or gives or stores the
+ * content of a message. */
+static const enum method api_methods[] = {
+    /* domains, names, tenants and tokens */
+    METHOD_DOMAIN_SET, METHOD_DOMAINS, METHOD_ALIAS_SET, METHOD_DIR_ACCOUNT_ADD, METHOD_DIR_ACCOUNT_ADD_MANY,
+    METHOD_DIR_ACCOUNT_REMOVE, METHOD_DIR_ACCOUNT_RENAME, METHOD_DIR_ACCOUNT_RESTORE, METHOD_RESOLVE, METHOD_LOCATE,
+    METHOD_DIRECTORY_LIST, METHOD_SETTING_SET, METHOD_SETTINGS, METHOD_TENANT_SET, METHOD_TENANTS, METHOD_QUOTA_RESERVE,
+    METHOD_TOKEN_SET, METHOD_TOKENS,
+    /* accounts, and signing in */
+    METHOD_ACCOUNT_CREATE, METHOD_ACCOUNT_CREATE_MANY, METHOD_ACCOUNT_REMOVE, METHOD_ACCOUNT_DISABLE,
+    METHOD_ACCOUNT_RENAME, METHOD_ACCOUNT_RESTORE, METHOD_ACCOUNT, METHOD_ACCOUNTS, METHOD_REMOVED,
+    METHOD_CREDENTIALS_SET, METHOD_APP_PASSWORD_SET, METHOD_QUOTA_SET, METHOD_INDEX_SET, METHOD_NAMESPACE_SET,
+    METHOD_REMOTE_SET, METHOD_LOGIN, METHOD_SESSION_LIST, METHOD_SESSION_KICK, METHOD_GUARD_COUNT, METHOD_GUARD_RECALL,
+    METHOD_GUARD_REMEMBER,
+    /* scripts, shared folders, and deleted mail by its sender and subject */
+    METHOD_SCRIPT_PUT, METHOD_SCRIPT_ACTIVATE, METHOD_SCRIPT_RENAME, METHOD_SCRIPT_DELETE, METHOD_SCRIPT_LIST,
+    METHOD_SCRIPT, METHOD_MAILBOXES, METHOD_MAILBOX_CREATE, METHOD_MAILBOX_RENAME, METHOD_MAILBOX_SUBSCRIBE,
+    METHOD_RIGHTS_SET, METHOD_RIGHTS, METHOD_SHARE_POINTER_SET, METHOD_SHARE_POINTERS, METHOD_KEPT, METHOD_UNDELETE,
+    /* the queue, traces and reports */
+    METHOD_QUEUE_LIST, METHOD_QUEUE_STATUS, METHOD_QUEUE_CHANGE, METHOD_QUEUE_SWITCH, METHOD_SEND_COUNT,
+    METHOD_SEND_COUNTS, METHOD_TRACE, METHOD_AUDIT, METHOD_TLS_COUNTS, METHOD_DMARC_COUNTS,
+    /* the cluster's state */
+    METHOD_MAP, METHOD_STATUS, METHOD_SHARD, METHOD_SHARD_SIZE, METHOD_GROWTH, METHOD_MOVES, METHOD_BALANCE,
+    METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES};
+
+/* It may ask for the state of the scrub, and have a line stored for a command of its own. */
+static bool api_may_ask(unsigned method, struct slice request)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
+    if (pb_unpack(method_info(method)->request, request, &arena, &m) != OK) {
+        return false;
+    }
+    if (method == METHOD_SCRUB) {
+        return ((const Pb__ReadScrub *)(const void *)m)->action == PB__READ_SCRUB__ACTION__STATUS;
+    }
+    return ((const Pb__OpAuditAdd *)(const void *)m)->n_lines == 0;
+}
+
+bool api_may_call(unsigned method, struct slice request)
+{
+    for (size_t i = 0; i < sizeof(api_methods) / sizeof(api_methods[0]); i++) {
+        if (api_methods[i] == method) {
+            return true;
+        }
+    }
+    return (method == METHOD_SCRUB || method == METHOD_AUDIT_ADD) && api_may_ask(method, request);
+}

@@ -1,0 +1,148 @@
+#include "storage/queue/queue_scope.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "proto/message/mail_address.h"
+#include "proto/rpc/queue.h"
+
+#define EVENT_KIND(name) PB__TRACE_EVENT__KIND__##name
+
+/* A scope, for mail that was accepted at one time. */
+struct scope_then {
+    const Pb__QueueScope *scope;
+    uint64_t accepted_ms;
+};
+
+static int scope_domain_compare(const void *domain, const void *listed)
+{
+    return strcasecmp(domain, (*(Pb__ScopeDomain *const *)listed)->name);
+}
+
+static bool scope_has(struct scope_then s, const char *address)
+{
+    if (!mail_address_has_at(slice_str(address)) || s.scope->n_domains == 0) {
+        return false;
+    }
+    Pb__ScopeDomain *const *found = bsearch(mail_address_domain(address), s.scope->domains, s.scope->n_domains,
+                                            sizeof(Pb__ScopeDomain *), scope_domain_compare);
+    return found != NULL && (*found)->since_ms <= s.accepted_ms;
+}
+
+/* Notices about our own users have no domain. They hang at a message's first mail, whoever forwards that. */
+bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage *message, const Pb__QueueParcel *parcel,
+                            uint64_t accepted_ms)
+{
+    const struct scope_then s = {scope, accepted_ms};
+    if (scope == NULL) {
+        return true;
+    }
+    if ((message->flags & QUEUE_FLAG_REMOTE) != 0 ||
+        ((message->flags & QUEUE_FLAG_FORWARDED) != 0 && parcel->domain[0] == '\0')) {
+        return false;
+    }
+    return scope_has(s, message->tenant) && (message->forwarder[0] == '\0' || scope_has(s, message->forwarder));
+}
+
+/* --- events --- */
+
+char *queue_scope_responsible(const Pb__TraceEvent *event)
+{
+    return event->tenant[0] != '\0' ? event->tenant : event->sender;
+}
+
+static bool scope_has_chosen(struct scope_then s, const Pb__TraceEvent *event)
+{
+    if (event->role == PB__TRACE_EVENT__ROLE__AUTHOR) {
+        return scope_has(s, queue_scope_responsible(event));
+    }
+    return event->role == PB__TRACE_EVENT__ROLE__ORIGIN && scope_has(s, event->forwarder);
+}
+
+/* A user who has got the mail through another's alias stands for that alias. False: no recipient is left. */
+static bool recipients_narrow(struct scope_then s, Pb__TraceEvent *event)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < event->n_recipients; i++) {
+        if (scope_has(s, event->recipients[i])) {
+            event->recipients[kept++] = event->recipients[i];
+        }
+    }
+    if (kept == 0 && event->n_recipients > 0 && scope_has(s, event->account)) {
+        event->recipients[kept++] = event->account;
+    }
+    event->n_recipients = kept;
+    return kept > 0;
+}
+
+/* The sender learns that the mail went to the address that it named. The reply may name the alias's target. */
+static bool recipients_mask(struct scope_then s, Pb__TraceEvent *event)
+{
+    event->masked = true;
+    event->reply = NULL;
+    event->tls = (char *)(uintptr_t)protobuf_c_empty_string;
+    if (event->named[0] != '\0') {
+        event->recipients = &event->named;
+        event->n_recipients = 1;
+    }
+    return event->role != PB__TRACE_EVENT__ROLE__NONE &&
+           (scope_has(s, queue_scope_responsible(event)) || scope_has(s, event->named));
+}
+
+static void text_forget(char **io)
+{
+    *io = (char *)(uintptr_t)protobuf_c_empty_string;
+}
+
+/* What another's user does with a message is not the sender's business. A frontend's DISCARDED has a reason. */
+static void mailbox_hide(struct scope_then s, Pb__TraceEvent *event)
+{
+    const char *user = event->account;
+    if (user[0] == '\0' && event->n_recipients > 0) {
+        user = event->recipients[0];
+    }
+    if (scope_has(s, user)) {
+        return;
+    }
+    text_forget(&event->account);
+    text_forget(&event->folder);
+    if (event->kind == EVENT_KIND(JUNK) || event->kind == EVENT_KIND(FORWARDED) ||
+        (event->kind == EVENT_KIND(DISCARDED) && event->reason[0] == '\0')) {
+        event->kind = EVENT_KIND(DELIVERED);
+    }
+}
+
+static void others_hide(struct scope_then s, Pb__TraceEvent *event)
+{
+    mailbox_hide(s, event);
+    if (!scope_has(s, queue_scope_responsible(event))) {
+        text_forget(&event->tenant);
+        event->role = PB__TRACE_EVENT__ROLE__NONE;
+        if (event->kind != EVENT_KIND(NOTIFIED) && event->kind != EVENT_KIND(DISCARDED)) {
+            text_forget(&event->reason); /* of another's hold */
+        }
+    }
+    if (!event->masked && !scope_has(s, event->named)) {
+        text_forget(&event->named);
+    }
+    if (!scope_has(s, event->forwarder)) {
+        text_forget(&event->forwarder);
+    }
+}
+
+bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event)
+{
+    const struct scope_then s = {scope, event->accepted_ms != 0 ? event->accepted_ms : event->ms};
+    if (scope == NULL) {
+        return true;
+    }
+    if (event->kind == EVENT_KIND(ACCOUNT_HELD) || event->kind == EVENT_KIND(ACCOUNT_RELEASED)) {
+        if (!scope_has(s, queue_scope_responsible(event))) {
+            return false;
+        }
+    } else if (!scope_has_chosen(s, event) && !recipients_narrow(s, event) && !recipients_mask(s, event)) {
+        return false;
+    }
+    others_hide(s, event);
+    return true;
+}

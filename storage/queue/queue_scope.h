@@ -1,0 +1,28 @@
+/* What a customer sees of the queue and of the trace (deploy/docs/operating/queue.md). A sender's address proves
+ * nothing, so mail is a customer's by the address that is responsible for it, or by a recipient. A NULL scope is
+ * everybody's. Pure. */
+#ifndef STORAGE_QUEUE_QUEUE_SCOPE_H
+#define STORAGE_QUEUE_QUEUE_SCOPE_H
+
+#include <stdbool.h>
+
+#include "proto/schema/queue_admin.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Whether the customer is responsible for the parcel, and has chosen its recipients. */
+bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage *message, const Pb__QueueParcel *parcel,
+                            uint64_t accepted_ms);
+/* Whether the customer sees the event. If so, others' names, folders and decisions are taken out of it. */
+bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event);
+
+/* The login or the alias that is responsible for the mail, or the account that the event is about. */
+char *queue_scope_responsible(const Pb__TraceEvent *event);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_QUEUE_QUEUE_SCOPE_H */
