@@ -1,5 +1,5 @@
 /* Words for the audit log (deploy/docs/operating/ctl.md). They travel with the write that makes the change, and the
- * node writes the line when that write has succeeded.
+ * node writes the line when that write has succeeded. The same entry stores it (deploy/docs/operating/audit.md).
  *
  *     verb_audit(c, "alice@example.com", "disabled=no", "disabled=yes");
  *     TRY(verb_call(c, shard, account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
@@ -35,7 +35,7 @@ void verb_audit_with_read(struct verb_audit *a);
 
 /* --- for verb.c and call.c --- */
 
-MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
+MUST_CHECK enum err verb_audit_new(struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
 /* Appends what stands in front of a request's message. */
 MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out);

@@ -14,4 +14,7 @@ VERB(queue_bounce) = {
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,
     .run = queue_bounce_run,
+    .route = "POST /v1/queue/bounce",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

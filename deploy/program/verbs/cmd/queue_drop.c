@@ -14,4 +14,7 @@ VERB(queue_drop) = {
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,
     .run = queue_drop_run,
+    .route = "POST /v1/queue/drop",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

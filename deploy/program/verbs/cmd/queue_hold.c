@@ -29,7 +29,12 @@ static enum err queue_hold_run(struct verb *v)
     if (reason == NULL) {
         reason = "held by the operator";
     }
-    return verb_missing(v, account_hold(v, user, reason), user, VERB_NO_USER);
+    TRY(verb_missing(v, account_hold(v, user, reason), user, VERB_NO_USER));
+    if (verb_form(v) == FORM_DATA) {
+        VERB_FIELDS(v, {"recipients", .number = 0}, {"accounts", .number = 1}, {"pending", .number = 0},
+                    {"busy", .number = 0});
+    }
+    return OK;
 }
 
 VERB(queue_hold) = {
@@ -41,4 +46,7 @@ VERB(queue_hold) = {
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,
     .run = queue_hold_run,
+    .route = "POST /v1/queue/hold",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

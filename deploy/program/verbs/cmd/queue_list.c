@@ -1,9 +1,16 @@
+#include "deploy/program/verbs/page.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/verb.h"
 #include "storage/queue/queue_filter.h"
 
 /* Lines are given as they come, so the widths are fixed. */
 #define LINE "%-16s  %-19s  %-7s  %-28s  %-28s  %s"
+
+static const struct verb_param params[] = {
+    VERB_QUEUE_FILTER_PARAMS,
+    VERB_PAGE_PARAMS,
+    {NULL},
+};
 
 static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_before)
 {
@@ -23,15 +30,21 @@ static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_befor
 
 static enum err queue_list_run(struct verb *v)
 {
+    const verb_item_say say = verb_form(v) == FORM_LINES ? parcel_say : NULL;
     size_t n;
-    return verb_queue_items(v, verb_form(v) == FORM_LINES ? parcel_say : NULL, &n);
+    if (verb_page_limit(v) != SIZE_MAX || verb_given(v, "after")) {
+        return verb_queue_items_page(v, say);
+    }
+    return verb_queue_items(v, say, &n);
 }
 
 VERB(queue_list) = {
     .name = "queue list",
     .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice",
-    .params = verb_queue_filter_params,
+    .params = params,
     .rows = verb_queue_item_cells,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_list_run,
+    .route = "GET /v1/queue",
+    .role = ROLE_DOMAIN,
 };

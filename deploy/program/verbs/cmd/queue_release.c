@@ -15,4 +15,7 @@ VERB(queue_release) = {
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,
     .run = queue_release_run,
+    .route = "POST /v1/queue/release",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

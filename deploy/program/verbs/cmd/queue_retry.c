@@ -14,4 +14,7 @@ VERB(queue_retry) = {
     .fields = verb_queue_change_fields,
     .forms = FORM_JSON,
     .run = queue_retry_run,
+    .route = "POST /v1/queue/retry",
+    .role = ROLE_DOMAIN,
+    .traits = VERB_LONG,
 };

@@ -16,4 +16,7 @@ VERB(queue_start) = {
     .name = "queue start",
     .help = "send again after `queue stop`, a restore or a recovery; held mail stays held",
     .run = queue_start_run,
+    .route = "POST /v1/queue/start",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

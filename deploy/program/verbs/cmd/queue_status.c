@@ -1,9 +1,16 @@
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/verb.h"
+#include "proto/base/minmax.h"
 #include "proto/rpc/queue.h"
+#include "storage/directory/directory.h"
+
+#define DESTINATIONS_KEPT 500 /* beyond these the smallest makes room, so its count begins anew */
+#define DESTINATIONS_GIVEN 100
 
 static const struct verb_cell held_cells[] = {
     {"user", CELL_TEXT, "whose account it is", .title = "held account"},
@@ -19,9 +26,19 @@ static const struct verb_cell stopped_cells[] = {
     {NULL},
 };
 
+static const struct verb_cell destination_cells[] = {
+    {"domain", CELL_TEXT, "of the recipients; empty for notices about our own users"},
+    {"state", CELL_TEXT, "ready, waiting, sending, held or notice"},
+    {"reason", CELL_TEXT, "the hold or the last reply of one of its parcels; may be empty"},
+    {"recipients", CELL_NUMBER, "in that domain and state"},
+    {"oldest", CELL_TIME_MS, "when their oldest message was accepted"},
+    {NULL},
+};
+
 static const struct verb_cell fields[] = {
     {"held_accounts", CELL_LIST, "those whose mail does not leave", held_cells},
-    {"stopped_shards", CELL_LIST, "those that send nothing", stopped_cells},
+    {"stopped_shards", CELL_LIST, "those that send nothing; none for a customer", stopped_cells},
+    {"destinations", CELL_LIST, "the 100 with the most recipients", destination_cells, .only = FORM_JSON},
     {"ready", CELL_NUMBER, "recipients that are due"},
     {"waiting", CELL_NUMBER, "those that wait for their next attempt"},
     {"sending", CELL_NUMBER, "those that a relay is trying"},
@@ -31,7 +48,17 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
+struct destination {
+    char domain[DIR_DOMAIN_BYTES_MAX + 1];
+    char reason[QUEUE_REPLY_BYTES_MAX + 1];
+    Pb__QueueItem__State state;
+    uint64_t recipients;
+    uint64_t oldest_ms;
+};
+
 struct survey {
+    Pb__QueueFilter filter;
+    struct destination *destinations; /* DESTINATIONS_KEPT; those without recipients are free */
     struct verb_queue_counts counts;
     uint32_t shards;
     char (*stopped)[QUEUE_REPLY_BYTES_MAX + 1]; /* the reason, by shard */
@@ -52,11 +79,49 @@ static enum err survey_page(struct verb *v, struct shard_id shard, const void *p
 {
     const Pb__ReadQueueStatusResult *r = page;
     struct survey *s = user;
-    snprintf(s->stopped[shard.v], sizeof(s->stopped[0]), "%s", r->stopped);
+    snprintf(s->stopped[shard.v], sizeof(s->stopped[0]), "%s", verb_is_scoped(v) ? "" : r->stopped);
     for (size_t i = 0; i < r->n_held; i++) {
         struct verb_queue_counts counts = {.oldest_ms = 0};
+        bool in_scope;
+        TRY(verb_in_scope(v, r->held[i]->name, &in_scope));
+        if (!in_scope) {
+            continue;
+        }
         TRY(verb_queue_count(v, shard, (struct account_id){r->held[i]->account}, &counts));
         held_give(v, r->held[i], counts.recipients[PB__QUEUE_ITEM__STATE__ANY]);
+    }
+    return OK;
+}
+
+static void destination_add(struct survey *s, const Pb__QueueDestination *from)
+{
+    struct destination *d = s->destinations;
+    struct destination *smallest = d;
+    for (; d < s->destinations + DESTINATIONS_KEPT && (d->state != from->state || strcmp(d->domain, from->domain) != 0);
+         d++) {
+        smallest = d->recipients < smallest->recipients ? d : smallest;
+    }
+    if (d == s->destinations + DESTINATIONS_KEPT) {
+        d = smallest;
+        *d = (struct destination){.state = from->state, .oldest_ms = from->oldest_ms};
+        snprintf(d->domain, sizeof(d->domain), "%s", from->domain);
+    }
+    if (d->reason[0] == '\0') {
+        snprintf(d->reason, sizeof(d->reason), "%s", from->reason);
+    }
+    d->recipients += from->recipients;
+    d->oldest_ms = u64_min(d->oldest_ms, from->oldest_ms);
+}
+
+static enum err survey_counts(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadQueueListResult *r = page;
+    struct survey *s = user;
+    (void)v;
+    (void)shard;
+    verb_queue_counts_add(&s->counts, r);
+    for (size_t i = 0; i < r->n_destinations; i++) {
+        destination_add(s, r->destinations[i]);
     }
     return OK;
 }
@@ -64,8 +129,35 @@ static enum err survey_page(struct verb *v, struct shard_id shard, const void *p
 static enum err survey_shard(struct verb *v, struct shard_id shard, void *user)
 {
     struct survey *s = user;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    req.filter = &s->filter;
+    req.count_only = true;
+    req.destinations = (verb_form(v) & FORMS_TEXT) == 0;
     TRY(verb_queue_holds(v, shard, survey_page, s));
-    return verb_queue_count(v, shard, (struct account_id){0}, &s->counts);
+    return verb_queue_pages(v, shard, &req, survey_counts, s);
+}
+
+static int destinations_compare(const void *a, const void *b)
+{
+    const struct destination *x = a;
+    const struct destination *y = b;
+    if (x->recipients != y->recipients) {
+        return x->recipients > y->recipients ? -1 : 1;
+    }
+    const int order = strcmp(x->domain, y->domain);
+    return order != 0 ? order : (int)x->state - (int)y->state;
+}
+
+static void destinations_give(struct verb *v, const struct survey *s)
+{
+    qsort(s->destinations, DESTINATIONS_KEPT, sizeof(*s->destinations), destinations_compare);
+    verb_list(v, "destinations");
+    for (const struct destination *d = s->destinations; d < s->destinations + DESTINATIONS_GIVEN && d->recipients > 0;
+         d++) {
+        VERB_ROW(v, {"domain", .text = d->domain}, {"state", .text = verb_queue_state_name(d->state)},
+                 {"reason", .text = d->reason}, {"recipients", .number = d->recipients},
+                 {"oldest", .number = d->oldest_ms});
+    }
 }
 
 static void summary_give(struct verb *v, const struct survey *s)
@@ -76,6 +168,7 @@ static void summary_give(struct verb *v, const struct survey *s)
             VERB_ROW(v, {"shard", .number = shard}, {"reason", .text = s->stopped[shard]});
         }
     }
+    destinations_give(v, s);
     for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < VERB_QUEUE_STATES; state++) {
         VERB_FIELDS(v, {verb_queue_state_name(state), .number = s->counts.recipients[state]});
     }
@@ -115,10 +208,12 @@ static void counts_say(struct verb *v, const struct verb_queue_counts *counts)
 
 static enum err queue_status_run(struct verb *v)
 {
-    struct survey s = {.shards = 0};
+    struct survey s = {.filter = PB__QUEUE_FILTER__INIT};
+    TRY(verb_queue_scope(v, &s.filter.scope));
     TRY(verb_shards(v, &s.shards));
     s.stopped = arena_calloc(&v->arena, (size_t)s.shards + 1, sizeof(s.stopped[0]));
-    if (s.stopped == NULL) {
+    s.destinations = arena_calloc(&v->arena, DESTINATIONS_KEPT, sizeof(*s.destinations));
+    if (s.stopped == NULL || s.destinations == NULL) {
         return ERR_NOMEM;
     }
     verb_list(v, "held_accounts");
@@ -137,4 +232,6 @@ VERB(queue_status) = {
     .fields = fields,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_status_run,
+    .route = "GET /v1/queue/status",
+    .role = ROLE_DOMAIN,
 };

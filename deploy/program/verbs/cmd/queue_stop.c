@@ -23,4 +23,7 @@ VERB(queue_stop) = {
     .help = "send nothing until `queue start`; mail is still accepted, and attempts that have begun go on",
     .params = params,
     .run = queue_stop_run,
+    .route = "POST /v1/queue/stop",
+    .role = ROLE_PROVIDER,
+    .traits = VERB_LONG,
 };

@@ -52,4 +52,6 @@ VERB(report_list) = {
     .rows = rows,
     .forms = FORMS_ALL,
     .run = report_list_run,
+    .route = "GET /v1/reports",
+    .role = ROLE_PROVIDER,
 };

@@ -1,10 +1,9 @@
-/* Each shard gives its events in order. They are merged by time, with one page of each shard in memory. */
-#include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/verbs/verb.h"
-#include "proto/base/scope.h"
+#include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/page.h"
+#include "deploy/program/verbs/sending/trace.h"
+#include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
-
-#define DETAILS_BYTES_MAX (1024 * 1024)
+#include "proto/rpc/trace_id.h"
 
 static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
@@ -14,200 +13,87 @@ static enum err subject_check(struct verb *v, const struct verb_param *p, const 
     return verb_type_check(v, p, text, out);
 }
 
+/* A customer may search for any name, since storage gives only the events of its scope. */
 static const struct verb_param params[] = {
-    {"subject", PARAM_WORD, PARAM_SUBJECT, "a message's id, or a sender or recipient", .label = "(ID | ADDRESS)",
-     .check = subject_check},
+    {"subject", PARAM_WORD, PARAM_OPTIONAL_SUBJECT | PARAM_UNSCOPED, "a message's id, or a sender or recipient",
+     .label = "ID|ADDRESS", .check = subject_check},
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender", .label = "ADDRESS|DOMAIN",
+     .check = verb_queue_from_check},
+    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "a recipient", .label = "ADDRESS|DOMAIN",
+     .check = verb_queue_from_check},
+    {"message_id", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the value of its Message-ID field", .label = "TEXT"},
+    {"since", PARAM_TIME, PARAM_OPTION, "only events from this time on", .label = "TIME"},
+    {"until", PARAM_TIME, PARAM_OPTION, "only events up to this time", .label = "TIME"},
+    {"plain", PARAM_FLAG, PARAM_OPTION, "print the events in plain words; JSON always has them"},
+    VERB_PAGE_PARAMS,
     {NULL},
 };
 
-static const struct verb_cell rows[] = {
-    {"time", CELL_TIME_MS, "when it happened"},
-    {"id", CELL_TEXT, "the message's id"},
-    {"event", CELL_TEXT, "accepted, delivered, deferred, failed and so on"},
-    {"details", CELL_TEXT, "the other cells, as a sentence", .only = FORM_TABLE},
-    {"shard", CELL_NUMBER, "whose history has it", .only = FORM_JSON},
-    {"from", CELL_TEXT, "the sender", .only = FORM_JSON},
-    {"user", CELL_TEXT, "whose account the message is in", .only = FORM_JSON},
-    {"to", CELL_TEXTS, "the recipients that it concerns", .only = FORM_JSON},
-    {"host", CELL_TEXT, "of an attempt", .only = FORM_JSON},
-    {"status", CELL_TEXT, "its enhanced status code", .only = FORM_JSON},
-    {"reply", CELL_TEXT, "its reply", .only = FORM_JSON},
-    {"tls", CELL_TEXT, "how it was encrypted", .only = FORM_JSON},
-    {"reason", CELL_TEXT, "of a hold or of an operator's change", .only = FORM_JSON},
-    {"due", CELL_TIME_MS, "the next attempt", .only = FORM_JSON},
-    {NULL},
-};
-
-struct source {
-    struct shard_id shard;
-    struct arena arena;              /* of the page */
-    const Pb__ReadTraceResult *page; /* NULL: the shard has no more events */
-    size_t at;
-};
-
-struct merge {
-    Pb__ReadTrace req;
-    struct source *sources;
-    size_t n_sources;
-    size_t n_events;
-};
-
-/* --- events --- */
-
-static const char *kind_name(Pb__TraceEvent__Kind kind)
+/* An address stays as it is. A domain loses its "@", and gets the spelling of DNS. */
+static enum err side_take(struct verb *v, const char *param, char **out)
 {
-    static const char *const names[] = {"accepted", "delivered",    "deferred",        "failed",  "expired",
-                                        "held",     "released",     "retried",         "dropped", "bounced",
-                                        "dsn",      "account-held", "account-released"};
-    return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
-}
-
-static enum err text_append(struct buf *out, const char *before, const char *text)
-{
-    if (text[0] == '\0') {
-        return OK;
+    const char *name = verb_text_or(v, param, "");
+    name += mail_address_is_whole_domain(name);
+    if (name[0] != '\0' && !mail_address_has_at(slice_str(name))) {
+        TRY(verb_domain_new(v, name, &name));
     }
-    return buf_printf(out, "%s%s", before, text);
-}
-
-/* Who sent it to whom, and what came of it, as a sentence. */
-static enum err event_describe(const void *of, struct buf *out)
-{
-    const Pb__TraceEvent *event = of;
-    char reply[VERB_QUEUE_REPLY_BYTES];
-    char due[32] = "";
-    TRY(buf_append_str(out, verb_queue_sender(event->sender)));
-    TRY(text_append(out, " by ", event->tenant));
-    for (size_t i = 0; i < event->n_recipients; i++) {
-        TRY(text_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
-    }
-    if (event->due_ms != 0) {
-        verb_queue_time(event->due_ms, due);
-    }
-    TRY(text_append(out, "; ", verb_queue_reply(event->reply, reply)));
-    TRY(text_append(out, "; ", event->reason));
-    TRY(text_append(out, "; tls: ", event->tls));
-    return text_append(out, "; next attempt ", due);
-}
-
-static enum err event_give(struct verb *v, const Pb__TraceEvent *event, struct shard_id shard)
-{
-    SCOPED_ARENA(arena, DETAILS_BYTES_MAX);
-    char time[32];
-    const Pb__QueueReply *reply = verb_queue_reply_or_empty(event->reply);
-    const char *user = event->tenant[0] != '\0' ? event->tenant : event->sender;
-    const char *details = verb_text_of(&arena, event_describe, event);
-    if (details == NULL) {
-        return ERR_NOMEM;
-    }
-    if (verb_form(v) == FORM_LINES) {
-        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(event->ms, time), verb_safe(&arena, event->id),
-                 kind_name(event->kind), verb_safe(&arena, details));
-    }
-    VERB_ROW(v, {"time", .number = event->ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
-             {"details", .text = details}, {"shard", .number = shard.v}, {"from", .text = event->sender},
-             {"user", .text = user}, {"to", .texts = event->recipients, .n = event->n_recipients},
-             {"host", .text = reply->host}, {"status", .text = reply->status}, {"reply", .text = reply->text},
-             {"tls", .text = event->tls}, {"reason", .text = event->reason}, {"due", .number = event->due_ms});
+    *out = (char *)(uintptr_t)name;
     return OK;
 }
 
-/* --- merging --- */
-
-static enum err source_read_page(struct verb *v, Pb__ReadTrace req, struct source *s)
+static enum err filter_take(struct verb *v, Pb__ReadTrace *req)
 {
-    ProtobufCMessage *page = NULL;
-    struct arena callers = v->arena;
-    if (s->page != NULL) {
-        req.after = s->page->next;
+    char *subject = (char *)(uintptr_t)verb_text_or(v, "subject", "");
+    if (mail_address_has_at(slice_str(subject))) {
+        req->address = subject;
+    } else {
+        req->id = subject;
     }
-    arena_init(&v->arena, callers.limit_bytes);
-    enum err e = verb_call(v, s->shard, (struct account_id){0}, METHOD_TRACE, &req.base, &page);
-    arena_fini(&s->arena);
-    s->arena = v->arena;
-    v->arena = callers;
-    s->page = (const Pb__ReadTraceResult *)(const void *)page;
-    s->at = 0;
-    return e;
-}
-
-/* Reads on until the source has an event, or has ended. */
-static enum err source_refill(struct verb *v, const struct merge *m, struct source *s)
-{
-    while (s->at == s->page->n_events) {
-        if (s->page->next.len == 0) {
-            s->page = NULL;
-            break;
-        }
-        TRY(source_read_page(v, m->req, s));
+    req->since_ms = verb_number(v, "since");
+    if (verb_given(v, "until")) {
+        req->until_ms = u64_max(verb_number(v, "until"), 1); /* 0 would mean any time */
     }
-    return OK;
-}
-
-static enum err source_open(struct verb *v, struct shard_id shard, void *user)
-{
-    struct merge *m = user;
-    if (m->sources == NULL) {
-        m->sources = arena_calloc(&v->arena, v->shards, sizeof(*m->sources));
-    }
-    if (m->sources == NULL) {
+    req->message_id = arena_slice_str(&v->arena, trace_id_bare(slice_str(verb_text_or(v, "message_id", ""))));
+    if (req->message_id == NULL) {
         return ERR_NOMEM;
     }
-    struct source *s = &m->sources[m->n_sources++];
-    s->shard = shard;
-    TRY(source_read_page(v, m->req, s));
-    return source_refill(v, m, s);
+    TRY(side_take(v, "from", &req->from));
+    TRY(side_take(v, "to", &req->to));
+    return verb_queue_scope(v, &req->scope);
 }
 
-static struct source *earliest_source(const struct merge *m)
-{
-    struct source *first = NULL;
-    for (size_t i = 0; i < m->n_sources; i++) {
-        struct source *s = &m->sources[i];
-        if (s->page != NULL && (first == NULL || s->page->events[s->at]->ms < first->page->events[first->at]->ms)) {
-            first = s;
-        }
-    }
-    return first;
-}
-
-static void merge_fini(struct merge *m)
-{
-    for (size_t i = 0; i < m->n_sources; i++) {
-        arena_fini(&m->sources[i].arena);
-    }
-}
-
-/* The events of the shards that answer are given in any case. */
 static enum err trace_run(struct verb *v)
 {
-    SCOPED(merge_fini) struct merge m = {.req = PB__READ_TRACE__INIT};
-    char *subject = verb_texts(v, "subject").list[0];
-    if (mail_address_has_at(slice_str(subject))) {
-        m.req.address = subject;
-    } else {
-        m.req.id = subject;
+    Pb__ReadTrace req = PB__READ_TRACE__INIT;
+    const bool paged = verb_page_limit(v) != SIZE_MAX || verb_given(v, "after");
+    const bool filtered = v->n_args > (size_t)verb_given(v, "subject") + verb_given(v, "plain");
+    size_t n;
+    if (!paged && !filtered && !verb_given(v, "subject")) {
+        return verb_misuse(v, "subject", "it needs an id, an address or a filter");
     }
-    const enum err opened = verb_queue_shards(v, source_open, &m);
-    for (struct source *s = earliest_source(&m); s != NULL; s = earliest_source(&m)) {
-        TRY(event_give(v, s->page->events[s->at++], s->shard));
-        m.n_events++;
-        TRY(source_refill(v, &m, s));
+    if (paged || filtered) { /* an older node would skip what it does not know */
+        TRY(verb_require(v, FEATURE_TRACE));
     }
-    verb_end(v);
-    if (opened == OK && m.n_events == 0) {
-        return verb_missing(v, ERR_NOTFOUND, subject,
-                            "the history has mail for other servers only, within relay.history and relay.history_size; "
-                            "the log has all mail");
+    TRY(filter_take(v, &req));
+    if (paged) {
+        return verb_trace_page(v, &req);
     }
-    return opened;
+    TRY(verb_trace_all(v, &req, &n));
+    if (n == 0) {
+        return verb_missing(
+            v, ERR_NOTFOUND, verb_subject(v),
+            "the history has no such mail within relay.history and relay.history_size; the log has all mail");
+    }
+    return OK;
 }
 
 VERB(trace) = {
     .name = "trace",
-    .help = "follow a message, or all mail from and to an address, from its acceptance to each remote reply and DSN",
+    .help = "say what became of a message, or of all mail from and to an address; with --limit the newest come first",
     .params = params,
-    .rows = rows,
+    .rows = verb_trace_cells,
     .forms = FORM_TABLE | FORM_JSON,
     .run = trace_run,
+    .route = "GET /v1/trace",
+    .role = ROLE_DOMAIN,
 };

@@ -49,6 +49,9 @@ static struct slice page_next(enum method method, const void *page)
     if (method == METHOD_QUEUE_LIST) {
         return pb_slice(((const Pb__ReadQueueListResult *)page)->next);
     }
+    if (method == METHOD_TRACE) {
+        return pb_slice(((const Pb__ReadTraceResult *)page)->next);
+    }
     return pb_slice(((const Pb__ReadQueueStatusResult *)page)->next);
 }
 
@@ -78,8 +81,8 @@ static enum err pager_run(struct verb *v, const struct pager *p)
     return e;
 }
 
-static enum err list_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
-                           void *user)
+enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
+                          void *user)
 {
     struct verb_exchange call = {
         .shard = shard, .account = {req->filter->account}, .method = METHOD_QUEUE_LIST, .message = &req->base};
@@ -91,7 +94,13 @@ enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilt
 {
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
     req.filter = filter;
-    return list_pages(v, shard, &req, visit, user);
+    return verb_queue_pages(v, shard, &req, visit, user);
+}
+
+enum err verb_queue_events(struct verb *v, struct shard_id shard, Pb__ReadTrace *req, verb_page_visit visit, void *user)
+{
+    struct verb_exchange call = {.shard = shard, .method = METHOD_TRACE, .message = &req->base};
+    return pager_run(v, &(struct pager){call, &req->after, visit, user});
 }
 
 enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user)
@@ -103,12 +112,8 @@ enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit
 
 /* --- counts and switches --- */
 
-static enum err count_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+void verb_queue_counts_add(struct verb_queue_counts *counts, const Pb__ReadQueueListResult *r)
 {
-    const Pb__ReadQueueListResult *r = page;
-    struct verb_queue_counts *counts = user;
-    (void)v;
-    (void)shard;
     for (size_t state = 1; state < r->n_recipients && state < VERB_QUEUE_STATES; state++) {
         counts->recipients[state] += r->recipients[state];
         if (state != PB__QUEUE_ITEM__STATE__NOTICE) {
@@ -118,6 +123,13 @@ static enum err count_page(struct verb *v, struct shard_id shard, const void *pa
     if (r->oldest_ms != UINT64_MAX && (counts->oldest_ms == 0 || r->oldest_ms < counts->oldest_ms)) {
         counts->oldest_ms = r->oldest_ms;
     }
+}
+
+static enum err count_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    (void)v;
+    (void)shard;
+    verb_queue_counts_add(user, page);
     return OK;
 }
 
@@ -129,7 +141,7 @@ enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_
     filter.account = account.v;
     req.filter = &filter;
     req.count_only = true;
-    return list_pages(v, shard, &req, count_page, io);
+    return verb_queue_pages(v, shard, &req, count_page, io);
 }
 
 static enum err switch_write(struct verb *v, struct shard_id shard, struct account_id account, const char *reason)

@@ -15,29 +15,40 @@ typedef enum err verb_queue_check(struct verb *v, const struct verb_param *p, co
 verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check, verb_queue_site_check,
     verb_queue_state_check, verb_queue_reason_check;
 
+/* A customer may give any name, since storage selects only within its scope. */
 // clang-format off
 #define VERB_QUEUE_FILTER_PARAMS \
-    {"id", PARAM_WORD, PARAM_POSITION, "one message", .check = verb_queue_id_check}, \
-    {"from", PARAM_TEXT, PARAM_OPTION, "its sender", .label = "ADDRESS|DOMAIN", .check = verb_queue_from_check}, \
-    {"to", PARAM_TEXT, PARAM_OPTION, "a recipient", .label = "ADDRESS", .check = verb_queue_to_check}, \
-    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT, "the recipients' domain"}, \
-    {"site", PARAM_WORD, PARAM_OPTION, "the site's name or number", .check = verb_queue_site_check}, \
+    {"id", PARAM_WORD, PARAM_POSITION | PARAM_UNSCOPED, "one message", .check = verb_queue_id_check}, \
+    {"from", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "its sender", .label = "ADDRESS|DOMAIN", \
+     .check = verb_queue_from_check}, \
+    {"to", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED, "a recipient", .label = "ADDRESS", \
+     .check = verb_queue_to_check}, \
+    {"domain", PARAM_DOMAIN, PARAM_OPTION | PARAM_STRICT | PARAM_UNSCOPED, "the recipients' domain"}, \
+    {"site", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the site's name or number", \
+     .check = verb_queue_site_check}, \
     {"state", PARAM_CHOICE, PARAM_OPTION, "the parcel's state", .label = "STATE", \
      .choices = "ready|waiting|sending|held|notice", .check = verb_queue_state_check}, \
     {"older", PARAM_TIME, PARAM_OPTION, "accepted at least this long ago", .label = "AGE"}, \
     {"accepted_before", PARAM_TIME, PARAM_OPTION, "accepted before this time", .label = "TIME"}
 #define VERB_QUEUE_REASON_PARAM \
-    {"reason", PARAM_WORD, PARAM_OPTION, "one line for the history", .label = "TEXT", .check = verb_queue_reason_check}
+    {"reason", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "one line for the history", .label = "TEXT", \
+     .check = verb_queue_reason_check}
 #define VERB_QUEUE_CHANGE_PARAMS \
     VERB_QUEUE_FILTER_PARAMS, {"all", PARAM_FLAG, PARAM_OPTION, "all queued mail"}, VERB_QUEUE_REASON_PARAM
 // clang-format on
 
 extern const struct verb_param verb_queue_filter_params[];
 
-/* The mail that VERB_QUEUE_FILTER_PARAMS select. */
+/* The mail that VERB_QUEUE_FILTER_PARAMS select, within the caller's scope. */
 MUST_CHECK enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out);
+/* The scope does not count. */
 bool verb_queue_filter_is_empty(const Pb__QueueFilter *f);
 const char *verb_queue_state_name(Pb__QueueItem__State state);
+
+/* --- the caller's scope (queue_scope.c) --- */
+
+/* In the arena; NULL for a caller without one. */
+MUST_CHECK enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out);
 
 /* --- walks (queue.c) --- */
 
@@ -45,16 +56,22 @@ const char *verb_queue_state_name(Pb__QueueItem__State state);
 typedef enum err (*verb_shard_visit)(struct verb *v, struct shard_id shard, void *user);
 MUST_CHECK enum err verb_queue_shards(struct verb *v, verb_shard_visit visit, void *user);
 
-/* `page` is the method's result: ReadQueueListResult and ReadQueueStatusResult. */
+/* `page` is the method's result: ReadQueueListResult, ReadQueueStatusResult and ReadTraceResult. */
 typedef enum err (*verb_page_visit)(struct verb *v, struct shard_id shard, const void *page, void *user);
 MUST_CHECK enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter,
                                        verb_page_visit visit, void *user);
 MUST_CHECK enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user);
+/* These two set the request's `after`. A visit may change its other fields. */
+MUST_CHECK enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req,
+                                     verb_page_visit visit, void *user);
+MUST_CHECK enum err verb_queue_events(struct verb *v, struct shard_id shard, Pb__ReadTrace *req, verb_page_visit visit,
+                                      void *user);
 
 struct verb_queue_counts {
     uint64_t recipients[VERB_QUEUE_STATES]; /* by state; under ANY all that have still to leave, so without notices */
     uint64_t oldest_ms;                     /* 0: there is nothing */
 };
+void verb_queue_counts_add(struct verb_queue_counts *counts, const Pb__ReadQueueListResult *r);
 /* Adds the mail of an account, or with account 0 that of the shard. */
 MUST_CHECK enum err verb_queue_count(struct verb *v, struct shard_id shard, struct account_id account,
                                      struct verb_queue_counts *io);
@@ -73,6 +90,9 @@ extern const struct verb_cell verb_queue_item_cells[];
  * are given in any case. *out_n: how many. */
 typedef void (*verb_item_say)(struct verb *v, const Pb__QueueItem *item, size_t n_before);
 MUST_CHECK enum err verb_queue_items(struct verb *v, verb_item_say say, size_t *out_n);
+
+/* The same for the page that VERB_PAGE_PARAMS ask for. */
+MUST_CHECK enum err verb_queue_items_page(struct verb *v, verb_item_say say);
 
 /* "<>" for the null reverse-path. */
 const char *verb_queue_sender(const char *sender);

@@ -1,6 +1,7 @@
 /* The verbs that change queued mail: each page of the selection becomes one OpQueueChange. */
 #include <inttypes.h>
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/sending/queue.h"
 
@@ -21,7 +22,7 @@ static const struct verb_cell released_cells[] = {
 const struct verb_cell verb_queue_change_fields[] = {
     {"released", CELL_LIST, "the accounts that were released", released_cells, .only = FORM_DATA},
     {"recipients", CELL_NUMBER, "how many were changed"},
-    {"accounts", CELL_NUMBER, "how many were released"},
+    {"accounts", CELL_NUMBER, "how many were released or held"},
     {"pending", CELL_NUMBER, "parcels that are being sent, and are changed if that attempt fails"},
     {"busy", CELL_NUMBER, "parcels that are being sent or moved, and were not changed"},
     {NULL},
@@ -44,7 +45,8 @@ struct change {
     const char *reason;
     const char *selection; /* the id or the filters, as they were typed */
     Pb__QueueFilter filter;
-    uint64_t chosen; /* recipients in the operation that is being made */
+    bool by_customer; /* it leaves held mail alone */
+    uint64_t chosen;  /* recipients in the operation that is being made */
     /* What happened. */
     bool found;
     bool met_held_account;
@@ -57,6 +59,9 @@ struct change {
 static bool change_takes(const struct change *ch, const Pb__QueueItem *item)
 {
     if (item->account_held && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
+        return false;
+    }
+    if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (ch->action->states & (1u << item->state)) != 0;
@@ -155,9 +160,12 @@ static enum err change_advise(struct verb *v, const struct change *ch)
     const bool wants_sending =
         ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
     if (verb_given(v, "id") && !ch->found) {
-        return verb_missing(v, ERR_NOTFOUND, ch->filter.id, VERB_QUEUE_NO_MESSAGE);
+        return verb_missing(v, ERR_NOTFOUND, ch->filter.id,
+                            verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
     }
-    if (ch->met_held_account) {
+    if (ch->met_held_account && verb_form(v) == FORM_DATA) {
+        verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");
+    } else if (ch->met_held_account) {
         verb_warn(v, "a held account stays held, and sends nothing until `pillarbox ctl queue release --from USER` "
                      "(`pillarbox ctl queue status` names it)");
     }
@@ -167,7 +175,7 @@ static enum err change_advise(struct verb *v, const struct change *ch)
                          ch->busy);
     }
     if (ch->met_held_account && wants_sending) {
-        return verb_fail_quietly(v, ERR_LOCKED);
+        return verb_end_unhealthy(v, ERR_LOCKED);
     }
     return OK;
 }
@@ -195,6 +203,10 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
 {
     struct change ch = {.how = how, .action = &actions[how], .reason = verb_text(v, "reason")};
     enum err released = OK;
+    ch.by_customer = verb_is_scoped(v);
+    if (ch.by_customer && ch.reason == NULL) {
+        ch.reason = "an administrator of the domain has asked for it";
+    }
     ch.selection = verb_text_of(&v->arena, selection_describe, v);
     TRY(verb_queue_filter(v, &ch.filter));
     if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {

@@ -140,10 +140,13 @@ enum err verb_queue_filter(struct verb *v, Pb__QueueFilter *out)
     out->state = (Pb__QueueItem__State)verb_number(v, "state");
     time_take(v, "older", out);
     time_take(v, "accepted_before", out);
+    TRY(verb_queue_scope(v, &out->scope));
     return domains_spell(v, out);
 }
 
 bool verb_queue_filter_is_empty(const Pb__QueueFilter *f)
 {
-    return pb__queue_filter__get_packed_size(f) == 0;
+    Pb__QueueFilter rest = *f;
+    rest.scope = NULL;
+    return pb__queue_filter__get_packed_size(&rest) == 0;
 }

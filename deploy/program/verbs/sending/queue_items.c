@@ -2,8 +2,15 @@
 #include <stdio.h>
 
 #include "deploy/program/local_time.h"
+#include "deploy/program/verbs/page.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "proto/base/bytes.h"
+#include "proto/base/hex.h"
+#include "proto/base/minmax.h"
+#include "storage/mailbox/pb.h"
 #include "storage/queue/queue_filter.h"
+
+#define CURSOR_BYTES 24 /* shard(4), and where its page begins */
 
 const struct verb_cell verb_queue_item_cells[] = {
     {"id", CELL_TEXT, "the message's id"},
@@ -137,4 +144,47 @@ enum err verb_queue_items(struct verb *v, verb_item_say say, size_t *out_n)
     verb_end(v);
     *out_n = l.n;
     return e;
+}
+
+/* Moves the cursor on. Its shard is beyond the last one at the end. */
+static enum err cursor_step(struct verb *v, struct listing *l, size_t limit, uint8_t io_cursor[CURSOR_BYTES])
+{
+    const struct shard_id shard = {get_be32(io_cursor)};
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.filter = &l->filter;
+    req.after = pb_bytes(slice_make(io_cursor + 4, CURSOR_BYTES - 4));
+    req.limit = (uint32_t)(limit - l->n);
+    TRY(verb_call(v, shard, (struct account_id){0}, METHOD_QUEUE_LIST, &req.base, &reply));
+    const Pb__ReadQueueListResult *page = (const Pb__ReadQueueListResult *)(const void *)reply;
+    if (page->next.len == req.after.len) {
+        memcpy(io_cursor + 4, page->next.data, page->next.len);
+    } else {
+        memset(io_cursor, 0, CURSOR_BYTES);
+        put_be32(io_cursor, shard.v + 1);
+    }
+    return page_give(v, shard, page, l);
+}
+
+enum err verb_queue_items_page(struct verb *v, verb_item_say say)
+{
+    const struct slice after = slice_str(verb_text_or(v, "after", ""));
+    const size_t limit = u64_min(verb_page_limit(v), VERB_PAGE_ROWS_MAX);
+    struct listing l = {.say = say};
+    uint8_t cursor[CURSOR_BYTES] = {0, 0, 0, 1};
+    char next[2 * CURSOR_BYTES + 1] = "";
+    uint32_t shards;
+    if (after.n != 0 && (after.n != 2 * CURSOR_BYTES || !hex_decode(after, cursor))) {
+        return verb_refuse(v, "after", "no page of this list has ended there");
+    }
+    TRY(verb_queue_filter(v, &l.filter));
+    TRY(verb_shards(v, &shards));
+    while (get_be32(cursor) <= shards && l.n < limit) {
+        TRY(cursor_step(v, &l, limit, cursor));
+    }
+    if (get_be32(cursor) > shards) {
+        return OK;
+    }
+    hex_encode(slice_make(cursor, sizeof(cursor)), next);
+    return verb_next(v, next);
 }
