@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The audit log: every verb of `ctl help` writes its lines or is known to change nothing; who is named; retries; older programs."""
 
+import json
 import os
 import pwd
 import re
@@ -183,7 +184,7 @@ STEPS = [
     Step("shard spread --no-wait", [("shard 4", "", "split_to=*")] * 2),
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
-CHANGES_NOTHING = {"mail compare", "master list", "issuer list", "password list",
+CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list", "issuer list", "password list",
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
@@ -203,6 +204,10 @@ class Audited:
 
     def log(self):
         return audit_lines(self.server.processes[0].log())
+
+    def stored(self):
+        """The request of each stored line."""
+        return [line["request"] for line in json.loads(self.server.ctl("audit", "list", "--json").stdout)]
 
     def written(self, action):
         """The lines that an action writes. The log keeps its order, so all are there once a later change has its line."""
@@ -282,6 +287,8 @@ class Walk(Audited, QueueCase):
                 self.must_be_logged_where_ctl_talks()
             with self.subTest(step.command):
                 self.must_write(step)
+        logged = sorted(line["request"] for line in self.log() + audit_lines(self.second.process.log()) if line["method"] != "restore")
+        eventually(lambda: sorted(self.stored()) == logged, "each line of the logs to be stored once")
         with open(self.facts["key"]) as f:
             for secret in SECRET, HASH[20:40], "$argon2", f.read().split()[3][-20:]:
                 self.assertNotIn(secret, self.server.logs())
@@ -339,6 +346,12 @@ class Lines(Audited, case.ServerCase):
         proxy.plan([DISABLE], rpc_proxy.LOSE_REPLY)
         lines = self.written(lambda: self.assertEqual(self.over_tcp(proxy.port, "user", "enable", A).wait(pillarbox.CTL_S), 0))
         self.assertEqual((len(lines), proxy.happened()), (1, [(DISABLE, rpc_proxy.LOSE_REPLY)]))
+        self.assertEqual(eventually(lambda: self.stored().count(lines[0]["request"]), "the stored line"), 1)
+
+    def test_only_a_node_passes_a_stamp_on(self):
+        stamp, enable = b"\xea\x7f\x04\x0a\x02\x22\x00", b"\x08\x01"
+        for front in stamp, b"\xfa\x7f\x00" + stamp:
+            self.assertEqual(self.written(lambda: self.assertNotEqual(self.request(front + enable), 0)), [])
 
     def test_a_ctl_that_is_killed_behind_its_write_has_its_line(self):
         proxy = rpc_proxy.Proxy(self.port)

@@ -7,6 +7,7 @@
 #include "proto/rpc/report.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "proto/schema/report.pb-c.h"
+#include "tests/unit/storage/operate/audit_requests.hh"
 #include "world.h"
 
 namespace mail
@@ -242,8 +243,23 @@ static void note_incoming(uint64_t pick, uint32_t day, const std::function<void(
     send(METHOD_GUARD_REMEMBER, &remember.base);
 }
 
+/* Audit lines come twice, push each other out, and expire. The store's own check reads their lists and sizes. */
+static void note_audit(uint64_t pick, const std::function<void(enum method, ProtobufCMessage *)> &send)
+{
+    const std::string packed = audit_requests::Words("s", pick % 3, "d" + std::to_string(pick % 2)).add(pick % 30, 700);
+    Pb__OpAuditAdd *add =
+        pb__op_audit_add__unpack(nullptr, packed.size(), reinterpret_cast<const uint8_t *>(packed.data()));
+    Pb__OpAuditDrop drop = PB__OP_AUDIT_DROP__INIT;
+    drop.before_ms = pick % 11;
+    send(pick % 7 == 0 ? METHOD_AUDIT_DROP : METHOD_AUDIT_ADD, pick % 7 == 0 ? &drop.base : &add->base);
+    pb__op_audit_add__free_unpacked(add, nullptr);
+}
+
 void World::op_directory()
 {
+    if (options_.level >= LEVEL_AUDIT) {
+        note_audit(below(420), [this](enum method m, ProtobufCMessage *op) { submit(request(0, m, 0, op)); });
+    }
     if (options_.level >= LEVEL_REPORTS) {
         note_incoming(below(420), report_day(node.clock.wall_ms), [this](enum method m, ProtobufCMessage *op) {
             submit(request(m == METHOD_GUARD_REMEMBER ? 1 : 0, m, 0, op));

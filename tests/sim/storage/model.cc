@@ -125,7 +125,8 @@ Outcome Model::apply(const Entry &e)
     }
     o.entry_ms = e.entry_ms;
     o.recorded = e.method != METHOD_PURGE && e.method != METHOD_KEPT_DROP && e.method != METHOD_HANDOFF_DONE &&
-                 e.method != METHOD_SUMMARIZE && e.method != METHOD_REPORT_DONE && !tried_again(e, o);
+                 e.method != METHOD_SUMMARIZE && e.method != METHOD_REPORT_DONE && e.method != METHOD_AUDIT_ADD &&
+                 e.method != METHOD_AUDIT_DROP && !tried_again(e, o);
     if (!e.dry && o.recorded) {
         s.done[e.id] = o;
     }
@@ -177,6 +178,8 @@ Outcome Model::run(const Entry &e)
         {METHOD_DMARC_COUNT, &Model::summarize},
         {METHOD_REPORT_DONE, &Model::summarize},
         {METHOD_GUARD_REMEMBER, &Model::summarize},
+        {METHOD_AUDIT_ADD, &Model::summarize},
+        {METHOD_AUDIT_DROP, &Model::summarize},
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };

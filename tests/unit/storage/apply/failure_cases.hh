@@ -3,6 +3,7 @@
 #define TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
 
 #include "tests/unit/storage/apply/failure_states.hh"
+#include "tests/unit/storage/operate/audit_requests.hh"
 
 namespace failure_cases
 {
@@ -597,6 +598,33 @@ inline Entry chunk_request()
     return {METHOD_STAGE_CHUNK, pack(chunk), kAlice, simple_mail(9).raw}; /* again: its reply was lost */
 }
 
+/* Stamped writes, lines that push each other out, and a delivery that is traced. */
+inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
+{
+    using namespace audit_requests;
+    Pb__OpQuotaSet quota = PB__OP_QUOTA_SET__INIT;
+    Pb__OpDomainSet domain = PB__OP_DOMAIN_SET__INIT;
+    Pb__OpDeliver traced = PB__OP_DELIVER__INIT;
+    Words made("new.test", 0, "new.test");
+    Words line("a", 1, "a.test");
+    Entry delivery = shard_entries()[1];
+    quota.account = kAlice;
+    domain.name = made.domain.data();
+    made.scope.unresolved = traced.traced = true;
+    delivery.op += pack(traced);
+    std::vector<std::pair<uint32_t, Entry>> all = {
+        {1, {METHOD_QUOTA_SET, line.stamp() + pack(quota), kAlice, ""}},
+        {1, {METHOD_AUDIT_DROP, drop_request(1, 1), 0, ""}},
+        {1, delivery},
+        {0, {METHOD_DOMAIN_SET, made.stamp() + pack(domain), 0, ""}},
+        {0, {METHOD_AUDIT_ADD, line.add(1, 300) + line.add(2, 300), 0, ""}},
+        {0, {METHOD_TRACE_ADD, refusal_request("nobody@example.test"), 0, ""}}};
+    for (auto &e : all) {
+        e.second.level = LEVEL_AUDIT;
+    }
+    return all;
+}
+
 using Loop = std::function<void(uint32_t shard, const Entry &)>;
 
 inline void each_entry(const Loop &loop)
@@ -649,6 +677,9 @@ inline void each_entry(const Loop &loop)
     }
     for (const Entry &e : growth_entries()) {
         loop(0, e);
+    }
+    for (const auto &e : audit_entries()) {
+        loop(e.first, e.second);
     }
 }
 

@@ -378,6 +378,7 @@ class Shard
         rc.sessions = sessions;
         rc.proxies = proxies;
         rc.sums = sums;
+        rc.activity = activity;
         rc.node = node;
         rc.text = text;
         rc.arena = &arena;
@@ -832,6 +833,7 @@ class Shard
     struct session_table *sessions = nullptr;
     struct abuse_sums *sums = nullptr;
     const struct node_info *node = nullptr;
+    struct activity *activity = nullptr;
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */

@@ -11,6 +11,7 @@
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/sort.pb-c.h"
+#include "storage/method/activity.h"
 #include "storage/method/read.h"
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
@@ -24,6 +25,7 @@
 #include "tests/unit/storage/directory/report_requests.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
+#include "tests/unit/storage/operate/audit_requests.hh"
 
 using namespace shard_test;
 
@@ -79,6 +81,7 @@ class MethodFailure : public ::testing::Test
     {
         node = facts_of(&s);
         s.node = &node;
+        ASSERT_EQ(OK, activity_new(&s.activity));
         node_of_directory = facts_of(&directory);
         directory.node = &node_of_directory;
         ASSERT_EQ(OK, s.create_account(kAlice));
@@ -218,6 +221,10 @@ class MethodFailure : public ::testing::Test
     void fill_directory()
     {
         directory.level = LEVEL_NOW;
+        ASSERT_EQ(OK, directory
+                          .apply_head(directory.head_of(METHOD_AUDIT_ADD, 0, {}),
+                                      audit_requests::Words("a", 1, "a.test").add(1))
+                          .status);
         Pb__OpDomainSet d = PB__OP_DOMAIN_SET__INIT;
         d.name = const_cast<char *>("example.test");
         ASSERT_EQ(OK, directory.apply(METHOD_DOMAIN_SET, &d.base, 0).status);
@@ -532,6 +539,8 @@ class MethodFailure : public ::testing::Test
         add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
         add(METHOD_QUEUE_STATUS, ask(&s, METHOD_QUEUE_STATUS, Pb__ReadQueueStatus(PB__READ_QUEUE_STATUS__INIT)));
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
+        add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
+        add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));
         Pb__ReadSendCounts counts = PB__READ_SEND_COUNTS__INIT;
         counts.domain = const_cast<char *>("example.test");
         add(METHOD_SEND_COUNTS, ask(&directory, METHOD_SEND_COUNTS, counts));
@@ -639,6 +648,11 @@ class MethodFailure : public ::testing::Test
         return 0;
     }
 
+    void TearDown() override
+    {
+        activity_free(s.activity);
+    }
+
     struct node_info node = {};
     struct node_info node_of_directory = {};
     Shard s;
@@ -667,7 +681,7 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
                         c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD || c.method == METHOD_SCRUB ||
-                        c.method == METHOD_GUARD_COUNT)
+                        c.method == METHOD_GUARD_COUNT || c.method == METHOD_HISTORY)
                 << "method " << c.method << " read nothing";
         }
     }
