@@ -11,7 +11,7 @@
 #   --set KEY=VALUE   any key of `pillarbox config`
 #   --data DIR        where mail, certificate and passwords lie (./pillarbox-data); a second run finds them again
 #   --port-base N     2000: SMTP on N+525, submission N+587, submissions N+465, LMTP N+424, POP3 N+110, POP3S N+995, IMAP N+143,
-#                     IMAPS N+993, ManageSieve N+419, metrics N+80
+#                     IMAPS N+993, ManageSieve N+419, metrics N+80, console and API N+88, mail programs' settings (HTTPS) N+443
 #   --users N         adds u0001..uNNNN@DOMAIN with password pw, for load tests
 #   --insecure-auth   password commands without TLS (test rigs on loopback only)
 #   --flush-delay-ms N  each flush sleeps N ms (one in a commit): a fast disk stands for an ordinary one
@@ -110,13 +110,17 @@ args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data
   --set "submissions.listen=127.0.0.1:$(port 465)" --set "lmtp.listen=127.0.0.1:$(port 424)"
   --set "pop3.listen=127.0.0.1:$(port 110)" --set "pop3s.listen=127.0.0.1:$(port 995)"
   --set "imap.listen=127.0.0.1:$(port 143)" --set "imaps.listen=127.0.0.1:$(port 993)" --set "admin.listen=127.0.0.1:$(port 80)")
-# The rest works without ManageSieve, so another program on its port is no reason to stop.
-managesieve=$(port 419)
-if listens "$managesieve"; then
-  say "port $managesieve is taken: starting without ManageSieve"
-  managesieve=
-fi
-args+=(--set "managesieve.listen=${managesieve:+127.0.0.1:$managesieve}")
+# Mail works without these three, so another program on one of their ports is no reason to stop.
+optional_port() {
+  if listens "$(port "$1")"; then say "port $(port "$1") is taken: starting without $2" >&3; else port "$1"; fi
+}
+{
+  managesieve=$(optional_port 419 ManageSieve)
+  https=$(optional_port 443 "the settings for mail programs")
+  console=$(optional_port 88 "the console")
+} 3>&1
+args+=(--set "managesieve.listen=${managesieve:+127.0.0.1:$managesieve}" --set "https.listen=${https:+127.0.0.1:$https}"
+  --set "api.listen=${console:+127.0.0.1:$console}")
 
 if [ -n "$smarthost" ]; then
   outside="goes through $smarthost."
@@ -149,20 +153,27 @@ fi
 say "pillarbox all, data in $data"
 "$bin" all "${args[@]}" "${settings[@]}" &
 server=$!
-# However this script ends, the server does not stay behind.
-trap '{ kill -TERM "$server" && wait "$server"; } 2>/dev/null || true' EXIT
+api=
+stop() { { kill -TERM "$1" && wait "$1"; } 2>/dev/null || true; }
+# However this script ends, neither process stays behind.
+trap '[ -z "$api" ] || stop "$api"; stop "$server"' EXIT
 trap 'kill -TERM "$server" 2>/dev/null || true' INT TERM
 
-# Whether storage answers behind the frontend. The listeners come last, so all is up then.
+# is_ready PORT: whether storage answers behind it. The listeners come last, so all is up then.
 is_ready() {
   local status=""
-  { exec 3<>"/dev/tcp/127.0.0.1/$(port 80)" && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && read -r status <&3; exec 3>&-; } 2>/dev/null
+  { exec 3<>"/dev/tcp/127.0.0.1/$1" && printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3 && read -r status <&3; exec 3>&-; } 2>/dev/null
   case $status in *" 200 "*) return 0 ;; *) return 1 ;; esac
 }
-until is_ready; do
+until is_ready "$(port 80)"; do
   if ! kill -0 "$server" 2>/dev/null; then die "the server did not start; its messages are above"; fi
   sleep 0.1
 done
+
+if [ -n "$console" ]; then
+  "$bin" api "${args[@]}" "${settings[@]}" &
+  api=$!
+fi
 
 ctl() { "$bin" ctl --data "$data" "$@"; }
 
@@ -186,6 +197,18 @@ if [ "$users" -gt 0 ]; then
   printf 'pw\n' | ctl user add-many "$domain" "$users"
 fi
 
+console_text="The console is off."
+while [ -n "$api" ] && kill -0 "$api" 2>/dev/null && kill -0 "$server" 2>/dev/null; do
+  # With --set, the API may listen elsewhere or with TLS. It is not waited for then.
+  if [[ "${settings[*]}" =~ api\.(listen|plain)= ]] || is_ready "$console"; then
+    link=$(ctl console link --valid 1h)
+    console_text="The console is at ${link%#*}; alice and bob sign in there. This link signs you in as the operator, once and within an hour:
+  $link"
+    break
+  fi
+  sleep 0.1
+done
+
 alice=$(awk '$1=="alice"{print $2}' "$data/quickstart-passwords")
 bob=$(awk '$1=="bob"{print $2}' "$data/quickstart-passwords")
 cert=$(printf %q "$data/tls.crt")
@@ -195,6 +218,8 @@ cat <<EOT
 Pillarbox is running. Users (domain $domain):
   alice@$domain   password $alice
   bob@$domain     password $bob
+
+$console_text
 
 Send bob a message as alice, then read it (paste into another terminal):
   printf 'From: alice@$domain\r\nTo: bob@$domain\r\nSubject: hello\r\n\r\nFirst mail.\r\n' |
@@ -208,8 +233,10 @@ Mail for other domains $outside
   $operate domain dns $domain    # the DNS records that make others trust your mail
 
 Ports on 127.0.0.1: SMTP $(port 525), submission $(port 587), submissions $(port 465), LMTP $(port 424), POP3 $(port 110), POP3S $(port 995),
-IMAP $(port 143), IMAPS $(port 993), ManageSieve ${managesieve:-off}, http://127.0.0.1:$(port 80)/metrics /healthz /readyz
+IMAP $(port 143), IMAPS $(port 993), ManageSieve ${managesieve:-off}, HTTPS ${https:-off}, console and API ${console:-off},
+http://127.0.0.1:$(port 80)/metrics /healthz /readyz
 Operate it: $operate help
+Another link to the console: $operate console link
 Ctrl-C stops it; the next run finds the mail again.
 
 EOT

@@ -9,11 +9,13 @@ import re
 import shutil
 import signal
 import smtplib
+import socket
 import subprocess
 import sys
 import tempfile
 import time
 import unittest
+import urllib.request
 
 import case
 import pillarbox
@@ -26,7 +28,7 @@ QUICKSTART = os.path.join(pillarbox.ROOT, "deploy", "quickstart.sh")
 DEV_CLUSTER = os.path.join(pillarbox.ROOT, "deploy", "scripts", "dev_cluster.sh")
 FRIEND = "friend@plain.test"
 ADDRESS = re.compile(r'sin6?_port=htons\((\d+)\)[^}]*?"([0-9a-f.:]+)"')
-OWN = {("127.0.0.1", 2000 + p) for p in (525, 587, 465, 424, 110, 995, 143, 993, 419, 80)}  # the script tries its ports
+OWN = {("127.0.0.1", 2000 + p) for p in (525, 587, 465, 424, 110, 995, 143, 993, 419, 80, 88, 443)}  # the script tries its ports
 SMALL_CLUSTER = ("--nodes", "1", "--frontends", "1", "--shards", "2", "--users", "1", "--insecure-auth")
 QUIET_S = 2.5  # a relay would have begun by then
 
@@ -144,6 +146,23 @@ class Sending(Case):
         for options, words in [(["--domain", "me@mine.test"], "no name as DNS"), (["--smarthost-user", "me"], "needs --smarthost")]:
             r = subprocess.run([QUICKSTART, *options], capture_output=True, text=True, timeout=60, cwd=self.folder)
             self.assertEqual((r.returncode, words in r.stderr), (2, True), r.stderr)
+
+
+class Console(Case):
+    def sign_in(self, url, **body):
+        request = urllib.request.Request(url + "v1/login", json.dumps(body).encode(), {"Content-Type": "application/json", "Origin": url[:-1]})
+        with urllib.request.urlopen(request, timeout=60) as answer:
+            self.assertNotIn("Secure", answer.headers["Set-Cookie"])
+            return json.load(answer)["role"]
+
+    def test_the_link_and_the_passwords_sign_in_and_the_api_ends_with_the_script(self):
+        with self.quickstart("--port-base", "3000") as text:
+            url, link = re.search(r"(http://127.0.0.1:3088/)#link=(\S+)", text).groups()
+            self.assertEqual(self.sign_in(url, link=link), "operator")
+            self.assertEqual(self.sign_in(url, link=self.paste(re.search("console: (.*)", text)[1]).split("=")[1].strip()), "operator")
+            self.assertEqual(self.sign_in(url, address="bob@example.test", password=re.search(r"bob@\S+ +password (\S+)", text)[1]), "user")
+            socket.create_connection(("127.0.0.1", 3443)).close()
+        self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", 3088))
 
 
 class NothingLeaves(Case):

@@ -11,6 +11,7 @@ import socket
 import ssl
 import subprocess
 
+import api
 import case
 import pillarbox
 import ports
@@ -85,6 +86,17 @@ class Setup(ServiceCase):
         self.login("bob@example.test", passwords["bob@example.test"])
         self.login("carol@example.test", " for carol")
         self.assertRegex(self.server.ctl("alias", "list").stdout, r"^postmaster@example.test\s+o'neil@example.test\n$")
+        self.server.stop()
+
+    def test_it_prints_a_link_that_signs_in_to_the_console(self):
+        self.assertIn("The web console is off", self.setup())
+        console = api.Api(self.server)
+        with open(self.file, "a") as f:
+            f.write(f"api.listen: 127.0.0.1:{console.port}\n")
+        console.process = self.serve("api")
+        link = re.search(f"^    {console.url}/#link=(\\S+)$", self.setup("--hostname", "other.example.test"), re.M)[1]
+        self.assertEqual(console.wait_ready().client().post("/login", {"link": link})["role"], "operator")
+        self.assertNotIn(link, self.server.logs())
         self.server.stop()
 
     def test_own_certificate_and_smarthost(self):

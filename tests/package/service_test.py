@@ -79,6 +79,13 @@ class FirstDay(Case):
     def test_the_page_leads_to_the_first_mail(self):
         self.follow(*(block(INSTALL, "pillarbox setup") + block(INSTALL, "--mail-rcpt")).splitlines())
 
+    def test_setup_starts_the_console_and_its_link_signs_in(self):
+        self.install()
+        link = re.search(r"https://mail.example.org:8443/#link=(\S+)", self.sh("pillarbox setup example.org --hostname mail.example.org"))[1]
+        me = self.sh("curl -sSk https://127.0.0.1:8443/v1/login -H 'Content-Type: application/json' -d @-", input=json.dumps({"link": link}))
+        self.assertEqual(json.loads(me)["role"], "operator")
+        self.assertNotIn(link, self.sh("journalctl --sync; journalctl --output cat"))
+
     def test_a_new_server_defers_mail_and_has_its_manual(self):
         self.assertIn("pillarbox setup", self.install())
         self.assertIn("RCPT failed: 451", self.deliver("too early", check=False))
@@ -106,7 +113,7 @@ class FirstDay(Case):
         listening = self.sh("ss -Hltn").split()
         self.assertEqual({word for word in listening if re.fullmatch(r"127.*:\d+", word)}, {"127.0.0.1:2424", "127.0.0.1:2080"})
         self.assertEqual({int(word.rpartition(":")[2]) for word in listening if re.fullmatch(r"(\*|0.0.0.0|\[::\]):\d+", word)},
-                         {25, 587, 465, 143, 993, 110, 995, 4190})
+                         {25, 587, 465, 143, 993, 110, 995, 4190, 8443})
         self.assertIn('pillarbox_io_backend{backend="io_uring"} 1', self.sh("curl -sS 127.0.0.1:2080/metrics"))
         self.assertRegex(self.sh(f"cat /proc/{self.unit('MainPID')}/status"), r"(?s)Uid:\t[1-9].*CapEff:\t0*400\n.*Seccomp:\t2")
         loaded = re.findall(r"(\w+)/lib(?:ssl|crypto)\.so", self.sh(f"cat /proc/{self.unit('MainPID')}/maps"))

@@ -127,6 +127,7 @@ void advice_print(struct setup *s)
     dns_advise(s);
     certificate_advise(s);
     clients_advise(s);
+    console_advise(s);
     if (s->answers.n_users > 0) {
         first_mail_advise(s);
     } else {

@@ -20,7 +20,7 @@ static size_t processes_find(const struct setup *s, uint64_t pid, struct control
 }
 
 /* sd_booted(3) */
-static bool is_installed_service(const struct setup *s)
+bool setup_server_is_installed(const struct setup *s)
 {
     return control_file_hash(s->file) == control_file_hash(INSTALLED_FOLDER "/" INSTALLED_NAME) &&
            access("/run/systemd/system", F_OK) == 0;
@@ -44,7 +44,7 @@ static enum err unit_start(struct setup *s)
 enum err setup_server_find(struct setup *s)
 {
     struct control_name found[CONTROL_FOUND_MAX];
-    if (processes_find(s, 0, found) == 0 && is_installed_service(s)) {
+    if (processes_find(s, 0, found) == 0 && setup_server_is_installed(s)) {
         TRY(unit_start(s));
     }
     if (processes_find(s, 0, found) == 0) {

@@ -249,6 +249,17 @@ static enum err acme_set(struct edit *e)
     return key_set(e, "acme.contact", a->acme_contact);
 }
 
+/* Only a first run opens the port: later ones are made after renewals, and must change nothing else. */
+static enum err console_set(struct edit *e)
+{
+    const struct setup *s = e->setup;
+    if (!setup_server_is_installed(s) || settings_have_tls(s) || s->config.api_listen[0] != '\0' ||
+        s->config.api_proxy_listen[0] != '\0') {
+        return OK;
+    }
+    return key_set(e, "api.listen", SETUP_API_LISTEN);
+}
+
 /* --- the smarthost --- */
 
 static enum err smarthost_check(struct setup *s)
@@ -309,6 +320,7 @@ enum err settings_write(struct setup *s)
     TRY(smarthost_set(&e));
     TRY(certificate_set(&e));
     TRY(acme_set(&e));
+    TRY(console_set(&e));
     if (slice_eq(buf_slice(&text), buf_slice(&s->before))) {
         return OK;
     }

@@ -14,11 +14,13 @@
 const char setup_more[] =
     "It gives the server a host name and a certificate, adds the domain with DKIM keys, the users, and an alias "
     "postmaster for the first of them. Then it prints the DNS records, the settings of mail programs and a command for "
-    "the first mail. On a terminal it asks for what the options leave open; otherwise it takes the defaults. Another "
+    "the first mail, and the console's address with a link that signs in. On a terminal it asks for what the options "
+    "leave open; otherwise it takes the defaults. Another "
     "run "
     "adds what is missing, and changes no password.\n"
     "`--config` FILE: the configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
-    ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.* and relay.* are "
+    ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.*, relay.* and, at the "
+    "first run, api.listen are "
     "changed "
     "there. The server restarts if they need that.\n"
     "`--hostname` NAME: this server's name in DNS. The default is the configured one, else the machine's if it lies in "
@@ -83,6 +85,7 @@ static int setup_perform(struct setup *s)
     }
     enum err e = setup_steps(s);
     if (e == OK) {
+        console_start(s);
         advice_print(s);
     }
     passwords_print(&s->answers);

@@ -10,6 +10,7 @@
 #define SETUP_USERS_MAX 100
 #define SETUP_REPLACED_MAX 3 /* key, certificate and the smarthost's password */
 #define SETUP_FILE_BYTES_MAX (1024 * 1024)
+#define SETUP_API_LISTEN "*:8443"
 #define SETUP_ACME_DIRECTORY "https://acme-v02.api.letsencrypt.org/directory"
 
 struct setup_user {
@@ -50,6 +51,7 @@ struct setup {
     bool file_named;       /* by --config */
     bool terminal;         /* questions may be asked */
     bool password_changed; /* the smarthost's, which the server reads only at its start */
+    bool console_started;  /* systemd runs the API */
     struct config config;  /* what the file says now */
     struct buf before;     /* the file's text at the start */
     struct setup_replaced replaced[SETUP_REPLACED_MAX];
@@ -80,6 +82,8 @@ bool settings_have_tls(const struct setup *s);
 bool settings_self_signed(const struct setup *s);
 
 /* server.c */
+/* Whether systemd runs the server with this file. */
+bool setup_server_is_installed(const struct setup *s);
 /* Starts the installed service if no process runs with the file. */
 MUST_CHECK enum err setup_server_find(struct setup *s);
 /* Reloads each process, and restarts it where setup's keys need that. */
@@ -87,6 +91,12 @@ MUST_CHECK enum err setup_server_update(struct setup *s);
 
 /* accounts.c */
 MUST_CHECK enum err accounts_add(struct setup *s);
+
+/* console.c */
+/* Has systemd run the API, if the file has api.listen. Mail works without it, so a failure is only reported. */
+void console_start(struct setup *s);
+/* Prints the console's address and a link that signs in, or how to turn the console on. */
+void console_advise(struct setup *s);
 
 /* advice.c */
 void advice_print(struct setup *s);

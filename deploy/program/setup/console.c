@@ -1,0 +1,40 @@
+/* Starts the console, and lets the operator in. */
+#include <stdio.h>
+
+#include "deploy/program/setup/steps.h"
+#include "deploy/program/verbs/tokens/console_url.h"
+
+#define API_UNIT "pillarbox@api.service"
+
+void console_start(struct setup *s)
+{
+    if (!setup_server_is_installed(s) || s->config.api_listen[0] == '\0') {
+        return;
+    }
+    s->console_started =
+        child_run((const char *[]){"systemctl", "--quiet", "enable", "--now", API_UNIT, NULL}, "", NULL) == OK;
+    if (!s->console_started) {
+        puts("The console does not start. `journalctl -u " API_UNIT "` says why.");
+    }
+}
+
+void console_advise(struct setup *s)
+{
+    const char *url = NULL;
+    if (console_url(&s->config, &s->arena, &url) != OK || url == NULL) {
+        printf("\nThe web console is off. For it, add api.listen: \"" SETUP_API_LISTEN
+               "\" to %s, and run setup again.\n",
+               s->file);
+        return;
+    }
+    printf("\nThe console is at %s/", url);
+    if (!s->console_started) {
+        fputs(", while `pillarbox api` runs with this configuration", stdout);
+    }
+    fputs(".\nThis link signs you in, once and within an hour. `pillarbox ctl console link` makes another.\n\n    ",
+          stdout);
+    fflush(stdout);
+    const char *const argv[] = {
+        "/proc/self/exe", "ctl", "--data", s->config.data_dir, "console", "link", "--valid", "1h", "--url", url, NULL};
+    (void)!child_run(argv, "", NULL); /* it says what went wrong */
+}
