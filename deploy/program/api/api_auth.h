@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-#define API_AUTH_COOKIE "pillarbox_session"
+#define API_AUTH_COOKIE "pillarbox-session"
 #define API_AUTH_CONSOLE_FIELD "X-Pillarbox-Console" /* with any value; a change by cookie needs it */
 #define API_AUTH_SET_COOKIE_BYTES 256
 

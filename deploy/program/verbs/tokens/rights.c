@@ -116,7 +116,7 @@ static enum err networks_narrow(struct verb *v, Pb__Token *io)
     if (text == NULL) {
         return ERR_NOMEM;
     }
-    if (strlen(text) > NETWORKS_BYTES_MAX || text[strspn(text, "0123456789abcdefABCDEF.:/,")] != '\0' ||
+    if (strlen(text) > NETWORKS_BYTES_MAX || strpbrk(text, " \t\r\n\v\f") != NULL ||
         networks_parse(text, &wanted, &why) != OK || wanted.n == 0) {
         return verb_refuse(v, "networks", "expected networks such as 192.0.2.0/24, of up to %d bytes together",
                            NETWORKS_BYTES_MAX);
