@@ -72,6 +72,11 @@ STEPS = [
     Step(f"user login {NEW} --off", [(NEW, "web1 web2", "")]),
     Step(f"password add {NEW} phone --protocols imap", [(NEW, "", "name=phone protocols=imap expires=0")]),
     Step(f"password remove {NEW} phone", [(NEW, "name=phone protocols=imap expires=0", "")]),
+    Step("token add billing --role domain --scope other.test --read-only", [("token:billing", "", "role=domain scope=other.test read_only=yes")]),
+    Step("token remove {token}", [("token:walk", "role=provider", "")]),
+    Step(f"admin set {NEW} --role provider", [(NEW, "", "role=provider")]),
+    Step(f"admin remove {NEW}", [(NEW, "role=provider", "")]),
+    Step("console link --url https://mail.example.test", [("link", "", "role=operator")]),
     Step("master add support --domains other.test --protocols imap", [("support", "", "protocols=imap networks= domains=other.test")], SECRET),
     Step("master remove support", [("support", "protocols=imap networks= domains=other.test", "")]),
     Step("domain login other.test --url http://127.0.0.1:9 --token-file {password}", [("other.test", "", "url=http://127.0.0.1:9")]),
@@ -185,6 +190,7 @@ STEPS = [
     Step("node drain 2 --no-wait", [("node 2", NODE_2 + "west draining=no", NODE_2 + "west draining=yes")]),
 ]
 CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list", "issuer list", "password list",
+                   "token list", "admin list", "console sessions",
                    "account hashes", "alias list", "backup verify", "certificate list", "check", "client show",
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
@@ -194,6 +200,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "sieve get", "sieve list", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
+NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines
 NEEDS_AN_AUTHORITY = {"certificate renew"}  # acme_e2e.py looks for its line
 
 DISABLE = 21  # proto/rpc/method.h
@@ -244,6 +251,7 @@ class Walk(Audited, QueueCase):
             f.write(SECRET + "\n")
         with open(self.facts["accounts"], "w") as f:
             f.write(f"address,password\ncsv@example.test,{HASH}\n")
+        self.facts["token"] = self.ask("token", "add", "walk", "--role", "provider")["id"]
         self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
         self.facts["first"] = send(self.submission("alice"), "a@one.test", "b@one.test")
         send(self.submission("alice"), "later@two.test")
@@ -275,7 +283,7 @@ class Walk(Audited, QueueCase):
     def test_every_verb_is_accounted_for(self):
         known = verbs()
         walked = {verb_of(step.command.split(), known) for step in STEPS if step.lines}
-        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_AN_AUTHORITY, set(known))
+        self.assertEqual(walked | CHANGES_NOTHING | WITHOUT_A_NODE | NEEDS_THE_CONSOLE | NEEDS_AN_AUTHORITY, set(known))
         self.assertEqual(walked & CHANGES_NOTHING, set())
 
     def test_each_step_writes_its_lines_and_no_secret(self):

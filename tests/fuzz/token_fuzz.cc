@@ -1,7 +1,8 @@
 /* An OAuth login. The first line of the input is read as a SASL message, as a token and as claims; the rest as an
- * issuer's keys. */
+ * issuer's keys. The first line is also read as a token of the API, and as a TOTP code. */
 #include <initializer_list>
 
+#include "frontend/auth/credentials_token.h"
 #include "frontend/auth/sasl_token.h"
 #include "frontend/external/external.h"
 #include "frontend/external/jwt.h"
@@ -55,5 +56,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     token_check(line, keys);
     claims_check(claims);
+    ASSERT(token_secret_id(line) == 0 || line.n == TOKEN_TEXT_BYTES);
+    ASSERT(totp_step_find(rest, line, 0, 0) <= 1);
     return 0;
 }

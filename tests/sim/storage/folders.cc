@@ -9,6 +9,7 @@
 #include "proto/schema/report.pb-c.h"
 #include "tests/unit/storage/operate/audit_requests.hh"
 #include "world.h"
+#include "tests/unit/storage/directory/token_op.hh"
 
 namespace mail
 {
@@ -264,6 +265,11 @@ void World::op_directory()
         note_incoming(below(420), report_day(node.clock.wall_ms), [this](enum method m, ProtobufCMessage *op) {
             submit(request(m == METHOD_GUARD_REMEMBER ? 1 : 0, m, 0, op));
         });
+    }
+    if (options_.level >= LEVEL_TOKENS) { /* sessions expire and replace each other alike on all replicas */
+        TokenOp session(1 + below(UINT64_MAX), PB__TOKEN_KIND__TOKEN_SESSION, PB__TOKEN_ROLE__TOKEN_OPERATOR, "", "",
+                        static_cast<int64_t>(node.clock.wall_ms / 1000 + below(100)));
+        submit(request(0, METHOD_TOKEN_SET, 0, &session.op.base));
     }
     static const std::string domain = "Sim.test";
     std::string name = address();

@@ -180,6 +180,7 @@ Outcome Model::run(const Entry &e)
         {METHOD_GUARD_REMEMBER, &Model::summarize},
         {METHOD_AUDIT_ADD, &Model::summarize},
         {METHOD_AUDIT_DROP, &Model::summarize},
+        {METHOD_TOKEN_SET, &Model::summarize},
         {METHOD_UNDELETE, &Model::undelete},
         {METHOD_KEPT_DROP, &Model::kept_drop},
     };

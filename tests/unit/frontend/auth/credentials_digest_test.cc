@@ -6,6 +6,7 @@
 #include <string>
 
 #include "frontend/auth/credentials_app.h"
+#include "frontend/auth/credentials_token.h"
 #include "proto/base/scope.h"
 
 TEST(ImportDigest, TellsNothingWithoutItsKey)
@@ -55,5 +56,24 @@ TEST(AppPassword, HasItsFormAndUsesEverySymbolAtEveryPlace)
     for (const char *other :
          {"", "aaaaa-bbbbb-ccccc-ddddd-eeeee", "aaaaa-bbbbb-ccccc-ddddd-eeeee1", "aaaaaabbbbb-ccccc-ddddd-eeeeee"}) {
         EXPECT_FALSE(app_password_has_form(slice_str(other))) << other;
+    }
+}
+
+TEST(Totp, HasTheCodesOfRfc6238AndTakesNoneTwice)
+{
+    const slice secret = slice_str("12345678901234567890");
+    char text[TOTP_SECRET_SYMBOLS + 1];
+    totp_secret_text(secret.p, text);
+    EXPECT_STREQ("GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", text);
+    EXPECT_EQ(1U, totp_step_find(secret, slice_str("287 082"), 59, 0));
+    EXPECT_EQ(666666666U, totp_step_find(secret, slice_str("353130"), 20000000000, 0));
+    const int64_t at_s = 1234567890;
+    const uint64_t step = at_s / TOTP_STEP_S;
+    for (int off = -2; off <= 2; off++) {
+        EXPECT_EQ(abs(off) < 2 ? step : 0, totp_step_find(secret, slice_str("005924"), at_s + off * TOTP_STEP_S, 0));
+    }
+    EXPECT_EQ(0U, totp_step_find(secret, slice_str("005924"), at_s, step));
+    for (const char *wrong : {"", "5924", "0005924", "00592x"}) {
+        EXPECT_EQ(0U, totp_step_find(secret, slice_str(wrong), at_s, 0)) << wrong;
     }
 }

@@ -361,6 +361,10 @@ inline std::vector<Entry> directory_entries()
     d.name = const_cast<char *>("empty.test");
     d.remove = true;
     e.push_back({METHOD_DOMAIN_SET, pack(d), 0, ""});
+    TokenOp session(9, PB__TOKEN_KIND__TOKEN_SESSION, PB__TOKEN_ROLE__TOKEN_DOMAIN, "example.test",
+                    "alice@example.test");
+    session.op.maker = session.op.remove = 1;
+    e.push_back({METHOD_TOKEN_SET, pack(session.op), 0, ""});
     Pb__OpGuardRemember notes = PB__OP_GUARD_REMEMBER__INIT;
     uint64_t keys[] = {1, 2, 1};
     protobuf_c_boolean withdrawn[] = {false, false, true};

@@ -23,6 +23,7 @@
 #include "tests/unit/storage/directory/report_requests.h"
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
+#include "tests/unit/storage/directory/token_op.hh"
 #include "tests/unit/storage/queue/queue_story.h"
 
 namespace failure_cases
@@ -245,6 +246,10 @@ inline void set_up_directory(Shard &s)
     ASSERT_EQ(
         OK,
         s.apply_head(s.head_of(METHOD_DMARC_COUNT, 0, {}), dmarc_count_request(s.now_ms, {{"remote.test"}})).status);
+    for (const TokenOp &o : {TokenOp(1, PB__TOKEN_KIND__TOKEN_GRANT, PB__TOKEN_ROLE__TOKEN_OPERATOR, "", a.name),
+                             TokenOp(2, PB__TOKEN_KIND__TOKEN_LINK, PB__TOKEN_ROLE__TOKEN_DOMAIN, d.name, "", 1)}) {
+        ASSERT_EQ(OK, s.apply(METHOD_TOKEN_SET, &o.op.base, 0).status);
+    }
     Pb__OpAliasSet old = PB__OP_ALIAS_SET__INIT;
     old.address = const_cast<char *>("old@example.test");
     old.targets = &a.name;

@@ -26,6 +26,7 @@
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 #include "tests/unit/storage/operate/audit_requests.hh"
+#include "tests/unit/storage/directory/token_op.hh"
 
 using namespace shard_test;
 
@@ -248,6 +249,8 @@ class MethodFailure : public ::testing::Test
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_TLS_COUNT, 0, {}), tls_count_request()).status);
         const std::string count = dmarc_count_request(directory.now_ms, {{"remote.test"}});
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_DMARC_COUNT, 0, {}), count).status);
+        TokenOp token(1, PB__TOKEN_KIND__TOKEN_BEARER, PB__TOKEN_ROLE__TOKEN_USER, a.name);
+        ASSERT_EQ(OK, directory.apply(METHOD_TOKEN_SET, &token.op.base, 0).status);
         Pb__OpNodeSet n = PB__OP_NODE_SET__INIT;
         n.peer = const_cast<char *>("tcp://b:1");
         ASSERT_EQ(OK, directory.apply(METHOD_NODE_SET, &n.base, 0).status);
@@ -541,6 +544,12 @@ class MethodFailure : public ::testing::Test
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
         add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
         add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));
+        Pb__ReadTokens tokens = PB__READ_TOKENS__INIT;
+        tokens.kind = PB__TOKEN_KIND__TOKEN_BEARER;
+        tokens.role = PB__TOKEN_ROLE__TOKEN_OPERATOR;
+        add(METHOD_TOKENS, ask(&directory, METHOD_TOKENS, tokens));
+        tokens.id = 1;
+        add(METHOD_TOKENS, ask(&directory, METHOD_TOKENS, tokens));
         Pb__ReadSendCounts counts = PB__READ_SEND_COUNTS__INIT;
         counts.domain = const_cast<char *>("example.test");
         add(METHOD_SEND_COUNTS, ask(&directory, METHOD_SEND_COUNTS, counts));

@@ -116,6 +116,25 @@ TEST_F(Callers, AFrontendWritesWhatAcmeKeepsByComparingAndRemovesOnlyHostNames)
     EXPECT_EQ(ERR_PERM, write(dkim));
 }
 
+TEST_F(Callers, AFrontendNeitherReadsNorWritesTokensOrTotpSecrets)
+{
+    up();
+    make_domain();
+    make_account("alice", 1);
+    back_as_frontend();
+    SettingOp totp(PB__SETTING_KIND__SETTING_TOTP, "alice@example.test");
+    Pb__ReadSettings secret = PB__READ_SETTINGS__INIT;
+    Pb__ReadTokens read = PB__READ_TOKENS__INIT;
+    Pb__OpTokenSet write = PB__OP_TOKEN_SET__INIT;
+    secret.kind = totp.setting.kind;
+    secret.name = totp.setting.name;
+    read.id = write.remove = 1;
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTINGS, &secret.base).e());
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_SETTING_SET, &totp.op.base).e());
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_TOKENS, &read.base).e());
+    EXPECT_EQ(ERR_PERM, call(0, 0, METHOD_TOKEN_SET, &write.base).e());
+}
+
 TEST_F(Callers, AFrontendMarksAUserWithScriptsButNeverWritesGlobalOnes)
 {
     up();

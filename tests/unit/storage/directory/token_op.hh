@@ -1,0 +1,27 @@
+/* A request that adds a token. */
+#ifndef TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH
+#define TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH
+
+#include "proto/schema/token.pb-c.h"
+
+struct TokenOp {
+    TokenOp(uint64_t id, Pb__TokenKind kind, Pb__TokenRole role, const char *scope = "", const char *mailbox = "",
+            int64_t expires_s = 0)
+    {
+        token.id = id;
+        token.kind = kind;
+        token.role = role;
+        token.scope = const_cast<char *>(scope);
+        token.mailbox = const_cast<char *>(mailbox);
+        token.expires_s = expires_s;
+        token.digest = {sizeof(digest), digest};
+        op.add = &token;
+    }
+    TokenOp(const TokenOp &) = delete;
+
+    uint8_t digest[32] = {};
+    Pb__Token token = PB__TOKEN__INIT;
+    Pb__OpTokenSet op = PB__OP_TOKEN_SET__INIT;
+};
+
+#endif /* TESTS_UNIT_STORAGE_DIRECTORY_TOKEN_OP_HH */
