@@ -51,9 +51,9 @@ function sidebar(signedOut) {
       h('p', { class: 'nav-title' }, title),
       h('ul', {}, screens.map((s) => h('li', {}, h('a', { href: `#/${s.name}` }, icon(s.icon), s.title))))))),
     h('div', { class: 'whoami' },
-      h('div', {}, h('p', {}, text(me.mailbox || me.login)),
-        h('p', { class: 'muted' }, ROLE_NAMES[me.role], me.role !== 'user' && me.scope && [' of ', text(me.scope)])),
-      button('', () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', name: 'Sign out', reads: true })));
+      h('p', {}, text(me.mailbox ?? me.scope ?? 'Signed in by a link')),
+      h('p', { class: 'muted' }, ROLE_NAMES[me.role]),
+      button('Sign out', () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true })));
   /** @param {boolean} is */
   function open(is) {
     element.classList.toggle('open', is);
@@ -66,9 +66,9 @@ function sidebar(signedOut) {
 /** Fills `root`, and returns the function that shows the address's screen. @param {HTMLElement} root @param {() => void} signedOut */
 export function showShell(root, signedOut) {
   const content = h('div', { tabindex: -1 });
-  const main = h('main', { tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), content);
+  const main = h('main', { id: 'content', tabindex: -1 }, whyLocked() && notice('warn', whyLocked()), content);
   const side = sidebar(signedOut);
-  const skip = h('a', { class: 'skip', href: '#/', onclick(event) { event.preventDefault(); main.focus(); } }, 'Skip to the content');
+  const skip = h('a', { class: 'skip', href: '#content', onclick(event) { event.preventDefault(); main.focus(); } }, 'Skip to the content');
   fill(root, h('div', { class: 'shell' }, skip, side, main));
   let turn = 0;
 

@@ -1,5 +1,5 @@
 // Buttons, and the short messages that say what came of pressing one.
-import { h } from './dom.js';
+import { h, text } from './dom.js';
 import { icon } from './icons.js';
 import { whyLocked } from './session.js';
 
@@ -53,7 +53,7 @@ export function button(label, action, { icon: symbol, kind, name, reads } = {}) 
     'aria-label': name,
     'aria-disabled': locked !== '' && 'true',
     title: locked || (!label && name),
-    onclick: () => (locked ? toast(locked, 'info') : whileBusy(element, action).catch((error) => toast(messageOf(error), 'bad'))),
+    onclick: () => (locked ? toast(locked, 'info') : whileBusy(element, action).catch((error) => toast(text(messageOf(error)), 'bad'))),
   }, symbol && icon(symbol), label && h('span', {}, label));
   return element;
 }

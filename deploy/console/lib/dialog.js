@@ -1,6 +1,6 @@
 // Modal dialogs. The browser keeps the focus inside, closes them on Escape, and gives the focus back.
-import { button, copyable, toast } from './actions.js';
-import { h, newId } from './dom.js';
+import { button, copyable, messageOf, toast } from './actions.js';
+import { h, newId, text } from './dom.js';
 import { form } from './form.js';
 import { notice, row } from './ui.js';
 
@@ -38,7 +38,7 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
     async save(values) {
       // The error of a request that is under way needs its form.
       const result = await save(values).catch((error) => {
-        if (!element.open) toast(error.message, 'bad');
+        if (!element.open) toast(text(messageOf(error)), 'bad');
         throw error;
       });
       close();

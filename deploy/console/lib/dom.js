@@ -49,7 +49,9 @@ export function fill(element, ...children) {
 /** Text that somebody else wrote. Its direction cannot turn the words around it. @param {string} value */
 export function text(value) {
   // Controls of direction could close the isolation, or make one address look like another.
-  return h('bdi', {}, value.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd'));
+  const safe = value.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd');
+  // A long address breaks before its @.
+  return h('bdi', {}, safe.split(/(?=@)/).map((part, i) => [i > 0 && h('wbr'), part]));
 }
 
 /** Several such texts, with commas between them. @param {string[]} values */

@@ -1,6 +1,6 @@
 // A part of a screen that loads by itself, and can be loaded again.
 import { button, messageOf } from './actions.js';
-import { fill, h } from './dom.js';
+import { fill, h, text } from './dom.js';
 import { notice, stack } from './ui.js';
 
 /** @typedef {import('./dom.js').Child} Child */
@@ -12,7 +12,7 @@ export function loading() {
 
 /** @param {unknown} error @param {() => unknown} again */
 export function failure(error, again) {
-  return notice('bad', stack(h('p', {}, messageOf(error)), h('div', {}, button('Try again', again, { reads: true }))));
+  return notice('bad', stack(h('p', {}, text(messageOf(error))), h('div', {}, button('Try again', again, { reads: true }))));
 }
 
 /** Replaces the children. If one had the focus, the new control of the same name gets it. @param {HTMLElement} element @param {Child} content */

@@ -19,12 +19,18 @@ import { empty, row } from './ui.js';
 const PAGE_ROWS = 50;
 const TYPING_MS = 200;
 
+/** A click anywhere in a row follows the link of its first cell. @param {MouseEvent & {target: Element, currentTarget: Element}} event */
+function followRow({ target, currentTarget }) {
+  const link = currentTarget.querySelector('td:first-child > a');
+  if (link instanceof HTMLElement && !target.closest('a, button') && getSelection()?.isCollapsed) link.click();
+}
+
 /** On a phone each row becomes a block. @template T @param {Column<T>[]} columns @param {T[]} items */
 export function table(columns, items) {
   return h('table', {},
     h('thead', {}, h('tr', {}, columns.map(({ title, kind }) =>
       h('th', { scope: 'col', class: kind }, h('span', { class: kind === 'actions' && 'hidden' }, title))))),
-    h('tbody', {}, items.map((item) => h('tr', {}, columns.map(({ title, kind, cell }) =>
+    h('tbody', {}, items.map((item) => h('tr', { onclick: followRow }, columns.map(({ title, kind, cell }) =>
       h('td', { class: kind, 'data-title': title }, cell(item)))))));
 }
 

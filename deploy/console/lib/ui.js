@@ -59,7 +59,7 @@ export function facts(pairs) {
   return h('dl', { class: 'facts' }, pairs.map((pair) => pair && h('div', {}, h('dt', {}, pair[0]), h('dd', {}, pair[1]))));
 }
 
-/** A line with a name, its state or explanation, and the button that changes it. @param {string} name @param {Child} state @param {Child} action */
+/** A line with a name, its state or explanation, and the button that changes it. @param {Child} name @param {Child} state @param {Child} action */
 export function setting(name, state, action) {
   return h('div', { class: 'setting' }, h('div', {}, h('p', {}, h('strong', {}, name)), h('div', { class: 'muted' }, state)), action);
 }

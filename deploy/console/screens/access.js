@@ -134,6 +134,16 @@ function tokensCard() {
   }, list);
 }
 
+/** "User removed" for the verb `user remove`. @param {AuditLine} line */
+function action({ verb, before }) {
+  /** @type {Record<string, string>} */
+  const words = {
+    add: before ? 'changed' : 'added', set: before ? 'changed' : 'set', remove: 'removed', rename: 'renamed', restore: 'restored',
+    admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
+  };
+  return verb.replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());
+}
+
 /** @param {AuditLine} line */
 function difference({ before, after }) {
   // States are "name=value name=value". What is in both did not change.
@@ -148,7 +158,7 @@ function auditCard() {
     none: empty('clock', 'No changes yet'),
     /** @type {import('../lib/table.js').Column<AuditLine>[]} */
     columns: [
-      { title: 'Action', cell: (line) => [h('strong', {}, line.verb), line.subject && muted(text(line.subject))] },
+      { title: 'Action', cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
       { title: 'Change', cell: difference },
       { title: 'By', cell: (line) => [text(line.who ?? ''), line.client && muted(line.client)] },
       { title: 'When', cell: (line) => when(line.time) },

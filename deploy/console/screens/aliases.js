@@ -4,16 +4,22 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, textArea } from '../lib/form.js';
+import { icon } from '../lib/icons.js';
 import { pagedTable } from '../lib/table.js';
 import { badge, card, empty, page, row } from '../lib/ui.js';
 import { domainFilter } from './domain_filter.js';
 
-/** @typedef {{alias: string, targets: string[]}} Alias */
+/** @typedef {{alias: string, targets: string[], forward: boolean}} Alias */
 
 /** @param {string[]} targets */
 function targetsField(targets) {
   return textArea('targets', 'Delivers to', targets.join('\n'),
     { required: true, dir: 'ltr', spellcheck: 'false', autocapitalize: 'none', hint: 'One address a line, here or elsewhere.' });
+}
+
+/** A forward is changed with its user. @param {Alias} a */
+function forwardLink({ alias }) {
+  return h('a', { class: 'button quiet', href: path`#/users/${alias}/away`, 'aria-label': `Edit the forward of ${alias}` }, icon('edit'));
 }
 
 /** @param {import('../screens.js').View} view */
@@ -48,11 +54,12 @@ export default async function (view) {
     none: empty('alias', 'No aliases yet', 'An alias such as info@ delivers to one or several people, and needs no mailbox of its own.'),
     /** @type {import('../lib/table.js').Column<Alias>[]} */
     columns: [
-      { title: 'Alias', cell: (a) => row(h('strong', {}, text(a.alias)), a.alias.startsWith('@') && badge('plain', 'Catch-all')) },
+      { title: 'Alias', cell: (a) => row(h('strong', {}, text(a.alias)),
+        a.alias.startsWith('@') && badge('plain', 'Catch-all'), a.forward && badge('plain', 'Forward of a user')) },
       { title: 'Delivers to', cell: (a) => texts(a.targets) },
-      { title: 'Actions', kind: 'actions', cell: (a) => row(
+      { title: 'Actions', kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
         button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: `Edit ${a.alias}` }),
-        button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: `Remove ${a.alias}` })) },
+        button('', () => remove(a), { icon: 'trash', kind: 'quiet', name: `Remove ${a.alias}` })]) },
     ],
   });
   return page({ title: 'Aliases', actions: button('Add alias', add, { icon: 'plus', kind: 'primary' }) }, card({}, list));

@@ -5,11 +5,11 @@ import { fill, h } from '../lib/dom.js';
 import { checkbox, field, fieldError, fieldRow, form, textArea } from '../lib/form.js';
 import { date } from '../lib/format.js';
 import { myAddress } from '../lib/session.js';
-import { badge, card, columns, page } from '../lib/ui.js';
+import { badge, card, columns, page, stack } from '../lib/ui.js';
 
 /** @typedef {{enabled: boolean, active: boolean, subject: string, text: string, from: number | null, until: number | null}} Vacation */
 
-const LIST = { rows: 3, spellcheck: 'false', autocapitalize: 'none', dir: 'ltr' };
+const LIST = { rows: 2, spellcheck: 'false', autocapitalize: 'none', dir: 'ltr' };
 
 /** The local day, as a date field has it. @param {number | null} time */
 function dayOf(time) {
@@ -45,14 +45,14 @@ function vacationCard(route, vacation) {
     fill(state, vacationState(saved));
     toast(saved.enabled ? 'The away message is saved.' : 'The away message is saved, and off.');
   }
-  return card({ title: 'Away message', lead: 'Who writes gets this answer, at most once in several days. Mailing lists get none.', actions: state },
+  return card({ title: 'Away message', lead: 'Answers people who write, but not mailing lists.', actions: state },
     form({ submit: 'Save away message', save },
       checkbox('enabled', 'Answer automatically', vacation.enabled),
       fieldRow(
         field('from', 'First day', { type: 'date', max: '9999-01-01', value: first, hint: 'If empty, from now.' }),
-        field('until', 'Last day', { type: 'date', max: '9999-01-01', value: last, hint: 'If empty, until it is turned off.' })),
+        field('until', 'Last day', { type: 'date', max: '9999-01-01', value: last, hint: 'If empty, without an end.' })),
       field('subject', 'Subject', { value: vacation.subject, dir: 'auto', autocapitalize: 'sentences', spellcheck: 'true' }),
-      textArea('text', 'Message', vacation.text ?? '', { rows: 5 })));
+      textArea('text', 'Message', vacation.text ?? '', { rows: 8 })));
 }
 
 /** @param {string} route @param {{targets: string[], keep_copy: boolean}} forward */
@@ -84,7 +84,7 @@ function sendersCard(route, { blocked, allowed }) {
 export async function awayCards(address) {
   const routes = ['vacation', 'forward', 'senders'].map((part) => path`/users/${address}/${part}`);
   const [vacation, forward, senders] = await Promise.all(routes.map((route) => api.get(route)));
-  return [vacationCard(routes[0], vacation), columns(forwardCard(routes[1], forward), sendersCard(routes[2], senders))];
+  return columns(stack(vacationCard(routes[0], vacation)), stack(forwardCard(routes[1], forward), sendersCard(routes[2], senders)));
 }
 
 export default async function () {

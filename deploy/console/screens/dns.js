@@ -14,7 +14,7 @@ const CHECK_EVERY_S = 30;
 const PURPOSES = {
   address: ['Server address', 'Where the mail server is.'],
   MX: ['Receiving mail', 'Tells others where to deliver.'],
-  SPF: ['Allowed senders', 'Names the servers that send your mail.'],
+  SPF: ['Allowed senders', 'Names your sending servers.'],
   DKIM: ['Signatures', 'Lets others verify your mail.'],
   DMARC: ['Forged mail', 'Tells others what to do with it.'],
   'MTA-STS': ['Encrypted delivery', 'Asks others to insist on TLS.'],
@@ -35,11 +35,16 @@ const STATES = {
 function recordItem({ name, type, value, note, status, reason }) {
   const [tone, label] = STATES[status ?? ''] ?? ['plain', 'Checking…'];
   // Where the record is simply absent, the badge says all.
-  const remark = value === null ? note : ['wrong', 'unknown'].includes(status ?? '') && reason;
+  const remark = ['wrong', 'unknown'].includes(status ?? '') ? reason : value === null && status !== 'ok' && note;
   return h('li', { class: 'record' },
     h('code', { class: 'record-type' }, type),
     h('div', { class: 'record-data' },
-      value === null ? h('code', {}, name) : [copyable(name, `the name ${name}`), copyable(value, `the value of ${type} ${name}`)],
+      h('span', { class: 'muted' }, 'Name'),
+      value === null ? h('code', {}, name) : [
+        copyable(name, `the name ${name}`),
+        h('span', { class: 'muted' }, 'Value'),
+        h('span', { class: 'record-value' }, copyable(value, `the value of ${type} ${name}`)),
+      ],
       remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, text(sentence(remark)))),
     badge(tone, value === null && tone === 'plain' ? 'Left out' : label));
 }
@@ -51,9 +56,9 @@ function verdict(records, again) {
   const [faults, unknown, optional] = [having('missing', 'wrong'), having('unknown'), having('optional')];
   /** @type {[boolean, 'ok' | 'warn' | 'info', string, string][]} */
   const cases = [
-    [records.every((r) => !r.status), 'info', 'Checking DNS…', 'Publish these records where the domain’s DNS is kept.'],
+    [records.every((r) => !r.status), 'info', 'Checking DNS…', 'These records belong at the domain’s DNS provider.'],
     [faults > 0, 'warn', `${count(faults, 'record needs', 'records need')} attention`,
-      'Publish them where the domain’s DNS is kept. A change can take an hour to appear.'],
+      'Copy name and value to the domain’s DNS provider. A change can take an hour.'],
     [unknown > 0, 'info', `${count(unknown, 'record')} could not be checked`, 'The reason stands with each of them.'],
     [true, 'ok', 'Everything that mail needs is in DNS',
       optional ? `${count(optional, 'optional record is', 'optional records are')} not published.` : 'All records are correct.'],

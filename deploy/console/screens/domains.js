@@ -52,7 +52,7 @@ function claimCard({ domain, record_name, record_value }, changed) {
   }
   return card({
     title: row(text(domain), badge('warn', 'Waiting for proof')),
-    lead: 'Publish this record where the domain’s DNS is kept, to prove that it is yours.',
+    lead: 'Publish this record at the domain’s DNS provider, to prove that the domain is yours.',
     actions: [
       button('Withdraw', () => api.delete(path`/domain-claims/${domain}`).then(changed), { name: `Withdraw ${domain}` }),
       button('Check now', check, { icon: 'refresh', name: `Check now: ${domain}` }),

@@ -3,7 +3,7 @@ import { button } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { h, text, texts } from '../lib/dom.js';
 import { field, fieldRow, form, select } from '../lib/form.js';
-import { count, dateTime, sentence } from '../lib/format.js';
+import { count, dateTime } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { badge, card, empty, facts, muted, page, row, when } from '../lib/ui.js';
 
@@ -16,7 +16,6 @@ import { badge, card, empty, facts, muted, page, row, when } from '../lib/ui.js'
  * @property {string | null} from
  * @property {string[]} to
  * @property {string} sentence
- * @property {string | null} reply
  */
 
 const PAGE_EVENTS = 100;
@@ -53,6 +52,12 @@ function outcomes(events) {
   return [...new Map([...last.values()].map(([tone, label]) => [label, tone]))].map(([label, tone]) => badge(tone, label));
 }
 
+/** The server's sentence, without the names that stand above it already. @param {TraceEvent} event @param {string[]} to all recipients */
+function told(event, to) {
+  const start = `The message from ${event.from} to ${to.join(', ')} `;
+  return event.sentence.startsWith(start) ? `It ${event.sentence.slice(start.length)}` : event.sentence;
+}
+
 /** @param {TraceEvent[]} events */
 function messageItem(events) {
   const { from, id, time } = events[0];
@@ -63,10 +68,10 @@ function messageItem(events) {
     h('summary', {},
       h('span', { class: 'message-title' },
         h('strong', {}, from ? text(from) : 'A mail system'), to.length > 0 && [h('span', { class: 'muted' }, ' to '), h('strong', {}, texts(to))],
-        h('span', { class: 'message-last muted' }, text(sentence(latest.sentence)))),
+        h('span', { class: 'message-last muted' }, text(told(latest, to).split(' The server ')[0]))),
       h('span', { class: 'row' }, outcomes(events), h('span', { class: 'muted' }, when(time)))),
     h('ol', { class: 'timeline' }, events.map((e) => h('li', { class: OUTCOMES[e.event]?.[0] ?? 'plain' },
-      muted(dateTime(e.time)), h('p', {}, text(sentence(e.sentence))), e.reply && h('code', { class: 'muted' }, text(e.reply))))),
+      muted(dateTime(e.time)), h('p', {}, text(told(e, to)))))),
     facts([Boolean(id) && ['Queue ID', h('code', {}, id)], Boolean(messageId) && ['Message-ID', h('code', {}, text(messageId ?? ''))]])));
 }
 
@@ -81,6 +86,7 @@ export default async function (view) {
   const status = h('span', { class: 'hidden', role: 'status' });
 
   const results = live(async () => {
+    status.textContent = '';
     const { items, next } = await api.get('/trace', { ...query, after, limit: PAGE_EVENTS });
     const events = [...earlier, ...items];
     const messages = byMessage(events);

@@ -82,7 +82,9 @@ async function serverSettings(address) {
       { title: 'Port', cell: (s) => h('code', {}, s.port) },
       { title: 'Encryption', cell: (s) => (s.security === 'tls' ? 'SSL/TLS' : 'STARTTLS') },
     ], preferred),
-    h('p', {}, 'The user name is ', copyable(username, 'the user name')),
+    h('div', { class: 'tools' },
+      h('p', {}, 'The user name is ', copyable(username, 'the user name')),
+      h('a', { class: 'button', href: path`/v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' }, icon('download'), 'Profile for iPhone and Mac')),
   ];
 }
 
@@ -91,8 +93,6 @@ export function settingsCard(address) {
   return card({
     title: 'Set up a mail program',
     lead: 'Thunderbird and many others need only the address and the password. If a program asks for more, enter this.',
-    actions: h('a', { class: 'button', href: path`/v1/users/${address}/apple.mobileconfig`, download: 'mail.mobileconfig' },
-      icon('download'), 'Profile for iPhone and Mac'),
   }, live(() => serverSettings(address)));
 }
 

@@ -9,7 +9,7 @@ import { live } from '../lib/live.js';
 import { qrCode } from '../lib/qr.js';
 import { loadMe, me, myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
-import { badge, card, columns, empty, muted, page, row, when } from '../lib/ui.js';
+import { badge, card, empty, muted, page, row, setting, when } from '../lib/ui.js';
 
 /** @typedef {{name: string, protocols: string[], created: number, expires: number | null, expired: boolean}} AppPassword */
 
@@ -77,10 +77,12 @@ function turnOffTotp(done) {
 }
 
 /** @param {() => unknown} changed */
-function totpCard(changed) {
-  return card({ title: row('Two-step sign-in', me.totp ? badge('ok', 'On') : badge('plain', 'Off')) },
-    muted('This console then also asks for a code from an authenticator app. Mail programs do not.'),
-    row(me.totp ? button('Turn off', () => turnOffTotp(changed)) : button('Turn on', () => turnOnTotp(changed))));
+function signInCard(changed) {
+  return card({}, h('div', {},
+    setting('Password', 'It opens this console, and your mailbox in mail programs.', button('Change password', changePassword)),
+    setting(row('Two-step sign-in', me.totp ? badge('ok', 'On') : badge('plain', 'Off')),
+      'With it, this console also asks for a code from an authenticator app. Mail programs do not.',
+      me.totp ? button('Turn off', () => turnOffTotp(changed)) : button('Turn on', () => turnOnTotp(changed)))));
 }
 
 /** @param {string} route @param {() => unknown} changed */
@@ -120,7 +122,7 @@ export function appPasswordsCard(address) {
   });
   return card({
     title: 'Application passwords',
-    lead: 'With a password for each device, a lost one can be shut out without changing the others.',
+    lead: 'Give each device a password of its own. If a device is lost, revoke only that one.',
     actions: button('New password', () => addAppPassword(route, list.reload), { icon: 'plus' }),
   }, list);
 }
@@ -158,10 +160,5 @@ export function sessionsCard(address) {
 /** @param {import('../screens.js').View} view */
 export default async function (view) {
   await loadMe();
-  return page({ title: 'Security' },
-    columns(
-      card({ title: 'Password' }, muted('It opens this console, and your mailbox in mail programs.'), row(button('Change password', changePassword))),
-      totpCard(view.reload)),
-    appPasswordsCard(myAddress()),
-    sessionsCard(myAddress()));
+  return page({ title: 'Security' }, signInCard(view.reload), appPasswordsCard(myAddress()), sessionsCard(myAddress()));
 }

@@ -11,6 +11,6 @@ export function tenantStats({ counts, limits }) {
     label, value: format(counts[key]), note: limits[key] ? [`of ${format(limits[key])}`, meter(counts[key], limits[key], 'info')] : 'without a limit',
   });
   return stats([
-    figure('Domains', 'domains', number), figure('Users', 'users', number), figure('Aliases', 'aliases', number), figure('Space given to users', 'quota_bytes', bytes),
+    figure('Domains', 'domains', number), figure('Users', 'users', number), figure('Aliases', 'aliases', number), figure('Space given', 'quota_bytes', bytes),
   ]);
 }

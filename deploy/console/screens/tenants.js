@@ -100,11 +100,11 @@ export default async function (view) {
     none: empty('tenant', 'No tenants yet', 'A tenant is a customer. It owns domains, has limits, and manages its own users.'),
     /** @type {import('../lib/table.js').Column<Tenant>[]} */
     columns: [
-      { title: 'Tenant', cell: (t) => [h('a', { href: path`#/tenants/${t.tenant}` }, text(t.tenant)), t.external_id && muted(text(t.external_id))] },
+      { title: 'Tenant', cell: (t) => [h('a', { href: path`#/tenants/${t.tenant}` }, text(t.tenant)),
+        t.suspended && badge('warn', 'Suspended'), t.external_id && muted(text(t.external_id))] },
       { title: 'Domains', cell: (t) => usage(t.counts.domains, t.limits.domains, number, 'info') },
       { title: 'Users', cell: (t) => usage(t.counts.users, t.limits.users, number, 'info') },
       { title: 'Space given', cell: (t) => usage(t.counts.quota_bytes, t.limits.quota_bytes, bytes, 'info') },
-      { title: 'State', cell: (t) => (t.suspended ? badge('warn', 'Suspended') : badge('plain', 'Active')) },
     ],
   })));
 }

@@ -70,7 +70,7 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   /** @type {User} */
   const user = await api.get(path`/users/${name}`);
   const address = user.user;
-  /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement[]>][]} */
+  /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
     ['', 'Overview', () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user))]],
     ['programs', 'Mail programs', () => [settingsCard(address), appPasswordsCard(address), sessionsCard(address)]],

@@ -40,10 +40,9 @@ function userList(filter) {
     none: empty('users', 'No users yet', 'Add the first one, or import many from a file.'),
     /** @type {import('../lib/table.js').Column<UserRow>[]} */
     columns: [
-      { title: 'Address', cell: (u) => h('a', { href: path`#/users/${u.user}` }, text(u.user)) },
-      { title: 'Space', cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
+      { title: 'Address', cell: (u) => [h('a', { href: path`#/users/${u.user}` }, text(u.user)), u.disabled && badge('warn', 'Disabled')] },
       { title: 'Messages', kind: 'number', cell: (u) => number(u.used_messages ?? 0) },
-      { title: 'State', cell: (u) => (u.disabled ? badge('warn', 'Disabled') : badge('plain', 'Active')) },
+      { title: 'Space', cell: (u) => usage(u.used_bytes ?? 0, u.quota_bytes) },
     ],
   });
 }

@@ -33,7 +33,10 @@ export const short = {
     await keyboard.press('Escape');
     assert.equal(await focused(tab), 'BUTTON Add user');
     await keyboard.press('Space');
-    await keyboard.type('sales\ttyped by hand 9\t2.5\n');
+    for (const [typed, key] of [['sales', 'Tab'], ['typed by hand 9', 'Tab'], ['2.5', 'Enter']]) {
+      await keyboard.type(typed);
+      await keyboard.press(key);
+    }
     await tab.page.getByRole('status').getByText('The user is added.').waitFor();
     await tab.sees('of 2.5 GiB');
     assert.equal(await focused(tab), 'BUTTON Add user');
@@ -183,7 +186,7 @@ export const long = {
     await tab.ask('Add administrator', 'Add administrator', { Mailbox: 'office@access.example', 'Read-only': true });
     await tab.sees('The administrator is added.');
     await tab.press('Audit log');
-    await tab.sees('token add');
+    await tab.sees('Token added');
 
     await tab.expecting(401, async () => {
       await tab.go(link);
