@@ -39,6 +39,19 @@ TEST(ImportDigest, OneWithoutAKeyIsComparedEverywhere)
     EXPECT_EQ(DIGEST_UNKNOWN, credentials_digest_compare(nullptr, &key, text));
 }
 
+TEST(ImportDigest, AStretchedOneNeedsNoSecretAndIsNoQuickTest)
+{
+    SCOPED_ARENA(arena, 65536);
+    const digest_key none = {}, stretched = {DIGEST_KEY_STRETCHED, {}};
+    const slice text = slice_str("{PLAIN-MD5}5ebe2294ecd0e0f08eab7690d2a6ee69");
+    Pb__ImportDigest *d = nullptr;
+    ASSERT_EQ(OK, credentials_digest_make(&stretched, text, rng_system(), &arena, &d));
+    EXPECT_EQ(DIGEST_SAME, credentials_digest_compare(d, &none, text));
+    EXPECT_EQ(DIGEST_OTHER, credentials_digest_compare(d, &none, slice_str("another")));
+    d->key = 0;
+    EXPECT_EQ(DIGEST_OTHER, credentials_digest_compare(d, &none, text));
+}
+
 TEST(AppPassword, HasItsFormAndUsesEverySymbolAtEveryPlace)
 {
     struct rng rng;

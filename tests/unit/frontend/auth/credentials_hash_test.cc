@@ -144,6 +144,25 @@ TEST(PasswordHash, CostsAreBounded)
     EXPECT_EQ(parsed("$argon2id$v=19$m=262144,t=8,p=16" + argon2_tail), OK);
 }
 
+TEST(PasswordHash, CostsAboveTheUsualOnesAreNoted)
+{
+    const std::string sha = "$salt$" + std::string(86, 'a'), key = "$" + std::string(40, 'a');
+    const std::pair<std::string, std::string> bounds[] = {
+        {"$2y$13$" + std::string(53, 'a'), "$2y$14$" + std::string(53, 'a')},
+        {"$6$rounds=700000" + sha, "$6$rounds=700001" + sha},
+        {"$y$jBT$salt$" + std::string(43, 'a'), "$y$jCT$salt$" + std::string(43, 'a')},
+        {"$argon2id$v=19$m=65536,t=8,p=1" + argon2_tail, "$argon2id$v=19$m=65536,t=9,p=1" + argon2_tail},
+        {"$argon2id$v=19$m=65536,t=1,p=1" + argon2_tail, "$argon2id$v=19$m=65537,t=1,p=1" + argon2_tail},
+        {"{PBKDF2}$1$salt$700000" + key, "{PBKDF2}$1$salt$700001" + key}};
+    for (const auto &[usual, costly] : bounds) {
+        for (const std::string &text : {usual, costly}) {
+            password_hash h;
+            ASSERT_EQ(OK, hash_parse(slice_str(text.c_str()), nullptr, &h)) << text;
+            EXPECT_EQ(text == costly, h.costly) << text;
+        }
+    }
+}
+
 TEST(PasswordHash, TheSchemeOfCredentialsIsNamed)
 {
     auto named = [](const Pb__Credentials *c) {

@@ -470,6 +470,49 @@ TEST_F(Directory, lists_come_in_pages)
     }
 }
 
+TEST_F(Directory, a_list_searches_within_some_domains_and_says_where_it_has_stopped)
+{
+    s.level = LEVEL_QUEUE;
+    for (const std::string name : {"a.test", "a.test.example", "b.test", "c.test"}) {
+        ASSERT_EQ(OK, domain(name.c_str()));
+        ASSERT_EQ(OK, add("ann@" + name).status);
+        ASSERT_EQ(OK, add("bob@" + name).status);
+        ASSERT_EQ(OK, alias(("all@" + name).c_str(), {"x@far.test", "y@far.test"}));
+        ASSERT_EQ(OK, alias(("bob@" + name).c_str(), {"x@far.test"}));
+    }
+    auto list = [&](Pb__ReadDirectoryList__What what, std::vector<const char *> domains, const char *search,
+                    const char *after, uint32_t limit) -> std::string {
+        Pb__ReadDirectoryList q = PB__READ_DIRECTORY_LIST__INIT;
+        q.what = what;
+        q.domains = const_cast<char **>(domains.data());
+        q.n_domains = domains.size();
+        q.search = const_cast<char *>(search);
+        q.after = const_cast<char *>(after);
+        q.limit = limit;
+        Result r = s.read(METHOD_DIRECTORY_LIST, &q.base);
+        if (r.status != OK) {
+            return err_name(r.status);
+        }
+        auto l = UNPACK(Pb__ReadDirectoryListResult, pb__read_directory_list_result, r);
+        std::string text;
+        for (size_t i = 0; i < l->n_items; i++) {
+            text += l->items[i]->name + std::string(l->items[i]->n_targets, '>') + (l->items[i]->account ? "= " : " ");
+        }
+        return text + l->last;
+    };
+    const auto users = PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, aliases = PB__READ_DIRECTORY_LIST__WHAT__ALIASES;
+    EXPECT_EQ("bob@a.test= bob@c.test= ", list(users, {"a.test", "c.test"}, "ob@", "", 0));
+    EXPECT_EQ("ann@c.test= ann@c.test", list(users, {"a.test", "c.test"}, "", "a@b.test", 1));
+    EXPECT_EQ("bob@b.test= ", list(users, {}, "b@b", "", 0));
+    EXPECT_EQ("all@b.test>> bob@b.test>= ", list(aliases, {"b.test", "none.test"}, "", "", 0));
+    EXPECT_EQ("bob@a.test>= bob@a.test", list(aliases, {"a.test", "b.test"}, "bob", "", 1));
+    const std::string overlong(254, 'a');
+    for (const std::vector<const char *> &bad :
+         {std::vector<const char *>{"b.test", "a.test"}, {"a.test", "a.test"}, {""}, {overlong.c_str()}}) {
+        EXPECT_EQ("ERR_INVAL", list(users, bad, "", "", 0));
+    }
+}
+
 TEST_F(Directory, a_domain_is_found_in_both_spellings)
 {
     const std::string people = "k\xc3\xb6ln.example";

@@ -95,7 +95,7 @@ class Rename : public ::testing::Test
         for (size_t i = 0; i < page->n_items; i++) {
             const Pb__DirectoryItem *item = page->items[i];
             text += std::string(i > 0 ? " " : "") + item->name;
-            if (item->account != 0) {
+            if (item->n_targets == 0) {
                 text += "=" + std::to_string(item->account) + "/" + std::to_string(item->shard);
             }
             for (size_t t = 0; t < item->n_targets; t++) {
