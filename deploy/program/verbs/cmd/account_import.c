@@ -299,6 +299,7 @@ static enum err account_import_run(struct verb *v)
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
     TRY(missing_check(v, &job.missing));
+    TRY(verb_import_room_check(v, &job));
     if (job.dry_run) {
         import_summary_give(v, &job, false);
         return OK;

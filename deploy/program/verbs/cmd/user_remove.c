@@ -1,6 +1,8 @@
 #include <inttypes.h>
 
+#include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/tokens/bearer.h"
+#include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/remove.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
@@ -16,11 +18,22 @@ static const struct verb_cell fields[] = {
     {NULL},
 };
 
+static enum err removal_precondition(struct verb *v, const char *address)
+{
+    struct verb_user_row user;
+    if (v->caller->if_match == NULL && v->caller->if_none_match == NULL) { /* the name may have no account */
+        return OK;
+    }
+    TRY(verb_user_row_find(v, address, &user));
+    return verb_precondition(v, true, verb_user_version(user.row));
+}
+
 static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
     TRY(verb_administrator_guard(v, "address", address));
+    TRY(removal_precondition(v, address));
     enum err e = verb_user_remove(v, address, &r);
     if (r.dropped > 0) {
         verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);

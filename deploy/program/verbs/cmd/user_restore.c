@@ -197,6 +197,9 @@ static enum err user_restore_run(struct verb *v)
     enum err e = user_restore(v, verb_text(v, "address"), as, &r);
     if (e == ERR_EXISTS) {
         verb_code(v, "address_taken");
+        if (verb_form(v) == FORM_DATA) {
+            return verb_fail(v, e, "as", "%s is a user or an alias now; name another address", as);
+        }
         return verb_fail(v, e, "as", "%s is a user or an alias now; name another address with --as", as);
     }
     if (r.found != NULL && !r.named) {

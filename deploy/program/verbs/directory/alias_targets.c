@@ -158,6 +158,9 @@ static enum err change_make(struct verb *v, const char *address, struct change *
     TRY(find_owner(v, ch));
     if (ch->account != 0 && !verb_given(v, "forward")) {
         verb_code(v, "address_taken");
+        if (verb_form(v) == FORM_DATA) {
+            return verb_fail(v, ERR_EXISTS, "address", "%s is a user; only a forward can have that address", address);
+        }
         return verb_fail(v, ERR_EXISTS, "address",
                          "%s already exists as a user; with --forward that user's mail goes to the targets", address);
     }
