@@ -1,0 +1,266 @@
+#include "deploy/program/verbs/apply/plan.h"
+
+#include "deploy/program/verbs/json/binding.h"
+#include "deploy/program/verbs/parallel.h"
+#include "proto/base/mem.h"
+#include "proto/base/scope.h"
+
+void verb_plan_fini(struct verb_plan *p)
+{
+    for (size_t i = 0; i < p->n_steps; i++) {
+        json_decref(p->steps[i].members);
+    }
+    mem_free(p->steps);
+    verb_state_fini(&p->wanted);
+    verb_state_fini(&p->present);
+}
+
+/* --- one step --- */
+
+/* The verb also gets the members that it cannot do without, whether they differ or not. */
+static enum err step_members_complete(const struct apply_step *s, json_t *io)
+{
+    for (const struct verb_param *p = verb_state_kinds[s->kind].set->params; p->name != NULL; p++) {
+        json_t *value = json_object_get(s->wanted, verb_member_name(p));
+        const bool needed = p->type == PARAM_FLAG || (p->use & (PARAM_REQUIRED | PARAM_IS_SUBJECT)) == PARAM_REQUIRED;
+        if (needed && value != NULL && json_object_set(io, verb_member_name(p), value) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+/* A new domain must not be taken from somebody who has got it since the plan was made. */
+enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
+                       struct verb_nested_end *out)
+{
+    const struct state_kind_def *k = &verb_state_kinds[s->kind];
+    SCOPED(verb_json_unref) json_t *all = json_copy(members);
+    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL};
+    *out = (struct verb_nested_end){.why = "out of memory"};
+    if (all == NULL) {
+        return ERR_NOMEM;
+    }
+    if (s->present != NULL) { /* in its stored spelling */
+        n.subject = json_string_value(json_object_get(s->present, k->key));
+    }
+    if (s->wanted == NULL) {
+        n.def = k->remove;
+    }
+    TRY(step_members_complete(s, all));
+    return verb_nested_run(v, &n, out);
+}
+
+enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why)
+{
+    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_kinds[s->kind].name, verb_safe(&v->arena, s->name),
+                     verb_safe(&v->arena, member), 2 * (member[0] != '\0'), ": ", verb_safe(&v->arena, why));
+}
+
+enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
+                          const struct verb_nested_end *end)
+{
+    if (__atomic_exchange_n(&p->failed, true, __ATOMIC_RELAXED)) {
+        return OK;
+    }
+    verb_code(v, end->code);
+    return verb_step_fail(v, s, e, end->member, end->why);
+}
+
+/* --- the steps --- */
+
+/* Users set their own forwards, so those are never pruned. */
+static bool is_pruned(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present)
+{
+    return p->prune && p->wanted.entries[kind] != NULL && json_object_get(p->wanted.entries[kind], name) == NULL &&
+           !verb_state_is_forward(present);
+}
+
+bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    const json_t *present = json_object_get(p->present.entries[kind], name);
+    return json_object_get(p->wanted.entries[kind], name) != NULL ||
+           (present != NULL && !is_pruned(p, kind, name, present));
+}
+
+/* Adds the members of `wanted` that `present` does not have alike. Of an object, those within it. */
+static enum err differences_add(json_t *wanted, const json_t *present, json_t *io)
+{
+    const char *member;
+    json_t *value;
+    json_object_foreach(wanted, member, value)
+    {
+        const json_t *has = json_object_get(present, member);
+        SCOPED(verb_json_unref) json_t *within = NULL;
+        if (json_is_object(value) && json_is_object(has)) {
+            within = json_object();
+            TRY(differences_add(value, has, within));
+            if (json_object_size(within) == 0) {
+                continue;
+            }
+            value = within;
+        }
+        if (!json_equal(value, has) && json_object_set(io, member, value) != 0) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
+static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *wanted)
+{
+    struct apply_step *s = &p->steps[p->n_steps++];
+    *s = (struct apply_step){kind,          STEP_ADD, name, wanted, json_object_get(p->present.entries[kind], name),
+                             json_object(), false};
+    TRY(differences_add(wanted, s->present, s->members));
+    json_object_del(s->members, verb_state_kinds[kind].key);
+    if (s->present != NULL) {
+        s->action = STEP_CHANGE;
+    } else if (kind == STATE_DOMAIN &&
+               json_object_set_new(s->members, "tenant", json_string(verb_state_tenant(&p->wanted))) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+/* An alias domain holds one row, which only `recursive` removes. */
+static enum err prune_step_add(struct verb_plan *p, enum state_kind kind, const char *name, json_t *present)
+{
+    struct apply_step *s = &p->steps[p->n_steps++];
+    *s = (struct apply_step){kind, STEP_REMOVE, name, NULL, present, json_object(), false};
+    if (json_is_string(json_object_get(present, "alias_of")) &&
+        json_object_set_new(s->members, "recursive", json_true()) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
+{
+    const char *name;
+    json_t *entry;
+    json_object_foreach(p->wanted.entries[kind], name, entry)
+    {
+        TRY(wanted_step_add(p, kind, name, entry));
+    }
+    json_object_foreach(p->present.entries[kind], name, entry)
+    {
+        if (is_pruned(p, kind, name, entry)) {
+            TRY(prune_step_add(p, kind, name, entry));
+        } else {
+            p->kept += json_object_get(p->wanted.entries[kind], name) == NULL && !verb_state_is_forward(entry);
+        }
+    }
+    return OK;
+}
+
+static enum err steps_make(struct verb_plan *p)
+{
+    size_t most = 0;
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        most += json_object_size(p->wanted.entries[kind]) + json_object_size(p->present.entries[kind]);
+    }
+    p->steps = mem_zalloc(most * sizeof(*p->steps));
+    if (p->steps == NULL) {
+        return ERR_NOMEM;
+    }
+    for (enum state_kind kind = 0; kind < STATE_KINDS; kind++) {
+        TRY(kind_steps_add(p, kind));
+    }
+    return OK;
+}
+
+/* --- dry runs --- */
+
+/* Whether an earlier step makes it. */
+static bool is_yet_to_come(struct verb *v, const struct verb_plan *p, enum state_kind kind, const char *name)
+{
+    return name != NULL && verb_state_fold(v, kind, name, &name) == OK &&
+           json_object_get(p->wanted.entries[kind], name) != NULL &&
+           json_object_get(p->present.entries[kind], name) == NULL;
+}
+
+/* Whether earlier steps take the reason for this error away. */
+static bool is_settled_before(struct verb *v, const struct verb_plan *p, const struct apply_step *s, enum err e)
+{
+    if (s->kind == STATE_DOMAIN) { /* verb_plan_check_limits judges that */
+        return e == ERR_LIMIT;
+    }
+    if (s->kind == STATE_IDENTITY) {
+        return e == ERR_NOTFOUND && is_yet_to_come(v, p, STATE_USER, s->name);
+    }
+    return s->kind == STATE_ALIAS && e == ERR_EXISTS && !verb_plan_leaves(p, STATE_USER, s->name);
+}
+
+static enum err step_try(struct verb *v, const struct verb_plan *p, const struct apply_step *s, json_t *members,
+                         struct verb_nested_end *out)
+{
+    SCOPED(verb_json_unref) json_t *known = json_copy(members);
+    bool waits = false;
+    if (s->kind == STATE_DOMAIN) { /* these may name what does not exist yet */
+        json_object_del(known, "tenant");
+        waits = is_yet_to_come(v, p, STATE_DOMAIN, json_string_value(json_object_get(known, "alias_of")));
+    }
+    if (waits) {
+        json_object_del(known, "alias_of");
+    }
+    enum err e = verb_step_run(v, s, known, true, out);
+    if (is_settled_before(v, p, s, e)) {
+        e = OK;
+        waits = true;
+    }
+    out->writes = out->writes || waits;
+    return e;
+}
+
+/* A member may differ only in how it is written, and a password always does. */
+static void same_members_drop(struct verb *v, const struct verb_plan *p, struct apply_step *s)
+{
+    const char *member;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe(s->members, next, member, value)
+    {
+        struct verb_nested_end end;
+        const struct verb_param *param = verb_member_find(verb_state_kinds[s->kind].set, member);
+        SCOPED(verb_json_unref) json_t *one = json_pack("{sO}", member, value);
+        if ((param != NULL && param->type == PARAM_FLAG) || (step_try(v, p, s, one, &end) == OK && !end.writes)) {
+            json_object_del(s->members, member);
+        }
+    }
+}
+
+/* A domain can be removed only after the steps before it, so that is not tried. */
+static enum err step_check(struct verb *v, size_t i, void *user)
+{
+    struct verb_plan *p = user;
+    struct apply_step *s = &p->steps[i];
+    struct verb_nested_end end = {.writes = s->action == STEP_REMOVE};
+    enum err e = OK;
+    if (s->action == STEP_ADD || (s->action == STEP_REMOVE && s->kind != STATE_DOMAIN) ||
+        (s->action == STEP_CHANGE && json_object_size(s->members) > 0)) {
+        e = step_try(v, p, s, s->members, &end);
+    }
+    if (e != OK) {
+        return verb_step_report(v, p, s, e, &end);
+    }
+    if (!end.writes) {
+        s->action = STEP_NONE;
+    }
+    if (s->action == STEP_CHANGE && json_object_size(s->members) > 1) {
+        same_members_drop(v, p, s);
+    }
+    verb_progress_add(&p->progress, 1);
+    return OK;
+}
+
+enum err verb_plan_make(struct verb *v, struct verb_plan *p)
+{
+    TRY(steps_make(p));
+    TRY(verb_plan_check_names(v, p));
+    p->progress = verb_progress_begin(v, "entries checked", p->n_steps);
+    enum err e = verb_parallel(v, VERB_CALLERS, p->n_steps, step_check, p);
+    verb_progress_end(&p->progress);
+    TRY(e);
+    return verb_plan_check_limits(v, p);
+}
