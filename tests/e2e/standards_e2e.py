@@ -64,7 +64,7 @@ class Standards(case.ServerCase):
 
     def test_the_table_names_no_other_protocol(self):
         self.assertEqual({name for row in rows("standards.md", "protocol") for name in row[0].split(", ")},
-                         {"IMAP", "POP3", "SMTP", "submission", "LMTP", "ManageSieve", "Sieve"})
+                         {"IMAP", "POP3", "SMTP", "submission", "LMTP", "ManageSieve", "Sieve", "HTTP"})
 
     def test_imap(self):
         self.assertEqual(self.imap_words()[0], documented("IMAP"))
