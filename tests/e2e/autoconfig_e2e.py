@@ -146,7 +146,7 @@ class Policy(RoutingCase):
         super().setUpClass()
         certificate, key = cls.authority.issue("web", ("DNS:mta-sts.strict.test", "DNS:mta-sts.moved.test"))
         cls.host = Server({**cls.lab.settings(), "hostname": "mx.strict.test", "https.listen": f"127.0.0.9:{cls.web_port}",
-                                          "tls.certificate": certificate, "tls.key": key}).start()
+                           "tls.certificate": certificate, "tls.key": key}).start()
         cls.addClassCleanup(cls.host.stop)
         cls.lab.publish("mx.strict.test A 127.0.0.9")
         for domain in ("strict.test", "moved.test"):
