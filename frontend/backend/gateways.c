@@ -175,6 +175,11 @@ void gateways_cancel(struct gateways *g)
     job_cancel(&g->job);
 }
 
+bool gateways_cancelled(const struct gateways *g)
+{
+    return job_stopping(&g->job);
+}
+
 void gateways_close(struct gateways *g)
 {
     if (g == NULL) {

@@ -19,6 +19,7 @@ struct gateways;
 MUST_CHECK enum err gateways_open(const char *urls, const struct rpc_tls *tls, struct gateways **out, struct buf *why);
 /* From now on calls fail with ERR_SHUTDOWN. */
 void gateways_cancel(struct gateways *g);
+bool gateways_cancelled(const struct gateways *g);
 /* After its backends. NULL is fine. */
 void gateways_close(struct gateways *g);
 

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 
-#define ARGS_BYTES_MAX (32 * 1024 * 1024)
+#define ARGS_BYTES_MAX (64 * 1024 * 1024) /* a body of empty strings takes twenty times its size */
 
 /* --- what a verb asks for --- */
 
@@ -172,7 +172,8 @@ static void arguments_run(struct api_call *call)
     api_result_answer(&call->result, route, &v, outcome, &call->answer);
     if (call->answer.status >= 500) {
         log_warn("api.failed", "a request has failed", LOG_STR("verb", route->def->name),
-                 LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail), LOG_ERR(v.reported));
+                 LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail), 
+                 LOG_ERR(call->result.json.error != OK ? call->result.json.error : v.reported));
     }
 }
 

@@ -6,7 +6,14 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-#define BAD_ESCAPE "a % must stand before two hex digits, and not for NUL"
+/* e: as decoding has ended. */
+static enum err escape_check(struct verb_binding *b, const char *field, enum err e)
+{
+    if (e == ERR_INVAL) {
+        return verb_bind_fail(b, field, "a % must stand before two hex digits, and not for NUL");
+    }
+    return e;
+}
 
 static enum err path_bind(const struct api_request *r, struct verb_binding *b)
 {
@@ -18,9 +25,7 @@ static enum err path_bind(const struct api_request *r, struct verb_binding *b)
         if (p == NULL) {
             continue;
         }
-        if (http_percent_decode(segment, &value) != OK) {
-            return verb_bind_fail(b, verb_member_name(p), BAD_ESCAPE);
-        }
+        TRY(escape_check(b, verb_member_name(p), http_percent_decode(segment, &value)));
         TRY(verb_bind_text(b, p, buf_slice(&value)));
     }
     return OK;
@@ -76,12 +81,10 @@ static enum err query_bind(const struct api_request *r, struct api_params *param
         if (e == ERR_NOTFOUND) {
             return OK;
         }
-        if (e != OK) {
-            return verb_bind_fail(&params->binding, NULL, BAD_ESCAPE);
-        }
+        TRY(escape_check(&params->binding, NULL, e));
         const char *copy = arena_slice_str(params->binding.arena, buf_slice(&name));
         if (copy == NULL) {
-            return ERR_LIMIT;
+            return ERR_NOMEM;
         }
         TRY(pair_bind(r->route, params, copy, buf_slice(&value)));
     }
@@ -128,7 +131,7 @@ static enum err request_bind(const struct api_request *r, struct api_params *par
 
 static struct api_problem binding_problem(const struct verb_binding *b, enum err e)
 {
-    struct api_problem p = api_problem_of(API_TOO_LARGE);
+    struct api_problem p = api_problem_of_error(e);
     if (e == ERR_UNSUPPORTED) {
         p = api_problem_of(API_MEDIA_TYPE);
     } else if (e == ERR_PROTOCOL) {

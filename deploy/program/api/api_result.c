@@ -97,7 +97,10 @@ static void note_text(const struct verb_note *note, char out[API_NOTE_BYTES_MAX]
     const struct slice subject = slice_str(note->subject);
     snprintf(out, API_NOTE_BYTES_MAX, "%.*s%.*s%.*s", (int)subject.n, (const char *)subject.p, 2 * (subject.n > 0),
              ": ", (int)text.n, (const char *)text.p);
-    char *hint = strstr(out, " (see `pillarbox ctl");
+    char *hint = strstr(out, " (see `");
+    if (hint == NULL) {
+        hint = strstr(out, " (`pillarbox ");
+    }
     if (hint != NULL && strchr(hint, ')') != NULL) {
         const char *rest = strchr(hint, ')') + 1;
         memmove(hint, rest, strlen(rest) + 1);

@@ -229,21 +229,11 @@ static enum err answer_fields_add(struct visit *t)
     return http_answer_field(t->x, "Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'");
 }
 
-static bool is_unchanged(const struct visit *t)
-{
-    const struct slice tags = http_request_field(&t->x->request, "If-None-Match");
-    const char *etag = t->answer.etag;
-    return http_is_get(t->x) && etag[0] != '\0' && tags.n > 0 && memmem(tags.p, tags.n, etag, strlen(etag)) != NULL;
-}
-
 /* e: what has kept the verb from running. */
 static enum err visit_answer(struct visit *t, enum err e)
 {
     if (e != OK && t->answer.status < 400) {
         api_answer_problem(&t->answer, api_problem_of_error(e));
-    }
-    if (is_unchanged(t)) {
-        t->answer.status = 304;
     }
     visit_note(t);
     if (e == ERR_THROTTLED) {

@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
+#include "frontend/backend/gateways.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
 
@@ -74,6 +75,10 @@ static void step_run(void *owner, void *memory, void *work)
 {
     struct steps *s = owner;
     struct verb *v = memory;
+    if (v->gateways != NULL && gateways_cancelled(v->gateways)) { /* steps that only hash would not notice */
+        steps_fail(s, v, ERR_SHUTDOWN);
+        return;
+    }
     steps_fail(s, v, s->step(v, (uintptr_t)work - 1, s->user));
     arena_reset(&v->arena);
 }

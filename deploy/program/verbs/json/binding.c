@@ -42,7 +42,7 @@ static enum err arg_append(struct verb_binding *b, const struct verb_param *p, c
         const size_t max = size_max(2 * b->args_max, VERB_PARAMS_MAX);
         struct verb_arg *args = arena_calloc(b->arena, max, sizeof(*args));
         if (args == NULL) {
-            return ERR_LIMIT;
+            return ERR_NOMEM;
         }
         for (size_t i = 0; i < b->n_args; i++) {
             args[i] = b->args[i];
@@ -72,7 +72,7 @@ static enum err time_bind(struct verb_binding *b, const struct verb_param *p, co
         text = arena_printf(b->arena, "@%s", text);
     }
     if (text == NULL) {
-        return ERR_LIMIT;
+        return ERR_NOMEM;
     }
     return arg_append(b, p, text);
 }
@@ -108,7 +108,7 @@ enum err verb_bind_text(struct verb_binding *b, const struct verb_param *p, stru
     }
     const char *copy = arena_slice_str(b->arena, text);
     if (copy == NULL) {
-        return ERR_LIMIT;
+        return ERR_NOMEM;
     }
     *value = slice_str(copy);
     return copy_bind(b, p, copy);
@@ -214,7 +214,7 @@ static enum err object_bind(struct verb_binding *b, const char *nest, json_t *ob
         json_t *value = json_object_iter_value(it);
         const char *name = arena_printf(b->arena, "%s%.*s%s", nest, nest[0] != '\0', ".", key);
         if (name == NULL) {
-            return ERR_LIMIT;
+            return ERR_NOMEM;
         }
         const struct verb_param *p = verb_member_find(b->def, name);
         if (strchr(key, '.') != NULL || (p == NULL && !is_nest(b->def, name))) {

@@ -34,7 +34,7 @@ const char *verb_member_name(const struct verb_param *p);
 /* NULL: there is none that a request may give. */
 const struct verb_param *verb_member_find(const struct verb_def *def, const char *member);
 
-/* These fail with ERR_INVAL, or with ERR_LIMIT if the arena is full. */
+/* These fail with ERR_INVAL, or with ERR_NOMEM if the arena is full. */
 
 /* A value as a path or a query has it: a flag is "true", "false" or empty. A secret or an input is its bytes. */
 MUST_CHECK enum err verb_bind_text(struct verb_binding *b, const struct verb_param *p, struct slice text);

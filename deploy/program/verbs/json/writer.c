@@ -28,12 +28,27 @@ static enum err character_append(struct buf *out, struct slice character, bool e
     return buf_append_slice(out, character);
 }
 
+/* How many bytes at the start are ASCII that needs no escape. */
+static size_t plain_bytes(struct slice text)
+{
+    size_t n = 0;
+    while (n < text.n && text.p[n] >= ' ' && text.p[n] <= '~' && text.p[n] != '"' && text.p[n] != '\\') {
+        n++;
+    }
+    return n;
+}
+
 static enum err quoted_append(struct buf *out, struct slice text, bool escape_bidi)
 {
     TRY(buf_append_u8(out, '"'));
     while (text.n > 0) {
-        const size_t n = utf8_character_bytes(text);
-        TRY(character_append(out, slice_sub(text, 0, n), escape_bidi));
+        size_t n = plain_bytes(text);
+        if (n > 0) {
+            TRY(buf_append(out, text.p, n));
+        } else {
+            n = utf8_character_bytes(text);
+            TRY(character_append(out, slice_sub(text, 0, n), escape_bidi));
+        }
         text = slice_sub(text, size_max(n, 1), text.n);
     }
     return buf_append_u8(out, '"');
