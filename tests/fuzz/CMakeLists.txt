@@ -4,6 +4,7 @@
 
 # What each target links (one line a target), and the corpora it has besides its own folder.
 set(LINK_acme pb_acme)
+set(LINK_api pb_api)
 set(LINK_arc pb_verify)
 set(LINK_backup pb_backup pb_kv)
 set(LINK_config pb_config pb_kubernetes)

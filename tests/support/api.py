@@ -74,8 +74,6 @@ class Description:
 
     def check(self, method, path, status, media_type, value):
         operation = self.operation(method, urllib.parse.urlsplit(path).path)
-        if status == 304:
-            return
         if status >= 400:
             response = self.document["components"]["responses"]["Problem"]
         else:

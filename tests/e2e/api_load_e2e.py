@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+"""How fast the API makes users, and what others feel of one tenant's flood. It measures PB_RELEASE_BIN, if there is one."""
+
+import concurrent.futures
+import http.client
+import itertools
+import json
+import multiprocessing
+import os
+import time
+
+import api_e2e
+import case
+import hostile
+from hostile import quantile
+
+FLOOD_S = 12  # the first ten seconds' rate may be used at once
+FLOOD_CONNECTIONS = 64
+
+
+def put_all(port, token, requests, connections):
+    """The statuses. The requests are pairs of a path and a body, in an iterator that all connections share."""
+    def connection(_):
+        c, statuses = http.client.HTTPConnection("127.0.0.1", port, timeout=120), []
+        for path, body in requests:
+            c.request("PUT", "/v1" + path, json.dumps(body).encode(), {"Authorization": "Bearer " + token, "Content-Type": "application/json"})
+            r = c.getresponse()
+            r.read()
+            statuses.append(r.status)
+        return statuses
+    with concurrent.futures.ThreadPoolExecutor(connections) as pool:
+        return [status for statuses in pool.map(connection, range(connections)) for status in statuses]
+
+
+def flood(port, token, body, pipe):
+    os.nice(19)  # the clients would be on another machine
+    end = time.monotonic() + FLOOD_S
+    numbers = itertools.takewhile(lambda _: time.monotonic() < end, itertools.count())
+    pipe.send(put_all(port, token, map(lambda i: (f"/users/u{os.getpid()}-{i}@flood.test", body), numbers), FLOOD_CONNECTIONS))
+
+
+class Load(api_e2e.Customers):
+    users = ("alice",)
+    api_settings = {"api.tenant_rate": 200, "api.stranger_rate": 5}  # the defaults
+
+    @classmethod
+    def setUpClass(cls):
+        if hostile.program():
+            os.environ["PB_BIN"] = hostile.program()
+        super().setUpClass()
+
+    def test_ten_thousand_users_are_made_within_a_minute(self):
+        self.order("many")
+        n = 1000 if hostile.sanitized() else 10000
+        requests = iter([(f"/users/u{i}@many.test", {"password_hash": api_e2e.HASH, "quota_bytes": api_e2e.GIB}) for i in range(n)])
+        began = time.monotonic()
+        self.assertEqual(put_all(self.api.port, self.provider.token, requests, 8), [201] * n)
+        took = time.monotonic() - began
+        print(f"{n} users on 8 connections: {took:.1f} s", flush=True)
+        self.assertLess(took, 60)
+        self.assertEqual(self.provider.get("/tenants/many")["counts"]["users"], n + 1)
+
+    def feel(self, user, neighbour, goes_on):
+        """The sorted latencies of mail, and of another tenant's reads and writes."""
+        user.measure()
+        times = []
+        while goes_on():
+            for method, body in (("GET", None), ("PATCH", {"quota_bytes": len(times) + 1})):
+                began = time.monotonic()
+                neighbour.expect(method, "/users/first@calm.test", body, 200, None)
+                times.append(time.monotonic() - began)
+            time.sleep(hostile.CYCLE_S)
+        return user.measure(), sorted(times)
+
+    def test_a_flood_delays_neither_mail_nor_another_tenant(self):
+        token, neighbour = self.order("flood").token, self.order("calm")
+        user = hostile.User(self.server, self.address("alice"))
+        self.addCleanup(user.stop)
+        end = time.monotonic() + 5
+        calm = self.feel(user, neighbour, lambda: time.monotonic() < end)
+        for what, sent, body, status in (("passwords", token, {"password": api_e2e.PASSWORD}, 201),
+                                         ("hashes", token, {"password_hash": api_e2e.HASH}, 201),
+                                         ("the neighbour's token id", neighbour.token[:-8] + "0" * 8, {}, 401)):
+            ours, theirs = multiprocessing.Pipe()
+            flooder = multiprocessing.get_context("fork").Process(target=flood, args=(self.api.port, sent, body, theirs), daemon=True)
+            flooder.start()
+            felt = self.feel(user, neighbour, lambda: flooder.is_alive() and not ours.poll())
+            self.assertTrue(ours.poll(), "the flood has failed")
+            statuses = ours.recv()
+            flooder.join()
+            self.assertEqual(set(statuses) - {429}, {status})
+            print(f"{what}: {statuses.count(status)} answered {status}, {statuses.count(429)} refused", flush=True)
+            for who, before, now in zip(("mail", "another tenant"), calm, felt):
+                print(f"  {who}: " + ", ".join(f"p{q} {quantile(before, q / 100) * 1000:.1f} -> {quantile(now, q / 100) * 1000:.1f} ms"
+                                               for q in (50, 99)), flush=True)
+                self.assertLess(quantile(now, 0.99), max(hostile.P99_FLOOR_S, hostile.P99_FACTOR * quantile(before, 0.99)), who)
+
+
+if __name__ == "__main__":
+    case.main()
