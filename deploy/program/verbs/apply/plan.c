@@ -15,73 +15,7 @@ void verb_plan_fini(struct verb_plan *p)
     verb_state_fini(&p->present);
 }
 
-/* --- one step --- */
-
-/* The verb also gets the members that it cannot do without, whether they differ or not. */
-static enum err step_members_complete(const struct apply_step *s, json_t *io)
-{
-    for (const struct verb_param *p = verb_state_kinds[s->kind].set->params; p->name != NULL; p++) {
-        json_t *value = json_object_get(s->wanted, verb_member_name(p));
-        const bool needed = p->type == PARAM_FLAG || (p->use & (PARAM_REQUIRED | PARAM_IS_SUBJECT)) == PARAM_REQUIRED;
-        if (needed && value != NULL && json_object_set(io, verb_member_name(p), value) != 0) {
-            return ERR_NOMEM;
-        }
-    }
-    return OK;
-}
-
-/* A new domain must not be taken from somebody who has got it since the plan was made. */
-enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
-                       struct verb_nested_end *out)
-{
-    const struct state_kind_def *k = &verb_state_kinds[s->kind];
-    SCOPED(verb_json_unref) json_t *all = json_copy(members);
-    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL};
-    *out = (struct verb_nested_end){.why = "out of memory"};
-    if (all == NULL) {
-        return ERR_NOMEM;
-    }
-    if (s->present != NULL) { /* in its stored spelling */
-        n.subject = json_string_value(json_object_get(s->present, k->key));
-    }
-    if (s->wanted == NULL) {
-        n.def = k->remove;
-    }
-    TRY(step_members_complete(s, all));
-    return verb_nested_run(v, &n, out);
-}
-
-enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why)
-{
-    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_kinds[s->kind].name, verb_safe(&v->arena, s->name),
-                     verb_safe(&v->arena, member), 2 * (member[0] != '\0'), ": ", verb_safe(&v->arena, why));
-}
-
-enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
-                          const struct verb_nested_end *end)
-{
-    if (__atomic_exchange_n(&p->failed, true, __ATOMIC_RELAXED)) {
-        return OK;
-    }
-    verb_code(v, end->code);
-    return verb_step_fail(v, s, e, end->member, end->why);
-}
-
 /* --- the steps --- */
-
-/* Users set their own forwards, so those are never pruned. */
-static bool is_pruned(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present)
-{
-    return p->prune && p->wanted.entries[kind] != NULL && json_object_get(p->wanted.entries[kind], name) == NULL &&
-           !verb_state_is_forward(present);
-}
-
-bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name)
-{
-    const json_t *present = json_object_get(p->present.entries[kind], name);
-    return json_object_get(p->wanted.entries[kind], name) != NULL ||
-           (present != NULL && !is_pruned(p, kind, name, present));
-}
 
 /* Adds the members of `wanted` that `present` does not have alike. Of an object, those within it. */
 static enum err differences_add(json_t *wanted, const json_t *present, json_t *io)
@@ -145,7 +79,7 @@ static enum err kind_steps_add(struct verb_plan *p, enum state_kind kind)
     }
     json_object_foreach(p->present.entries[kind], name, entry)
     {
-        if (is_pruned(p, kind, name, entry)) {
+        if (verb_plan_prunes(p, kind, name, entry)) {
             TRY(prune_step_add(p, kind, name, entry));
         } else {
             p->kept += json_object_get(p->wanted.entries[kind], name) == NULL && !verb_state_is_forward(entry);
@@ -183,7 +117,7 @@ static bool is_yet_to_come(struct verb *v, const struct verb_plan *p, enum state
 /* Whether earlier steps take the reason for this error away. */
 static bool is_settled_before(struct verb *v, const struct verb_plan *p, const struct apply_step *s, enum err e)
 {
-    if (s->kind == STATE_DOMAIN) { /* verb_plan_check_limits judges that */
+    if (s->kind == STATE_DOMAIN) { /* verb_plan_check_limits checks that */
         return e == ERR_LIMIT;
     }
     if (s->kind == STATE_IDENTITY) {

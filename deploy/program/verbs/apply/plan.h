@@ -38,6 +38,7 @@ MUST_CHECK enum err verb_plan_write(struct verb *v, struct verb_plan *p);
 
 /* --- between the files of this folder --- */
 
+bool verb_plan_prunes(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present);
 /* Whether the entry exists when the plan is written. */
 bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name);
 /* Runs the step's verb with these of its members. */

@@ -1,5 +1,7 @@
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/items.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/import.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
@@ -239,6 +241,27 @@ static enum err missing_check(struct verb *v, const struct verb_import_missing *
                      m->n_enabled, m->n_users, MISSING_PERCENT_MAX);
 }
 
+/* Only for a customer, all of whose domains have one tenant. */
+static enum err import_room_check(struct verb *v, const struct verb_import *job)
+{
+    const Pb__Tenant *tenant;
+    uint64_t users = 0;
+    uint64_t aliases = 0;
+    if (verb_principal(v)->tenant_id == 0 || job->found == NULL) {
+        return OK;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        const unsigned changes = verb_import_changes(job, i);
+        if (job->found[i].account.v == 0) {
+            users += (changes & CHANGE_USER_NEW) != 0;
+            aliases += (changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW)) == CHANGE_ALIAS_NEW;
+        }
+    }
+    TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &tenant));
+    TRY(verb_room_require(v, DIR_USERS, tenant, users));
+    return verb_room_require(v, DIR_ALIASES, tenant, aliases);
+}
+
 static enum err import_source_find(struct verb *v, struct verb_import *job)
 {
     Pb__Setting *source;
@@ -299,7 +322,7 @@ static enum err account_import_run(struct verb *v)
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
     TRY(missing_check(v, &job.missing));
-    TRY(verb_import_room_check(v, &job));
+    TRY(import_room_check(v, &job));
     if (job.dry_run) {
         import_summary_give(v, &job, false);
         return OK;

@@ -100,8 +100,6 @@ MUST_CHECK enum err verb_import_password_update(struct verb *v, const struct ver
 
 /* Makes the entries bad that ask for more than the caller may do. It comes before anything is looked up for them. */
 MUST_CHECK enum err verb_import_scope_check(struct verb *v, struct verb_import *job);
-/* After the plan: fails unless the caller's tenant has room for the new users and aliases. */
-MUST_CHECK enum err verb_import_room_check(struct verb *v, const struct verb_import *job);
 
 /* --- import_logins.c --- */
 

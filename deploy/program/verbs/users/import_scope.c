@@ -1,5 +1,4 @@
 /* What a customer may not import. */
-#include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/access.h"
@@ -35,24 +34,4 @@ enum err verb_import_scope_check(struct verb *v, struct verb_import *job)
         }
     }
     return OK;
-}
-
-enum err verb_import_room_check(struct verb *v, const struct verb_import *job)
-{
-    const Pb__Tenant *tenant;
-    uint64_t users = 0;
-    uint64_t aliases = 0;
-    if (verb_principal(v)->tenant_id == 0 || job->found == NULL) {
-        return OK;
-    }
-    for (size_t i = 0; i < job->set.n_entries; i++) {
-        const unsigned changes = verb_import_changes(job, i);
-        if (job->found[i].account.v == 0) {
-            users += (changes & CHANGE_USER_NEW) != 0;
-            aliases += (changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW)) == CHANGE_ALIAS_NEW;
-        }
-    }
-    TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &tenant));
-    TRY(verb_room_require(v, DIR_USERS, tenant, users));
-    return verb_room_require(v, DIR_ALIASES, tenant, aliases);
 }
