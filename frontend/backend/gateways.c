@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"
+#include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
@@ -16,6 +17,7 @@
 #define PROBE_MS 2000
 #define ROUND_MS 1000
 #define OUTAGE_ROUND_MS 100
+#define OUTAGE_LOG_MS 5000
 #define CONNECT_POLL_MS 5
 #define ARENA_BYTES (8 * 1024 * 1024)
 
@@ -91,8 +93,16 @@ static void gateways_watch(void *arg)
 {
     struct gateways *g = arg;
     uint64_t pause_ms;
+    bool logged = false;
     do {
         pause_ms = gateway_choose(g);
+        const bool lost = gateways_outage_ms(g) > OUTAGE_LOG_MS;
+        if (lost && !logged) {
+            log_warn("backend.gateways_lost", "no storage node answers and knows a leader");
+        } else if (logged && !lost) {
+            log_info("backend.gateways_back", "storage answers again");
+        }
+        logged = lost;
     } while (job_sleep(&g->job, pause_ms) == OK);
 }
 

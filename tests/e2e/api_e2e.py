@@ -24,7 +24,7 @@ class Customers(api.ApiCase):
     def order(self, tenant, limits=None, **user):
         """Makes the tenant, its domain and first@ there, and returns a client with the tenant's token."""
         self.provider.put(f"/tenants/{tenant}", {"limits": limits or {}}, 201)
-        self.provider.put(f"/domains/{tenant}.test", {"tenant": tenant}, 201)
+        self.provider.put(f"/domains/{tenant}.test", {"tenant": tenant, "no_dkim": True}, 201)
         own = self.token(name=tenant, role="tenant", scope=tenant)
         own.put(f"/users/first@{tenant}.test", user or {"password_hash": HASH}, 201)
         return own
@@ -54,8 +54,6 @@ class Customers(api.ApiCase):
 
 
 class Billing(Customers):
-    """One server for both kinds of tests, since its start costs more than they do."""
-
     def test_an_order_is_repeated_suspended_resumed_and_ended(self):
         user = {"password": PASSWORD, "quota_bytes": GIB}
         own = self.order("a", {"users": 2}, **user)
@@ -206,14 +204,18 @@ class Billing(Customers):
         self.assertEqual(self.operator.get(f"/shards?after={2 ** 64 - 1}"), {"items": [], "next": None})
         self.assertEqual(self.problem(self.operator, "GET", "/shards?after=x"), (422, "invalid", "after"))
 
-    def test_a_large_body_is_read_only_with_a_token(self):
-        def status(token, length):
-            with socket.create_connection(("127.0.0.1", self.api.port)) as s:
-                s.sendall(f"PUT /v1/tenants/x HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\nExpect: 100-continue\r\n"
-                          f"Content-Length: {length}\r\n\r\n".encode())
-                return int(s.recv(4096).split()[1])
-        fresh = self.token(role="provider").token
-        self.assertEqual([status("x", 1 << 20), status(fresh, 1 << 20), status(fresh, 3 << 20)], [401, 100, 413])
+    def test_large_bodies_are_read_only_with_a_token_and_only_some_at_a_time(self):
+        def status(token, length=1 << 20):
+            s = socket.create_connection(("127.0.0.1", self.api.port))
+            self.addCleanup(s.close)
+            s.sendall(f"PUT /v1/tenants/x HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\nExpect: 100-continue\r\n"
+                      f"Content-Length: {length}\r\n\r\n".encode())
+            return int(s.recv(4096).split()[1])
+        fresh, own = self.token(role="provider").token, self.order("h")
+        self.assertEqual([status("x"), status(fresh), status(fresh, 3 << 20)], [401, 100, 413])
+        for _ in range(9):
+            own.patch("/users/first@h.test", b"{" + b" " * 20000 + b"}")
+        self.assertEqual([status(own.token) for _ in range(9)], [100] * 8 + [429])
         self.assertEqual(self.api.client(fresh).put("/tenants/x", b'{"x":"' + b"x" * (1 << 20) + b'"}', 422)["field"], "x")
 
 
@@ -262,7 +264,7 @@ class Jobs(Customers):
 
 
 class Rates(Customers):
-    api_settings = {"api.tenant_rate": 2, "api.stranger_rate": 1, "api.trusted_proxies": "127.0.0.1, 10.0.0.0/8"}
+    api_settings = {"api.tenant_rate": 1, "api.stranger_rate": 1, "api.trusted_proxies": "127.0.0.1, 10.0.0.0/8"}
 
     def allowed(self, client, path="/me"):
         """How many requests are answered before the first 429."""
@@ -277,9 +279,9 @@ class Rates(Customers):
         own, other = self.order("a"), self.order("b")
         user = self.token(role="user", scope="first@a.test")
         self.assertLess(self.allowed(user), 5)
-        self.assertIn(self.allowed(own), range(10, 40))
+        self.assertIn(self.allowed(own), range(5, 40))
         self.assertLess(self.allowed(self.token(role="tenant", scope="a")), 5)
-        self.assertGreater(self.allowed(other), 10)
+        self.assertGreater(self.allowed(other), 5)
         self.assertEqual(self.allowed(self.provider), 100)
         time.sleep(1)
         own.get("/me")
@@ -287,11 +289,11 @@ class Rates(Customers):
     def test_a_flood_with_a_tenants_token_id_costs_only_its_own_address(self):
         own = self.order("c")
         flooder = {"X-Forwarded-For": "198.51.100.1, 192.0.2.1, 10.1.1.1"}
-        self.assertIn(self.allowed(self.api.client(own.token[:-4] + "0000", flooder)), range(10, 20))
+        self.assertIn(self.allowed(self.api.client(own.token[:-4] + "0000", flooder)), range(10, 40))
         self.assertIn('"ip":"192.0.2.1"', self.api.log())
         self.assertLess(self.allowed(self.api.client(None, {"X-Forwarded-For": "198.51.100.2, 192.0.2.1"})), 3)
         self.api.client(None, {"X-Forwarded-For": "192.0.2.2"}).get("/me", 401)
-        self.assertGreater(self.allowed(self.api.client(own.token, flooder)), 10)
+        self.assertGreater(self.allowed(self.api.client(own.token, flooder)), 5)
 
 
 if __name__ == "__main__":

@@ -172,7 +172,7 @@ static void arguments_run(struct api_call *call)
     api_result_answer(&call->result, route, &v, outcome, &call->answer);
     if (call->answer.status >= 500) {
         log_warn("api.failed", "a request has failed", LOG_STR("verb", route->def->name),
-                 LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail), 
+                 LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail),
                  LOG_ERR(call->result.json.error != OK ? call->result.json.error : v.reported));
     }
 }

@@ -1,11 +1,13 @@
 #include "deploy/program/api/api_clients.h"
 
+#include "frontend/http/http_server.h"
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
 
 #define SLOTS 65536
+#define UPLOAD_SLOTS 256
 #define SECOND_US UINT64_C(1000000)
 
 struct api_clients {
@@ -20,6 +22,11 @@ struct api_clients {
         uint64_t key;
         uint64_t until_us;
     } used[SLOTS];
+    struct client_upload {
+        uint64_t key;
+        uint64_t connection;
+        uint64_t until_ms;
+    } uploads[UPLOAD_SLOTS];
 };
 
 enum err api_clients_new(uint64_t tenant_rate, uint64_t stranger_rate, struct api_clients **out)
@@ -92,11 +99,16 @@ bool api_clients_recall(const struct api_clients *all, uint64_t credentials, str
 
 /* --- rates --- */
 
+static bool client_is_trusted(struct api_client client)
+{
+    return client.role == ROLE_OPERATOR || client.role == ROLE_PROVIDER;
+}
+
 /* The time that a request takes of the client's key; 0: there is no limit. */
 static uint64_t request_cost_us(const struct api_clients *all, struct api_client client)
 {
     const uint64_t rate = client.role == ROLE_ANYONE ? all->stranger_rate : all->tenant_rate;
-    if (rate == 0 || client.role == ROLE_OPERATOR || client.role == ROLE_PROVIDER) {
+    if (rate == 0 || client_is_trusted(client)) {
         return 0;
     }
     return SECOND_US / rate;
@@ -131,4 +143,33 @@ void api_clients_count(struct api_clients *all, struct api_client client, uint64
 {
     use_add(all, client.key, request_cost_us(all, client), mono_ms);
     use_add(all, client.scope_key, scope_cost_us(all, client), mono_ms);
+}
+
+/* --- large bodies --- */
+
+enum err api_clients_upload_begin(struct api_clients *all, struct api_client client, uint64_t connection,
+                                  uint64_t mono_ms)
+{
+    struct client_upload *oldest = all->uploads;
+    size_t n = 0;
+    for (struct client_upload *u = all->uploads; u < all->uploads + UPLOAD_SLOTS; u++) {
+        n += u->key == client.key && u->until_ms > mono_ms;
+        if (u->until_ms < oldest->until_ms) {
+            oldest = u;
+        }
+    }
+    if (n >= API_UPLOADS_MAX && !client_is_trusted(client)) {
+        return ERR_THROTTLED;
+    }
+    *oldest = (struct client_upload){client.key, connection, mono_ms + HTTP_SERVER_BODY_MS};
+    return OK;
+}
+
+void api_clients_upload_end(struct api_clients *all, uint64_t connection)
+{
+    for (struct client_upload *u = all->uploads; u < all->uploads + UPLOAD_SLOTS; u++) {
+        if (u->connection == connection) {
+            u->until_ms = 0;
+        }
+    }
 }

@@ -10,6 +10,7 @@
 #include "frontend/limits/networks.h"
 
 #define API_BURST_S 10 /* a client may use its rate of so many seconds at once */
+#define API_UPLOADS_MAX 8
 
 struct api_clients;
 
@@ -38,5 +39,11 @@ bool api_clients_recall(const struct api_clients *all, uint64_t credentials, str
  * half, so that neither uses up all. Providers and operators have no limit. */
 bool api_clients_allow(const struct api_clients *all, struct api_client client, uint64_t mono_ms);
 void api_clients_count(struct api_clients *all, struct api_client client, uint64_t mono_ms);
+
+/* A connection begins to send a large body. One that is cut off counts until its time would have been over.
+ * ERR_THROTTLED: its tenant is sending API_UPLOADS_MAX already. */
+MUST_CHECK enum err api_clients_upload_begin(struct api_clients *all, struct api_client client, uint64_t connection,
+                                             uint64_t mono_ms);
+void api_clients_upload_end(struct api_clients *all, uint64_t connection);
 
 #endif /* DEPLOY_PROGRAM_API_API_CLIENTS_H */

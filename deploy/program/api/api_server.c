@@ -74,6 +74,7 @@ static void visit_init(struct visit *t, struct http_exchange *x)
     t->began_us = clock_perf_us();
     t->route = api_routes_find(&t->api->routes, x->request.method, x->request.path);
     api_answer_init(&t->answer);
+    api_clients_upload_end(t->api->clients, conn_id(x->conn)); /* of this request, or of the one before */
 }
 
 static void visit_fini(struct visit *t)
@@ -315,24 +316,32 @@ static enum err api_serve(struct http_exchange *x)
     return visit_answer(&t, visit_run(&t));
 }
 
-/* Large bodies share a budget of memory, which strangers must not use up. */
+/* Large bodies share a budget of memory, which neither strangers nor one tenant may use up. */
+static enum err upload_admit(struct visit *t)
+{
+    if (t->route == NULL) {
+        TRY(no_route_fail(t));
+        return ERR_NOTFOUND;
+    }
+    if (t->route->def->role == ROLE_ANYONE) {
+        api_answer_fail(&t->answer, API_TOO_LARGE, "this route needs a Content-Length of at most 16384");
+        return ERR_LIMIT;
+    }
+    if (!api_clients_recall(t->api->clients, credentials_of(&t->x->request), &t->client)) {
+        TRY(visit_identify(t));
+    }
+    return api_clients_upload_begin(t->api->clients, t->client, conn_id(t->x->conn), loop_mono_ms(t->loop));
+}
+
 static enum err api_admit(struct http_exchange *x)
 {
     SCOPED(visit_fini) struct visit t = {0};
     uint64_t bytes;
-    visit_init(&t, x);
-    if ((slice_u64(http_request_field(&x->request, "Content-Length"), &bytes) == OK && bytes <= HTTP_HEAD_BYTES_MAX) ||
-        api_clients_recall(t.api->clients, credentials_of(&x->request), &t.client)) {
+    if (slice_u64(http_request_field(&x->request, "Content-Length"), &bytes) == OK && bytes <= HTTP_HEAD_BYTES_MAX) {
         return OK;
     }
-    if (t.route == NULL) {
-        return visit_answer(&t, no_route_fail(&t));
-    }
-    if (t.route->def->role == ROLE_ANYONE) {
-        api_answer_fail(&t.answer, API_TOO_LARGE, "this route needs a Content-Length of at most 16384");
-        return visit_answer(&t, OK);
-    }
-    enum err e = visit_identify(&t);
+    visit_init(&t, x);
+    enum err e = upload_admit(&t);
     if (e != OK) {
         return visit_answer(&t, e);
     }
