@@ -351,6 +351,11 @@ inline std::vector<Entry> directory_entries()
     dir_move.from = 1;
     dir_move.to = 3;
     e.push_back({METHOD_DIR_ACCOUNT_MOVE, pack(dir_move), 0, ""});
+    Shard with_tenants(0);
+    set_up_directory(with_tenants);
+    for (const tenant_requests::Request &r : tenant_requests::sequels(with_tenants)) {
+        e.push_back({r.method, r.op, 0, ""});
+    }
     e.push_back({METHOD_TLS_COUNT, tls_count_request(), 0, ""});
     const uint64_t now_ms = Shard().now_ms, later_ms = 9 * uint64_t{REPORT_DAY_MS}; /* the first report has expired */
     e.push_back({METHOD_DMARC_COUNT, dmarc_count_request(now_ms, {{"a.test"}, {"a.test"}}), 0, "", later_ms});

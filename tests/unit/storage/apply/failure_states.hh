@@ -24,6 +24,7 @@
 #include "tests/unit/storage/directory/tls_count_request.h"
 #include "tests/unit/storage/directory/setting_op.hh"
 #include "tests/unit/storage/directory/token_op.hh"
+#include "tests/unit/storage/directory/tenant_requests.h"
 #include "tests/unit/storage/queue/queue_story.h"
 
 namespace failure_cases
@@ -255,6 +256,7 @@ inline void set_up_directory(Shard &s)
     old.targets = &a.name;
     old.n_targets = 1;
     ASSERT_EQ(OK, s.apply(METHOD_ALIAS_SET, &old.base, 0).status);
+    tenant_requests::story(s);
     Pb__OpNodeSet node = PB__OP_NODE_SET__INIT;
     for (const char *peer : {"tcp://n2:1", "tcp://n3:1"}) {
         node.peer = const_cast<char *>(peer);

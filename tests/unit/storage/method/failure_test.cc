@@ -27,6 +27,7 @@
 #include "tests/unit/storage/directory/setting_op.hh"
 #include "tests/unit/storage/operate/audit_requests.hh"
 #include "tests/unit/storage/directory/token_op.hh"
+#include "tests/unit/storage/directory/tenant_requests.h"
 
 using namespace shard_test;
 
@@ -247,6 +248,7 @@ class MethodFailure : public ::testing::Test
         al.n_targets = 1;
         ASSERT_EQ(OK, directory.apply(METHOD_ALIAS_SET, &al.base, 0).status);
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_TLS_COUNT, 0, {}), tls_count_request()).status);
+        tenant_requests::story(directory);
         const std::string count = dmarc_count_request(directory.now_ms, {{"remote.test"}});
         ASSERT_EQ(OK, directory.apply_head(directory.head_of(METHOD_DMARC_COUNT, 0, {}), count).status);
         TokenOp token(1, PB__TOKEN_KIND__TOKEN_BEARER, PB__TOKEN_ROLE__TOKEN_USER, a.name);
@@ -272,6 +274,7 @@ class MethodFailure : public ::testing::Test
         std::vector<Case> c;
         auto add = [&](enum method m, std::function<Result()> run) { c.push_back({m, std::move(run)}); };
         add_directory(add);
+        add_tenants(add);
         add_account(add);
         add_logins(add);
         add_shares(add);
@@ -454,6 +457,24 @@ class MethodFailure : public ::testing::Test
         locate.n_accounts = 1;
         locate.domain = const_cast<char *>("example.test");
         add(METHOD_LOCATE, ask(&directory, METHOD_LOCATE, locate));
+    }
+
+    void add_tenants(Add add)
+    {
+        Pb__ReadTenants tenants = PB__READ_TENANTS__INIT;
+        Pb__ReadDomains domains = PB__READ_DOMAINS__INIT;
+        Pb__ReadSuspended suspended = PB__READ_SUSPENDED__INIT;
+        static char *domain = const_cast<char *>("example.test");
+        tenants.limit = domains.limit = 1;
+        domains.counts = true;
+        add(METHOD_TENANTS, ask(&directory, METHOD_TENANTS, tenants));
+        add(METHOD_DOMAINS, ask(&directory, METHOD_DOMAINS, domains));
+        domains.name = const_cast<char *>("alice@example.test");
+        domains.account = 1;
+        add(METHOD_DOMAINS, ask(&directory, METHOD_DOMAINS, domains));
+        suspended.domains = &domain;
+        suspended.n_domains = 1;
+        add(METHOD_SUSPENDED, ask(&directory, METHOD_SUSPENDED, suspended));
     }
 
     void add_import(Add add)
