@@ -43,6 +43,7 @@ A, B, NEW, CSV = (f"{name}@example.test" for name in ("alice", "bob", "new", "cs
 NO_QUOTA = "quota_bytes=0 quota_messages=0"
 SHARDS = [f"shard {n}" for n in range(1, 5)]
 KEYS = "rsa-*=signing ed25519-*=signing"
+TERMS = "suspended=no domains=0 users=2 aliases=0 quota_bytes=0 external_id="
 NODE_2 = "peer={peer} rpc=* events=* zone="
 ISSUER = "--issuer http://127.0.0.1:9 --audience mail --domains other.test --claim email --introspect http://127.0.0.1:9/check --client me"
 
@@ -59,6 +60,14 @@ STEPS = [
     Step("domain relay keys.test --all", [("keys.test", "relayed=no", "relayed=all")]),
     Step("domain relay keys.test --only b a", [("keys.test", "relayed=all", "relayed=listed only=a b")]),
     Step("domain remove keys.test", [("keys.test", "hosted=yes", "")]),
+    Step("tenant set acme --users 2", [("acme", "", TERMS)]),
+    Step("tenant set acme --users 2", []),
+    Step("domain set acme.test --tenant acme --dmarc reject --no-dkim", [("acme.test", "", "hosted=yes tenant=acme"), ("acme.test", "mark", "reject")]),
+    Step("domain set acme.test --tenant acme --dmarc reject", []),
+    Step("claim add wish.test --tenant acme", [("acme", "", "claim=wish.test")]),
+    Step("claim remove wish.test --tenant acme", [("acme", "claim=wish.test", "")]),
+    Step("tenant remove acme --recursive", [("acme", TERMS, TERMS.replace("=no", "=yes")), ("acme.test", "hosted=yes", ""),
+                                            ("acme", TERMS.replace("=no", "=yes"), "")]),
     Step(f"user add {NEW} --quota 1KiB", [(NEW, "", "quota_bytes=1024 quota_messages=0")], SECRET),
     Step(f"user quota {NEW} 2KiB 7", [(NEW, "quota_bytes=1024 quota_messages=0", "quota_bytes=2048 quota_messages=7")]),
     Step(f"user quota {NEW}", []),
@@ -201,6 +210,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
                    "report list", "report print", "scrub status",
+                   "claim list", "domain show", "tenant list", "tenant show", "tenant usage",
                    "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}

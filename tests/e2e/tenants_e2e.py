@@ -1,0 +1,306 @@
+#!/usr/bin/env python3
+"""Tenants through the API: limits under parallel requests, suspension, domains that change hands, removal and claims."""
+
+import concurrent.futures
+import http.server
+import json
+import os
+import threading
+import time
+
+import api
+import case
+import dns_lab
+import login_ways_e2e
+from queue_case import eventually
+
+MIB = 1 << 20
+HASH, PASSWORD = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1", "Hello world!"
+MESSAGE = b"Subject: kept\r\n\r\nkept\r\n"
+
+
+def together(calls):
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        return list(pool.map(lambda call: call(), calls))
+
+
+class Tenants(api.ApiCase, login_ways_e2e.Ways):
+    settings = login_ways_e2e.Ways.settings
+
+    def order(self, name, *domains, **limits):
+        """A tenant with the domain NAME.test, and its client."""
+        self.provider.put(f"/tenants/{name}", {"limits": limits}, 201)
+        for domain in (f"{name}.test", *domains):
+            self.provider.put(f"/domains/{domain}", {"tenant": name, "no_dkim": True}, 201)
+        return self.api.client(self.provider.post("/tokens", {"name": name, "role": "tenant", "scope": name})["token"])
+
+    def user(self, client, address, want=201, **members):
+        return client.put(f"/users/{address}", {"password_hash": HASH, **members}, want)
+
+    def counts(self, name):
+        return self.provider.get(f"/tenants/{name}")["counts"]
+
+    def outcomes(self, answers):
+        return sorted(a.json["code"] if a.status >= 400 else "done" for a in answers)
+
+
+class Limits(Tenants):
+    def test_parallel_requests_get_exactly_what_the_limits_allow(self):
+        t = self.order("race", users=3, aliases=2, domains=2)
+        users = together([lambda i=i: t.call("PUT", f"/users/u{i}@race.test", {"password_hash": HASH}) for i in range(8)])
+        self.assertEqual(self.outcomes(users), ["done"] * 3 + ["users_limit"] * 5)
+        aliases = together([lambda i=i: t.call("PUT", f"/aliases/a{i}@race.test", {"targets": ["x@elsewhere.test"]}) for i in range(8)])
+        self.assertEqual(self.outcomes(aliases), ["aliases_limit"] * 6 + ["done"] * 2)
+        domains = together([lambda i=i: self.provider.call("PUT", f"/domains/race{i}.test", {"tenant": "race", "no_dkim": True}) for i in range(8)])
+        self.assertEqual(self.outcomes(domains), ["domains_limit"] * 7 + ["done"])
+        self.assertEqual([len(t.items(path)) for path in ("/users", "/aliases", "/domains")], [3, 2, 2])
+        self.assertIn("limit of users", self.fails(1, "user", "import", "ctl@race.test", stdin=HASH))
+
+    def test_parallel_changes_of_quotas_never_add_up_to_more_than_the_limit(self):
+        t = self.order("sum", quota_bytes=10 * MIB)
+        self.assertEqual(self.user(t, "u0@sum.test", 409)["code"], "quota_limit")
+        t.patch("/domains/sum.test", {"default_quota_bytes": MIB})
+        for i in range(2):
+            self.user(t, f"u{i}@sum.test")
+        self.assertEqual(t.patch("/users/u0@sum.test", {"quota_bytes": 0}, 409)["code"], "quota_limit")
+        for turn in range(4):
+            answers = together([lambda i=i: t.call("PATCH", f"/users/u{i % 2}@sum.test", {"quota_bytes": (1 + (i + turn) * 4 % 9) * MIB})
+                                for i in range(8)])
+            self.assertLessEqual(set(self.outcomes(answers)), {"done", "quota_limit"})
+            given = sum(u["quota_bytes"] for u in t.items("/users"))
+            self.assertEqual(given, self.counts("sum")["quota_bytes"])
+            self.assertLessEqual(given, 10 * MIB)
+
+    def test_restore_rename_and_import_meet_the_limits(self):
+        t = self.order("ways", users=1, aliases=1, quota_bytes=2 * MIB)
+        self.user(t, "old@ways.test", quota_bytes=2 * MIB)
+        t.delete("/users/old@ways.test")
+        self.user(t, "new@ways.test", quota_bytes=MIB)
+        self.assertEqual(t.post("/users/old@ways.test/restore", {}, 409)["code"], "users_limit")
+        self.provider.patch("/tenants/ways", {"limits": {"users": 2}})
+        self.assertEqual(t.post("/users/old@ways.test/restore", {}, 409)["code"], "quota_limit")
+        self.fails(1, "account", "import", "-", stdin=f"user,password,quota\ni@ways.test,{HASH},{2 * MIB}\n")
+        t.post("/users/new@ways.test/rename", {"to": "newer@ways.test"})
+        self.assertEqual(t.post("/users/newer@ways.test/rename", {"to": "x@ways.test"}, 409)["code"], "aliases_limit")
+        t.post("/users/newer@ways.test/rename", {"to": "x@ways.test", "no_alias": True})
+        self.assertEqual(self.counts("ways"), {"domains": 1, "users": 1, "aliases": 1, "quota_bytes": MIB, "unlimited_users": 0})
+
+    def test_a_put_replaces_a_patch_changes_and_neither_writes_in_vain(self):
+        terms = {"external_id": "Order <7>", "limits": {"users": 5, "quota_bytes": MIB}}
+        tag = self.provider.call("PUT", "/tenants/terms", terms).headers["ETag"]
+        self.assertEqual(self.provider.call("PUT", "/tenants/terms", terms).headers["ETag"], tag)
+        self.assertEqual(self.provider.patch("/tenants/terms", {"limits": {"aliases": 1}}, headers={"If-Match": tag})["limits"],
+                         {"domains": 0, "users": 5, "aliases": 1, "quota_bytes": MIB})
+        self.provider.patch("/tenants/terms", {"suspended": True}, 412, {"If-Match": tag})
+        self.assertEqual([t["tenant"] for t in self.provider.items("/tenants?external_id=Order <7>")], ["terms"])
+        self.assertEqual(self.provider.items("/tenants?limit=1"), self.provider.items("/tenants"))
+        self.assertEqual(self.provider.put("/tenants/terms", {})["external_id"], None)
+        self.provider.patch("/tenants/nobody", {}, 404)
+        self.assertEqual(self.provider.put("/tenants/Terms", {}, 422)["field"], "tenant")
+        self.assertEqual(self.provider.put("/domains/terms.test", {"tenant": "nobody"}, 422)["code"], "no_tenant")
+        self.assertEqual(self.provider.put("/domains/terms.test", {"alias_of": "nowhere.test"}, 422)["field"], "alias_of")
+        self.provider.get("/domains/terms.test", 404)
+
+
+class Owners(Tenants):
+    def grants(self, user):
+        return self.provider.get(f"/users/{user}/identities")["grants"]
+
+    def test_a_tenant_sets_its_domain_but_not_its_owner_nor_where_its_mail_goes(self):
+        t = self.order("own", "own2.test")
+        settings = {"tenant": "own", "default_quota_bytes": MIB, "dmarc": "reject", "alias_of": "own2.test", "relayed": None}
+        self.assertLessEqual(settings.items(), t.put("/domains/own.test", settings).items())
+        for client, members in ((t, {"tenant": None}), (t, {"tenant": "other"}), (t, {"relayed": "all"}), (self.provider, {"relayed": "all"})):
+            client.patch("/domains/own.test", {"dmarc": "mark", **members}, 403)
+        self.assertEqual(t.delete("/domains/own2.test", 409)["code"], "alias_domain")
+        self.assertEqual(t.patch("/domains/own2.test", {"alias_of": "own.test"}, 409)["code"], "alias_loop")
+        self.assertLessEqual(settings.items(), t.get("/domains/own.test").items())
+        self.operator.patch("/domains/own.test", {"relayed": "all"})
+        self.assertLessEqual({"tenant": "own", "relayed": "all", "dmarc": "mark", "alias_of": None}.items(),
+                             self.provider.put("/domains/own.test", {}).items())
+
+    def test_an_adopted_domain_brings_its_users_and_their_quotas(self):
+        self.order("buyer", quota_bytes=2 * MIB)
+        self.domain("xn--bcher-kva.test")
+        for name, quota in (("a", MIB), ("b", 2 * MIB), ("c", 0)):
+            self.user(self.provider, f"{name}@bücher.test", quota_bytes=quota)
+        self.deliver("a@xn--bcher-kva.test", MESSAGE)
+        self.assertEqual(self.provider.patch("/domains/bücher.test", {"tenant": "buyer"}, 409)["code"], "quota_limit")
+        self.provider.patch("/tenants/buyer", {"limits": {"quota_bytes": 3 * MIB}})
+        self.assertEqual(self.provider.patch("/domains/bücher.test", {"tenant": "buyer"})["domain"], "xn--bcher-kva.test")
+        usage = self.provider.get("/tenants/buyer/usage")
+        self.assertEqual([usage[k] for k in ("domains", "users", "quota_bytes", "unlimited_users", "used_messages")], [2, 3, 3 * MIB, 1, 1])
+        self.assertEqual([(d["domain"], d["users"]) for d in self.provider.items("/domains?tenant=buyer&search=büch")], [("xn--bcher-kva.test", 3)])
+
+    def test_a_domain_that_moves_or_goes_loses_its_ties_to_the_old_owner(self):
+        t = self.order("seller", "sold.test", "ended.test")
+        self.order("heir")
+        self.user(t, "ann@seller.test")
+        self.user(t, "bob@sold.test")
+        t.put("/users/ann@seller.test/identities", {"grants": ["@seller.test", "@sold.test", "boss@ended.test"]})
+        t.put("/users/bob@sold.test/identities", {"grants": ["@seller.test", "@sold.test"]})
+        t.patch("/domains/sold.test", {"alias_of": "seller.test"})
+        self.assertEqual(self.provider.patch("/domains/sold.test", {"tenant": "heir"}, 409)["code"], "alias_domain")
+        self.provider.patch("/domains/sold.test", {"tenant": "heir", "alias_of": None})
+        t.delete("/domains/ended.test")
+        self.assertEqual([self.grants("ann@seller.test"), self.grants("bob@sold.test")], [["@seller.test"], ["@sold.test"]])
+        t.get("/users/bob@sold.test", 404)
+        self.assertEqual([self.counts(name)["users"] for name in ("seller", "heir")], [1, 1])
+
+    def test_a_rename_keeps_the_owner_and_needs_room_only_for_what_stays(self):
+        t = self.order("name", "name2.test", users=1, aliases=1)
+        self.user(t, "ann@name.test", quota_bytes=MIB)
+        t.put("/aliases/info@name.test", {"targets": ["ann@name.test"]})
+        self.assertEqual(t.post("/domains/name.test/rename", {"to": "name2.test"}, 409)["code"], "aliases_limit")
+        t.post("/domains/name.test/rename", {"to": "name2.test", "no_alias": True})
+        self.provider.post("/domains/name2.test/rename", {"to": "name3.test", "no_alias": True})
+        self.assertEqual(t.get("/aliases/info@name3.test")["targets"], ["ann@name3.test"])
+        self.assertEqual(self.counts("name"), {"domains": 1, "users": 1, "aliases": 1, "quota_bytes": MIB, "unlimited_users": 0})
+
+    def test_who_gets_a_removed_tenants_names_inherits_nothing(self):
+        old = self.order("twice", "twice2.test")
+        self.user(old, "ann@twice.test")
+        self.deliver("ann@twice.test", MESSAGE)
+        old.patch("/domains/twice.test", {"dmarc": "reject"})
+        old.patch("/domains/twice2.test", {"alias_of": "twice.test"})
+        old.post("/domain-claims", {"domain": "wish.test"})
+        self.assertEqual(self.provider.delete("/tenants/twice", 409)["code"], "has_domains")
+        self.provider.delete("/tenants/twice?recursive=true")
+        self.provider.delete("/tenants/twice?recursive=true", 404)
+        new = self.order("twice")
+        old.get("/domains", 401)
+        self.assertEqual([new.items(path) for path in ("/users", "/aliases", "/removed-users", "/domain-claims")], [[]] * 4)
+        self.assertEqual(new.get("/domains/twice.test")["dmarc"], "mark")
+        new.post("/users/ann@twice.test/restore", {}, 404)
+        self.provider.post("/users/ann@twice.test/restore", {}, (403, 404, 409))
+        self.assertIn("ann@twice.test", self.ctl("user", "removed"))
+
+
+class Suspension(Tenants):
+    def test_one_call_ends_logins_and_sessions_and_mail_still_arrives(self):
+        t = self.order("late")
+        ann, bob = "ann@late.test", "bob@paid.test"
+        self.user(t, ann)
+        self.user(self.order("paid"), bob)
+        phone = self.app_password(ann, "phone")
+        sessions = [self.session(ann, password) for password in (PASSWORD, phone)]
+        other = self.session(bob, PASSWORD)
+        self.provider.patch("/tenants/late", {"suspended": True})
+        self.assertEqual(t.patch(f"/users/{ann}", {"disabled": True}, 403)["code"], "suspended")
+        self.only_end(sessions, [other])
+        eventually(lambda: not self.enters("imap", ann, PASSWORD), "the refusal")
+        self.assertEqual([self.entered(ann, password) for password in (PASSWORD, phone)], [set(), set()])
+        self.deliver(ann, MESSAGE)
+        self.provider.patch("/tenants/late", {"suspended": False})
+        eventually(lambda: self.enters("imap", ann, PASSWORD), "the login")
+        self.assertEqual(t.get(f"/users/{ann}")["used_messages"], 1)
+
+
+class OtherLogins(Tenants):
+    def test_a_login_url_does_not_help_and_a_master_reads_but_does_not_send(self):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                self.send_response(200)
+                self.send_header("Content-Length", "11")
+                self.end_headers()
+                self.wfile.write(b'{"ok":true}')
+
+            def log_message(self, *_):
+                pass
+
+        panel = http.server.HTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=panel.serve_forever, daemon=True).start()
+        self.addCleanup(panel.shutdown)
+        ann = "ann@joins.test"
+        self.user(self.provider, f"ann@{self.domain('joins.test')}")
+        self.operator.patch("/domains/joins.test/login", {"url": f"http://127.0.0.1:{panel.server_port}"})
+        master = self.master("support", "--protocols", "imap,submission")
+        own, supported = self.session(ann, "the panel's"), self.session(master, login_ways_e2e.MASTER, ann)
+        self.provider.put("/tenants/late", {"suspended": True})
+        self.provider.patch("/domains/joins.test", {"tenant": "late"})  # the sessions are older than the owner
+        self.only_end([own], [supported])
+        eventually(lambda: not self.enters("imap", ann, "the panel's"), "the refusal")
+        self.assertEqual(self.entered(master, login_ways_e2e.MASTER, ann), {"imap"})
+
+
+class Claims(Tenants):
+    @classmethod
+    def setUpClass(cls):
+        cls.dns = dns_lab.DnsLab()
+        cls.addClassCleanup(cls.dns.close)
+        cls.settings = cls.settings | cls.dns.settings()
+        super().setUpClass()
+
+    def claim(self, client, domain, want=200):
+        return client.post("/domain-claims", {"domain": domain}, want)
+
+    def publish(self, claim):
+        self.dns.publish(f'{claim["record_name"]} TXT "{claim["record_value"]}"')
+
+    def test_only_who_publishes_the_record_gets_the_domain(self):
+        owner, rival = self.order("owner"), self.order("rival")
+        mine, theirs = self.claim(owner, "Bücher.test", 201), self.claim(rival, "xn--bcher-kva.test", 201)
+        self.assertLessEqual({"found": False, "granted": False}.items(), self.claim(owner, "bücher.test").items())
+        self.publish(mine)
+        eventually(lambda: owner.items("/domain-claims?check=true")[0]["found"], "the record")
+        self.assertFalse(self.claim(rival, "bücher.test")["granted"])
+        self.assertTrue(self.claim(owner, "bücher.test")["granted"])
+        self.assertTrue(self.claim(owner, "bücher.test")["granted"])
+        self.assertEqual([k["state"] for k in owner.items("/domains/bücher.test/dkim")], ["signing"] * 2)
+        self.assertEqual(owner.items("/domain-claims"), [])
+        self.assertFalse(self.claim(rival, "bücher.test")["granted"])  # which does not tell that it is hosted
+        self.publish(theirs)
+        eventually(lambda: rival.items("/domain-claims?check=true")[0]["found"], "the record")
+        self.assertEqual(self.claim(rival, "bücher.test", 409)["code"], "domain_taken")
+
+    def test_claims_are_bounded_and_meet_the_limit_of_domains(self):
+        t = self.order("many", domains=1)
+        answers = together([lambda i=i: t.call("POST", "/domain-claims", {"domain": f"c{i}.test"}) for i in range(24)])
+        self.assertEqual(self.outcomes(answers), ["claims_limit"] * 4 + ["done"] * 20)
+        first, second = t.items("/domain-claims")[:2]
+        self.publish(first)
+        eventually(lambda: t.call("POST", "/domain-claims", {"domain": first["domain"]}).json.get("code") == "domains_limit", "the refusal")
+        t.delete(f"/domain-claims/{second['domain']}")
+        t.delete(f"/domain-claims/{second['domain']}", 404)
+        self.assertEqual(self.claim(t, "localhost", 422)["field"], "domain")
+
+    def test_a_tenant_rotates_its_keys_and_never_sees_them(self):
+        t = self.order("keys")
+        records = t.post("/domains/keys.test/dkim/rotate")["items"]
+        self.assertEqual(t.post("/domains/keys.test/dkim/activate", {}, 409)["code"], "not_in_dns")
+        keys = t.post("/domains/keys.test/dkim/activate", {"force": True})["items"]
+        self.assertEqual(t.delete(f"/domains/keys.test/dkim/{keys[0]['selector']}", 409)["code"], "key_in_use")
+        t.delete(f"/domains/keys.test/dkim/{keys[0]['selector']}?force=true")
+        self.assertNotIn("PRIVATE", json.dumps([records, keys]))
+        self.assertEqual(t.items("/domains/keys.test/certificates"), [])
+        t.get("/certificates", 403)
+
+
+class Large(Tenants):
+    """PB_USERS sets the size."""
+
+    def test_a_large_domain_is_adopted_summed_and_removed(self):
+        n = int(os.environ.get("PB_USERS", "3000"))
+        self.domain("large.test")
+        self.ctl("account", "import", "-", stdin="user,password,quota\n" + "".join(f"u{i}@large.test,{HASH},{MIB}\n" for i in range(n)))
+        self.order("first")
+        self.order("second", users=n, quota_bytes=n * MIB)
+
+        def timed(what, call):
+            begun = time.monotonic()
+            result = call()
+            print(f"\n{what}, {n} users: {time.monotonic() - begun:.2f} s", flush=True)
+            return result
+
+        timed("adoption", lambda: self.provider.patch("/domains/large.test", {"tenant": "first"}))
+        timed("move", lambda: self.provider.patch("/domains/large.test", {"tenant": "second"}))
+        usage = timed("usage", lambda: self.provider.get("/tenants/second/usage"))
+        self.assertEqual([usage[k] for k in ("users", "quota_bytes", "unlimited_users")], [n, n * MIB, 0])
+        self.assertEqual(self.counts("first")["users"], 0)
+        timed("removal", lambda: self.provider.delete("/tenants/second?recursive=true"))
+        self.assertEqual(self.provider.items("/users"), [])
+
+
+if __name__ == "__main__":
+    case.main()
