@@ -79,7 +79,7 @@ class Limits(Tenants):
         self.assertEqual(t.post("/users/old@ways.test/restore", {}, 409)["code"], "users_limit")
         self.provider.patch("/tenants/ways", {"limits": {"users": 2}})
         self.assertEqual(t.post("/users/old@ways.test/restore", {}, 409)["code"], "quota_limit")
-        self.fails(1, "account", "import", "-", stdin=f"user,password,quota\ni@ways.test,{HASH},{2 * MIB}\n")
+        self.assertIn("tenant", self.fails(1, "account", "import", "-", stdin=f"user,password,quota_bytes\ni@ways.test,{HASH},{2 * MIB}\n"))
         t.post("/users/new@ways.test/rename", {"to": "newer@ways.test"})
         self.assertEqual(t.post("/users/newer@ways.test/rename", {"to": "x@ways.test"}, 409)["code"], "aliases_limit")
         t.post("/users/newer@ways.test/rename", {"to": "x@ways.test", "no_alias": True})
@@ -283,7 +283,7 @@ class Large(Tenants):
     def test_a_large_domain_is_adopted_summed_and_removed(self):
         n = int(os.environ.get("PB_USERS", "3000"))
         self.domain("large.test")
-        self.ctl("account", "import", "-", stdin="user,password,quota\n" + "".join(f"u{i}@large.test,{HASH},{MIB}\n" for i in range(n)))
+        self.ctl("account", "import", "-", stdin="user,password,quota_bytes\n" + "".join(f"u{i}@large.test,{HASH},{MIB}\n" for i in range(n)))
         self.order("first")
         self.order("second", users=n, quota_bytes=n * MIB)
 
