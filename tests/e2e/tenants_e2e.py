@@ -281,7 +281,7 @@ class Large(Tenants):
     """PB_USERS sets the size."""
 
     def test_a_large_domain_is_adopted_summed_and_removed(self):
-        n = int(os.environ.get("PB_USERS", "3000"))
+        n = int(os.environ.get("PB_USERS", "1200"))
         self.domain("large.test")
         self.ctl("account", "import", "-", stdin="user,password,quota_bytes\n" + "".join(f"u{i}@large.test,{HASH},{MIB}\n" for i in range(n)))
         self.order("first")

@@ -68,7 +68,7 @@ static enum err tenant_edit(struct verb *v, Pb__Tenant *io)
 static void excess_warn(struct verb *v, const char *what, uint64_t count, uint64_t limit)
 {
     if (limit != 0 && count > limit) {
-        verb_warn_on(v, verb_text(v, "tenant"), "it has more %s than its limit allows; it keeps them", what);
+        verb_warn_on(v, verb_text(v, "tenant"), "it is above its limit of %s, and keeps what it has", what);
     }
 }
 
