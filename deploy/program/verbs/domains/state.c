@@ -6,6 +6,7 @@
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 
 /* --- DMARC --- */
 
@@ -76,7 +77,7 @@ static enum err counted_domain_find(struct verb *v, const char *domain, const Pb
 {
     Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
     const Pb__ReadDomainsResult *r;
-    if (domain[0] == '\0' || strchr(domain, '@') != NULL) {
+    if (domain[0] == '\0' || mail_address_has_at(slice_str(domain))) {
         return ERR_NOTFOUND;
     }
     req.name = (char *)(uintptr_t)domain;

@@ -21,6 +21,13 @@ struct verb_growth {
  * aliases_limit or quota_limit, and returns ERR_LIMIT. Other results pass unreported. */
 enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struct verb_growth growth);
 
+struct verb_reservation {
+    bool counted; /* the domain's users have reservations */
+    bool exists;
+    uint64_t bytes;
+};
+MUST_CHECK enum err verb_reservation_read(struct verb *v, const char *name, struct account_id account,
+                                          struct verb_reservation *out);
 /* For a name that OpDirAccountAdd found taken, before its account is created: replaces *io_bytes by the quota that is
  * reserved for it, if there is one. */
 MUST_CHECK enum err verb_quota_reserved(struct verb *v, const char *name, struct account_id account,

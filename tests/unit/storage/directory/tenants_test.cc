@@ -1,4 +1,5 @@
-/* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows. */
+/* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows.
+ */
 #include "proto/rpc/level.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
