@@ -50,7 +50,8 @@ enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner *by, const 
     return dir_account_put(&ox->store, n, out);
 }
 
-enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a, Pb__OpDirAccountAddResult *io)
+enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
+                         Pb__OpDirAccountAddResult *io)
 {
     enum err e = dir_quota_get(&ox->store, n, &io->quota_bytes);
     io->account = a->account.v;

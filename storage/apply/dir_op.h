@@ -32,7 +32,8 @@ MUST_CHECK enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner 
                                   struct dir_account *out);
 
 /* Fills the answer for a name, with the quota that is reserved for it. */
-MUST_CHECK enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a, Pb__OpDirAccountAddResult *io);
+MUST_CHECK enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
+                                    Pb__OpDirAccountAddResult *io);
 
 /* Nothing has the name yet: ERR_EXISTS. */
 MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n);

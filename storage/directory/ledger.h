@@ -40,8 +40,7 @@ bool dir_ledger_has(const struct dir_ledger *l, struct slice domain);
 MUST_CHECK enum err dir_ledger_check(const struct dir_ledger *l);
 MUST_CHECK enum err dir_ledger_store(const struct dir_ledger *l);
 /* Stores the quota of a user who was entered, if the domain is counted. */
-MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, const struct dir_name *user,
-                                       uint64_t bytes);
+MUST_CHECK enum err dir_ledger_reserve(const struct dir_ledger *l, const struct dir_name *user, uint64_t bytes);
 
 #ifdef __cplusplus
 }

@@ -27,9 +27,8 @@ static enum err accounts_page(struct verb *v, const Pb__ReadDirectoryListResult 
     }
     for (size_t i = 0; i < names->n_items; i++) {
         page[i].item = names->items[i];
-        items[i] = (struct verb_batch_item){.shard = {names->items[i]->shard},
-                                            .account = {names->items[i]->account},
-                                            .index = i};
+        items[i] = (struct verb_batch_item){
+            .shard = {names->items[i]->shard}, .account = {names->items[i]->account}, .index = i};
     }
     TRY(verb_batch_read(v, &reader, items, names->n_items));
     return visit(v, page, names->n_items, user);

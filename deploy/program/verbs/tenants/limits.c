@@ -54,7 +54,8 @@ enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struc
 
 /* --- quotas --- */
 
-enum err verb_reservation_read(struct verb *v, const char *name, struct account_id account, struct verb_reservation *out)
+enum err verb_reservation_read(struct verb *v, const char *name, struct account_id account,
+                               struct verb_reservation *out)
 {
     Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
     const Pb__ReadDomainsResult *r;
