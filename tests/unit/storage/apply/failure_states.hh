@@ -247,6 +247,7 @@ inline void set_up_directory(Shard &s)
     ASSERT_EQ(
         OK,
         s.apply_head(s.head_of(METHOD_DMARC_COUNT, 0, {}), dmarc_count_request(s.now_ms, {{"remote.test"}})).status);
+    tenant_requests::story(s);
     for (const TokenOp &o : {TokenOp(1, PB__TOKEN_KIND__TOKEN_GRANT, PB__TOKEN_ROLE__TOKEN_OPERATOR, "", a.name),
                              TokenOp(2, PB__TOKEN_KIND__TOKEN_LINK, PB__TOKEN_ROLE__TOKEN_DOMAIN, d.name, "", 1)}) {
         ASSERT_EQ(OK, s.apply(METHOD_TOKEN_SET, &o.op.base, 0).status);
@@ -256,7 +257,6 @@ inline void set_up_directory(Shard &s)
     old.targets = &a.name;
     old.n_targets = 1;
     ASSERT_EQ(OK, s.apply(METHOD_ALIAS_SET, &old.base, 0).status);
-    tenant_requests::story(s);
     Pb__OpNodeSet node = PB__OP_NODE_SET__INIT;
     for (const char *peer : {"tcp://n2:1", "tcp://n3:1"}) {
         node.peer = const_cast<char *>(peer);
