@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The audit log: every verb of `ctl help` writes its lines or is known to change nothing; who is named; retries; older programs."""
 
+import contextlib
 import json
 import os
 import pwd
@@ -228,8 +229,7 @@ class Audited:
         return audit_lines(self.server.processes[0].log())
 
     def stored(self):
-        """The request of each stored line."""
-        return [line["request"] for line in json.loads(self.server.ctl("audit", "list", "--json").stdout)]
+        return json.loads(self.server.ctl("audit", "list", "--json").stdout)
 
     def written(self, action):
         """The lines that an action writes. The log keeps its order, so all are there once a later change has its line."""
@@ -310,12 +310,19 @@ class Walk(Audited, QueueCase):
                 self.must_be_logged_where_ctl_talks()
             with self.subTest(step.command):
                 self.must_write(step)
-        logged = sorted(line["request"] for line in self.log() + audit_lines(self.second.process.log()) if line["method"] != "restore")
-        eventually(lambda: sorted(self.stored()) == logged, "each line of the logs to be stored once")
+        self.must_be_stored_once()
         with open(self.facts["key"]) as f:
             for secret in SECRET, HASH[20:40], "$argon2", f.read().split()[3][-20:]:
                 self.assertNotIn(secret, self.server.logs())
         self.assertEqual([line for line in self.log() + audit_lines(self.second.process.log()) if "verb" not in line], [], "the nodes' own writes")
+
+    def must_be_stored_once(self):
+        def words(lines):
+            return sorted(tuple(line[key] for key in ("verb", "subject", "before", "after")) for line in lines)
+        logged = words(self.log() + audit_lines(self.second.process.log()))
+        with contextlib.suppress(AssertionError):
+            eventually(lambda: len(self.stored()) >= len(logged), "the stored lines")
+        self.assertEqual(words(self.stored()), logged)
 
     def must_be_logged_where_ctl_talks(self):
         """One of the two nodes does not lead the account's shard, and passes the write on."""
@@ -369,7 +376,7 @@ class Lines(Audited, case.ServerCase):
         proxy.plan([DISABLE], rpc_proxy.LOSE_REPLY)
         lines = self.written(lambda: self.assertEqual(self.over_tcp(proxy.port, "user", "enable", A).wait(pillarbox.CTL_S), 0))
         self.assertEqual((len(lines), proxy.happened()), (1, [(DISABLE, rpc_proxy.LOSE_REPLY)]))
-        self.assertEqual(eventually(lambda: self.stored().count(lines[0]["request"]), "the stored line"), 1)
+        self.assertEqual(eventually(lambda: [line["request"] for line in self.stored()].count(lines[0]["request"]), "the stored line"), 1)
 
     def test_only_a_node_passes_a_stamp_on(self):
         stamp, enable = b"\xea\x7f\x04\x0a\x02\x22\x00", b"\x08\x01"
