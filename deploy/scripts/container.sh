@@ -4,6 +4,7 @@
 #   container.sh build [--tag NAME] [--base IMAGE] [--jobs N] [--archive FILE]
 #   container.sh run   [--tag NAME] [--name CONTAINER] [--data VOLUME] [PODMAN-OPTION...]
 #   container.sh resolver [--tag NAME] [--name CONTAINER]
+#   container.sh api   [--tag NAME] [--name CONTAINER] [PODMAN-OPTION...]
 #
 #   --tag NAME       the image (pillarbox:dev)
 #   --base IMAGE     a Debian 12 or 13 with apt sources, for the build stage. Without it one is made by debootstrap from
@@ -14,13 +15,14 @@
 # run stays in the foreground until SIGTERM or Ctrl-C: read-only root, no capabilities, the runtime's own seccomp profile,
 # all ports on 127.0.0.1. Other options go to podman, e.g. certificates: --volume ./tls:/tls:ro --env PILLARBOX_TLS_CERTIFICATE=/tls/tls.crt ...
 # resolver runs the validating resolver in the network of that container, at 127.0.0.1:5353.
+# api runs the HTTP API and the console beside that container, at http://127.0.0.1:2088.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 tag=pillarbox:dev base='' jobs=$(nproc) archive='' name=pillarbox volume=pillarbox-data
 more=()
 
-usage() { sed -n '2,18s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,19s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s\n' "$*" >&2; }
 die() { printf 'container: %s\n' "$*" >&2; exit 1; }
 need() { command -v "$1" >/dev/null || die "$1 is missing: apt-get install $2"; }
@@ -31,14 +33,14 @@ shift
 while [ $# -gt 0 ]; do
   case $1 in --tag | --base | --jobs | --archive | --name | --data) [ -n "${2:-}" ] || die "$1 needs a value" ;; esac
   case $command-$1 in
-    build---tag | run---tag | resolver---tag) tag=$2; shift 2 ;;
+    build---tag | run---tag | resolver---tag | api---tag) tag=$2; shift 2 ;;
     build---base) base=$2; shift 2 ;;
     build---jobs) jobs=$2; shift 2 ;;
     build---archive) archive=$2; shift 2 ;;
-    run---name | resolver---name) name=$2; shift 2 ;;
+    run---name | resolver---name | api---name) name=$2; shift 2 ;;
     run---data) volume=$2; shift 2 ;;
     *--h | *---help) usage 0 ;;
-    run-*) more+=("$@"); break ;;
+    run-* | api-*) more+=("$@"); break ;;
     *) echo "container: unknown option '$1'" >&2; usage 2 >&2 ;;
   esac
 done
@@ -100,7 +102,7 @@ build() {
 run() {
   local port ports=()
   need podman podman
-  for port in 2525 2587 2465 2424 2110 2995 2143 2993 2419 2080; do ports+=(--publish "127.0.0.1:$port:$port"); done
+  for port in 2525 2587 2465 2424 2110 2995 2143 2993 2419 2080 2088; do ports+=(--publish "127.0.0.1:$port:$port"); done
   # /var/tmp is a volume that goes with the container; --read-only alone would put it into memory.
   # 30 s: the drain takes up to frontend.drain_timeout, 25 s.
   exec podman run --rm --name "$name" --read-only --cap-drop=all --security-opt no-new-privileges --stop-timeout 30 \
@@ -113,10 +115,18 @@ resolver() {
     --security-opt no-new-privileges --entrypoint /usr/sbin/unbound "$tag" -d
 }
 
+api() {
+  need podman podman
+  exec podman run --rm --name "$name-api" --network "container:$name" --volumes-from "$name" --read-only --cap-drop=all \
+    --security-opt no-new-privileges --stop-timeout 30 --env PILLARBOX_API_PLAIN=true --env PILLARBOX_API_URL=http://127.0.0.1:2088 \
+    "${more[@]}" "$tag" api
+}
+
 case $command in
   build) build ;;
   run) run ;;
   resolver) resolver ;;
+  api) api ;;
   -h | --help) usage 0 ;;
   *) usage 2 >&2 ;;
 esac
