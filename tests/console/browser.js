@@ -36,7 +36,7 @@ export class Tab {
     page.on('dialog', (dialog) => this.faults.push(`a script ran: ${dialog.message()}`) && dialog.dismiss());
     // Violations of the CSP are errors in the console. So are failed requests, which are checked below.
     page.on('console', (m) => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && this.faults.push(`console: ${m.text()}`));
-    page.on('request', (r) => r.url().startsWith(`${url}/`) || this.faults.push(`foreign request: ${r.url()}`));
+    page.on('request', (r) => r.url().startsWith(`${this.url}/`) || this.faults.push(`foreign request: ${r.url()}`));
     page.on('response', (r) => {
       const expected = r.status() < 400 || this.allowed.includes(r.status()) || (r.status() === 401 && r.url().endsWith('/v1/me'));
       if (!expected) this.faults.push(`${r.status()} for ${r.request().method()} ${r.url()}`);

@@ -8,6 +8,7 @@ from email.utils import make_msgid
 
 import api
 import pillarbox
+import ports
 from dns_lab import DnsLab
 from queue_case import eventually
 from remote import Remote, Rule
@@ -85,6 +86,28 @@ class World:
         def data(r):
             return " ".join(f'"{r["value"][at:at + 255]}"' for at in range(0, len(r["value"]), 255)) if r["type"] == "TXT" else r["value"]
         self.dns.publish("\n".join(f"{r['name']} {r['type']} {data(r)}" for r in records))
+
+    # --- another cluster, of three nodes ---
+
+    def three_nodes(self) -> dict:
+        """Its API's URL, and the end of an address that signs in there."""
+        def addresses():
+            return dict(zip(("storage.listen", "storage.publish", "cluster.peer_listen"), (f"tcp://127.0.0.1:{port}" for port in ports.block())))
+        first = pillarbox.Server({**addresses(), "storage.shards": "3"}).start()
+        self.stack.callback(first.abandon)
+        self.nodes = []
+        for zone in "east", "west":
+            settings = {**addresses(), "data_dir": zone, "storage.admin": "", "storage.map_size": "1 GiB", "storage.reserve": "1 MiB",
+                        "cluster.start": "wait", "cluster.seeds": first.settings["storage.listen"]}
+            self.nodes.append(pillarbox.Process(zone, [first.program, "storage", *pillarbox.options_for(first.program, settings)], first.folder))
+            self.stack.callback(self.nodes[-1].kill)
+            eventually(lambda: first.ctl("node", "add", settings["cluster.peer_listen"], "--zone", zone, check=False).returncode == 0, "a node to be added")
+        eventually(lambda: (shards := first.ctl("shard", "status", check=False)).returncode == 0 and shards.stdout.count("=voter") == 12, "all replicas")
+        other = api.Api(first).start()
+        return {"url": other.url, "link": "#link=" + other.token("operator").post("/login-links", {"role": "operator"})["link"]}
+
+    def kill_node(self) -> None:
+        self.nodes[-1].kill()
 
     # --- mail programs ---
 

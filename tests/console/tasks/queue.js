@@ -1,0 +1,56 @@
+// What a provider does about mail that does not leave.
+import assert from 'node:assert/strict';
+
+const states = async (world, query) => (await world.get(`/queue?${query}`)).items.map(({ state }) => state);
+
+export const short = {
+  async providerHoldsReleasesAndDropsMail(tab, world) {
+    await world.customer('queued', ['office']);
+    await world.send('office@queued.example', ['busy@slow.example', 'busy@slower.example']);
+    await tab.go(await world.link('provider'));
+    await tab.press('Queue');
+    await tab.sees('greylisted, try again later');
+
+    await tab.ask('Hold all waiting mail for slow.example', 'Hold', { Reason: 'their server is down' });
+    await tab.sees('Mail for 1 recipient is held.');
+    assert.deepEqual([await states(world, 'domain=slow.example'), await states(world, 'domain=slower.example')], [['held'], ['waiting']]);
+    await tab.sees('their server is down');
+    await tab.check('queue');
+    await tab.press('Release all held mail for slow.example');
+    await tab.sees('Mail for 1 recipient is released.');
+
+    await tab.ask('Drop all waiting mail for slower.example', 'Drop');
+    await tab.sees('Mail for 1 recipient is dropped.');
+    assert.deepEqual([(await states(world, 'domain=slow.example')).length, await states(world, 'domain=slower.example')], [1, []]);
+  },
+};
+
+export const long = {
+  async providerStopsAStolenAccount(tab, world) {
+    const user = 'office@stolen.example';
+    await world.customer('stolen', ['office']);
+    await world.send(user, ['busy@one.example', 'busy@two.example']);
+    await tab.go(await world.link('provider'));
+    await tab.press('Queue');
+    await tab.press('Retry all waiting mail for one.example');
+    await tab.sees('Mail for 1 recipient is tried again.');
+
+    await tab.ask('Hold an account', 'Hold', { Address: user, Reason: '<b>stolen</b>' });
+    await tab.sees('<b>stolen</b>');
+    await tab.check('queue-held');
+    await tab.press(user);
+    await tab.heading(`Mail from ${user}`);
+    await tab.sees('busy@two.example');
+    await tab.check('queue-messages');
+    await tab.ask((await tab.page.getByRole('button', { name: /^Drop message .* two/ }).getAttribute('aria-label')), 'Drop');
+    await tab.seesNo('busy@two.example');
+    assert.equal((await states(world, `from=${user}`)).length, 1);
+
+    await tab.go('#/queue');
+    await tab.ask(`Drop all queued mail from ${user}`, 'Drop');
+    await tab.sees('is dropped.');
+    await tab.press(`Release ${user}`);
+    await tab.seesNo('Held accounts');
+    assert.deepEqual([await states(world, `from=${user}`), (await world.get('/queue/status')).held_accounts], [[], []]);
+  },
+};
