@@ -55,7 +55,7 @@ function nodeOf(row, place, load, shards, moves) {
     used: load?.used_bytes ?? null,
     capacity: load?.capacity_bytes ?? 0,
     leads: row.leads,
-    replicas: load?.replicas ?? own.length,
+    replicas: Math.max(own.length, row.leads),
     requests: load?.requests_per_minute ?? null,
     shards: own,
     moves: moves.filter(({ from, to }) => from === id || to === id),

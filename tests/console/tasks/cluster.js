@@ -36,7 +36,6 @@ export function answersOf(size, { down = 0, moving = size > 3 } = {}) {
       pending: moves.length, moves, obstacles: [],
       nodes: ids.map((node) => ({
         node, used_bytes: node === down ? null : fill(node) * 4 * TIB, capacity_bytes: node === down ? null : 4 * TIB, requests_per_minute: 52000,
-        replicas: plans.filter(({ planned }) => planned.includes(node)).length,
       })),
     },
     '/cluster/history': { samples: history(size) },
@@ -47,9 +46,10 @@ export function answersOf(size, { down = 0, moving = size > 3 } = {}) {
 /** Shows such a cluster. Each member of its answers must be one that the API describes. */
 export async function pretend(tab, size, options) {
   const { paths, components } = await (await fetch(`${tab.url}/v1/openapi.json`)).json();
+  const expanded = (part) => JSON.stringify(part).replace(/schemas\/(\w+)/g, (_, name) => expanded(components.schemas[name]));
   await tab.page.unrouteAll();
   for (const [route, json] of Object.entries(answersOf(size, options))) {
-    const described = JSON.stringify(paths[`/v1${route}`].get.responses).replace(/schemas\/(\w+)/g, (_, name) => JSON.stringify(components.schemas[name]));
+    const described = expanded(paths[`/v1${route}`].get.responses);
     JSON.stringify(json, (member, value) => {
       assert.ok(/^\d*$/.test(member) || described.includes(`"${member}"`), `${route} has no ${member}`);
       return value;
@@ -82,6 +82,7 @@ export const long = {
     await tab.sees('3 copies of each message');
     await tab.sees('All have their replicas');
     await tab.page.locator('.squares i').nth(11).waitFor();
+    await tab.sees(/^Leads \d of 4 shards/);
     await tab.check('cluster-real');
     await world.kill_node();
     await tab.sees('1 node needs attention: node 3 (down).');
