@@ -37,13 +37,14 @@ function summary({ map, nodes, status }) {
 /** @param {Cluster} cluster @param {Sample[]} samples */
 function figures({ map, nodes, unsettled }, samples) {
   const up = nodes.filter(isUp).length;
+  const whole = nodes.length > 1 ? 'All replicas up' : 'One copy of each';
   const reported = nodes.filter(({ used }) => used !== null);
   const capacity = sum(reported.map((node) => node.capacity));
   /** @param {number} n @param {number} all */
   const of = (n, all) => [number(n), h('span', { class: 'muted' }, ` of ${number(all)}`)];
   return stats([
     { label: 'Nodes up', value: of(up, nodes.length), note: up === nodes.length ? 'All answer' : `${number(nodes.length - up)} missing` },
-    { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : 'All have their replicas' },
+    { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : whole },
     { label: 'Storage used', value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–', note: capacity > 0 && `of ${bytes(capacity)}` },
     { label: 'Mail in the last hour', value: samples.length ? number(sum(samples.map((s) => s.delivered + s.sent))) : '–', note: 'Delivered and sent' },
   ]);
@@ -145,7 +146,7 @@ export default async function () {
       problems.length > 0 && notice(tone === 'bad' ? 'bad' : 'warn', problems.map((problem) => h('p', {}, problem))),
       error !== undefined && notice('info', 'Some figures are missing. ', text(messageOf(error))),
       figures(cluster, history.samples),
-      card({ title: 'Nodes', actions: drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
+      card({ title: 'Nodes', actions: cluster.nodes.length > 1 && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
       history.samples.length > 0 && plots(history.samples),
       unsettledCard(cluster),
       movesCard(cluster),

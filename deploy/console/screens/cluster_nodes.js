@@ -39,9 +39,8 @@ function pillar(node) {
 
 /** @param {ClusterNode} node */
 function squares({ id, shards, moves }) {
-  const replicaMoves = moves.filter(({ what }) => what === 'replica');
   const kinds = new Map(shards.map(({ shard, leader }) => [shard, leader === id ? 'leader' : 'replica']));
-  for (const { shard, to } of replicaMoves) kinds.set(shard, to === id ? 'arriving' : 'leaving');
+  for (const { shard, to } of moves) kinds.set(shard, to === id ? 'arriving' : 'leaving');
   if (kinds.size === 0 || kinds.size > SQUARES_MAX) return null;
   return h('div', { class: 'squares', 'aria-hidden': 'true' },
     [...kinds].sort(([a], [b]) => a - b).map(([shard, kind]) => h('i', { class: kind, title: `${shardName(shard)}: ${kind}` })));

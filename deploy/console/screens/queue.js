@@ -29,7 +29,7 @@ async function apply(change, done, { filter, reload }, reason) {
     const result = await api.post(`/queue/${change}`, { ...filter, ...(reason && { reason }) });
     if (result.recipients > 0) toast(`Mail for ${count(result.recipients, 'recipient')} ${done}.`);
     if (result.pending > 0) toast('Some of it is being sent right now. That is changed only if the attempt fails.', 'info');
-    if (result.recipients + result.pending === 0) toast('No such mail is in the queue any more.', 'info');
+    if (result.recipients + result.pending === 0 && !result.warnings?.length) toast('No such mail is in the queue any more.', 'info');
   } finally {
     await reload();
   }
@@ -109,6 +109,12 @@ function heldCard(accounts, reload) {
   ], accounts));
 }
 
+/** @param {number} time */
+function age(time) {
+  const [figure, unit] = duration(Math.max(Date.now() / 1000 - time, 1)).split(' ');
+  return [figure, h('span', { class: 'muted' }, ` ${unit}`)];
+}
+
 function overview() {
   const body = live(async () => {
     const q = await api.get('/queue/status');
@@ -116,10 +122,10 @@ function overview() {
       q.stopped_shards.length > 0 && notice('warn', `The queue is stopped in ${count(q.stopped_shards.length, 'shard')}: `, text(q.stopped_shards[0].reason),
         '. No mail leaves them until an operator starts it.'),
       stats([
-        { label: 'On its way', value: number(q.ready + q.sending), note: 'Ready, or being sent' },
-        { label: 'Waiting', value: number(q.waiting), note: 'For the next attempt' },
+        { label: 'On its way', value: number(q.ready + q.sending), note: 'Due, or being sent' },
+        { label: 'Waiting', value: number(q.waiting), note: 'To be tried again' },
         { label: 'Held', value: number(q.held), note: q.held_accounts.length ? count(q.held_accounts.length, 'held account') : 'No account is held' },
-        { label: 'Oldest', value: q.oldest ? duration(Math.max(Date.now() / 1000 - q.oldest, 1)) : '–', note: 'Time in the queue' },
+        { label: 'Oldest', value: q.oldest ? age(q.oldest) : '–', note: 'Time in the queue' },
       ]),
       heldCard(q.held_accounts, body.reload),
       destinationsCard(q.destinations, body.reload),

@@ -80,7 +80,7 @@ export const long = {
     Object.assign(tab, { url });
     await tab.go(link);
     await tab.sees('3 copies of each message');
-    await tab.sees('All have their replicas');
+    await tab.sees('All replicas up');
     await tab.page.locator('.squares i').nth(11).waitFor();
     await tab.sees(/^Leads \d of 4 shards/);
     await tab.check('cluster-real');

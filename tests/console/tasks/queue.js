@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 
 const states = async (world, query) => (await world.get(`/queue?${query}`)).items.map(({ state }) => state);
 
-export const short = {
+export const long = {
   async providerHoldsReleasesAndDropsMail(tab, world) {
     await world.customer('queued', ['office']);
     await world.send('office@queued.example', ['busy@slow.example', 'busy@slower.example']);
@@ -23,9 +23,7 @@ export const short = {
     await tab.sees('Mail for 1 recipient is dropped.');
     assert.deepEqual([(await states(world, 'domain=slow.example')).length, await states(world, 'domain=slower.example')], [1, []]);
   },
-};
 
-export const long = {
   async providerStopsAStolenAccount(tab, world) {
     const user = 'office@stolen.example';
     await world.customer('stolen', ['office']);
@@ -38,6 +36,9 @@ export const long = {
     await tab.ask('Hold an account', 'Hold', { Address: user, Reason: '<b>stolen</b>' });
     await tab.sees('<b>stolen</b>');
     await tab.check('queue-held');
+    await tab.press('Release all held mail for one.example');
+    await tab.sees('A held account stays held');
+    assert.deepEqual(await states(world, `from=${user}`), ['held', 'held']);
     await tab.press(user);
     await tab.heading(`Mail from ${user}`);
     await tab.sees('busy@two.example');
