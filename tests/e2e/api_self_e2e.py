@@ -62,6 +62,7 @@ class Settings(SelfCase):
             for targets in ["list@foreign.test"], ["nobody@foreign.test"], ["Z@far.test", "a@far.test"]:
                 wanted = {"targets": targets, "keep_copy": keep_copy}
                 self.assertEqual([me.put(path, wanted), me.get(path)], [wanted] * 2)
+                self.assertNotIn("secret@", me.call("GET", base).text)
         for targets in ["@foreign.test"], ["no address"], ["a@far.test\r\nRCPT"], [user.upper()], [f"n{n}@far.test" for n in range(21)]:
             self.refused(me, path, {"targets": targets}, "targets")
         self.assertEqual(me.patch(path, {"keep_copy": True}), {**wanted, "keep_copy": True})
@@ -70,6 +71,16 @@ class Settings(SelfCase):
         me.delete(path)
         self.assertNotIn(user, self.server.ctl("alias", "list").stdout)
         self.operator.put("/users/list@foreign.test/forward", wanted, want=404)
+
+    def test_a_forward_is_no_alias_to_a_tenants_limit(self):
+        self.operator.put("/tenants/small", {"limits": {"aliases": 1}})
+        self.operator.put("/domains/small.test", {"tenant": "small", "no_dkim": True})
+        for name in "a", "b":
+            self.operator.put(f"/users/{name}@small.test", {})
+            self.operator.put(f"/users/{name}@small.test/forward", {"targets": ["x@far.test"]})
+            self.operator.put("/aliases/info@small.test", {"targets": ["a@small.test"]})
+        self.operator.delete("/users/b@small.test/forward")
+        self.assertEqual(self.operator.get("/tenants/small")["counts"]["aliases"], 1)
 
     def test_lists_of_senders_are_replaced_whole(self):
         user, me, base = self.own("picky")

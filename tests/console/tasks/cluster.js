@@ -39,7 +39,9 @@ export function answersOf(size, { down = 0, moving = size > 3 } = {}) {
       })),
     },
     '/cluster/history': { samples: history(size) },
-    '/certificates': { items: range(12).map((n) => ({ name: `mail.customer${n}.example`, certificate: 'valid', expires: Date.now() / 1000 + (34 + n) * 86400, error: null })) },
+    '/certificates': {
+      items: range(12).map((n) => ({ name: `mail.customer${n}.example`, certificate: 'valid', expires: Date.now() / 1000 + (34 + n) * 86400, error: null })),
+    },
   };
 }
 
