@@ -146,7 +146,7 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     accounts[n] = ox->head.account.v;
     TRY(check_handoffs(ox, req));
     TRY(op_mail_check(ox, OP_MAIL_REQUEST(req), accounts, n + 1, &d->mail));
-    if (strlen(req->message_id) > MESSAGE_ID_BYTES_MAX) {
+    if (ox->head.level >= LEVEL_TRACE && strlen(req->message_id) > MESSAGE_ID_BYTES_MAX) {
         return ERR_LIMIT;
     }
     if (req->message_id[0] != '\0' && ox->head.level >= LEVEL_TRACE) {

@@ -108,9 +108,6 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
 static uint8_t deliver_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
-    if (field >= 14) { /* message_id, traced */
-        return LEVEL_TRACE;
-    }
     if (field >= 11) { /* outcomes, pending */
         return LEVEL_SIEVE;
     }

@@ -295,9 +295,6 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
 static uint8_t send_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
-    if (field >= 17) { /* message_id */
-        return LEVEL_TRACE;
-    }
     if (field >= 16) { /* outcomes */
         return LEVEL_SIEVE;
     }
