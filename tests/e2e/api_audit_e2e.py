@@ -229,7 +229,8 @@ class ApiCa(unittest.TestCase):
         self.assertNotIn("rpc.forbidden", server.logs())
         self.assertEqual(eventually(lambda: operator.items("/audit?subject=v@t.test"), "the line")[0]["peer"], "CN=api-1")
         for words in (["cluster", "replicas", "3"], ["shard", "add"], ["node", "add", "tcp://127.0.0.1:9"], ["scrub", "start"],
-                      ["account", "move", "v@t.test", "--to-shard", "4"], ["backup", os.path.join(server.folder, "backup")]):
+                      ["account", "move", "v@t.test", "--to-shard", "4"], ["backup", os.path.join(server.folder, "backup")],
+                      ["mail", "export", "v@t.test", os.path.join(server.folder, "maildir")]):
             r = server.ctl_over_tcp("api-1", *words)
             self.assertEqual((r.returncode, "permi" in r.stdout or "operator" in r.stdout), (1, True), (words, r.stdout))
         self.assertIn("the API asked for what only operators may", server.logs())

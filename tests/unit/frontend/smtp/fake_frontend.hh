@@ -13,6 +13,7 @@
 #include "frontend/report/dmarc_counter.h"
 #include "frontend/sieve_host/script_decide.h"
 #include "frontend/sieve_host/script_store.h"
+#include "frontend/smtp/smtp_refusals.h"
 #include "proto/base/clock.h"
 #include "tests/unit/frontend/smtp/fake_session.hh"
 
@@ -306,6 +307,10 @@ err dkim_message_sign(dkim_message *m, buf *out)
 }
 
 void dmarc_counter_add(dmarc_counter *, const dmarc_event *)
+{
+}
+
+void smtp_refusals_add(smtp_refusals *, const Pb__TraceEvent *)
 {
 }
 

@@ -60,8 +60,11 @@ class TestCaller
     Result run(const struct verb_def *def, const Args &args)
     {
         static const struct verb_sink sink = make_sink();
-        struct verb_caller caller = {&sink, FORM_DATA, this, "test", "localhost", give_secret, read, no_config};
+        struct verb_caller caller = {&sink, FORM_DATA, this, "test", "localhost"};
         struct verb v = {};
+        caller.secret = give_secret;
+        caller.read = read;
+        caller.config = no_config;
         result = Result();
         v.url = url.c_str();
         EXPECT_EQ(OK, verb_open(&v, &caller, def->name));
