@@ -1,9 +1,10 @@
 // Starts the console: signs in by a link or the session's cookie, or else shows the form.
+import { showJob } from './jobs.js';
 import { messageOf, toast } from './lib/actions.js';
 import { api, ApiError, events } from './lib/api.js';
 import { text } from './lib/dom.js';
 import { loadMe } from './lib/session.js';
-import { showJob, showShell } from './shell.js';
+import { showShell } from './shell.js';
 import { showSignIn } from './sign_in.js';
 
 const root = /** @type {HTMLElement} */ (document.getElementById('app'));

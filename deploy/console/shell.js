@@ -1,8 +1,7 @@
 // The frame around the screens: navigation, who is signed in, and the screen that the address names.
-import { button, toastPlace } from './lib/actions.js';
+import { button } from './lib/actions.js';
 import { api, ApiError } from './lib/api.js';
 import { fill, h, text } from './lib/dom.js';
-import { number } from './lib/format.js';
 import { icon } from './lib/icons.js';
 import { failure, loading, refill } from './lib/live.js';
 import { me, whyLocked } from './lib/session.js';
@@ -24,8 +23,11 @@ function notFound() {
 async function render(name, view) {
   const screen = visibleGroups().flatMap((group) => group.screens).find((s) => s.name === name);
   if (!screen) return notFound();
+  const module = await import(`./screens/${screen.name}.js`).catch(() => null);
+  // A browser remembers a failed import until the page is loaded again.
+  if (!module) return page({ title: screen.title }, failure('This screen could not be loaded. Check your connection.', () => location.reload()));
   try {
-    return await (await import(`./screens/${screen.name}.js`)).default(view);
+    return await module.default(view);
   } catch (error) {
     return error instanceof ApiError && error.status === 404 ? notFound() : page({ title: screen.title }, failure(error, view.reload));
   }
@@ -91,23 +93,4 @@ export function showShell(root, signedOut) {
     scrollTo(0, 0);
     content.querySelector('h1')?.focus();
   };
-}
-
-/** @type {Map<string, HTMLElement>} */
-const jobs = new Map();
-
-/** Shows a job's progress until it has ended. @param {{id: string, state: string, progress?: {done: number, total: number, what: string}}} job */
-export function showJob({ id, state, progress }) {
-  const element = jobs.get(id) ?? h('div', { class: 'toast info' });
-  if (state !== 'running') {
-    element.remove();
-    jobs.delete(id);
-    return;
-  }
-  jobs.set(id, element);
-  const { done = 0, total = 0, what = '' } = progress ?? {};
-  fill(element, icon('clock'), h('div', {},
-    h('p', {}, 'Working… ', total > 0 && `${number(done)} of ${number(total)} `, text(what ?? '')),
-    h('progress', { 'aria-label': 'Progress', max: total || null, value: total ? done : null })));
-  if (!element.isConnected) toastPlace().append(element);
 }

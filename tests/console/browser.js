@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { require, ROOT } from './packages.js';
 
 const WAIT_MS = 60000;
-export const DESKTOP = { width: 1280, height: 800 };
+const DESKTOP = { width: 1280, height: 800 };
+const TABLET = { width: 900, height: 700 }; // the narrowest that has the sidebar
 export const PHONE = { width: 375, height: 720 };
 
 export function launch() {
@@ -154,7 +155,7 @@ export class Tab {
     assert.deepEqual(wide, [], `${name} is too wide`);
   }
 
-  /** What is shown passes axe and fits: light on a desktop, and dark on a phone. */
+  /** What is shown passes axe and fits: light on a desktop, and dark on a tablet and a phone. */
   async check(name) {
     await this.settled();
     await this.page.evaluate(() => document.querySelectorAll('.toast').forEach((toast) => toast.remove()));
@@ -162,6 +163,9 @@ export class Tab {
     assert.deepEqual(await this.axe({}), [], `${name} in light`);
     await this.fits(name);
     await this.page.emulateMedia({ colorScheme: 'dark' });
+    await this.page.setViewportSize(TABLET);
+    await this.picture(`${name}-tablet`);
+    await this.fits(`${name} on a tablet`);
     await this.page.setViewportSize(PHONE);
     await this.picture(`${name}-phone`);
     assert.deepEqual(await this.axe({ runOnly: ['color-contrast', 'link-in-text-block', 'target-size', 'scrollable-region-focusable'] }), [], `${name} in dark`);

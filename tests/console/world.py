@@ -17,7 +17,7 @@ PASSWORD = "three blue letters"
 # Of that password. Imported users cost no Argon2 until they log in.
 HASH = "{SHA256}hGwXGaqBO9jglnVgVUYeL8iPI/Paw741GipJNIpOGrI="
 HOST = "mail.example.net"
-SETTINGS = {"hostname": HOST, "public.hostname": HOST, "public.ports": "standard", "public.spf": "ip4:192.0.2.25",
+SETTINGS = {"hostname": HOST, "public.hostname": HOST, "public.ports": "standard", "public.spf": "ip4:192.0.2.25", "public.https": "on",
             "storage.undelete_retention": "7d", "storage.map_size": "16 GiB"}
 RULES = [Rule("RCPT", "550 5.1.1 no such user", match="nobody@"), Rule("RCPT", "451 4.7.1 greylisted, try again later", match="busy@")]
 
@@ -36,8 +36,8 @@ class World:
             self.remote = stack.enter_context(Remote(RULES))
             self.server = pillarbox.Server({**SETTINGS, **self.dns.settings(), **self.remote.settings()}).start()
             stack.callback(self.server.stop)
-            # A script clicks faster than a person.
-            self.api = api.Api(self.server, {"api.tenant_rate": 1000, "api.stranger_rate": 1000}).start()
+            # The default rates, which Api would turn off: the console must keep within them.
+            self.api = api.Api(self.server, {"api.tenant_rate": 200, "api.stranger_rate": 5}).start()
             self.operator = self.api.token("operator", name="setup")
             self.stack = stack.pop_all()
         return self

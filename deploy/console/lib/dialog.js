@@ -31,13 +31,17 @@ export function dialog(title, content) {
  * @returns {void}
  */
 export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
+  const cancel = button('Cancel', () => element.close(), { reads: true });
+  /** @type {HTMLDialogElement} */
   const element = dialog(title, (close) => form({
     submit,
     danger,
-    buttons: button('Cancel', close, { reads: true }),
+    buttons: cancel,
     async save(values) {
-      // The error of a request that is under way needs its form.
+      // A request that is under way cannot be cancelled. If the dialog is closed meanwhile, a toast has the error.
+      cancel.textContent = 'Close';
       const result = await save(values).catch((error) => {
+        cancel.textContent = 'Cancel';
         if (!element.open) toast(text(messageOf(error)), 'bad');
         throw error;
       });
@@ -47,7 +51,7 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
     },
   }, ...fields));
   // Enter must not destroy anything by accident.
-  if (danger && !element.querySelector('input')) /** @type {HTMLElement} */ (element.querySelector('[type=button]')).focus();
+  if (danger && !element.querySelector('input')) cancel.focus();
 }
 
 /** Shows a password or token that the server does not keep. @param {Child} title @param {string} secret @param {Child} explanation */

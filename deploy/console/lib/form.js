@@ -28,9 +28,9 @@ export function addressField(name, label, options) {
   return field(name, label, { inputmode: 'email', required: true, ...options });
 }
 
-/** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {string} hint */
-export function sizeField(name, label, size, hint) {
-  return field(name, `${label} in GiB`, { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', hint });
+/** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {FieldOptions} [options] */
+export function sizeField(name, label, size, options) {
+  return field(name, `${label} in GiB`, { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', placeholder: 'No limit', ...options });
 }
 
 /** @param {string} name @param {Child} label @param {string} value @param {FieldOptions} [options] */

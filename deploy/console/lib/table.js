@@ -17,6 +17,7 @@ import { empty, row } from './ui.js';
  */
 
 const PAGE_ROWS = 50;
+const PAGE_REQUESTS_MAX = 20;
 const TYPING_MS = 200;
 
 /** A click anywhere in a row follows the link of its first cell. @param {MouseEvent & {target: Element, currentTarget: Element}} event */
@@ -48,6 +49,22 @@ function searchBox(label, changed) {
 }
 
 /**
+ * The server looks at only so many rows for one answer, so a search may need several to fill a page.
+ * @param {string} route @param {import('./api.js').Query} query @param {string | null} after @param {() => boolean} wanted
+ */
+async function readPage(route, query, after, wanted) {
+  const items = [];
+  let next = after;
+  for (let i = 0; i < PAGE_REQUESTS_MAX && items.length < PAGE_ROWS && wanted(); i++) {
+    const answer = await api.get(route, { ...query, after: next, limit: PAGE_ROWS - items.length });
+    items.push(...answer.items);
+    next = answer.next;
+    if (!next) break;
+  }
+  return { items, next };
+}
+
+/**
  * A list of the API, of which the browser holds one page.
  * @template T
  * @param {object} options
@@ -75,8 +92,8 @@ export function pagedTable({ route, query, columns, none, search, tools, every }
 
   async function render() {
     const { after, skipped } = starts[starts.length - 1];
-    /** @type {{items: T[], next: string | null}} */
-    const { items, next } = await api.get(route, { ...query, search: word, after, limit: PAGE_ROWS });
+    const asked = word;
+    const { items, next } = await readPage(route, { ...query, search: word }, after, () => word === asked);
     const range = items.length ? `Rows ${number(skipped + 1)} to ${number(skipped + items.length)}` : 'No rows';
     if (!every) status.textContent = range;
     if (items.length === 0 && !next && !after) return word ? empty('search', ['Nothing matches “', text(word), '”']) : none;

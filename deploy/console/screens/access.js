@@ -160,7 +160,7 @@ function auditCard() {
     columns: [
       { title: 'Action', cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
       { title: 'Change', cell: difference },
-      { title: 'By', cell: (line) => [text(line.who ?? ''), line.client && muted(line.client)] },
+      { title: 'By', cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
       { title: 'When', cell: (line) => when(line.time) },
     ],
   }));

@@ -58,7 +58,7 @@ function settingsCard({ domain, default_quota_bytes, dmarc }) {
     toast('The settings are saved.');
   }
   return card({ title: 'Settings' }, form({ submit: 'Save settings', save },
-    sizeField('default_quota_bytes', 'Space of new users', default_quota_bytes, 'If empty, there is no limit.'),
+    sizeField('default_quota_bytes', 'Space of new users', default_quota_bytes),
     select('dmarc', 'Incoming mail with a forged sender', [['mark', 'Deliver it'], ['quarantine', 'Put it into Junk'], ['reject', 'Refuse it']],
       { value: dmarc, hint: 'For mail that fails DMARC. It is never treated more strictly than the sender’s domain asks.' })));
 }

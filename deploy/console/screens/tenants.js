@@ -20,7 +20,7 @@ function tenantFields(tenant) {
   const limit = (key, label) => field(`limits.${key}`, label, { type: 'number', min: 0, value: tenant?.limits[key] || '', placeholder: 'No limit' });
   return [
     fieldRow(limit('domains', 'Domains'), limit('users', 'Users'), limit('aliases', 'Aliases'),
-      sizeField('limits.quota_bytes', 'Space', tenant?.limits.quota_bytes ?? null, 'The sum of its users’ space.')),
+      sizeField('limits.quota_bytes', 'Space', tenant?.limits.quota_bytes ?? null, { hint: 'For all its users together.' })),
     field('external_id', 'Customer number', { value: tenant?.external_id, hint: 'Its ID in your billing system, if any.' }),
   ];
 }
@@ -36,7 +36,7 @@ function addTenant() {
     title: 'Add a tenant', submit: 'Add tenant', message: 'The tenant is added.',
     save: (values) => api.create(path`/tenants/${values.text('tenant')}`, tenantOf(values)),
     done({ tenant }) { location.hash = path`#/tenants/${tenant}`; },
-  }, field('tenant', 'Name', { required: true, hint: 'Letters, digits and hyphens. It cannot be changed later.' }), tenantFields());
+  }, field('tenant', 'Name', { required: true, hint: 'Small letters, digits and hyphens. It cannot be changed later.' }), tenantFields());
 }
 
 /** The dialogs that change a tenant. @param {Tenant} tenant @param {() => unknown} done */

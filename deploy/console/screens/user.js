@@ -21,7 +21,7 @@ function changes({ user: address, quota_bytes, disabled }, done) {
     space: () => formDialog({
       title: 'Change the space', submit: 'Save', message: 'The space is changed.', done,
       save: (values) => api.patch(route, { quota_bytes: values.bytes('quota_bytes') }),
-    }, sizeField('quota_bytes', 'Space', quota_bytes, 'If empty, there is no limit.')),
+    }, sizeField('quota_bytes', 'Space', quota_bytes)),
 
     password: () => formDialog({
       title: ['Reset the password of ', text(address)], submit: 'Reset password', message: 'The password is reset.', done,

@@ -27,7 +27,7 @@ function addUser(filter, done) {
   },
   addressField('address', 'Address', { placeholder: filter.example('name') }),
   newPasswordField(),
-  sizeField('quota_bytes', 'Space', null, 'If empty, the domain’s default.'));
+  sizeField('quota_bytes', 'Space', null, { placeholder: 'The domain’s default' }));
 }
 
 /** @param {Filter} filter */

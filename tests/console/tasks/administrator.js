@@ -80,6 +80,9 @@ export const long = {
     await tab.press('Make new keys');
     await tab.sees('Use the new keys');
     await tab.check('domain-settings');
+    await world.publish((await world.get('/domains/claimed.example/dns')).items.filter((r) => r.purpose === 'DKIM'));
+    await tab.press('Use the new keys');
+    await tab.sees('Retired');
     await tab.ask('Remove', 'Remove domain', { 'To confirm, type claimed.example': 'claimed' });
     await tab.sees('This is not the same name.');
     await tab.submit('Remove domain', { 'To confirm, type claimed.example': 'claimed.example' });
@@ -151,6 +154,22 @@ export const long = {
     await tab.ask('Remove info@import.example', 'Remove alias');
     await tab.seesNo('deputy@example.com');
     assert.deepEqual((await world.get('/aliases?domain=import.example')).items.map((a) => a.alias), ['@import.example']);
+  },
+
+  async aLongImportShowsItsProgress(tab, world) {
+    await world.customer('slow', []);
+    await tab.go(await world.link('domain', 'slow.example'));
+    await tab.press('Users');
+    // Hashing these passwords takes longer than the server lets a request wait.
+    await tab.ask('Import', 'Check the file', { File: csv('address,password', ...Array.from({ length: 50 }, (_, n) => `user${n},secret number ${n}`)) });
+    await tab.sees('50 new');
+    await tab.submit('Import');
+    await tab.page.locator('dialog progress[value]').waitFor();
+    await tab.picture('job');
+    await tab.page.keyboard.press('Escape');
+    await tab.page.getByText('The file is imported.').waitFor({ timeout: 300000 });
+    assert.equal(await tab.page.getByRole('progressbar').count(), 0);
+    await tab.sees('user0@slow.example');
   },
 
   async administratorFindsAMessage(tab, world) {

@@ -1,5 +1,6 @@
 // Whatever people write stays text, and breaks no layout.
 import assert from 'node:assert/strict';
+import { PHONE } from '../browser.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>"\'&amp;</bdi><script>alert(2)</script>';
 const HOSTILE = `${MARKUP} \u202eשלום ${'W'.repeat(100)}`;
@@ -29,7 +30,7 @@ export const short = {
     await world.deliver('orders@example.com', address, HOSTILE);
     await world.empty_inbox(address);
     await world.add_folder(address, MARKUP.replaceAll('/', ''), 100);
-    await tab.page.setViewportSize({ width: 375, height: 720 });
+    await tab.page.setViewportSize(PHONE);
     await tab.go(await world.link('user', address));
     await tab.sees(MARKUP.replaceAll('/', ''));
     await intact(tab, 'folders');
@@ -78,7 +79,7 @@ export const long = {
     const password = await world.customer('fields', ['office', 'sales']);
     await world.put('/administrators/office@fields.example', { role: 'provider' });
     tab.allowed.push(401, 403, 404, 409, 422);
-    await tab.page.setViewportSize({ width: 375, height: 720 });
+    await tab.page.setViewportSize(PHONE);
     await tab.go('');
     await sendEverywhere(tab, 'sign-in');
     await tab.signIn('office@fields.example', password);

@@ -1,11 +1,13 @@
 // A small provider's data, on which every screen is checked and the README's picture is taken.
 import assert from 'node:assert/strict';
-import { statSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../packages.js';
 
 const GIB = 2 ** 30;
 const OWN = 'postmaster@bakery.example';
+const PICTURE = { width: 1280, height: 816 };
 const PICTURE_BYTES_MAX = 150000;
 
 /** Makes the data, and signs in as an operator who has a mailbox. */
@@ -54,7 +56,11 @@ export const byHand = {
     await provider(tab, world);
     await tab.go('#/domains/bakery.example');
     await tab.sees('1 record needs attention');
-    await tab.page.screenshot({ path: file });
+    await tab.page.setViewportSize(PICTURE);
+    const cdp = await tab.page.context().newCDPSession(tab.page);
+    const { data } = await cdp.send('Page.captureScreenshot', { clip: { x: 0, y: 0, ...PICTURE, scale: 1.5 } });
+    writeFileSync(file, data, 'base64');
+    execFileSync('mogrify', ['-strip', '+dither', '-colors', '128', '-quality', '90', '-define', 'png:format=png8', file]);
     assert.ok(statSync(file).size < PICTURE_BYTES_MAX);
   },
 };

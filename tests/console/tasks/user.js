@@ -1,6 +1,7 @@
 // What users do for themselves.
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
+import { PHONE } from '../browser.js';
 import { require } from '../packages.js';
 
 /** RFC 6238, for the time step so many after this one. */
@@ -124,7 +125,7 @@ export const long = {
   },
 
   async userBringsBackAWholeFolderOnAPhone(tab, world) {
-    await tab.page.setViewportSize({ width: 375, height: 720 });
+    await tab.page.setViewportSize(PHONE);
     const { address } = await signedIn(tab, world, 'phone');
     for (const subject of ['One', 'Two', 'Three']) await world.deliver('orders@example.com', address, subject);
     await world.empty_inbox(address);
