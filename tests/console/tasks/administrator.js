@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 const csv = (...lines) => ({ buffer: Buffer.from(`${lines.join('\r\n')}\r\n`) });
 
 /** Presses Tab until the control of this name has the focus. */
-async function tabTo(tab, name) {
+async function tabTo(tab, name, key = 'Tab') {
   for (let presses = 0; presses < 40; presses++) {
-    await tab.page.keyboard.press('Tab');
+    await tab.page.keyboard.press(key);
     if (await tab.page.evaluate(() => document.activeElement.ariaLabel ?? document.activeElement.textContent) === name) return;
   }
   assert.fail(`Tab does not reach ${name}`);
@@ -24,7 +24,7 @@ export const short = {
     await tabTo(tab, 'Skip to the content');
     await keyboard.press('Enter');
     assert.match(await focused(tab), /^MAIN/);
-    await tabTo(tab, 'Users');
+    await tabTo(tab, 'Users', 'Shift+Tab');
     await keyboard.press('Enter');
     await tab.sees('No users yet');
     assert.equal(await focused(tab), 'H1 Users');
