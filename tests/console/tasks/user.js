@@ -62,10 +62,15 @@ export const short = {
 };
 
 export const long = {
-  async userMakesAndRevokesAnApplicationPassword(tab, world) {
+  async userSetsUpADevice(tab, world) {
     const { address } = await signedIn(tab, world, 'devices');
     const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Profile for iPhone and Mac')]);
     assert.match((await (await download.createReadStream()).toArray()).join(''), /<plist[^]*office@devices\.example/);
+    await tab.press('Away and forward');
+    for (const [name, answer] of [['Save away message', 'saved, and off'], ['Save forward', 'Mail is not forwarded.'], ['Save senders', 'senders are saved']]) {
+      await tab.press(name);
+      await tab.sees(answer);
+    }
     await tab.press('Security');
     await tab.ask('New password', 'Make password', { Name: 'phone', Expires: { choose: '30d' } });
     const secret = await tab.secret();
