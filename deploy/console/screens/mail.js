@@ -13,6 +13,7 @@ import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/
  * @typedef {object} User
  * @property {string} user
  * @property {boolean} disabled
+ * @property {number} application_passwords
  * @property {number} used_bytes
  * @property {number} used_messages
  * @property {number} quota_bytes

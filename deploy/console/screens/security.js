@@ -34,7 +34,7 @@ function changePassword() {
   currentPassword('old_password'),
   field('password', 'New password', { ...NEW, minlength: 8, hint: 'At least 8 characters. Several unrelated words make a good one.' }),
   field('again', 'New password again', NEW),
-  muted('You are signed out everywhere, and your mail programs will ask for the new password.'));
+  muted('You are signed out, and mail programs will ask for the new password. Application passwords go on working.'));
 }
 
 /** @param {string} content */
@@ -153,7 +153,7 @@ export function sessionsCard(address) {
     save: () => api.delete(path`/users/${address}/sessions`),
     message: 'The mail programs are disconnected.',
     done: list.reload,
-  }, h('p', {}, 'A program that knows a password connects again by itself. To shut a stranger out, change the password.'));
+  }, h('p', {}, 'A program that knows a password connects again by itself. To shut a stranger out, change the password, and revoke application passwords.'));
   return card({ title: 'Sessions', lead: 'Who is signed in to this mailbox now.', actions: button('Disconnect mail programs', disconnect) }, list);
 }
 

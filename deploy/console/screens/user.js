@@ -5,7 +5,7 @@ import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes } from '../lib/format.js';
-import { badge, card, columns, muted, page, row, setting, tabs } from '../lib/ui.js';
+import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
@@ -15,7 +15,7 @@ import { appPasswordsCard, sessionsCard } from './security.js';
 /** @typedef {import('./mail.js').User} User */
 
 /** The dialogs that change a user. @param {User} user @param {() => unknown} done */
-function changes({ user: address, quota_bytes, disabled }, done) {
+function changes({ user: address, quota_bytes, disabled, application_passwords }, done) {
   const route = path`/users/${address}`;
   return {
     space: () => formDialog({
@@ -26,7 +26,8 @@ function changes({ user: address, quota_bytes, disabled }, done) {
     password: () => formDialog({
       title: ['Reset the password of ', text(address)], submit: 'Reset password', message: 'The password is reset.', done,
       save: (values) => api.patch(route, { password: values.raw('password') }),
-    }, newPasswordField(), muted('The user is signed out everywhere.')),
+    }, newPasswordField(), muted('The user is signed out.'),
+    application_passwords > 0 && notice('warn', 'Application passwords go on working. To shut a stranger out, also revoke them under “Mail programs”.')),
 
     totp: () => formDialog({
       title: 'Turn off two-step sign-in?', submit: 'Turn off', message: 'Two-step sign-in is off.', danger: true,
