@@ -96,7 +96,8 @@ static enum err login_refuse(struct verb *v)
         return verb_fail(v, ERR_AUTH, NULL, "the link has been used, or has expired");
     }
     verb_code(v, "login_failed");
-    return verb_fail(v, ERR_AUTH, NULL, "the address or the password is wrong");
+    return verb_fail(v, ERR_AUTH, NULL,
+                     "the address or the password is wrong, or the account is disabled or suspended");
 }
 
 /* Writes the session, and makes its holder the caller. */
