@@ -8,8 +8,10 @@ import imaplib
 import itertools
 import json
 import os
+import signal
 import sys
 import time
+from unittest import mock
 
 import api
 import case
@@ -386,6 +388,33 @@ class Apply(TenantCase):
                 self.assertNotIn("s3cret", json.dumps(own.post("/apply", body, (400, 422))))
         self.assertEqual(self.writes(refuse), [])
         self.assertEqual([row["user"] for row in own.items("/users")], ["old@own.test"])  # a reserved name has no audit line
+
+
+class Interrupted(TenantCase):
+    def test_an_apply_that_is_killed_at_any_write_is_finished_by_the_next(self):
+        states = []
+        for n in range(1, 40):
+            tenant, killed = f"cut{n}", False
+            first = {"tenant": "@", "limits": {"users": 2, "aliases": 1, "quota_bytes": 10},
+                     "domains": [{"domain": "@.test", "no_dkim": True, "default_quota_bytes": 5}],
+                     "users": [{"user": "a%@.test", "password_hash": ssha("pw")}, {"user": "b%@.test"}],
+                     "aliases": [{"alias": "c%@.test", "targets": ["a%@.test"]}], "identities": [{"user": "b%@.test", "grants": ["c%@.test"]}]}
+            second = {**first, "users": [{"user": "a%@.test", "quota_bytes": 8}, {"user": "c%@.test", "quota_bytes": 2}], "aliases": [],
+                      "identities": []}
+            for document in first, second:
+                text = json.dumps(document).replace("@", tenant).replace("%", "@")
+                with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+                    done = self.server.ctl("apply", "-", "--write", "--prune", stdin=text, check=False)
+                self.assertIn(done.returncode, (0, -signal.SIGKILL), done.stderr)
+                killed = killed or done.returncode != 0
+                self.provider.post("/apply?prune=true", text.encode())
+                self.assertEqual(self.provider.post("/apply?prune=true", text.encode())["changes"], [])
+                found = [self.provider.get(f"/tenants/{tenant}/state"), self.provider.get(f"/tenants/{tenant}")["counts"]]
+                states.append(json.dumps(found).replace(tenant, ""))
+            if not killed:
+                break
+        self.assertEqual((killed, n > 8), (False, True))
+        self.assertEqual(states, states[-2:] * n)
 
 
 class Many(TenantCase):

@@ -48,7 +48,7 @@ static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const
                              json_object(), false};
     TRY(differences_add(wanted, s->present, s->members));
     json_object_del(s->members, verb_state_kinds[kind].key);
-    if (s->present != NULL) {
+    if (s->present != NULL && !verb_state_is_only_name(kind, s->present)) {
         s->action = STEP_CHANGE;
     } else if (kind == STATE_DOMAIN &&
                json_object_set_new(s->members, "tenant", json_string(verb_state_tenant(&p->wanted))) != 0) {
@@ -111,7 +111,8 @@ static bool is_yet_to_come(struct verb *v, const struct verb_plan *p, enum state
 {
     return name != NULL && verb_state_fold(v, kind, name, &name) == OK &&
            json_object_get(p->wanted.entries[kind], name) != NULL &&
-           json_object_get(p->present.entries[kind], name) == NULL;
+           (json_object_get(p->present.entries[kind], name) == NULL ||
+            verb_state_is_only_name(kind, json_object_get(p->present.entries[kind], name)));
 }
 
 /* Whether earlier steps take the reason for this error away. */

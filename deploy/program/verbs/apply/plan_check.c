@@ -164,7 +164,8 @@ static void step_count(const struct verb_plan *p, const struct apply_step *s, st
 {
     const bool was_alias_domain = json_is_string(json_object_get(s->present, "alias_of"));
     const bool is_alias_domain = s->wanted != NULL && json_is_string(member_after(s->wanted, s->present, "alias_of"));
-    io[s->kind].more += s->action == STEP_ADD && (s->kind != STATE_ALIAS || !verb_plan_leaves(p, STATE_USER, s->name));
+    io[s->kind].more += s->action == STEP_ADD && s->present == NULL &&
+                        (s->kind != STATE_ALIAS || !verb_plan_leaves(p, STATE_USER, s->name));
     io[s->kind].less += s->action == STEP_REMOVE;
     io[STATE_ALIAS].more += is_alias_domain && !was_alias_domain;
     io[STATE_ALIAS].less += was_alias_domain && !is_alias_domain;
@@ -195,12 +196,17 @@ enum err verb_plan_check_limits(struct verb *v, const struct verb_plan *p)
     struct plan_amount counts[STATE_KINDS] = {{0}};
     struct plan_amount quota = {0};
     const Pb__Tenant *tenant;
+    const char *name;
+    json_t *user;
     if (p->steps[0].present != NULL) {
         TRY(verb_tenant_get(v, p->steps[0].name, &tenant));
         counts[STATE_DOMAIN].has = tenant->counts->domains;
         counts[STATE_USER].has = tenant->counts->users;
         counts[STATE_ALIAS].has = tenant->counts->aliases;
-        quota.has = tenant->counts->quota_bytes;
+    }
+    json_object_foreach(p->present.entries[STATE_USER], name, user)
+    {
+        quota.has = saturated_sum(quota.has, amount_of(json_object_get(user, "quota_bytes")));
     }
     for (const struct apply_step *s = p->steps; s < p->steps + p->n_steps; s++) {
         step_count(p, s, counts);

@@ -43,6 +43,11 @@ bool verb_state_is_forward(const json_t *alias)
     return json_is_true(json_object_get(alias, "forward"));
 }
 
+bool verb_state_is_only_name(enum state_kind kind, const json_t *present)
+{
+    return kind == STATE_USER && json_object_size(present) == 1;
+}
+
 enum err verb_state_fold(struct verb *v, enum state_kind kind, const char *name, const char **out)
 {
     if (kind == STATE_TENANT) {

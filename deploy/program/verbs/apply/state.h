@@ -38,5 +38,7 @@ const char *verb_state_tenant(const struct verb_state *s);
  * among the aliases. Resets the arena. */
 MUST_CHECK enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *io);
 bool verb_state_is_forward(const json_t *alias);
+/* A user whose making or removal was cut short has only its name. */
+bool verb_state_is_only_name(enum state_kind kind, const json_t *present);
 
 #endif /* DEPLOY_PROGRAM_VERBS_APPLY_STATE_H */

@@ -112,7 +112,6 @@ static enum err present_account_note(struct verb *v, size_t i, const Pb__ReadAcc
     return OK;
 }
 
-/* A name without an account is left out. */
 static enum err present_users_read(struct verb *v, uint64_t tenant, struct verb_state *s)
 {
     SCOPED(present_users_fini) struct present_users u = {.entries = json_array()};
@@ -123,9 +122,7 @@ static enum err present_users_read(struct verb *v, uint64_t tenant, struct verb_
     for (size_t i = 0; i < json_array_size(u.entries); i++) {
         json_t *entry = json_array_get(u.entries, i);
         arena_reset(&v->arena);
-        if (json_object_size(entry) > 1) {
-            TRY(present_add(v, s, STATE_USER, json_string_value(json_object_get(entry, "user")), json_incref(entry)));
-        }
+        TRY(present_add(v, s, STATE_USER, json_string_value(json_object_get(entry, "user")), json_incref(entry)));
     }
     return OK;
 }

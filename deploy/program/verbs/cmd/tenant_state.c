@@ -32,7 +32,7 @@ static enum err entries_append(struct buf *out, enum state_kind kind, json_t *en
     json_object_foreach(entries, name, entry)
     {
         json_object_del(entry, "tenant");
-        if (!verb_state_is_forward(entry)) {
+        if (!verb_state_is_forward(entry) && !verb_state_is_only_name(kind, entry)) {
             TRY(buf_printf(out, "%s\n  ", between));
             TRY(value_append(out, entry, 0));
             between = ",";
