@@ -6,7 +6,7 @@ import { require, ROOT } from './packages.js';
 
 const WAIT_MS = 60000;
 const DESKTOP = { width: 1280, height: 800 };
-const TABLET = { width: 900, height: 700 }; // the narrowest that has the sidebar
+const TABLET = { width: 1024, height: 700 }; // the narrowest that has the sidebar
 export const PHONE = { width: 375, height: 720 };
 
 export function launch() {
