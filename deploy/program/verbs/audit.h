@@ -12,9 +12,10 @@
 
 #include "deploy/program/verbs/call.h"
 
-/* Describes a change that the next write makes; once for each, if it makes several. The texts are copied, and cut at
- * 1 KiB. That write fails instead of going without its line: with ERR_NOMEM if a text is NULL (so the result of
- * arena_printf needs no check), with ERR_LIMIT beyond 1,000 changes or when words and write exceed a frame.
+/* Describes a change that the next write makes; once for each, if it makes several. It may ask the directory whose the
+ * subject is. The texts are copied, and cut at 1 KiB. That write fails instead of going without its line: with
+ * ERR_NOMEM if a text is NULL (so the result of arena_printf needs no check), with ERR_LIMIT beyond 1,000 changes or
+ * when words and write exceed a frame.
  *
  * The write uses the words up, also when it is refused. After ERR_STALE and ERR_UNSUPPORTED they serve another try of
  * the same method, unless verb_audit is called anew: so it may be called before verb_setting_change or in its `edit`.
@@ -30,15 +31,15 @@ void verb_audit_scope(struct verb *v, const char *tenant, const char *name);
  */
 void verb_audit_each(struct verb *v, void (*describe)(void *user, const struct backend_request *req), void *user);
 
+/* Has a line of the audit log written now, for a command that gives data away: call it before the first byte
+ * leaves. */
+MUST_CHECK enum err verb_audit_access(struct verb *v, const char *subject, const char *what);
 /* The next call carries the words although it is a read. */
 void verb_audit_with_read(struct verb_audit *a);
 
-/* --- for verb.c and call.c --- */
+/* --- for verb.c --- */
 
-MUST_CHECK enum err verb_audit_new(struct verb *v, struct verb_audit **out);
+MUST_CHECK enum err verb_audit_new(const struct verb *v, struct verb_audit **out);
 void verb_audit_free(struct verb_audit *a);
-/* Appends what stands in front of a request's message. */
-MUST_CHECK enum err verb_audit_pack(struct verb_audit *a, const struct backend_request *req, struct buf *out);
-void verb_audit_answered(struct verb_audit *a, enum method method, enum err status);
 
 #endif /* DEPLOY_PROGRAM_VERBS_AUDIT_H */

@@ -1,6 +1,6 @@
 #include "deploy/program/verbs/call.h"
 
-#include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/audit_words.h"
 #include "deploy/program/verbs/cluster/outage.h"
 #include "deploy/program/verbs/note.h"
 #include "frontend/backend/gateway.h"
@@ -36,13 +36,27 @@ static bool call_gives_up(void *caller, const struct backend_request *req, struc
             (e == ERR_UNAVAILABLE && verb_outage_of_restore(v, map, req->method, waited_ms)));
 }
 
+/* An empty write stores the lines of a read. Repairs must work while the directory is down, so only a kick waits. */
+static void read_lines_store(struct verb *v, enum method method)
+{
+    const Pb__OpAuditAdd op = PB__OP_AUDIT_ADD__INIT;
+    const struct verb_exchange x = {
+        .method = METHOD_AUDIT_ADD, .message = &op.base, .once = method != METHOD_SESSION_KICK};
+    if (backend_has(v->backend, FEATURE_AUDIT) && verb_exchange(v, &x) != OK) {
+        verb_warn(v, "the audit line is only in the node's log, since the directory has not taken it");
+    }
+    verb_audit_forget(v->audit);
+}
+
 static void call_after(void *caller, const struct backend_request *req, const struct backend_reply *reply,
                        enum err status, bool out_of_time)
 {
     struct verb *v = caller;
     (void)reply;
+    if (verb_audit_answered(v->audit, req->method, status)) {
+        read_lines_store(v, req->method);
+    }
     v->unanswered = out_of_time;
-    verb_audit_answered(v->audit, req->method, status);
 }
 
 static enum err client_open(struct verb *v)
@@ -80,7 +94,7 @@ enum err verb_exchange(struct verb *v, const struct verb_exchange *x)
     SCOPED_REPLY(reply);
     enum err e = client_open(v);
     if (e != OK) {
-        verb_audit_answered(v->audit, x->method, e);
+        (void)verb_audit_answered(v->audit, x->method, e);
         return e;
     }
     TRY(backend_call(v->backend, &req, x->out_reply != NULL ? &v->arena : &unwanted, &reply));
@@ -166,14 +180,6 @@ enum err verb_map(struct verb *v, const Pb__ReadMapResult **out)
     TRY(e);
     *out = map;
     return OK;
-}
-
-enum err verb_audit_access(struct verb *v, const char *subject, const char *what)
-{
-    const Pb__ReadMapResult *map;
-    verb_audit(v, subject, "", what);
-    verb_audit_with_read(v->audit);
-    return verb_map(v, &map);
 }
 
 enum err verb_shards(struct verb *v, uint32_t *out_shards)

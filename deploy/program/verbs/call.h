@@ -29,9 +29,6 @@ MUST_CHECK enum err verb_require(struct verb *v, enum feature feature);
 MUST_CHECK enum err verb_backend(struct verb *v, struct backend **out);
 /* The cluster as the node sees it; in the arena. */
 MUST_CHECK enum err verb_map(struct verb *v, const Pb__ReadMapResult **out);
-/* Has a line of the audit log (audit.h) written now, for a command that gives data away: call it before the first byte
- * leaves. */
-MUST_CHECK enum err verb_audit_access(struct verb *v, const char *subject, const char *what);
 /* The cluster's number of account shards. */
 MUST_CHECK enum err verb_shards(struct verb *v, uint32_t *out_shards);
 

@@ -1,6 +1,7 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/migration/cluster_reader.h"
 #include "deploy/program/migration/maildir/maildir_writer.h"
+#include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/users/account.h"
 #include "proto/base/scope.h"

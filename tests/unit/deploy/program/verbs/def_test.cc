@@ -1,4 +1,5 @@
 /* The descriptors of all verbs, and the checks that the dispatcher makes by them. */
+#include <algorithm>
 #include <set>
 
 #include "tests/unit/deploy/program/verbs/test_caller.hh"
@@ -29,7 +30,9 @@ void expect_described(const struct verb_cell *cells)
     std::set<std::string> names;
     for (const struct verb_cell *c = cells; c->name != nullptr; c++) {
         SCOPED_TRACE(c->name);
-        EXPECT_TRUE(is_snake_case(c->name) && names.insert(c->name).second);
+        std::string flat = c->name;
+        std::replace(flat.begin(), flat.end(), '.', '_'); /* a dot nests */
+        EXPECT_TRUE(is_snake_case(flat.c_str()) && names.insert(c->name).second);
         EXPECT_TRUE(c->type >= CELL_TEXT && c->type <= CELL_LIST);
         EXPECT_TRUE(has_text(c->help));
         ASSERT_EQ(c->type == CELL_LIST, c->cells != nullptr);
