@@ -97,8 +97,17 @@ export class Values {
   /** Of a `sizeField`. @param {string} name */
   bytes(name) { return Math.ceil(this.number(name) * GIB); }
 
-  /** One entry for each line, or between commas. @param {string} name */
-  list(name) { return this.raw(name).split(/[\n,]/).map((entry) => entry.trim()).filter(Boolean); }
+  /** Entries between line ends, commas or semicolons. Of "Name <address>", as mail programs copy it, the address. @param {string} name */
+  list(name) {
+    const entries = this.raw(name).replace(/"[^"\n]*" *</g, '<').split(/[\n,;]/);
+    return entries.map((entry) => entry.trim().replace(/^[^<>]*<([^<>]+)>$/, '$1')).filter(Boolean);
+  }
+
+  /** A name as the server takes it: "Office iPhone 15" becomes "office-iphone-15". @param {string} name */
+  label(name) {
+    const words = this.text(name).normalize('NFKD').toLowerCase().replace(/[\p{M}'’]/gu, '').match(/[a-z0-9]+/g);
+    return words?.join('-').slice(0, 32) ?? this.text(name);
+  }
 }
 
 /** An error to throw from `save`, which is shown at that field. @param {string} name @param {string} detail */

@@ -97,7 +97,7 @@ function tokensCard() {
   const add = () => formDialog({
     title: 'New token', submit: 'Make token',
     save: (values) => api.post('/tokens', {
-      name: values.text('name'),
+      name: values.label('name'),
       ...grantOf(values),
       expires: values.text('expires') || undefined,
       networks: values.text('networks') ? values.list('networks') : undefined,
@@ -138,7 +138,8 @@ function tokensCard() {
 function action({ verb, before }) {
   /** @type {Record<string, string>} */
   const words = {
-    add: before ? 'changed' : 'added', set: before ? 'changed' : 'set', remove: 'removed', rename: 'renamed', restore: 'restored',
+    add: before ? 'changed' : 'added', set: before ? 'changed' : 'saved', remove: 'removed', rename: 'renamed', restore: 'restored',
+    me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
     admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
   return verb.replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());

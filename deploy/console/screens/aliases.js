@@ -55,7 +55,8 @@ export default async function (view) {
     /** @type {import('../lib/table.js').Column<Alias>[]} */
     columns: [
       { title: 'Alias', cell: (a) => row(h('strong', {}, text(a.alias)),
-        a.alias.startsWith('@') && badge('plain', 'Catch-all'), a.forward && badge('plain', 'Forward of a user')) },
+        a.alias.startsWith('@') && badge('plain', a.targets[0]?.startsWith('@') ? 'Alias domain' : 'Catch-all'),
+        a.forward && badge('plain', 'Forward of a user')) },
       { title: 'Delivers to', cell: (a) => texts(a.targets) },
       { title: 'Actions', kind: 'actions', cell: (a) => row(a.forward ? forwardLink(a) : [
         button('', () => edit(a), { icon: 'edit', kind: 'quiet', name: `Edit ${a.alias}` }),

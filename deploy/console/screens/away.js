@@ -41,6 +41,7 @@ function vacationCard(route, vacation) {
     const from = values.text('from') === first ? vacation.from : midnight(values.text('from'), 0);
     const until = values.text('until') === last ? vacation.until : midnight(values.text('until'), 1);
     if (from && until && until <= from) throw fieldError('until', 'The last day is before the first.');
+    if (values.flag('enabled') && until && until < Date.now() / 1000) throw fieldError('until', 'This day is over, so nobody would get an answer.');
     const saved = await api.put(route, { enabled: values.flag('enabled'), subject: values.text('subject'), text: values.raw('text'), from, until });
     fill(state, vacationState(saved));
     toast(saved.enabled ? 'The away message is saved.' : 'The away message is saved, and off.');
@@ -60,6 +61,8 @@ function forwardCard(route, { targets, keep_copy }) {
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
     const to = values.list('targets');
+    const cut = to.find((address) => /@[^.@]*$/.test(address) && !targets.includes(address));
+    if (cut) throw fieldError('targets', `${cut} has no complete domain, so its mail would not arrive.`);
     await api.put(route, { targets: to, keep_copy: values.flag('keep_copy') || to.length === 0 });
     toast(to.length ? 'Mail is forwarded.' : 'Mail is not forwarded.');
   }

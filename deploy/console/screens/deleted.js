@@ -51,7 +51,8 @@ export function deletedMail(address) {
     if (groups.length === 0) {
       return card({}, retention_ms
         ? empty('restore', 'Nothing to bring back', `${kept} What is still in the Trash folder can be moved back in a mail program.`)
-        : empty('restore', 'Deleted mail is not kept', 'The provider has turned this off. Look in the Trash folder of the mail program.'));
+        : empty('restore', 'Deleted mail is not kept', 'Look in the Trash folder of the mail program.',
+          may('operator') && [' To keep it from now on, set ', h('code', {}, 'storage.undelete_retention'), '.']));
     }
     return [
       card({ title: 'Recently deleted', lead: `${kept} It returns to the folder that it was in.` }, groupTable(groups)),

@@ -13,10 +13,10 @@ const CHECK_EVERY_S = 30;
 /** @type {Record<string, [title: string, why: string]>} */
 const PURPOSES = {
   address: ['Server address', 'Where the mail server is.'],
-  MX: ['Receiving mail', 'Tells others where to deliver.'],
+  MX: ['Receiving mail', 'Remove earlier MX records.'],
   SPF: ['Allowed senders', 'Names your sending servers.'],
   DKIM: ['Signatures', 'Lets others verify your mail.'],
-  DMARC: ['Forged mail', 'Tells others what to do with it.'],
+  DMARC: ['Forged mail', 'A stricter policy is correct too.'],
   'MTA-STS': ['Encrypted delivery', 'Asks others to insist on TLS.'],
   'TLS-RPT': ['Encryption reports', 'Asks others to report failures.'],
   autoconfig: ['Mail programs', 'Lets them set themselves up.'],

@@ -90,7 +90,7 @@ function addAppPassword(route, changed) {
   formDialog({
     title: 'New application password',
     submit: 'Make password',
-    save: (values) => api.post(route, { name: values.text('name'), expires: values.text('expires') || undefined }),
+    save: (values) => api.post(route, { name: values.label('name'), expires: values.text('expires') || undefined }),
     done({ password }) {
       secretDialog('The application password', password, 'Enter it into the mail program in place of the mailbox’s password.');
       return changed();

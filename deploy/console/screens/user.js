@@ -4,7 +4,7 @@ import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
-import { bytes } from '../lib/format.js';
+import { bytes, duration } from '../lib/format.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
 import { signInAs } from './access.js';
 import { awayCards } from './away.js';
@@ -46,11 +46,13 @@ function changes({ user: address, quota_bytes, disabled, application_passwords }
       save: () => api.patch(route, { disabled: !disabled }),
     }, h('p', {}, disabled ? 'The user can sign in again.' : 'The user is signed out, and cannot sign in. Mail still arrives.')),
 
-    remove: () => formDialog({
+    /** @param {{retention_ms: number}} kept */
+    remove: ({ retention_ms }) => formDialog({
       title: ['Remove ', text(address), '?'], submit: 'Remove user', message: 'The user is removed.', danger: true,
       save: () => api.delete(route),
       done: () => location.replace('#/users'),
-    }, h('p', {}, 'Mail to this address is refused from now on. You can restore the user only for as long as the provider keeps deleted mail.')),
+    }, h('p', {}, 'Mail to this address is refused from now on.'),
+    retention_ms ? muted(`You can restore the user for ${duration(retention_ms / 1000)}.`) : notice('warn', 'All its mail is erased. This cannot be undone.')),
   };
 }
 
@@ -60,10 +62,10 @@ function accountCard(user, changed) {
   return card({ title: 'Account' }, h('div', {},
     setting('Space', user.quota_bytes ? bytes(user.quota_bytes) : 'No limit', button('Change space', change.space)),
     setting('Password', 'Give the user a new one, if it is forgotten or known to others.', button('Reset password', change.password)),
-    setting('Two-step sign-in', 'Turn it off if the user has lost the device.', button('Turn off', change.totp)),
+    setting('Two-step sign-in', 'For a user who has turned it on, and has lost the device.', button('Reset', change.totp)),
     setting('Address', 'Mail, password and settings stay.', button('Rename', change.rename)),
     setting('Signing in', user.disabled ? 'Refused. Mail still arrives.' : 'Allowed.', button(user.disabled ? 'Enable' : 'Disable', change.toggle)),
-    setting('Removal', 'The address stops receiving mail.', button('Remove', change.remove, { kind: 'danger' }))));
+    setting('Removal', 'The address stops receiving mail.', button('Remove', () => api.get(path`/users/${user.user}/deleted`).then(change.remove), { kind: 'danger' }))));
 }
 
 /** @param {import('../screens.js').View} view */

@@ -71,13 +71,20 @@ export const long = {
       await tab.press(name);
       await tab.sees(answer);
     }
+    await tab.submit('Save away message', { 'Answer automatically': true, 'Last day': '2020-01-01' });
+    await tab.sees('This day is over');
+    await tab.submit('Save forward', { 'Forward to': 'desk@example' });
+    await tab.sees('has no complete domain');
+    await tab.submit('Save forward', { 'Forward to': '"Desk, front" <desk@example.com>; Sales <sales@example.com>, shop@example.com' });
+    await tab.sees('Mail is forwarded.');
+    assert.deepEqual((await world.get(`/users/${address}/forward`)).targets.sort(), ['desk@example.com', 'sales@example.com', 'shop@example.com']);
     await tab.press('Security');
-    await tab.ask('New password', 'Make password', { Name: 'phone', Expires: { choose: '30d' } });
+    await tab.ask('New password', 'Make password', { Name: 'Büro’s iPhone 15', Expires: { choose: '30d' } });
     const secret = await tab.secret();
     await world.wait_login(address, secret, true);
     await tab.sees('This browser');
     await tab.check('security');
-    await tab.ask('Revoke phone', 'Revoke');
+    await tab.ask('Revoke buros-iphone-15', 'Revoke');
     await tab.sees('No application passwords');
     await world.wait_login(address, secret, false);
     await tab.ask('Disconnect mail programs', 'Disconnect');
