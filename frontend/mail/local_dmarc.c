@@ -65,7 +65,7 @@ static enum err hash_body(const struct spooled_message *mail, struct signatures 
 static enum err verify_spooled(const struct local_dmarc_config *cfg, const struct local_dmarc_mail *mail,
                                struct arena *arena, struct verdicts *out)
 {
-    const uint64_t client = hash_table_key(mail->tenant, strlen(mail->tenant));
+    const uint64_t client = hash_table_key(mail->originator, strlen(mail->originator));
     const bool whole = mail->content->state != SPOOLED_CUT;
     struct slice header = buf_slice(&mail->content->header);
     struct dns_resolver dns = dns_resolver_make(cfg->dns, client, cfg->time_ms);

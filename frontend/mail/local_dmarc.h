@@ -26,7 +26,7 @@ MUST_CHECK enum err local_dmarc_setting(struct backend *b, const char *address, 
 struct local_dmarc_mail {
     struct spooled_message *content; /* it begins with its Return-Path */
     uint32_t flags;                  /* QUEUE_FLAG_* */
-    const char *tenant;              /* who has redirected it */
+    const char *originator;          /* who has redirected it */
     const char *recipient;
 };
 

@@ -25,7 +25,7 @@ struct policy {
 
 struct send_ticket {
     struct policy policy;
-    Pb__QueueMessage message; /* its id, and the user as its tenant */
+    Pb__QueueMessage message; /* its id, and the user as its originator */
     struct account_ref user;
     struct send_ticket *next;
     bool was_held;  /* when it joined a list */
@@ -143,7 +143,7 @@ static enum err totals_correct(struct backend *b, const Pb__OpSendCount *count)
 static void log_uncorrected(const Pb__QueueMessage *message, enum err e)
 {
     if (e != OK) {
-        log_warn("limit.count", "the totals of a domain could not be corrected", LOG_STR("user", message->tenant),
+        log_warn("limit.count", "the totals of a domain could not be corrected", LOG_STR("user", message->originator),
                  LOG_STR("id", message->id), LOG_ERR(e));
     }
 }
@@ -183,7 +183,7 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     t->user = *user;
     pb__queue_message__init(&t->message);
     t->message.id = mails[0]->message->id;
-    t->message.tenant = t->user.name;
+    t->message.originator = t->user.name;
     TRY(user_policy_load(b, cfg, user->name, arena, &t->policy));
     t->policy.count.recipients = recipients;
     TRY(totals_take(b, t, arena));
@@ -275,7 +275,7 @@ static enum err totals_fail(struct backend *b, const Pb__QueueWork *work, uint32
 {
     struct policy p = {.each = PB__QUEUE_LIMITS__INIT};
     SCOPED_ARENA(arena, ARENA_BYTES);
-    TRY(policy_load(b, work->message->tenant, &arena, &p));
+    TRY(policy_load(b, work->message->originator, &arena, &p));
     if (p.domain_total.failed_percent == 0 && p.cluster_total.failed_percent == 0) {
         return OK;
     }
@@ -288,7 +288,7 @@ static enum err totals_fail(struct backend *b, const Pb__QueueWork *work, uint32
 void send_limits_count_failed(struct backend *b, const Pb__QueueWork *work, uint32_t recipients)
 {
     const Pb__QueueMessage *m = work->message;
-    bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && mail_address_has_at(slice_str(m->tenant));
+    bool by_user = (m->flags & QUEUE_FLAG_FORWARDED) == 0 && mail_address_has_at(slice_str(m->originator));
     if (by_user && recipients > 0) {
         log_uncorrected(m, totals_fail(b, work, recipients));
     }
@@ -298,5 +298,5 @@ void send_limits_log_held(const Pb__QueueMessage *message, const char *reason)
 {
     metric_inc(&metric_holds);
     log_warn("limit.held", "an account's mail is held: see `pillarbox ctl queue status`",
-             LOG_STR("user", message->tenant), LOG_STR("id", message->id), LOG_STR("reason", reason));
+             LOG_STR("user", message->originator), LOG_STR("id", message->id), LOG_STR("reason", reason));
 }

@@ -15,15 +15,15 @@ struct hint {
 
 static struct hint hints[HINTS];
 
-static uint64_t hint_key(const char *tenant, const char *domain)
+static uint64_t hint_key(const char *originator, const char *domain)
 {
-    tenant = mail_address_domain(tenant);
-    return hash_table_key(tenant, strlen(tenant)) * 31 + hash_table_key(domain, strlen(domain));
+    originator = mail_address_domain(originator);
+    return hash_table_key(originator, strlen(originator)) * 31 + hash_table_key(domain, strlen(domain));
 }
 
-uint64_t site_hint_get(const char *tenant, const char *domain)
+uint64_t site_hint_get(const char *originator, const char *domain)
 {
-    uint64_t key = hint_key(tenant, domain);
+    uint64_t key = hint_key(originator, domain);
     const struct hint *h = &hints[key % HINTS];
     uint64_t site = __atomic_load_n(&h->site, __ATOMIC_RELAXED);
     if (site > QUEUE_SITE_NOTICES && __atomic_load_n(&h->check, __ATOMIC_RELAXED) == (key ^ site)) {
@@ -32,9 +32,9 @@ uint64_t site_hint_get(const char *tenant, const char *domain)
     return queue_site_of(slice_str(domain));
 }
 
-void site_hint_set(const char *tenant, const char *domain, uint64_t site)
+void site_hint_set(const char *originator, const char *domain, uint64_t site)
 {
-    uint64_t key = hint_key(tenant, domain);
+    uint64_t key = hint_key(originator, domain);
     struct hint *h = &hints[key % HINTS];
     __atomic_store_n(&h->site, site, __ATOMIC_RELAXED);
     __atomic_store_n(&h->check, key ^ site, __ATOMIC_RELAXED);

@@ -1,7 +1,7 @@
 /* The sites that this process's relays have found for domains. New mail is queued under the site at once, and need not
  * be passed from one relay to another. A table of fixed size that forgets; any thread, without locks.
  *
- * tenant: QueueMessage.tenant, of which the domain counts. domain: QueueParcel.domain. */
+ * originator: QueueMessage.originator, of which the domain counts. domain: QueueParcel.domain. */
 #ifndef FRONTEND_MAIL_SITE_HINT_H
 #define FRONTEND_MAIL_SITE_HINT_H
 
@@ -12,8 +12,8 @@ extern "C" {
 #endif
 
 /* queue_site_of(domain) when no other is known. */
-uint64_t site_hint_get(const char *tenant, const char *domain);
-void site_hint_set(const char *tenant, const char *domain, uint64_t site);
+uint64_t site_hint_get(const char *originator, const char *domain);
+void site_hint_set(const char *originator, const char *domain, uint64_t site);
 
 #ifdef __cplusplus
 }

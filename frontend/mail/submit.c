@@ -128,7 +128,7 @@ static uint32_t notice_flags(const struct submit *s, const struct submit_mail *m
 static bool is_expendable(const struct submit *s, const struct submit_mail *mail)
 {
     bool returned = s->kind == SUBMIT_FORWARD && mail->account.v == 0 && !mail->relayed &&
-                    mail_address_is_srs(slice_str(mail->tenant));
+                    mail_address_is_srs(slice_str(mail->originator));
     return s->junk || returned || (s->kept && s->reverse_path[0] == '\0');
 }
 
@@ -139,7 +139,7 @@ static enum err row_set_notices(struct submit *s, const struct submit_mail *mail
     }
     row->message.flags |= notice_flags(s, mail) | (is_expendable(s, mail) ? QUEUE_FLAG_EXPENDABLE : 0);
     if ((row->message.flags & QUEUE_FLAG_OWNER_TOLD) != 0) {
-        row->message.sender = row->message.tenant;
+        row->message.sender = row->message.originator;
         row->mail.warn_ms = 0;
     }
     return OK;
@@ -175,7 +175,8 @@ static bool needs_srs(const struct submit *s, const struct submit_mail *mail)
 static enum err rewrite_sender(const struct submit *s, Pb__QueueMessage *m)
 {
     const char *rewritten = "";
-    enum err e = srs_forward(s->cfg->backend, m->reverse_path, mail_address_domain(m->tenant), s->arena, &rewritten);
+    enum err e =
+        srs_forward(s->cfg->backend, m->reverse_path, mail_address_domain(m->originator), s->arena, &rewritten);
     if (e != ERR_LIMIT && e != ERR_INVAL) {
         TRY(e);
     }
@@ -188,8 +189,8 @@ static enum err rewrite_sender(const struct submit *s, Pb__QueueMessage *m)
 static enum err row_set_sender(struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first,
                                struct row *row)
 {
-    if (s->kind == SUBMIT_REDIRECT && first->tenant_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
-        row->message.reverse_path = row->message.tenant;
+    if (s->kind == SUBMIT_REDIRECT && first->originator_is_sender && s->reverse_path[0] != '\0') { /* RFC 6009, 6 */
+        row->message.reverse_path = row->message.originator;
         return OK;
     }
     if (!first->local && needs_srs(s, mail)) {
@@ -200,9 +201,9 @@ static enum err row_set_sender(struct submit *s, const struct submit_mail *mail,
 
 /* --- whose mail it is --- */
 
-static bool tenant_is_submitter(const struct submit *s, const struct submit_mail *mail)
+static bool originator_is_submitter(const struct submit *s, const struct submit_mail *mail)
 {
-    return strcmp(row_text(s->submitter), mail->tenant) == 0;
+    return strcmp(row_text(s->submitter), mail->originator) == 0;
 }
 
 /* A script of the same domain passes a user's message on as an alias would, so it is counted as that user's. Otherwise
@@ -211,7 +212,7 @@ static enum err find_same_domain_user(struct submit *s, const struct submit_mail
 {
     const Pb__ReadResolveResult *r = NULL;
     const char *submitter = row_text(s->submitter);
-    if (submitter[0] == '\0' || strcmp(mail_address_domain(submitter), mail_address_domain(mail->tenant)) != 0) {
+    if (submitter[0] == '\0' || strcmp(mail_address_domain(submitter), mail_address_domain(mail->originator)) != 0) {
         return OK;
     }
     TRY(backend_resolve(s->cfg->backend, slice_str(submitter), s->arena, &r));
@@ -231,7 +232,7 @@ static enum err find_charged(struct submit *s, const struct submit_mail *mail)
         return OK;
     }
     (void)snprintf(s->charged.name, sizeof(s->charged.name), "%s", s->submitter);
-    if (tenant_is_submitter(s, mail)) {
+    if (originator_is_submitter(s, mail)) {
         s->charged.id = mail->account;
         s->charged.shard = mail->shard;
         return OK;
@@ -246,7 +247,7 @@ static enum err find_charged(struct submit *s, const struct submit_mail *mail)
 static bool is_own_mail(const struct submit *s, const struct submit_mail *mail)
 {
     return s->kind == SUBMIT_USER || s->kind == SUBMIT_REPLY ||
-           (s->kind == SUBMIT_REDIRECT && tenant_is_submitter(s, mail));
+           (s->kind == SUBMIT_REDIRECT && originator_is_submitter(s, mail));
 }
 
 static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail, struct row *row)
@@ -267,7 +268,7 @@ static enum err row_set_leaving(struct submit *s, const struct submit_mail *mail
 static void row_set_local(const struct submit *s, const struct submit_mail *mail, struct row *row)
 {
     row->message.flags |= QUEUE_FLAG_LOCAL | s->local_flags;
-    if (s->kind == SUBMIT_REDIRECT || tenant_is_submitter(s, mail)) {
+    if (s->kind == SUBMIT_REDIRECT || originator_is_submitter(s, mail)) {
         row->message.submitter = row_text(s->submitter);
     }
 }
@@ -288,13 +289,13 @@ static enum err prefix_put_delivered_to(const char *address, struct arena *arena
 static enum err prefix_put_trace(const struct submit *s, const struct submit_mail *mail, struct buf *out)
 {
     if (s->kind == SUBMIT_REDIRECT) {
-        return buf_printf(out, SIEVE_REDIRECTED_FIELD ": %s\r\n", mail->tenant);
+        return buf_printf(out, SIEVE_REDIRECTED_FIELD ": %s\r\n", mail->originator);
     }
     if (mail->delivered_to != NULL) {
         return prefix_put_delivered_to(mail->delivered_to, s->arena, out);
     }
     if (mail->relayed) {
-        return buf_printf(out, "Relayed-For: %s\r\n", mail->tenant);
+        return buf_printf(out, "Relayed-For: %s\r\n", mail->originator);
     }
     return OK;
 }
@@ -307,7 +308,7 @@ static enum err row_set_prefix(struct submit *s, const struct submit_mail *mail,
         m->flags |= QUEUE_FLAG_8BIT | QUEUE_FLAG_UTF8;
     }
     TRY(buf_append_slice(&prefix, buf_slice(&s->content->signatures)));
-    submit_content_seal(s->content, s->id, mail->tenant, &s->seal_bytes_max, &prefix);
+    submit_content_seal(s->content, s->id, mail->originator, &s->seal_bytes_max, &prefix);
     m->prefix = (ProtobufCBinaryData){.len = prefix.len, .data = arena_dup(s->arena, buf_slice(&prefix).p, prefix.len)};
     if (m->prefix.data == NULL) {
         return ERR_NOMEM;
@@ -357,7 +358,7 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
     Pb__QueueMessage *m = &row->message;
     m->id = row_text(s->id);
     m->reverse_path = row_text(s->reverse_path);
-    m->tenant = row_text(mail->tenant);
+    m->originator = row_text(mail->originator);
     m->skip = s->content->skip;
     m->envid = row_text(s->envid);
     m->priority = s->priority;
@@ -420,9 +421,9 @@ enum err submit_add(struct submit *s, const struct submit_mail *mail)
     return OK;
 }
 
-enum err submit_add_for_notices(struct submit *s, const char *tenant)
+enum err submit_add_for_notices(struct submit *s, const char *originator)
 {
-    const struct submit_mail mail = {.tenant = tenant};
+    const struct submit_mail mail = {.originator = originator};
     struct row *row;
     TRY(row_append(s, &mail, &row));
     return row_set_notices(s, &mail, row);

@@ -68,7 +68,7 @@ struct submit {
 
 /* Some recipients of a message, and who answers for them. */
 struct submit_mail {
-    const char *tenant;        /* the login, the alias that forwards, the script's owner, or "@domain" if relayed */
+    const char *originator;    /* the login, the alias that forwards, the script's owner, or "@domain" if relayed */
     struct account_id account; /* in whose queue it waits; 0: in the shard's own */
     struct shard_id shard;     /* of the account; 0: that of the request */
     const char *delivered_to;  /* the address that has forwarded it (RFC 9228); NULL: none has */
@@ -82,7 +82,7 @@ struct submit_mail {
 MUST_CHECK enum err submit_add(struct submit *s, const struct submit_mail *mail);
 /* For a message that has only mailboxes as recipients: appends a row without parcels, to which storage attaches the
  * notices about them. */
-MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *tenant);
+MUST_CHECK enum err submit_add_for_notices(struct submit *s, const char *originator);
 /* The same row for a queued message that is being delivered to a mailbox. mail: as it is stored there. ERR_NOMEM. */
 MUST_CHECK enum err submit_row_for_notices(const Pb__QueueMessage *queued, const struct spooled_message *mail,
                                            struct arena *arena, Pb__QueueMail **out);

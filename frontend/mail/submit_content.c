@@ -85,11 +85,11 @@ enum err submit_content_end(struct submit_content *c)
 
 /* --- seals --- */
 
-static void log_unsealed(const struct submit_content *c, const char *id, const char *tenant, enum err e)
+static void log_unsealed(const struct submit_content *c, const char *id, const char *originator, enum err e)
 {
     if (e != OK) {
         log_warn("smtp.not_sealed", "a message is forwarded without an ARC set", LOG_STR("id", id),
-                 LOG_STR("alias", tenant), LOG_STR("ip", c->client_ip), LOG_ERR(e));
+                 LOG_STR("alias", originator), LOG_STR("ip", c->client_ip), LOG_ERR(e));
     }
 }
 
@@ -101,10 +101,10 @@ void submit_content_begin_sealed(struct submit_content *c, const char *id)
     }
 }
 
-static enum err append_set(const struct submit_content *c, const char *tenant, size_t *io_room, struct buf *prefix)
+static enum err append_set(const struct submit_content *c, const char *originator, size_t *io_room, struct buf *prefix)
 {
     struct slice set;
-    TRY(dkim_message_seal(c->dkim, mail_address_domain(tenant), &c->verdicts->arc, c->results, &set));
+    TRY(dkim_message_seal(c->dkim, mail_address_domain(originator), &c->verdicts->arc, c->results, &set));
     if (set.n > *io_room) {
         return ERR_LIMIT;
     }
@@ -112,11 +112,11 @@ static enum err append_set(const struct submit_content *c, const char *tenant, s
     return buf_append_slice(prefix, set);
 }
 
-void submit_content_seal(const struct submit_content *c, const char *id, const char *tenant, size_t *io_room,
+void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix)
 {
     if (c->seals) {
-        log_unsealed(c, id, tenant, append_set(c, tenant, io_room, prefix));
+        log_unsealed(c, id, originator, append_set(c, originator, io_room, prefix));
     }
 }
 

@@ -80,9 +80,9 @@ bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spo
  * of a spam filter, change nothing of what its author has said. */
 bool submit_headers_sign_alike(struct slice a, struct slice b);
 
-/* Appends the ARC set of the tenant's domain, if the message is sealed and the domain has a key. *io_room: how many
+/* Appends the ARC set of the originator's domain, if the message is sealed and the domain has a key. *io_room: how many
  * bytes the sets may still take. */
-void submit_content_seal(const struct submit_content *c, const char *id, const char *tenant, size_t *io_room,
+void submit_content_seal(const struct submit_content *c, const char *id, const char *originator, size_t *io_room,
                          struct buf *prefix);
 
 #ifdef __cplusplus

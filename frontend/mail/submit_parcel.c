@@ -19,7 +19,7 @@ struct packing {
 
 bool submit_rcpts_share_row(const struct submit_rcpt *a, const struct submit_rcpt *b)
 {
-    return a->local == b->local && a->ret == b->ret && a->tenant_is_sender == b->tenant_is_sender;
+    return a->local == b->local && a->ret == b->ret && a->originator_is_sender == b->originator_is_sender;
 }
 
 static Pb__QueueParcel *parcel_begin(struct packing *p, const struct submit_rcpt *first)
@@ -29,7 +29,7 @@ static Pb__QueueParcel *parcel_begin(struct packing *p, const struct submit_rcpt
     if (first->local) {
         parcel->site = queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME));
     } else {
-        parcel->site = site_hint_get(p->mail->message->tenant, first->domain);
+        parcel->site = site_hint_get(p->mail->message->originator, first->domain);
     }
     parcel->domain = first->domain;
     parcel->rcpts = &p->pointers[p->n_rcpts];

@@ -58,7 +58,7 @@ static enum err rcpts_append(struct submit_rcpts *list, struct submit_rcpt r, co
     }
     r.notify = to->notify;
     r.ret = to->ret;
-    r.tenant_is_sender = to->tenant_is_sender;
+    r.originator_is_sender = to->originator_is_sender;
     list->all[list->n++] = r;
     return OK;
 }

@@ -14,10 +14,10 @@ struct submit_rcpt {
     char *address;
     char *domain; /* in lower case, as DNS spells it */
     char *orcpt;
-    uint32_t notify;       /* QUEUE_NOTIFY_* */
-    uint32_t ret;          /* QUEUE_FLAG_RET_*, where a script has asked for it */
-    bool tenant_is_sender; /* the script's owner wants the notices */
-    bool local;            /* one of our users, whose scripts run when a relay delivers it */
+    uint32_t notify;           /* QUEUE_NOTIFY_* */
+    uint32_t ret;              /* QUEUE_FLAG_RET_*, where a script has asked for it */
+    bool originator_is_sender; /* the script's owner wants the notices */
+    bool local;                /* one of our users, whose scripts run when a relay delivers it */
 };
 
 /* Sets address and domain, and clears the rest. ERR_INVAL: no mail can be sent to such an address. ERR_NOMEM. */
@@ -36,7 +36,7 @@ struct submit_address {
     const char *address;
     uint32_t notify; /* this and the next two as in submit_rcpt */
     uint32_t ret;
-    bool tenant_is_sender;
+    bool originator_is_sender;
     bool may_leave; /* false: it must lead to our own users, and a forward to another server is not followed */
     bool stays;     /* no forward is followed */
     bool automatic; /* a DSN or a reply, which an SRS address passes back, and an alias to those who can get it */

@@ -94,6 +94,6 @@ enum err submit_text(const struct submit_config *cfg, const struct submit_text *
                        .id = t->id,
                        .reverse_path = t->reverse_path,
                        .flags = t->flags};
-    TRY(submit_add(&s, &(struct submit_mail){.tenant = t->tenant, .rcpts = to.all, .n_rcpts = to.n}));
+    TRY(submit_add(&s, &(struct submit_mail){.originator = t->originator, .rcpts = to.all, .n_rcpts = to.n}));
     return commit_text(&s, t, text);
 }

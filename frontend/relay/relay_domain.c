@@ -35,7 +35,7 @@ static struct list *find_place(struct relay_domain *d, struct relay_parcel *p, u
     p->first_of_sender = true;
     LIST_FOREACH (it, &d->waiting) {
         const struct relay_parcel *other = LIST_ENTRY(it, struct relay_parcel, node);
-        p->first_of_sender &= strcmp(other->query.tenant, p->query.tenant) != 0;
+        p->first_of_sender &= strcmp(other->query.originator, p->query.originator) != 0;
         if (other->first_of_sender) {
             behind_firsts = it->next;
         }

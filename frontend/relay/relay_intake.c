@@ -26,7 +26,7 @@ static enum err admit_parcel(struct relay_parcel *p)
     const Pb__QueueWork *work = p->work;
     TRY(relay_shard_get(r, work->shard, &p->shard));
     if (!relay_is_local(work) && !relay_is_notice(work)) {
-        TRY(relay_sender_add_parcel(&r->senders, work->message->tenant, &p->sender));
+        TRY(relay_sender_add_parcel(&r->senders, work->message->originator, &p->sender));
     }
     TRY(relay_site_get(r, work->parcel->site, &p->queued_site));
     p->queued_site->backlog++;
@@ -63,7 +63,7 @@ enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb
 static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
 {
     const Pb__QueueWork *w = p->work;
-    p->query = (struct route_query){.tenant = w->message->tenant,
+    p->query = (struct route_query){.originator = w->message->originator,
                                     .domain = w->parcel->domain,
                                     .flags = w->message->flags,
                                     .attempt = w->ref->attempt,
@@ -73,7 +73,7 @@ static enum err find_route(struct relay_parcel *p, struct relay_site **out_site)
     w->message->prefix.len = relay_dkim_filter(w->message->prefix.data, w->message->prefix.len, p->route.dkim);
     if (p->route.site != w->parcel->site) {
         p->result.site = p->route.site;
-        site_hint_set(p->query.tenant, p->query.domain, p->route.site);
+        site_hint_set(p->query.originator, p->query.domain, p->route.site);
     }
     return relay_site_get(p->relay, p->route.site, out_site);
 }

@@ -163,7 +163,7 @@ static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user)
                                   .smarthost = true,
                                   .lmtp = true};
     const struct route route = {.hops = &hop, .n_hops = 1};
-    const struct route_query query = {.tenant = "", .domain = ""};
+    const struct route_query query = {.originator = "", .domain = ""};
     const struct relay_session_config config = {.hostname = r->config.hostname,
                                                 .spool = r->session_config.spool,
                                                 .timeout_ms = u64_min(r->config.timeout_ms, REPLY_MS_MAX),

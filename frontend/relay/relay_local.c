@@ -183,7 +183,7 @@ static enum err check_author(struct local_delivery *d, struct spooled_message *c
     const struct script_config *scripts = d->parcel->relay->config.scripts;
     const Pb__QueueMessage *m = d->parcel->work->message;
     const struct local_dmarc_mail mail = {
-        .content = content, .flags = m->flags, .tenant = m->tenant, .recipient = d->target->name};
+        .content = content, .flags = m->flags, .originator = m->originator, .recipient = d->target->name};
     struct local_dmarc_outcome outcome;
     TRY(local_dmarc_check(scripts->backend, &scripts->dmarc, &mail, &outcome));
     d->junk = outcome.junk || ((m->flags & QUEUE_FLAG_EXPENDABLE) != 0 && m->mailbox[0] != '\0');

@@ -23,7 +23,7 @@ static void find_usage(struct relay_parcel *p)
     struct relay_local_limits *all = &p->relay->local_limits;
     struct mail_address to = mail_address_split_str(p->work->parcel->rcpts[0]->address);
     p->recipient_usage = usage_of(all->recipients, slice_sub(to.local, 0, slice_find(to.local, '+')), to.domain);
-    p->sender_usage = usage_of(all->senders, slice_str(p->work->message->tenant), slice_str(""));
+    p->sender_usage = usage_of(all->senders, slice_str(p->work->message->originator), slice_str(""));
 }
 
 static bool take_slots(struct relay_parcel *p)

@@ -33,16 +33,17 @@ static void set_reader(const Pb__ResolvedTarget *t, struct script_delivery *out)
     out->has_sieve = t->has_sieve;
 }
 
-/* An account that the directory does not know by the tenant's name gets the DSN without its scripts. */
+/* An account that the directory does not know by the originator's name gets the DSN without its scripts. */
 static enum err find_sending_account(struct backend *b, const Pb__QueueWork *notice, struct arena *arena,
                                      struct script_delivery *out)
 {
-    const Pb__ReadResolveResult *tenant;
-    TRY(backend_resolve_with(b, slice_str(notice->message->tenant), RESOLVE_FRESH, arena, &tenant));
+    const Pb__ReadResolveResult *originator;
+    TRY(backend_resolve_with(b, slice_str(notice->message->originator), RESOLVE_FRESH, arena, &originator));
     out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
-    for (size_t i = 0; i < tenant->n_targets; i++) {
-        const Pb__ResolvedTarget *t = tenant->targets[i];
-        bool by_name = notice->ref->account == 0 && strcmp(t->name, notice->message->tenant) == 0; /* after a handoff */
+    for (size_t i = 0; i < originator->n_targets; i++) {
+        const Pb__ResolvedTarget *t = originator->targets[i];
+        bool by_name =
+            notice->ref->account == 0 && strcmp(t->name, notice->message->originator) == 0; /* after a handoff */
         if (t->account != 0 && (t->account == notice->ref->account || by_name)) {
             set_reader(t, out);
         }
@@ -59,7 +60,8 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
     TRY(backend_resolve_with(b, slice_str(sender_of(notice->message)), RESOLVE_FRESH, arena, &to));
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
-        if (t->account != 0 && (out->account.id.v == 0 || slice_ieq_str(slice_str(t->name), notice->message->tenant))) {
+        if (t->account != 0 &&
+            (out->account.id.v == 0 || slice_ieq_str(slice_str(t->name), notice->message->originator))) {
             set_reader(t, out);
         }
     }
@@ -237,7 +239,7 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
     const struct submit_text t = {.kind = SUBMIT_NOTICE,
                                   .id = d.id,
                                   .reverse_path = "",
-                                  .tenant = original->tenant,
+                                  .originator = original->originator,
                                   .author = author,
                                   .to = &dsn.to,
                                   .n_to = 1,
@@ -255,8 +257,8 @@ static enum err queue_dsn_from(const struct relay_config *cfg, struct relay_dsn 
 static enum err queue_dsn(const struct relay_config *cfg, const struct relay_dsn *dsn, struct arena *arena)
 {
     struct slice domain;
-    const char *tenant_domain = mail_address_domain(dsn->notices[0]->message->tenant);
-    enum err e = domain_name_parse(arena, slice_str(tenant_domain), DOMAIN_SMTP, &domain);
+    const char *originator_domain = mail_address_domain(dsn->notices[0]->message->originator);
+    enum err e = domain_name_parse(arena, slice_str(originator_domain), DOMAIN_SMTP, &domain);
     if (e == ERR_INVAL) {
         return queue_dsn_from(cfg, *dsn, NULL, arena);
     }

@@ -31,7 +31,7 @@ void relay_result_log(const struct relay_parcel *p)
         relay_metrics_count_recipient(rcpt->result);
         log_info(results[rcpt->result].event, results[rcpt->result].text, LOG_STR("id", w->message->id),
                  LOG_STR("from", w->message->reverse_path), LOG_STR("to", w->parcel->rcpts[i]->address),
-                 LOG_STR("user", w->message->tenant), LOG_U64("size", relay_message_bytes(&message)),
+                 LOG_STR("user", w->message->originator), LOG_U64("size", relay_message_bytes(&message)),
                  LOG_STR("site", p->route.site_name), LOG_STR("host", rcpt->reply->host), LOG_STR("tls", p->result.tls),
                  LOG_STR("status", rcpt->reply->status), LOG_STR("result", rcpt->reply->text), LOG_U64("ms", delay_ms));
     }

@@ -34,9 +34,9 @@ static bool is_within_share(uint32_t own, uint32_t used, uint32_t slots)
 
 /* --- the tables --- */
 
-static struct relay_customer *customer_get(struct relay_senders *all, const char *tenant)
+static struct relay_customer *customer_get(struct relay_senders *all, const char *originator)
 {
-    const char *domain = mail_address_domain(tenant);
+    const char *domain = mail_address_domain(originator);
     uint64_t id = hash_table_key(domain, strlen(domain));
     struct hmap_node *found = hmap_first(&all->customers, id);
     if (found != NULL) {
@@ -63,7 +63,7 @@ static void sender_free(struct relay_senders *all, struct relay_sender *s)
     mem_free(s);
 }
 
-static enum err sender_new(struct relay_senders *all, const char *tenant, uint64_t id, struct hmap_node **out)
+static enum err sender_new(struct relay_senders *all, const char *originator, uint64_t id, struct hmap_node **out)
 {
     struct relay_sender *s = mem_zalloc(sizeof(*s));
     if (s == NULL || hmap_insert(&all->by_id, &s->by_id, id) != OK) {
@@ -76,7 +76,7 @@ static enum err sender_new(struct relay_senders *all, const char *tenant, uint64
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
-    s->customer = customer_get(all, tenant);
+    s->customer = customer_get(all, originator);
     if (s->customer == NULL) {
         sender_free(all, s);
         return ERR_NOMEM;
@@ -103,12 +103,12 @@ void relay_senders_fini(struct relay_senders *all)
 
 /* --- parcels --- */
 
-enum err relay_sender_add_parcel(struct relay_senders *all, const char *tenant, struct relay_sender **out)
+enum err relay_sender_add_parcel(struct relay_senders *all, const char *originator, struct relay_sender **out)
 {
-    uint64_t id = hash_table_key(tenant, strlen(tenant));
+    uint64_t id = hash_table_key(originator, strlen(originator));
     struct hmap_node *found = hmap_first(&all->by_id, id);
     if (found == NULL) {
-        TRY(sender_new(all, tenant, id, &found));
+        TRY(sender_new(all, originator, id, &found));
     }
     *out = HMAP_ENTRY(found, struct relay_sender, by_id);
     (*out)->used.parcels++;

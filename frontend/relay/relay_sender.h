@@ -27,7 +27,7 @@ struct relay_usage {
     uint32_t untested;    /* those of them to untested sites */
 };
 
-/* A QueueMessage.tenant, while the relay has mail of it for other servers. */
+/* A QueueMessage.originator, while the relay has mail of it for other servers. */
 struct relay_sender {
     uint64_t id;
     struct hmap_node by_id;
@@ -50,7 +50,8 @@ void relay_senders_init(struct relay_senders *all, uint32_t connections_max);
 void relay_senders_fini(struct relay_senders *all);
 
 /* A sender exists from its first parcel to the removal of its last. ERR_NOMEM. */
-MUST_CHECK enum err relay_sender_add_parcel(struct relay_senders *all, const char *tenant, struct relay_sender **out);
+MUST_CHECK enum err relay_sender_add_parcel(struct relay_senders *all, const char *originator,
+                                            struct relay_sender **out);
 void relay_sender_remove_parcel(struct relay_senders *all, struct relay_sender *s);
 /* Whether it has at least as many parcels as the average sender. */
 bool relay_sender_has_many_parcels(const struct relay_senders *all, const struct relay_sender *s);

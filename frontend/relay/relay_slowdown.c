@@ -34,7 +34,7 @@ void relay_slowdown_note(struct relay_site *site, const struct relay_parcel *p, 
         relay_concurrency_halve(&site->concurrency, relay_mono_ms(r));
         relay_metrics_count_pause();
         log_warn("relay.slow_down", "a server asks us to slow down, so mail for it pauses",
-                 LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.tenant),
+                 LOG_STR("site", p->route.site_name), LOG_STR("host", hop->host), LOG_STR("user", p->query.originator),
                  LOG_STR("status", session->signal_status));
     }
 }

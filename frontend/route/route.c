@@ -50,11 +50,11 @@ static enum err ascii_domain(const char *domain, struct arena *arena, const char
 
 static enum err describe_mail(struct search *s)
 {
-    struct mail_address tenant = mail_address_split_str(s->query->tenant);
+    struct mail_address originator = mail_address_split_str(s->query->originator);
     s->mail.from_domain = "";
-    if (tenant.has_at) {
-        s->mail.from_user = tenant.local;
-        TRY(ascii_domain(mail_address_domain(s->query->tenant), s->arena, &s->mail.from_domain));
+    if (originator.has_at) {
+        s->mail.from_user = originator.local;
+        TRY(ascii_domain(mail_address_domain(s->query->originator), s->arena, &s->mail.from_domain));
     }
     return ascii_domain(s->query->domain, s->arena, &s->mail.to_domain);
 }

@@ -57,9 +57,9 @@ static inline bool route_hop_is_ipv6(const struct route_hop *hop)
 }
 
 struct route_query {
-    const char *tenant; /* QueueMessage.tenant */
-    const char *domain; /* of the recipients */
-    uint32_t flags;     /* QueueMessage.flags */
+    const char *originator; /* QueueMessage.originator */
+    const char *domain;     /* of the recipients */
+    uint32_t flags;         /* QueueMessage.flags */
     uint32_t attempt;
     bool bounce; /* it has the null sender. An outsider may have chosen its domain, so TLS reports leave it out */
 };

@@ -45,9 +45,9 @@ static void choose_sources(struct choice *c)
     if (rule->route->helo[0] != '\0') {
         c->helo = rule->route->helo;
     }
-    const char *tenant = c->attempt->query->tenant;
+    const char *originator = c->attempt->query->originator;
     struct rng of_sender;
-    rng_seeded_init(&of_sender, hash_stable(tenant, strlen(tenant)));
+    rng_seeded_init(&of_sender, hash_stable(originator, strlen(originator)));
     size_t seen[2] = {0, 0};
     for (size_t i = 0; i < rule->n_sources; i++) {
         const struct ip *ip = &rule->sources[i];

@@ -24,7 +24,7 @@ enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, co
     struct submit_address address = {
         .address = to->address, .notify = notify_bits(to->notify), .may_leave = p->mail->cfg->relay_accept};
     address.automatic = kind == SUBMIT_REPLY;
-    address.tenant_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
+    address.originator_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
     if (strcmp(to->ret, "FULL") == 0) {
         address.ret = QUEUE_FLAG_RET_FULL;
     } else if (strcmp(to->ret, "HDRS") == 0) {
@@ -50,7 +50,7 @@ static enum err outcome_take_mails(struct script_plan *p, struct submit *s, cons
 {
     const struct account_ref *owner = p->host->account;
     const struct submit_mail mail = {
-        .tenant = owner->name, .account = owner->id, .shard = owner->shard, .rcpts = to->all, .n_rcpts = to->n};
+        .originator = owner->name, .account = owner->id, .shard = owner->shard, .rcpts = to->all, .n_rcpts = to->n};
     TRY(submit_add(s, &mail));
     TRY(submit_count(s, p->lasting, &p->tickets));
     io->mails = s->mails;

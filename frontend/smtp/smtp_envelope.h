@@ -73,10 +73,10 @@ struct smtp_mail {
     uint32_t commit_shard;
     struct account_id account; /* 0: an alias that is no account's */
     struct shard_id shard;
-    char *tenant;       /* the login, the alias that forwards, or "@domain" of a relayed domain */
+    char *originator;   /* the login, the alias that forwards, or "@domain" of a relayed domain */
     char *delivered_to; /* the address of the RCPT that is forwarded; NULL: none is */
     bool relayed;       /* a stranger's, for the server of a relayed domain */
-    uint32_t passes;    /* Relayed-For fields of the header that name the tenant */
+    uint32_t passes;    /* Relayed-For fields of the header that name the originator */
     bool loops;         /* the header says that it has come this way before, so the mail is left out */
 };
 

@@ -18,8 +18,8 @@
 
 static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
 {
-    size_t texts = 2 * (strlen(e->reverse_path) + strlen(m->tenant)) + slice_str(m->delivered_to).n + e->hold_bytes;
-    if (m->delivered_to != NULL && strcmp(m->delivered_to, m->tenant) != 0) {
+    size_t texts = 2 * (strlen(e->reverse_path) + strlen(m->originator)) + slice_str(m->delivered_to).n + e->hold_bytes;
+    if (m->delivered_to != NULL && strcmp(m->delivered_to, m->originator) != 0) {
         texts += strlen(m->delivered_to); /* QueueMessage.named */
     }
     TRY(smtp_envelope_charge(e, texts + strlen(e->options.envid) + (e->user != NULL ? USER_MAIL_BYTES : MAIL_BYTES)));
@@ -33,7 +33,7 @@ static enum err mail_add(struct smtp_envelope *e, const struct smtp_mail *m)
 
 enum err smtp_envelope_add_user_mail(struct smtp_envelope *e)
 {
-    struct smtp_mail m = {.account = e->user_account, .shard = e->shard, .tenant = e->user};
+    struct smtp_mail m = {.account = e->user_account, .shard = e->shard, .originator = e->user};
     return mail_add(e, &m);
 }
 
@@ -56,7 +56,7 @@ static struct smtp_mail users_mail(const struct smtp_envelope *e, const struct s
 }
 
 /* The recipients that a stranger names in a relayed domain share a mail. It has no Delivered-To, which their own server
- * would take for a loop. The tenant is NULL without memory. */
+ * would take for a loop. The originator is NULL without memory. */
 static struct smtp_mail unauthenticated_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r,
                                              const Pb__ResolvedTarget *t, const char *domain)
 {
@@ -66,9 +66,9 @@ static struct smtp_mail unauthenticated_mail(const struct smtp_envelope *e, cons
         m.shard = e->commit_shards[r->commit_shard].shard;
     }
     if (t->relayed && t->alias[0] == '\0') {
-        m.tenant = arena_printf(e->arena, "@%s", domain);
+        m.originator = arena_printf(e->arena, "@%s", domain);
     } else {
-        m.tenant = arena_strdup(e->arena, t->alias);
+        m.originator = arena_strdup(e->arena, t->alias);
         m.delivered_to = r->address;
     }
     return m;
@@ -77,7 +77,7 @@ static struct smtp_mail unauthenticated_mail(const struct smtp_envelope *e, cons
 static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
 {
     return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->commit_shard == b->commit_shard &&
-           a->relayed == b->relayed && (a->delivered_to != NULL || strcmp(a->tenant, b->tenant) == 0);
+           a->relayed == b->relayed && (a->delivered_to != NULL || strcmp(a->originator, b->originator) == 0);
 }
 
 /* Finds or adds the mail for a target of a RCPT. */
@@ -85,7 +85,7 @@ static enum err mail_find(struct smtp_envelope *e, const struct smtp_rcpt *r, co
                           struct smtp_remote *io)
 {
     struct smtp_mail m = e->user != NULL ? users_mail(e, r, t) : unauthenticated_mail(e, r, t, io->domain);
-    if (m.tenant == NULL) {
+    if (m.originator == NULL) {
         return ERR_NOMEM;
     }
     for (io->mail = 0; io->mail < e->n_mails; io->mail++) {
@@ -167,7 +167,7 @@ void smtp_envelope_mark_loop(struct smtp_envelope *e, struct slice delivered_to)
         if (m->delivered_to != NULL && address_same(delivered_to, m->delivered_to)) {
             m->loops = true;
         }
-        if (m->relayed && m->delivered_to == NULL && slice_ieq_str(delivered_to, m->tenant)) {
+        if (m->relayed && m->delivered_to == NULL && slice_ieq_str(delivered_to, m->originator)) {
             m->loops = ++m->passes >= RELAY_PASSES_MAX;
         }
     }

@@ -152,7 +152,7 @@ static void refusal_trace(const struct smtp_session *s, struct slice to, struct 
     snprintf(id, sizeof(id), "%.*s", (int)message_id.n, (const char *)message_id.p);
     event.id = (char *)(uintptr_t)s->envelope.id;
     event.sender = s->envelope.reverse_path;
-    event.tenant = (char *)(uintptr_t)(s->authenticated ? s->account.name : "");
+    event.originator = (char *)(uintptr_t)(s->authenticated ? s->account.name : "");
     event.recipients = &recipient;
     event.n_recipients = 1;
     event.message_id = id;

@@ -86,17 +86,17 @@ static char *forwarder_of(const struct smtp_envelope *e, uint32_t index)
     return found != NULL ? found : (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
-/* The trace hides where an alias leads from all but its owner. What the mail's tenant says already is left out. */
+/* The trace hides where an alias leads from all but its owner. What the mail's originator says already is left out. */
 static void rows_set_forwarder(const struct submit *m, size_t first, const struct smtp_envelope *e, uint32_t index)
 {
     const struct smtp_mail *from = &e->mails[index];
     char *forwarder = forwarder_of(e, index);
     for (size_t i = first; i < m->n_mails && e->message_id != NULL; i++) {
         Pb__QueueMessage *row = m->mails[i]->message;
-        if (strcmp(forwarder, from->tenant) != 0) {
+        if (strcmp(forwarder, from->originator) != 0) {
             row->forwarder = forwarder;
         }
-        if (from->delivered_to != NULL && strcmp(from->delivered_to, from->tenant) != 0) {
+        if (from->delivered_to != NULL && strcmp(from->delivered_to, from->originator) != 0) {
             row->named = (char *)(uintptr_t)from->delivered_to;
         }
     }
@@ -106,7 +106,7 @@ static void rows_set_forwarder(const struct submit *m, size_t first, const struc
 static enum err add_mail(struct submit *m, const struct smtp_envelope *e, uint32_t index, struct submit_rcpt *rcpts)
 {
     const struct smtp_mail *from = &e->mails[index];
-    struct submit_mail mail = {.tenant = from->tenant,
+    struct submit_mail mail = {.originator = from->originator,
                                .account = from->account,
                                .delivered_to = from->delivered_to,
                                .relayed = from->relayed,

@@ -20,7 +20,7 @@ static bool is_own_mail(const Pb__QueueMessage *m)
         return false;
     }
     return (m->flags & QUEUE_FLAG_FORWARDED) == 0 ||
-           ((m->flags & QUEUE_FLAG_NO_DSN) == 0 && strcmp(m->reverse_path, m->tenant) == 0);
+           ((m->flags & QUEUE_FLAG_NO_DSN) == 0 && strcmp(m->reverse_path, m->originator) == 0);
 }
 
 /* 0: there is none. */

@@ -10,16 +10,16 @@
 static enum err message_of(struct op_context *ox, const Pb__OpDeliver *req, const char *recipient,
                            Pb__QueueMessage *out)
 {
-    const char *tenant = recipient;
+    const char *originator = recipient;
     out->flags = QUEUE_FLAG_FORWARDED | QUEUE_FLAG_NO_DSN;
     if (req->origin != NULL) {
         out->flags = req->origin->flags & ORIGIN_FLAGS;
-        tenant = req->origin->login[0] != '\0' ? req->origin->login : recipient;
+        originator = req->origin->login[0] != '\0' ? req->origin->login : recipient;
         TRY(queue_text(ox, req->origin->envid, TEXT_BYTES_MAX, &out->envid));
     }
     TRY(queue_text(ox, req->id, TEXT_BYTES_MAX, &out->id));
     TRY(queue_text(ox, req->reverse_path, TEXT_BYTES_MAX, &out->reverse_path));
-    return queue_text(ox, tenant, TEXT_BYTES_MAX, &out->tenant);
+    return queue_text(ox, originator, TEXT_BYTES_MAX, &out->originator);
 }
 
 /* An OpSend has no origin. Its first mail may be a forward, whose `sender` is then the reverse-path as it came. */
@@ -34,7 +34,7 @@ enum err sending_copy_message(struct op_context *ox, const struct delivery *d, c
     out->flags = told->flags & ORIGIN_FLAGS & ~QUEUE_FLAG_EXPENDABLE;
     out->envid = told->envid;
     if ((told->flags & QUEUE_FLAG_FORWARDED) == 0) {
-        out->tenant = told->tenant;
+        out->originator = told->originator;
     }
     return OK;
 }

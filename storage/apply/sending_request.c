@@ -56,7 +56,7 @@ static enum err check_new_message(const Pb__QueueMessage *m, uint32_t body_bytes
     if (m == NULL || m->skip > body_bytes) {
         return ERR_INVAL;
     }
-    const char *texts[] = {m->id, m->reverse_path, m->sender, m->tenant, m->envid};
+    const char *texts[] = {m->id, m->reverse_path, m->sender, m->originator, m->envid};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         TRY(check_line(texts[i], TEXT_BYTES_MAX));
     }

@@ -16,9 +16,9 @@ static enum err warning_message(struct op_context *ox, struct account_id account
     u128_hex(&id, digits);
     TRY(store_required(secret_get(&ox->store, account, &secret)));
     io->id = arena_slice_str(ox->arena, slice_make(digits, ID_DIGITS));
-    io->tenant = arena_slice_str(ox->arena, secret.name);
+    io->originator = arena_slice_str(ox->arena, secret.name);
     io->flags = QUEUE_FLAG_WARNING | QUEUE_FLAG_NO_DSN;
-    if (io->id == NULL || io->tenant == NULL) {
+    if (io->id == NULL || io->originator == NULL) {
         return ERR_NOMEM;
     }
     return OK;
@@ -33,7 +33,7 @@ enum err warning_queue(struct queue_work *q, struct account_id account, Pb__Queu
     TRY(op_account_any(q->ox, account.v, &a));
     TRY(warning_message(q->ox, account, &message));
     TRY(queue_reply_new(q->ox, "", reason, &notice.reply));
-    rcpt.address = message.tenant;
+    rcpt.address = message.originator;
     notice.rcpts = (Pb__QueueRcpt *[]){&rcpt};
     notice.n_rcpts = 1;
     notice.action = action;

@@ -36,7 +36,7 @@ bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const P
     /* Mail that an account forwards was written to its owner, and must not go when the account's spam is dropped. */
     bool submitted = (message->flags & QUEUE_FLAG_FORWARDED) == 0;
     return queue_filter_from(arena, f->from, queue_filter_sender(message)) ||
-           (submitted && queue_filter_from(arena, f->from, message->tenant));
+           (submitted && queue_filter_from(arena, f->from, message->originator));
 }
 
 bool queue_filter_parcel(struct arena *arena, const Pb__QueueFilter *f, Pb__QueueParcel *parcel)

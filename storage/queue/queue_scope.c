@@ -41,14 +41,14 @@ bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage 
         ((message->flags & QUEUE_FLAG_FORWARDED) != 0 && parcel->domain[0] == '\0')) {
         return false;
     }
-    return scope_has(s, message->tenant) && (message->forwarder[0] == '\0' || scope_has(s, message->forwarder));
+    return scope_has(s, message->originator) && (message->forwarder[0] == '\0' || scope_has(s, message->forwarder));
 }
 
 /* --- events --- */
 
 char *queue_scope_responsible(const Pb__TraceEvent *event)
 {
-    return event->tenant[0] != '\0' ? event->tenant : event->sender;
+    return event->originator[0] != '\0' ? event->originator : event->sender;
 }
 
 static bool scope_has_chosen(struct scope_then s, const Pb__TraceEvent *event)
@@ -116,7 +116,7 @@ static void others_hide(struct scope_then s, Pb__TraceEvent *event)
 {
     mailbox_hide(s, event);
     if (!scope_has(s, queue_scope_responsible(event))) {
-        text_forget(&event->tenant);
+        text_forget(&event->originator);
         event->role = PB__TRACE_EVENT__ROLE__NONE;
         if (event->kind != EVENT_KIND(NOTIFIED) && event->kind != EVENT_KIND(DISCARDED)) {
             text_forget(&event->reason); /* of another's hold */

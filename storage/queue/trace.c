@@ -98,8 +98,8 @@ static void draft_message(struct draft *d, const Pb__QueueMessage *m)
     const char *sender = queue_filter_sender(m);
     d->event.id = draft_text(d, m->id, WORD_BYTES_MAX);
     d->event.sender = draft_text(d, sender, ADDRESS_BYTES_MAX);
-    if (strcmp(m->tenant, sender) != 0) {
-        d->event.tenant = draft_text(d, m->tenant, ADDRESS_BYTES_MAX);
+    if (strcmp(m->originator, sender) != 0) {
+        d->event.originator = draft_text(d, m->originator, ADDRESS_BYTES_MAX);
     }
 }
 
@@ -117,8 +117,8 @@ static void draft_scope(struct draft *d, const struct trace *t)
         d->event.account = draft_text(d, t->account, NAME_BYTES);
         d->event.folder = draft_text(d, t->folder, NAME_BYTES);
     } else if (d->event.role != PB__TRACE_EVENT__ROLE__NONE) {
-        const bool by_tenant = forwarded && m->forwarder[0] == '\0';
-        d->event.forwarder = draft_text(d, by_tenant ? m->tenant : m->forwarder, NAME_BYTES);
+        const bool by_originator = forwarded && m->forwarder[0] == '\0';
+        d->event.forwarder = draft_text(d, by_originator ? m->originator : m->forwarder, NAME_BYTES);
         d->event.named = draft_text(d, m->named, NAME_BYTES);
     }
 }
@@ -187,7 +187,7 @@ Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *
     Pb__QueueMessage m = PB__QUEUE_MESSAGE__INIT;
     m.id = id;
     m.reverse_path = reverse_path;
-    m.tenant = login;
+    m.originator = login;
     m.message_id = message_id;
     if (login[0] == '\0') {
         m.flags = QUEUE_FLAG_FORWARDED; /* it came from another server */

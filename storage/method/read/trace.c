@@ -30,14 +30,14 @@ static bool narrow_to_recipient(struct arena *scratch, const char *to, Pb__Trace
 static bool narrow_to_address(struct arena *scratch, const char *address, Pb__TraceEvent *event)
 {
     return queue_filter_address(scratch, address, event->sender) ||
-           queue_filter_address(scratch, address, event->tenant) || narrow_to_recipient(scratch, address, event);
+           queue_filter_address(scratch, address, event->originator) || narrow_to_recipient(scratch, address, event);
 }
 
 /* An alias that forwards is responsible for the mail, but has not sent it. */
 static bool event_is_from(struct arena *scratch, const char *from, const Pb__TraceEvent *event)
 {
     return queue_filter_from(scratch, from, event->sender) ||
-           (strcmp(event->tenant, event->forwarder) != 0 && queue_filter_from(scratch, from, event->tenant));
+           (strcmp(event->originator, event->forwarder) != 0 && queue_filter_from(scratch, from, event->originator));
 }
 
 /* The scope comes first, so that no filter can test for what is hidden. */

@@ -76,7 +76,7 @@ Pb__QueueMail *Sending::make_mail(Parts *parts, uint64_t sender, bool proven)
     auto *m = parts->keep<Pb__QueueMail>(PB__QUEUE_MAIL__INIT);
     m->message = parts->keep<Pb__QueueMessage>(PB__QUEUE_MESSAGE__INIT);
     m->message->id = parts->text(id);
-    m->message->reverse_path = m->message->tenant = parts->text(address_of(sender));
+    m->message->reverse_path = m->message->originator = parts->text(address_of(sender));
     m->message->priority = chance(10) ? static_cast<int32_t>(below(19)) - 9 : 0;
     m->lifetime_ms = submission.short_lived ? 1 + below(SHORT_MS) : LIFETIME_MS;
     m->queued_bytes_max = UINT64_MAX;

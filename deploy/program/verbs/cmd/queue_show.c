@@ -25,7 +25,7 @@ static void message_say(struct verb *v, const Pb__QueueItem *item)
     const Pb__QueueMessage *m = item->message;
     text_say(v, "id", m->id);
     time_say(v, "accepted", item->accepted_ms);
-    text_say(v, "user", m->tenant);
+    text_say(v, "user", m->originator);
     text_say(v, "from", verb_queue_sender(queue_filter_sender(m)));
     if (m->sender[0] != '\0') {
         text_say(v, "sent as", m->reverse_path);

@@ -101,7 +101,7 @@ static enum err item_row(struct verb *v, const Pb__QueueItem *item)
     VERB_ROW(v, {"id", .text = item->message->id}, {"accepted", .number = item->accepted_ms},
              {"state", .text = verb_queue_state_name(item->state)}, {"size", .number = item->size},
              {"from", .text = from, .shown = verb_queue_sender(from)}, {"to", .texts = to, .n = parcel->n_rcpts},
-             {"why", .text = verb_queue_why(item, why)}, {"user", .text = item->message->tenant},
+             {"why", .text = verb_queue_why(item, why)}, {"user", .text = item->message->originator},
              {"domain", .text = parcel->domain}, {"site", .text = site}, {"attempts", .number = item->ref->attempt},
              {"due", .number = item->due_ms}, {"expires", .number = item->expires_ms}, {"host", .text = reply->host},
              {"status", .text = reply->status}, {"reply", .text = reply->text}, {"held", .text = item->held},

@@ -51,7 +51,7 @@ static enum err event_describe(const void *of, struct buf *out)
     char reply[VERB_QUEUE_REPLY_BYTES];
     char due[32] = "";
     TRY(buf_append_str(out, verb_queue_sender(event->sender)));
-    TRY(text_append(out, " by ", event->tenant));
+    TRY(text_append(out, " by ", event->originator));
     for (size_t i = 0; i < event->n_recipients; i++) {
         TRY(text_append(out, i == 0 ? " -> " : ", ", event->recipients[i]));
     }
@@ -74,7 +74,7 @@ static const char *event_user(const struct verb *v, const Pb__TraceEvent *event)
     const bool incoming = event->folder[0] != '\0' || event->kind >= PB__TRACE_EVENT__KIND__JUNK ||
                           (verb_is_scoped(v) && event->id[0] != '\0');
     if (incoming && event->role == PB__TRACE_EVENT__ROLE__NONE) {
-        return event->tenant;
+        return event->originator;
     }
     return queue_scope_responsible(event);
 }

@@ -289,7 +289,7 @@ TEST_F(Traces, the_longest_texts_are_cut_between_characters_and_no_recipient_is_
     recipients.resize(1000, "a@b");
     struct trace t = {};
     t.tls = t.reason = message.id = message.sender = reply.host = reply.status = reply.text = huge.data();
-    message.tenant = huge.data() + 3;
+    message.originator = huge.data() + 3;
     t.message = &message;
     t.reply = &reply;
     t.recipients = recipients.data();
@@ -337,7 +337,7 @@ class Lists : public Operate
         parcel.rcpts = rcpts;
         parcel.n_rcpts = 1;
         message.reverse_path = text("author@other.test");
-        message.tenant = text("alice@example.test");
+        message.originator = text("alice@example.test");
         message.flags = flags;
         mail.account = account;
         mail.message = &message;
