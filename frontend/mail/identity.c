@@ -16,7 +16,7 @@ static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct 
     bool reached = false;
     bool others = false;
     for (size_t i = 0; i < r->n_targets; i++) {
-        reached = reached || r->targets[i]->account == account.v;
+        reached = reached || (r->targets[i]->account == account.v && !r->targets[i]->other_owner);
         others = others || (r->targets[i]->account != account.v && r->targets[i]->account != 0);
     }
     if (!reached) {

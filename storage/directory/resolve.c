@@ -339,6 +339,24 @@ static void add_other(struct resolver *r, const struct work *w, bool ours)
     }
 }
 
+/* Only aliases lead out of a domain. */
+static enum err mark_other_owners(const struct store *s, struct dir_resolved *io)
+{
+    struct dir_domain asked;
+    if (io->n_aliases == 0) {
+        return OK;
+    }
+    TRY(store_required(dir_domain_get(s, io->domain, &asked)));
+    for (struct dir_target *t = io->targets; asked.tenant != 0 && t < io->targets + io->n; t++) {
+        struct dir_domain reached;
+        if (t->account.account.v != 0) {
+            TRY(store_required(dir_domain_get(s, mail_address_split(t->name).domain, &reached)));
+            t->other_owner = reached.tenant != asked.tenant;
+        }
+    }
+    return OK;
+}
+
 static enum err resolve_all(struct resolver *r)
 {
     for (size_t i = 0; i < r->n; i++) {
@@ -357,7 +375,7 @@ static enum err resolve_all(struct resolver *r)
     drop_answering_targets(r->out);
     if (r->out->domain.n > 0) {
         r->out->kind = r->out->n > 0 ? DIR_LOCAL : DIR_NO_SUCH_USER;
-        return OK;
+        return mark_other_owners(r->store, r->out);
     }
     return dir_domains_empty(r->store, &r->out->no_domains);
 }

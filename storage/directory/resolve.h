@@ -31,6 +31,7 @@ struct dir_target {
     bool has_vacation;            /* the account has a vacation reply that is enabled */
     bool relayed;                 /* remote, and in a domain of ours. If no alias names it, `alias` is "@domain" */
     bool suspended;               /* the account's tenant is */
+    bool other_owner;             /* the address is a tenant's, and the account is not that tenant's */
 };
 
 struct dir_resolved {

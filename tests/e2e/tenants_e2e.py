@@ -5,6 +5,7 @@ import concurrent.futures
 import http.server
 import json
 import os
+import smtplib
 import threading
 import time
 
@@ -275,6 +276,25 @@ class Claims(Tenants):
         self.assertNotIn("PRIVATE", json.dumps([records, keys]))
         self.assertEqual(t.items("/domains/keys.test/certificates"), [])
         t.get("/certificates", 403)
+
+
+class Neighbours(Tenants):
+    def may_send(self, user, sender):
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.test") as c:
+            c.login(user, PASSWORD)
+            return c.mail(sender)[0] == 250
+
+    def test_an_alias_gives_another_tenants_user_its_mail_but_not_its_name(self):
+        t, other = self.order("firm", "firm2.test"), self.order("agent")
+        ann, bob = "ann@firm2.test", "bob@agent.test"
+        self.user(t, ann)
+        self.user(other, bob)
+        for alias in ("all@firm.test", "@firm.test"):
+            t.put(f"/aliases/{alias}", {"targets": [ann, bob]})
+        self.deliver("all@firm.test", MESSAGE)
+        self.assertEqual(other.get(f"/users/{bob}")["used_messages"], 1)
+        self.assertEqual([self.may_send(user, sender) for user in (ann, bob) for sender in ("all@firm.test", "boss@firm.test")], [True, True, False, False])
+        self.assertEqual([i["address"] for i in self.provider.items(f"/identities?user={bob}")], [bob])
 
 
 class Large(Tenants):

@@ -24,6 +24,13 @@ static void identity_row(struct verb *v, const char *user, const char *address, 
     VERB_ROW(v, {"user", .text = user}, {"address", .text = address}, {"kind", .text = kind});
 }
 
+static void alias_identity_row(struct verb *v, const char *user, const char *alias, const char *kind, bool sends)
+{
+    if (sends) {
+        identity_row(v, user, alias, kind);
+    }
+}
+
 static enum err grant_rows(struct verb *v, const Pb__Setting *setting, void *user)
 {
     struct verb_texts grants = {.n = 0};
@@ -50,7 +57,7 @@ static enum err user_identity_rows(struct verb *v, const char *address)
     TRY(verb_account_find(v, address, &account));
     snprintf(user, sizeof(user), "%s", account->name);
     identity_row(v, user, user, "account");
-    TRY(verb_aliases_of(v, user, (struct account_id){account->account}, identity_row));
+    TRY(verb_aliases_of(v, user, (struct account_id){account->account}, alias_identity_row));
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_IDENTITIES, user, &grants));
     return grant_rows(v, grants, NULL);
 }

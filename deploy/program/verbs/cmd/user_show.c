@@ -206,9 +206,10 @@ static enum err mailbox_row(struct verb *v, const Pb__MailboxInfo *m, void *user
     return OK;
 }
 
-static void alias_of_user_row(struct verb *v, const char *user, const char *alias, const char *kind)
+static void alias_of_user_row(struct verb *v, const char *user, const char *alias, const char *kind, bool sends)
 {
     (void)user;
+    (void)sends;
     VERB_ROW(v, {"alias", .text = alias}, {"kind", .text = kind});
 }
 

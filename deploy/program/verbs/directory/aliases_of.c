@@ -105,7 +105,7 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, stru
     TRY(verb_resolve(v, address, &r));
     for (size_t i = 0; i < r->n_targets; i++) {
         if (r->targets[i]->account == s->account) {
-            s->found(v, s->user, alias->name, kind);
+            s->found(v, s->user, alias->name, kind, !r->targets[i]->other_owner);
             return own_add(s, alias->name);
         }
     }
