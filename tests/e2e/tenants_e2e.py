@@ -296,6 +296,20 @@ class Neighbours(Tenants):
         self.assertEqual([self.may_send(user, sender) for user in (ann, bob) for sender in ("all@firm.test", "boss@firm.test")], [True, True, False, False])
         self.assertEqual([i["address"] for i in self.provider.items(f"/identities?user={bob}")], [bob])
 
+    def test_domains_that_only_fold_alike_have_nothing_in_common(self):
+        plain, sharp = self.order("strasse"), self.order("sharp", "straße.test")
+        self.user(plain, "ann@strasse.test")
+        self.user(sharp, "ann@xn--strae-oqa.test")
+        self.user(plain, "boss@strasse.test")
+        for role, scope in (("domain", "strasse.test"), ("user", "ann@strasse.test")):
+            client = self.api.client(plain.post("/tokens", {"name": role, "role": role, "scope": scope})["token"])
+            client.get("/users/ann@straße.test", 404)
+            client.put("/aliases/@straße.test", {"targets": ["ann@strasse.test"]}, 404)
+            self.assertEqual(client.get("/users/ANN@Strasse.test")["user"], "ann@strasse.test")
+        sharp.put("/aliases/boss@straße.test", {"targets": ["boss@strasse.test"]})
+        sharp.post("/users/boss@straße.test/app-passwords", {"name": "phone"}, 404)
+        self.assertEqual(sharp.get("/users/ANN@Straße.test")["user"], "ann@xn--strae-oqa.test")
+
 
 class Large(Tenants):
     """PB_USERS sets the size."""

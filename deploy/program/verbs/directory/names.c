@@ -73,19 +73,44 @@ enum err verb_name(struct verb *v, const char *address, char **out)
     return OK;
 }
 
+/* The local part as it is stored, and the domain as DNS spells it. Folding the domain could give another one:
+ * "straße" would become "strasse". ERR_INVAL: it is not UTF-8. */
+static enum err address_canonical(struct verb *v, const char *address, struct slice *out)
+{
+    struct mail_address parts = mail_address_split_str(address);
+    struct slice local;
+    struct slice domain;
+    TRY(name_casefold(&v->arena, parts.local, &local));
+    if (!parts.has_at) {
+        *out = local;
+        return OK;
+    }
+    enum err e = idn_to_ascii(&v->arena, parts.domain, &domain);
+    if (e == ERR_INVAL) {
+        e = name_casefold(&v->arena, parts.domain, &domain);
+    }
+    TRY(e);
+    const char *text = arena_printf(&v->arena, "%.*s@%.*s", (int)local.n, (const char *)local.p, (int)domain.n,
+                                    (const char *)domain.p);
+    if (text == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = slice_str(text);
+    return OK;
+}
+
 enum err verb_account_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out)
 {
     const Pb__ReadResolveResult *r;
-    struct dir_name name;
+    struct slice name;
     TRY(verb_resolve(v, address, &r));
-    if (dir_name_parse(&v->arena, slice_str(address), &name) == OK) { /* names are stored in NFC */
-        address = dir_name_text(&v->arena, &name);
+    enum err e = address_canonical(v, address, &name);
+    if (e == ERR_INVAL) {
+        return ERR_NOTFOUND;
     }
-    if (address == NULL) {
-        return ERR_NOMEM;
-    }
+    TRY(e);
     for (size_t i = 0; i < r->n_targets; i++) {
-        if (mail_address_same(&v->arena, slice_str(r->targets[i]->name), slice_str(address))) {
+        if (mail_address_same(&v->arena, slice_str(r->targets[i]->name), name)) {
             *out = r->targets[i];
             return OK;
         }
@@ -109,8 +134,8 @@ bool verb_name_same(struct verb *v, const char *x, const char *y)
 {
     struct slice folded_x;
     struct slice folded_y;
-    return name_casefold(&v->arena, slice_str(x), &folded_x) == OK &&
-           name_casefold(&v->arena, slice_str(y), &folded_y) == OK && mail_address_same(&v->arena, folded_x, folded_y);
+    return address_canonical(v, x, &folded_x) == OK && address_canonical(v, y, &folded_y) == OK &&
+           mail_address_same(&v->arena, folded_x, folded_y);
 }
 
 const char *verb_name_for_people(struct verb *v, const char *name)
