@@ -418,7 +418,7 @@ const struct config_key config_keys[] = {
          "What happens to a lone CR or LF in mail from other servers. Mail from users is always normalized."),
     STR("smtp.postmaster", smtp_postmaster, "",
         "Who gets mail for <postmaster> without a domain. Empty: the postmaster of this host's domain, else of any "
-        "domain."),
+        "domain without a tenant."),
     BOOL("smtp.detail_folders", smtp_detail_folders, "true",
          "Mail for user+detail@domain goes to the user's folder `detail` if there is one, else to INBOX."),
     BOOL("smtp.quota_permanent", smtp_quota_permanent, "false",

@@ -56,7 +56,7 @@ static enum err answer_remote(const char *address, const char *alias, struct are
 }
 
 /* RFC 5321, 4.5.1: <postmaster> without a domain always means somebody: who is configured, else the postmaster of this
- * host or of a domain that it belongs to, else of any domain here. */
+ * host or of a domain that it belongs to, else of any domain here that is no tenant's. */
 static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, struct arena *arena,
                                 const Pb__ReadResolveResult **out)
 {

@@ -300,7 +300,8 @@ static enum err resolve_one(struct resolver *r, const struct work *w, struct sli
     return look_up(r, w, &ours, address.local);
 }
 
-/* RFC 5321, 4.5.1: <postmaster> without a domain means somebody wherever mail is taken. */
+/* RFC 5321, 4.5.1: <postmaster> without a domain means somebody wherever mail is taken. It is mail for who runs the
+ * server, so no tenant gets it. */
 static enum err find_postmaster(struct resolver *r, struct slice *io_address)
 {
     struct key prefix;
@@ -310,12 +311,16 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
     for (size_t i = 0; i < POSTMASTER_DOMAINS_MAX; i++) {
         struct dir_name n = {.local = slice_str("postmaster")};
         struct slice value;
+        struct dir_domain row;
         bool there = false;
         enum err e = scan_next(&sc, &n.domain, &value);
         if (e != OK) {
             return store_optional(e);
         }
-        TRY(dir_name_taken(r->store, &n, &there));
+        TRY(store_required(dir_domain_get(r->store, n.domain, &row)));
+        if (row.tenant == 0) {
+            TRY(dir_name_taken(r->store, &n, &there));
+        }
         if (there) {
             const char *found = dir_name_text(r->arena, &n);
             if (found == NULL) {

@@ -3,7 +3,7 @@
  * stands is looked up without its "+detail", then among the relayed names (relayed.h), then as the alias "@domain".
  * That is the domain's catch-all, or with the target "@other" it leads to the same name in that domain of ours. The
  * detail goes along through aliases. A domain is found in both its spellings. "postmaster" without a domain is that of
- * the first domain that has one.
+ * the first domain that has one and is no tenant's.
  *
  * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
 #ifndef STORAGE_DIRECTORY_RESOLVE_H

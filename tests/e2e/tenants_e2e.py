@@ -310,6 +310,12 @@ class Neighbours(Tenants):
         sharp.post("/users/boss@straße.test/app-passwords", {"name": "phone"}, 404)
         self.assertEqual(sharp.get("/users/ANN@Straße.test")["user"], "ann@xn--strae-oqa.test")
 
+    def test_no_tenant_gets_the_mail_of_the_servers_postmaster(self):
+        self.user(self.order("aaa"), "postmaster@aaa.test")
+        self.user(self.provider, f"postmaster@{self.domain('zzz.test')}")
+        self.lmtp().sendmail("sender@example.test", ["postmaster"], MESSAGE)
+        self.assertEqual([self.provider.get(f"/users/postmaster@{name}.test")["used_messages"] for name in ("aaa", "zzz")], [0, 1])
+
 
 class Large(Tenants):
     """PB_USERS sets the size."""
