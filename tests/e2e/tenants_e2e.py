@@ -316,6 +316,13 @@ class Neighbours(Tenants):
         self.lmtp().sendmail("sender@example.test", ["postmaster"], MESSAGE)
         self.assertEqual([self.provider.get(f"/users/postmaster@{name}.test")["used_messages"] for name in ("aaa", "zzz")], [0, 1])
 
+    def test_a_tenant_does_not_rename_a_stronger_administrator_with_its_domain(self):
+        t = self.order("staff", "staff2.test")
+        self.user(t, "carol@staff.test")
+        self.provider.put("/administrators/carol@staff.test", {"role": "provider"})
+        self.assertEqual(t.post("/domains/staff.test/rename", {"to": "staff2.test"}, 403)["code"], "stronger_administrator")
+        t.get("/users/carol@staff.test")
+
 
 class Large(Tenants):
     """PB_USERS sets the size."""

@@ -14,6 +14,7 @@
 #include "deploy/program/verbs/logins/masters.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/owner.h"
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/program/verbs/verb.h"
@@ -180,11 +181,20 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     return OK;
 }
 
+static enum err administrator_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    (void)user;
+    return verb_administrator_guard(v, NULL, item->name);
+}
+
 static enum err names_check(struct verb *v, struct renaming *r)
 {
     const Pb__Tenant *owner;
     bool limited;
     TRY(arrival_plan(v, r, &limited));
+    if (verb_is_scoped(v)) {
+        TRY(verb_list_visit(v, USERS, r->old_domain, administrator_check, NULL));
+    }
     if (r->merges || limited) {
         TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
         TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_check, r));
