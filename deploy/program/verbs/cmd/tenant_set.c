@@ -52,7 +52,7 @@ static void member_take(const struct verb *v, const char *name, uint64_t *io)
 static enum err tenant_edit(struct verb *v, Pb__Tenant *io)
 {
     TRY(verb_precondition(v, io->id != 0, io->version));
-    if (verb_sets(v, "suspended")) {
+    if (verb_given(v, "suspended")) { /* an order that is repeated must not end a suspension */
         io->suspended = verb_number(v, "suspended") != 0;
     }
     if (verb_sets(v, "external_id")) {
