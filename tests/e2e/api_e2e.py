@@ -15,7 +15,7 @@ from queue_case import eventually
 
 GIB = 1 << 30
 PASSWORD = "a-long-Password-1"
-HASH = "{SHA256}" + "A" * 43 + "="
+HASH = "{SSHA256}" + "A" * 48  # one without a salt would be stretched by Argon2
 
 
 class Customers(api.ApiCase):
@@ -234,6 +234,7 @@ class Jobs(Customers):
         own, other = self.order("a", password=PASSWORD), self.order("b")
         self.wire_imap().login("first@a.test", PASSWORD)
         eventually(lambda: own.get("/users/first@a.test/sessions")["items"], "the session is listed")
+        elsewhere, logged = api.Api(self.server).start(), len(self.server.processes[0].log())
         frontend = self.server.processes[1].process
         frontend.send_signal(signal.SIGSTOP)
         try:
@@ -242,10 +243,14 @@ class Jobs(Customers):
             self.assertEqual((first.status, first.json["state"], again.json["id"]), (202, "running", first.json["id"]))
             path = first.headers["Location"].removeprefix("/v1")
             self.assertEqual(self.operator.get(path)["state"], "running")
+            self.assertEqual(elsewhere.client(own.token).get(path)["state"], "running")
+            elsewhere.client(other.token).get(path, 404)
             self.assertEqual(other.get(path, 404), other.get("/jobs/" + "0" * 32, 404))
         finally:
             frontend.send_signal(signal.SIGCONT)
-        self.assertEqual(own.job_end(first.json), {"id": first.json["id"], "state": "done", "status": 204})
+        for client in (own, elsewhere.client(own.token)):
+            self.assertEqual(client.job_end(first.json), {"id": first.json["id"], "state": "done", "status": 204})
+        self.assertNotIn("SETTING_SET", self.server.processes[0].log()[logged:].upper())
         own.delete("/users/nobody@a.test/sessions", 404)
 
     def test_a_job_tells_its_progress_and_a_repeat_finishes_it_after_a_restart(self):
@@ -258,7 +263,7 @@ class Jobs(Customers):
         progress = eventually(lambda: (p := own.get("/jobs/" + job["id"]).get("progress")) and p["done"] and p, "progress")
         self.assertEqual(progress["total"], n)
         self.api.restart()
-        own.get("/jobs/" + job["id"], 404)
+        self.assertEqual(own.job_end(job)["problem"]["code"], "job_lost")
         own.post("/user-imports", body)
         self.assertEqual(len(own.items("/users")), n + 1)
 

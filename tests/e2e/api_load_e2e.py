@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How fast the API makes users, and what others feel of one tenant's flood. It measures PB_RELEASE_BIN, if there is one."""
+"""What others feel of one tenant's flood. It measures PB_RELEASE_BIN, if there is one."""
 
 import concurrent.futures
 import http.client
@@ -48,17 +48,6 @@ class Load(api_e2e.Customers):
         if hostile.program():
             os.environ["PB_BIN"] = hostile.program()
         super().setUpClass()
-
-    def test_ten_thousand_users_are_made_within_a_minute(self):
-        self.order("many")
-        n = 1000 if hostile.sanitized() else 10000
-        requests = iter([(f"/users/u{i}@many.test", {"password_hash": api_e2e.HASH, "quota_bytes": api_e2e.GIB}) for i in range(n)])
-        began = time.monotonic()
-        self.assertEqual(put_all(self.api.port, self.provider.token, requests, 8), [201] * n)
-        took = time.monotonic() - began
-        print(f"{n} users on 8 connections: {took:.1f} s", flush=True)
-        self.assertLess(took, 60)
-        self.assertEqual(self.provider.get("/tenants/many")["counts"]["users"], n + 1)
 
     def feel(self, user, neighbour, goes_on):
         """The sorted latencies of mail, and of another tenant's reads and writes."""

@@ -53,7 +53,7 @@ static enum err api_init(struct api *a, struct buf *why)
     TRY(api_auth_open(c, a->cfg.backend, &a->auth, why));
     TRY(api_clients_new(c->api_tenant_rate, c->api_stranger_rate, &a->clients));
     TRY(api_queue_open("pb-api", (uint32_t)c->api_threads, &a->queue));
-    return api_jobs_open(u32_max((uint32_t)c->api_threads / 2, 2), &a->jobs);
+    return api_jobs_open(u32_max((uint32_t)c->api_threads / 2, 2), a->cfg.backend, &a->jobs);
 }
 
 enum err api_open(const struct api_config *cfg, struct api **out, struct buf *why)

@@ -30,6 +30,7 @@
     X(API_INTERNAL, 500, "internal", "the server has failed")                                                          \
     X(API_RESULT_SIZE, 500, "result_too_large", "the result is too large for one answer")                              \
     X(API_UNAVAILABLE, 503, "unavailable", "storage does not answer now; repeat the request")                          \
+    X(API_JOB_LOST, 503, "job_lost", "the process that ran the job has stopped; repeat the request")                   \
     X(API_FULL, 503, "storage_full", "storage is full")
 
 enum api_problem_kind {

@@ -1,16 +1,17 @@
-/* Verbs that may take long (VERB_LONG). They run on threads of their own, and outlast their request. Only this process
- * knows its jobs, and only until it ends. Any thread. */
+/* Verbs that may take long (VERB_LONG). They run on threads of their own, and outlast their request. Those that a
+ * client has been told of are also in the directory (api_job_store.h). Any thread. */
 #ifndef DEPLOY_PROGRAM_API_API_JOBS_H
 #define DEPLOY_PROGRAM_API_API_JOBS_H
 
 #include "deploy/program/api/api_call.h"
+#include "deploy/program/api/api_job_store.h"
 
-#define API_JOB_ID_BYTES 33
 #define API_JOBS_PATH "/v1/jobs/"
 
 struct api_jobs;
 
-MUST_CHECK enum err api_jobs_open(uint32_t threads, struct api_jobs **out);
+/* The backend outlives it. */
+MUST_CHECK enum err api_jobs_open(uint32_t threads, struct backend *backend, struct api_jobs **out);
 /* Waits for those that run. NULL is fine. */
 void api_jobs_close(struct api_jobs *all);
 

@@ -13,6 +13,8 @@
 #include "proto/rpc/method.h"
 #include "proto/schema/audit.pb-c.h"
 #include "storage/apply/audit_stamp.h"
+#include "proto/base/scope.h"
+#include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/cluster/node_table.h"
@@ -367,6 +369,18 @@ static enum err request_prepare(struct pending *p, struct rpc_request *r)
     return stamp_put(p, r, packed);
 }
 
+/* The API notes how its jobs stand every few seconds. What they change has lines of its own. */
+static bool is_job_note(const struct rpc_request *r)
+{
+    ProtobufCMessage *m;
+    SCOPED_ARENA(arena, 4 * DIR_SETTING_BYTES_MAX);
+    if (r->head.method != METHOD_SETTING_SET || pb_unpack(&pb__op_setting_set__descriptor, r->meta, &arena, &m) != OK) {
+        return false;
+    }
+    const Pb__Setting *setting = ((const Pb__OpSettingSet *)(const void *)m)->setting;
+    return setting != NULL && setting->kind == PB__SETTING_KIND__SETTING_API_JOB;
+}
+
 /* Only ctl and a node that joins ask for their requests to be passed on. A node that passes one on takes that wish off,
  * and so does callers_allow for a frontend. A node of an older release passes the words on, and leaves the line to this
  * one. A waiting node repeats its claim until it is let in, and that is nobody's command. */
@@ -377,7 +391,7 @@ static bool is_audited(const struct rpc_request *r)
         return false;
     }
     bool of_operator = r->head.forward || r->caller == RPC_CALLER_OPERATOR || r->caller == RPC_CALLER_API;
-    return has_words(r->meta) || (of_operator && method_info(r->head.method)->write);
+    return has_words(r->meta) || (of_operator && method_info(r->head.method)->write && !is_job_note(r));
 }
 
 enum err audit_take(struct audit *a, struct rpc_request *r)

@@ -101,13 +101,13 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
 
 /* Only routes are listed, and the certificates that each frontend serves. All else is asked for by name: one call must
  * not give away the DKIM keys of all domains. Issuers are counted, without their values. Only the API
- * checks TOTP codes. */
+ * checks TOTP codes, and shows jobs. */
 static bool may_read_settings(const Pb__ReadSettings *req)
 {
     if (req->kind == PB__SETTING_KIND__SETTING_ISSUER && req->changes != NULL && req->changes->names_only) {
         return true;
     }
-    if (req->kind == PB__SETTING_KIND__SETTING_TOTP) {
+    if (req->kind == PB__SETTING_KIND__SETTING_TOTP || req->kind == PB__SETTING_KIND__SETTING_API_JOB) {
         return false;
     }
     return req->name[0] != '\0' || req->kind == PB__SETTING_KIND__SETTING_ROUTE || is_certificate(req->kind);

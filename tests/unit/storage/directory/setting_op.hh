@@ -41,6 +41,7 @@ struct SettingOp {
         setting.new_namespace = kind == PB__SETTING_KIND__SETTING_NAMESPACE ? &new_namespace : nullptr;
         setting.source = kind == PB__SETTING_KIND__SETTING_SOURCE ? &source : nullptr;
         setting.totp = kind == PB__SETTING_KIND__SETTING_TOTP ? &totp : nullptr;
+        setting.api_job = kind == PB__SETTING_KIND__SETTING_API_JOB ? &api_job : nullptr;
         setting.claims = kind == PB__SETTING_KIND__SETTING_CLAIMS ? &claims : nullptr;
         logins.names = &login;
         logins.n_names = 1;
@@ -67,6 +68,7 @@ struct SettingOp {
     Pb__BackupTime backup = PB__BACKUP_TIME__INIT;
     Pb__HasScripts mark = PB__HAS_SCRIPTS__INIT;
     Pb__GlobalScripts globals = PB__GLOBAL_SCRIPTS__INIT;
+    Pb__ApiJob api_job = PB__API_JOB__INIT;
     Pb__SrsSender srs_sender = PB__SRS_SENDER__INIT;
     Pb__PublicProfile profile = PB__PUBLIC_PROFILE__INIT;
     Pb__Sharing sharing = PB__SHARING__INIT;
