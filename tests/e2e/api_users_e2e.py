@@ -82,13 +82,16 @@ class Users(TenantCase):
     def test_put_replaces_and_patch_merges(self):
         path = "/users/Ann@a.test"
         self.a.patch(path, {"disabled": True}, 404)
-        made = self.a.put(path, {"password": "first", "quota_bytes": GIB, "disabled": True}, 201)
+        made = self.a.put(path, {"password": "first-pw", "quota_bytes": GIB, "disabled": True}, 201)
         self.assertEqual(made, {"user": "ann@a.test", "quota_bytes": GIB, "quota_messages": 0, "disabled": True})
         self.assertEqual(self.a.patch(path, {"quota_messages": 5}), {**made, "quota_messages": 5})
-        self.assertEqual(self.a.put(path, {}, 200), {**made, "quota_bytes": 0, "disabled": False})
-        self.assertTrue(self.logs_in("ann@a.test", "first"))
-        self.assertEqual(self.writes(lambda: self.a.put(path, {"password": "first"}, 200)), [])
+        self.assertEqual(self.a.put(path, {}, 200), {**made, "quota_bytes": 0})
+        self.a.patch(path, {"disabled": False})
+        self.assertTrue(self.logs_in("ann@a.test", "first-pw"))
+        self.assertEqual(self.writes(lambda: self.a.put(path, {"password": "first-pw"}, 200)), [])
         self.assertEqual(len(self.writes(lambda: self.a.put(path, {"password_hash": ssha("second")}, 200))), 1)
+        self.a.post(path + "/app-passwords", {"name": "phone"})
+        self.assertIn("application passwords", self.a.patch(path, {"password_hash": ssha("third")})["warnings"][0])
 
     def test_a_hash_is_known_again_after_a_login_has_replaced_it(self):
         for address, given in ("salted@a.test", ssha("pw")), ("unsalted@a.test", "{PLAIN-MD5}" + hashlib.md5(b"pw").hexdigest()):
@@ -110,6 +113,8 @@ class Users(TenantCase):
                             ({"password_hash": "clear"}, "password_hash"), ({"password_hash": ssha("a")[:20]}, "password_hash"),
                             ({"password_hash": bcrypt_of_cost(14)}, "password_hash"), ({"quota_bytes": "much"}, "quota_bytes")):
             self.assertEqual(self.a.put("/users/bad@a.test", body, 422)["field"], field, body)
+        for body in {"password": "\u00e4" * 7}, {"password_hash": "{PLAIN}1234567"}:
+            self.assertEqual(self.a.put("/users/bad@a.test", body, 422)["code"], "weak_password")
         self.a.get("/users/bad@a.test", 404)
         self.a.put("/users/SRS0=x@a.test", {}, 422)
         self.provider.put("/users/bad@a.test", {"password_hash": bcrypt_of_cost(16)}, 422)
@@ -138,20 +143,20 @@ class Users(TenantCase):
     def test_a_user_needs_the_old_password(self):
         self.a.put("/users/own@a.test", {"password_hash": ssha("old")})
         own, path = self.client("user", "own@a.test"), "/users/own@a.test/password"
-        own.patch("/users/own@a.test", {"password": "new"}, 403)
-        own.post(path, {"password": "new"}, 422)
+        own.patch("/users/own@a.test", {"password": "new-password"}, 403)
+        own.post(path, {"password": "new-password"}, 422)
         own.post(path, {"none": True}, 403)
         own.post(path, {"old_password": "old", "password": ssha("new")}, 422)
-        self.assertEqual(own.post(path, {"old_password": "wrong", "password": "new"}, 403)["code"], "wrong_password")
-        own.post(path, {"old_password": "old", "password": "new"})
-        self.assertTrue(self.logs_in("own@a.test", "new"))
+        self.assertEqual(own.post(path, {"old_password": "wrong", "password": "new-password"}, 403)["code"], "wrong_password")
+        own.post(path, {"old_password": "old", "password": "new-password"})
+        self.assertTrue(self.logs_in("own@a.test", "new-password"))
 
     def test_a_stronger_administrator_cannot_be_taken_over(self):
         path = "/users/boss@a.test"
-        self.a.put(path, {"password_hash": ssha("pw")})
+        self.a.put(path, {"password_hash": ssha("the-boss")})
         self.provider.put("/administrators/boss@a.test", {"role": "tenant", "scope": "a"})
         domain = self.client("domain", "a.test")
-        for body in {"password": "mine"}, {"password": "pw"}, {"disabled": True}:
+        for body in {"password": "mine-now"}, {"password": "the-boss"}, {"disabled": True}:
             domain.patch(path, body, 403)
         domain.post(path + "/rename", {"to": "ex@a.test"}, 403)
         domain.delete(path, 403)
@@ -296,6 +301,8 @@ class Users(TenantCase):
         self.a.post("/user-imports", {**body, "create_domains": True}, 403)
         self.assertEqual(len(self.writes(lambda: self.a.post("/user-imports", {**body, "skip_bad": True}))), 1)
         self.assertTrue(self.logs_in("csv@a.test", "pw") and self.logs_in("bob@b.test", "bob"))
+        short = self.a.post("/user-imports", {"file": "address,password\nshort@a.test,{PLAIN}1\n", "dry_run": True})
+        self.assertIn("fewer than 8", json.dumps(short["notes"]))
         self.assertEqual(self.a.post("/user-imports", {"file": "\x01", "dry_run": True})["users_added"], 0)
 
     def test_settings_of_a_user(self):
@@ -318,7 +325,7 @@ class Apply(TenantCase):
     def test_a_tenant_is_made_changed_and_pruned(self):
         document = {"tenant": "acme", "limits": {"users": 2, "quota_bytes": "3GiB"},
                     "domains": [{"domain": "alt.test", "alias_of": "acme.test", "no_dkim": True}, {"domain": "ACME.test", "default_quota_bytes": "1GiB"}],
-                    "users": [{"user": "ann@acme.test", "password": "first"},
+                    "users": [{"user": "ann@acme.test", "password": "first-pw"},
                               {"user": "bob@acme.test", "password_hash": ssha("pw"), "quota_bytes": "2GiB"}],
                     "aliases": [{"alias": "info@acme.test", "targets": ["ann@acme.test"]}],
                     "identities": [{"user": "bob@acme.test", "grants": ["info@acme.test"]}]}
@@ -327,7 +334,7 @@ class Apply(TenantCase):
         made = self.provider.post("/apply", document)
         self.assertEqual((made["added"], made["written"], made["changes"]), (7, True, results[0]["changes"]))
         self.assertNotRegex(json.dumps(made), "first|SSHA")
-        self.assertTrue(self.logs_in("ann@acme.test", "first"))
+        self.assertTrue(self.logs_in("ann@acme.test", "first-pw"))
         own = self.client("tenant", "acme")
         state = own.get("/tenants/acme/state")
         self.assertEqual([u["quota_bytes"] for u in state["users"]], [GIB, 2 * GIB])

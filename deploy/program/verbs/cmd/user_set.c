@@ -16,7 +16,7 @@ static const struct verb_param params[] = {
     {"quota", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "of the user's mail; 0: none; default: the domain's",
      .label = "BYTES", .member = "quota_bytes"},
     {"quota_messages", PARAM_NUMBER, PARAM_OPTION, "the same for the number of messages", .label = "N"},
-    {"disabled", PARAM_BOOL, PARAM_OPTION, "whether logins are refused; mail goes on arriving"},
+    {"disabled", PARAM_BOOL, PARAM_OPTION, "whether logins are refused; without it that stays as it is"},
     {NULL},
 };
 
@@ -86,7 +86,7 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
     Pb__Credentials made = PB__CREDENTIALS__INIT;
     struct verb_quota quota;
     const bool disabled = verb_number(v, "disabled") != 0;
-    const bool switches = verb_sets(v, "disabled") && disabled != (user->row->disabled != 0);
+    const bool switches = verb_given(v, "disabled") && disabled != (user->row->disabled != 0);
     bool same_password = true;
     TRY(verb_precondition(v, true, verb_user_version(user->row)));
     if (switches || password->text.n > 0) {
@@ -104,6 +104,9 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
     }
     if (!same_password) {
         TRY(verb_user_credentials_set(v, user, &made));
+    }
+    if (!same_password && user->row->credentials->n_app_passwords > 0) {
+        verb_warn(v, "the user's application passwords still work");
     }
     if (switches) {
         TRY(verb_user_disabled_set(v, user, disabled));

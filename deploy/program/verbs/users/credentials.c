@@ -94,6 +94,24 @@ enum err verb_credentials(struct verb *v, Pb__Credentials *out)
     return verb_password_make(v, &p, out);
 }
 
+bool verb_password_is_short(struct slice password)
+{
+    size_t characters = 0;
+    for (size_t i = 0; i < password.n; i++) {
+        characters += (password.p[i] & 0xc0) != 0x80;
+    }
+    return characters < VERB_PASSWORD_CHARACTERS_MIN;
+}
+
+static enum err length_require(struct verb *v, const char *param, const struct verb_password *p)
+{
+    if (p->is_hash || !verb_is_scoped(v) || !verb_password_is_short(p->text)) {
+        return OK;
+    }
+    verb_code(v, "weak_password");
+    return verb_fail(v, ERR_INVAL, param, "a password has at least %d characters", VERB_PASSWORD_CHARACTERS_MIN);
+}
+
 enum err verb_password_take(struct verb *v, const char *param, struct verb_password *out)
 {
     SCOPED(parsed_wipe) struct password_hash h = {.scheme = NULL};
@@ -107,7 +125,7 @@ enum err verb_password_take(struct verb *v, const char *param, struct verb_passw
         return verb_fail(v, ERR_INVAL, param, "that looks like a password hash; it was not made the password");
     }
     *out = (struct verb_password){.text = text};
-    return OK;
+    return length_require(v, param, out);
 }
 
 enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, struct verb_password *out)
@@ -121,7 +139,8 @@ enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, s
         e = ERR_LIMIT;
     }
     if (e == OK) {
-        return password_of_hash(v, &h, out);
+        TRY(password_of_hash(v, &h, out));
+        return length_require(v, param, out);
     }
     if (e == ERR_NOTFOUND && verb_param_find(v->def, "scheme") != NULL) {
         hint = ": write {SCHEME} before it, or give --scheme";

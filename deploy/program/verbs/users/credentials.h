@@ -16,6 +16,10 @@
  * one, is refused. */
 MUST_CHECK enum err verb_credentials(struct verb *v, Pb__Credentials *out);
 
+#define VERB_PASSWORD_CHARACTERS_MIN 8 /* for a caller with a scope */
+
+bool verb_password_is_short(struct slice password);
+
 /* It is checked, but nothing is hashed yet. */
 struct verb_password {
     struct slice text; /* in the arena: the password, or "{SCHEME}hash"; empty: none was given */

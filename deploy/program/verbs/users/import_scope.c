@@ -1,4 +1,5 @@
 /* What a customer may not import. */
+#include "deploy/program/verbs/users/credentials.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/access.h"
@@ -31,6 +32,9 @@ enum err verb_import_scope_check(struct verb *v, struct verb_import *job)
         } else if (problem != NULL && !e->bad) {
             e->bad = true;
             TRY(import_go_on(import_bad(&job->set, e->line, "%s %s", e->address, problem)));
+        } else if (e->clear && verb_password_is_short(slice_str(strchr(e->password, '}') + 1))) {
+            TRY(import_note(&job->set, e->line, "the password of %s has fewer than %d characters", e->address,
+                            VERB_PASSWORD_CHARACTERS_MIN));
         }
     }
     return OK;
