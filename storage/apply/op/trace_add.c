@@ -33,7 +33,7 @@ static enum err trace_add_commit(struct op_context *ox, const void *request, voi
     for (size_t i = 0; i < req->n_events; i++) {
         const Pb__TraceEvent *e = req->events[i];
         const char *recipient = e->recipients[0];
-        Pb__QueueMessage message = trace_message(e->id, e->sender, e->tenant, e->message_id);
+        Pb__QueueMessage message = trace_message(e->id, e->sender, e->originator, e->message_id);
         const struct trace event = {.kind = e->kind,
                                     .ms = ox->head.entry_ms,
                                     .message = &message,
