@@ -1,5 +1,6 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/plans.h"
+#include "storage/directory/tables.h"
 
 #include "tests/unit/storage/apply/shard.h"
 
@@ -194,6 +195,14 @@ TEST_F(Cluster, damaged_rows_are_found_by_the_check)
         EXPECT_NE("", s.check());
         put(false, nullptr);
     }
+}
+
+TEST(Tables, what_spam_and_the_api_write_all_the_time_does_not_have_them_read_again)
+{
+    for (enum method m : {METHOD_TRACE_ADD, METHOD_TRACE_DROP, METHOD_AUDIT_ADD, METHOD_AUDIT_DROP, METHOD_TOKEN_SET}) {
+        EXPECT_FALSE(dir_tables_may_change(m)) << method_info(m)->name;
+    }
+    EXPECT_TRUE(dir_tables_may_change(METHOD_NODE_SET));
 }
 
 /* An entry of a newer program may mean anything: no replica may guess. */
