@@ -1,4 +1,4 @@
-/* The name and the credentials of an account, in a row of their own that deliveries never touch:
+/* The name and the credentials of an account, in a row of their own that deliveries never write:
  * u64 version | u16 name bytes | name | packed Credentials. */
 #ifndef STORAGE_MAILBOX_SECRET_H
 #define STORAGE_MAILBOX_SECRET_H

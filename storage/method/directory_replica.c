@@ -9,12 +9,8 @@ bool directory_replica_asked(const struct rpc_head *h)
 }
 
 /* A replica hears that an entry is committed only with the next message. So the writes that a busy cluster makes all
-<<<<<<< HEAD
- * the time must not count, or no replica would ever answer. Counts and tokens change no answer, and after a move the
-=======
- * the time must not count, or no replica would ever answer. Counts and histories change no answer, and after a move the
->>>>>>> f7a0142b (wip)
- * account's old shard names the new one. */
+ * the time must not count, or no replica would ever answer. Counts, tokens and histories change no answer, and after a
+ * move the account's old shard names the new one. */
 static bool changes_answers(struct slice command)
 {
     static const enum method harmless[] = {
