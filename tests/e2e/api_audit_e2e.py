@@ -255,6 +255,8 @@ class Kept(case.ServerCase):
         self.server.ctl("user", "disable", alice)
         backup = os.path.join(self.server.folder, "backup")
         self.server.ctl("backup", backup)
+        self.server.ctl("scrub", "stop")
+        self.assertEqual([line["verb"] for line in self.lines(self.server) if not line["domain"]], ["scrub stop", "backup"])
         restored = pillarbox.Server()
         self.addCleanup(restored.stop)
         os.makedirs(restored.data, exist_ok=True)

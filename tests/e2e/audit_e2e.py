@@ -318,10 +318,11 @@ class Walk(Audited, QueueCase):
 
     def must_be_stored_once(self):
         def words(lines):
-            return sorted(tuple(line[key] for key in ("verb", "subject", "before", "after")) for line in lines)
+            return sorted(tuple(line[key] for key in ("verb", "subject", "before", "after")) for line in lines
+                          if line["verb"] != "shard repair")  # it stops the directory for a moment
         logged = words(self.log() + audit_lines(self.second.process.log()))
         with contextlib.suppress(AssertionError):
-            eventually(lambda: len(self.stored()) >= len(logged), "the stored lines")
+            eventually(lambda: len(words(self.stored())) >= len(logged), "the stored lines")
         self.assertEqual(words(self.stored()), logged)
 
     def must_be_logged_where_ctl_talks(self):

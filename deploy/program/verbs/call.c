@@ -9,6 +9,7 @@
 #include "storage/directory/tables.h"
 
 #define CALL_MS 20000
+#define READ_LINES_MS 5000
 #define PAGES_MAX 1000
 #define WHY_BYTES_MAX 4096
 
@@ -36,14 +37,20 @@ static bool call_gives_up(void *caller, const struct backend_request *req, struc
             (e == ERR_UNAVAILABLE && verb_outage_of_restore(v, map, req->method, waited_ms)));
 }
 
-/* An empty write stores the lines of a read. Repairs must work while the directory is down, so only a kick waits. */
+/* An empty write stores the lines of a read. A repair or a backup must work while the directory is down, so only a kick
+ * waits for that. A repair may be the cause of it. */
 static void read_lines_store(struct verb *v, enum method method)
 {
     const Pb__OpAuditAdd op = PB__OP_AUDIT_ADD__INIT;
-    const struct verb_exchange x = {
-        .method = METHOD_AUDIT_ADD, .message = &op.base, .once = method != METHOD_SESSION_KICK};
-    if (backend_has(v->backend, FEATURE_AUDIT) && verb_exchange(v, &x) != OK) {
-        verb_warn(v, "the audit line is only in the node's log, since the directory has not taken it");
+    struct backend_request req = {.method = METHOD_AUDIT_ADD, .message = &op.base, .caller = v};
+    SCOPED_REPLY(reply);
+    if (method != METHOD_SESSION_KICK) {
+        req.once = true;
+        req.timeout_ms = READ_LINES_MS;
+    }
+    if (verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK &&
+        method != METHOD_SCRUB) {
+        verb_warn(v, "the directory has not confirmed the audit line; the node's log has it");
     }
     verb_audit_forget(v->audit);
 }
