@@ -6,6 +6,7 @@
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/note.h"
 #include "deploy/program/verbs/param.h"
+#include "deploy/program/verbs/wording.h"
 #include "proto/base/scope.h"
 
 #define NOTES_BYTES_MAX (64 * 1024)
@@ -90,6 +91,17 @@ static enum err document_begin(struct verb *v, const char *name, bool secret)
 
 /* --- notes and progress --- */
 
+/* Ends the text before the first later clause or sentence that names a command. */
+static void command_clause_drop(char *text)
+{
+    for (char *at = strstr(text, "`pillarbox "); at != NULL && at > text; at--) {
+        if ((at[-1] == ';' || at[-1] == '.') && at[0] == ' ') {
+            at[-1] = '\0';
+            return;
+        }
+    }
+}
+
 /* Without its pointer to a command, which is of no use to a client. */
 static void note_text(const struct verb_note *note, char out[API_NOTE_BYTES_MAX])
 {
@@ -105,6 +117,7 @@ static void note_text(const struct verb_note *note, char out[API_NOTE_BYTES_MAX]
         const char *rest = strchr(hint, ')') + 1;
         memmove(hint, rest, strlen(rest) + 1);
     }
+    command_clause_drop(out);
 }
 
 /* What does not fit is left out. */
@@ -127,15 +140,17 @@ static const char *member_of(const struct verb *v, const char *param)
 static void note_gather(struct verb *v, const struct verb_note *note)
 {
     struct api_result *r = result_of(v);
-    char text[API_NOTE_BYTES_MAX];
-    note_text(note, text);
+    char said[API_NOTE_BYTES_MAX];
+    char worded[VERB_WORDING_BYTES];
+    note_text(note, said);
+    const char *text = verb_wording(v, said, worded);
     pthread_mutex_lock(&r->lock);
     if (note->kind == NOTE_WARNING) {
         note_keep(&r->warnings, text);
     } else if (note->kind == NOTE_SENTENCE || note->kind == NOTE_ADVICE) {
         note_keep(&r->sentences, text);
     } else {
-        snprintf(r->detail, sizeof(r->detail), "%s", text);
+        snprintf(r->detail, sizeof(r->detail), "%.*s", (int)sizeof(r->detail) - 1, text);
         r->field = member_of(v, note->param);
     }
     pthread_mutex_unlock(&r->lock);

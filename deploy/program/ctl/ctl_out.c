@@ -8,6 +8,7 @@
 #include "deploy/program/ctl/ctl_text.h"
 #include "deploy/program/local_time.h"
 #include "deploy/program/verbs/json/writer.h"
+#include "deploy/program/verbs/wording.h"
 #include "proto/base/assert.h"
 #include "proto/base/mem.h"
 
@@ -62,19 +63,6 @@ int ctl_out_close(struct ctl_out *o)
 
 /* --- cells --- */
 
-/* "512 B", "1.5 GiB" */
-static const char *size_text(uint64_t bytes, char out[16])
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    double size = (double)bytes;
-    size_t unit = 0;
-    for (; size >= 1023.95; unit++) {
-        size /= 1024;
-    }
-    snprintf(out, 16, "%.*f %s", unit > 0, size, units[unit]);
-    return out;
-}
-
 static enum err time_append(struct buf *out, uint64_t seconds)
 {
     char text[32] = "-";
@@ -116,7 +104,7 @@ static enum err numbers_append(struct buf *out, const struct verb_value *x)
 
 static enum err value_append(struct buf *out, enum verb_form form, const struct verb_value *x)
 {
-    char size[16];
+    char size[VERB_SIZE_TEXT_BYTES];
     switch (x->cell->type) {
     case CELL_TEXT:
         return text_append(out, form, x->text);
@@ -136,7 +124,7 @@ static enum err value_append(struct buf *out, enum verb_form form, const struct 
         break;
     }
     if (x->cell->type == CELL_BYTES && form == FORM_TABLE) {
-        return buf_append_str(out, size_text(x->number, size));
+        return buf_append_str(out, verb_size_text(x->number, size));
     }
     return buf_append_u64_dec(out, x->number);
 }

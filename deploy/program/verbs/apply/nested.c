@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/json/binding.h"
 #include "deploy/program/verbs/json/writer.h"
+#include "deploy/program/verbs/wording.h"
 #include "proto/base/scope.h"
 
 #define ARGUMENTS_BYTES_MAX (4 * 1024 * 1024)
@@ -54,7 +55,10 @@ static void nested_note(struct verb *v, const struct verb_note *note)
     if (note->err == OK || c->end->why[0] != '\0') {
         return;
     }
-    snprintf(c->end->why, sizeof(c->end->why), "%.*s", (int)note->text.n, text);
+    char said[sizeof(c->end->why)];
+    char worded[VERB_WORDING_BYTES];
+    snprintf(said, sizeof(said), "%.*s", (int)note->text.n, text);
+    snprintf(c->end->why, sizeof(c->end->why), "%.*s", (int)sizeof(said) - 1, verb_wording(v, said, worded));
     const struct verb_param *p = NULL;
     if (note->param != NULL) {
         p = verb_param_find(v->def, note->param);
@@ -175,7 +179,7 @@ enum err verb_nested_run(struct verb *v, const struct verb_nested *n, struct ver
         c.json.out = &unwanted;
     }
     TRY(verb_shards(v, &inner.shards)); /* connects */
-    enum err e = verb_open(&inner, &caller, v->name);
+    enum err e = verb_open(&inner, &caller, n->name);
     if (e == OK) {
         inner.backend = v->backend;
         e = nested_execute(&c, &inner);

@@ -41,6 +41,8 @@ MUST_CHECK enum err verb_plan_write(struct verb *v, struct verb_plan *p);
 bool verb_plan_prunes(const struct verb_plan *p, enum state_kind kind, const char *name, const json_t *present);
 /* Whether the entry exists when the plan is written. */
 bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const char *name);
+/* "add", "change" or "remove". */
+const char *verb_step_action(const struct apply_step *s);
 /* Runs the step's verb with these of its members. */
 MUST_CHECK enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *members, bool dry,
                                   struct verb_nested_end *out);

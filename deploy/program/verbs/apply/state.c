@@ -4,6 +4,8 @@
 #include "deploy/program/import/import.h"
 #include "proto/base/scope.h"
 
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
 extern VERB(tenant_set);
 extern VERB(domain_set);
 extern VERB(domain_remove);
@@ -109,6 +111,9 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
 {
     json_error_t error = {.line = 1};
     SCOPED(verb_json_unref) json_t *document = NULL;
+    if (slice_istarts_with(text, BYTE_ORDER_MARK)) {
+        text = slice_sub(text, strlen(BYTE_ORDER_MARK), text.n);
+    }
     if (text.n > 0) {
         document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     }

@@ -59,7 +59,8 @@ static enum err shown_add(struct verb *v, struct verb_state *s, enum state_kind 
     json_t *value;
     void *next;
     SCOPED_BUF(text, SHOWN_BYTES_MAX);
-    TRY(verb_nested_run(v, &(struct verb_nested){.def = show, .subject = name, .result = &text}, &end));
+    TRY(verb_nested_run(v, &(struct verb_nested){.def = show, .subject = name, .result = &text, .name = v->name},
+                        &end));
     json_t *entry = json_loadb((const char *)buf_slice(&text).p, text.len, 0, NULL);
     json_object_foreach_safe(entry, next, member, value)
     {

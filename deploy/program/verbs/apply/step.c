@@ -1,6 +1,8 @@
 /* What becomes of one entry. */
 #include "deploy/program/verbs/apply/plan.h"
 
+#include <stdio.h>
+
 #include "deploy/program/verbs/json/binding.h"
 #include "proto/base/scope.h"
 
@@ -16,6 +18,13 @@ bool verb_plan_leaves(const struct verb_plan *p, enum state_kind kind, const cha
     const json_t *present = json_object_get(p->present.entries[kind], name);
     return json_object_get(p->wanted.entries[kind], name) != NULL ||
            (present != NULL && !verb_plan_prunes(p, kind, name, present));
+}
+
+const char *verb_step_action(const struct apply_step *s)
+{
+    static const char *const actions[] = {
+        [STEP_NONE] = "keep", [STEP_ADD] = "add", [STEP_CHANGE] = "change", [STEP_REMOVE] = "remove"};
+    return actions[s->action];
 }
 
 /* The verb also gets the members that it cannot do without, whether they differ or not. */
@@ -37,7 +46,9 @@ enum err verb_step_run(struct verb *v, const struct apply_step *s, json_t *membe
 {
     const struct state_kind_def *k = &verb_state_kinds[s->kind];
     SCOPED(verb_json_unref) json_t *all = json_copy(members);
-    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL};
+    char name[64];
+    snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
+    struct verb_nested n = {k->set, s->name, all, s->kind == STATE_DOMAIN && s->present == NULL, dry, NULL, name};
     *out = (struct verb_nested_end){.why = "out of memory"};
     if (all == NULL) {
         return ERR_NOMEM;

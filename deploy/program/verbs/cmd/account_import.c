@@ -3,6 +3,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/import.h"
+#include "deploy/program/verbs/wording.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 
@@ -101,11 +102,13 @@ struct summary {
 
 static void messages_list(struct verb *v, const struct import_set *s, const char *name, bool bad)
 {
+    char worded[VERB_WORDING_BYTES];
     verb_list(v, name);
     for (size_t i = 0; i < s->n_messages; i++) {
         const struct import_message *m = import_message_at(s, i);
         if (m->bad == bad) {
-            VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0}, {"message", .text = m->text});
+            VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0},
+                     {"message", .text = verb_wording(v, m->text, worded)});
         }
     }
 }

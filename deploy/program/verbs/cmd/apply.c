@@ -64,11 +64,10 @@ static json_t *without_secrets(const struct apply_step *s)
 static void change_give(struct verb *v, const struct apply_step *s, const char *member, const char *before,
                         const char *after)
 {
-    static const char *const actions[] = {[STEP_ADD] = "add", [STEP_CHANGE] = "change", [STEP_REMOVE] = "remove"};
     const char *kind = verb_state_kinds[s->kind].name;
     const char *name = verb_safe(&v->arena, s->name);
     if ((verb_form(v) & FORMS_TEXT) == 0) {
-        VERB_ROW(v, {"action", .text = actions[s->action]}, {"kind", .text = kind}, {"name", .text = s->name},
+        VERB_ROW(v, {"action", .text = verb_step_action(s)}, {"kind", .text = kind}, {"name", .text = s->name},
                  {"member", .text = member}, {"before", .text = before}, {"after", .text = after});
     } else if (member != NULL && before != NULL && after != NULL) {
         verb_say(v, "change %s %s: %s %s -> %s", kind, name, member, verb_safe(&v->arena, before),
@@ -78,7 +77,7 @@ static void change_give(struct verb *v, const struct apply_step *s, const char *
     } else if (after != NULL) {
         verb_say(v, "add %s %s: %s", kind, name, verb_safe(&v->arena, after));
     } else {
-        verb_say(v, "%s %s %s", actions[s->action], kind, name);
+        verb_say(v, "%s %s %s", verb_step_action(s), kind, name);
     }
 }
 
@@ -102,8 +101,7 @@ static void step_give(struct verb *v, const struct apply_step *s)
         if (json_object_update_existing(part, before) == 0) { /* of an object, only what changes */
             before = part;
         }
-        change_give(v, s, member, value_text(v, before),
-                    value_text(v, json_object_get(shown, member)));
+        change_give(v, s, member, value_text(v, before), value_text(v, json_object_get(shown, member)));
     }
 }
 

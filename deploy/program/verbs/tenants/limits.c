@@ -2,7 +2,27 @@
 
 #include <inttypes.h>
 
+#include "deploy/program/verbs/wording.h"
+#include "proto/base/minmax.h"
+
 /* --- refusals --- */
+
+static enum err quota_refuse(struct verb *v, const char *name, const Pb__Tenant *t, const uint64_t *wanted_bytes)
+{
+    char limit[VERB_SIZE_TEXT_BYTES];
+    char left[VERB_SIZE_TEXT_BYTES];
+    const char *fault = "a quota is missing or too large";
+    if (wanted_bytes != NULL && *wanted_bytes == 0) {
+        fault = "each user needs a quota";
+    } else if (wanted_bytes != NULL) {
+        fault = "the quota is too large";
+    }
+    const uint64_t all = t->limits->quota_bytes;
+    verb_code(v, "quota_limit");
+    return verb_fail_on(v, ERR_LIMIT, NULL, name, "%s: the tenant's users share %s, of which %s is not given out",
+                        fault, verb_size_text(all, limit),
+                        verb_size_text(all - u64_min(all, t->counts->quota_bytes), left));
+}
 
 enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__Tenant *t, uint64_t more)
 {
@@ -15,7 +35,7 @@ enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__T
         [DIR_DOMAINS] = {"domains_limit", "domains", t->counts->domains, t->limits->domains},
         [DIR_USERS] = {"users_limit", "users", t->counts->users, t->limits->users},
         [DIR_ALIASES] = {"aliases_limit", "aliases", t->counts->aliases, t->limits->aliases},
-        [DIR_QUOTA_BYTES] = {"quota_limit", "bytes of quota", t->counts->quota_bytes, t->limits->quota_bytes},
+        [DIR_QUOTA_BYTES] = {"quota_limit", "quota", t->counts->quota_bytes, t->limits->quota_bytes},
     };
     const uint64_t count = all[measure].count;
     const uint64_t limit = all[measure].limit;
@@ -23,6 +43,12 @@ enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__T
         return OK;
     }
     verb_code(v, all[measure].code);
+    if (measure == DIR_QUOTA_BYTES) {
+        char sizes[3][VERB_SIZE_TEXT_BYTES];
+        return verb_fail(v, ERR_LIMIT, NULL, "the tenant's limit of %s is %s; it has %s, and this needs %s more",
+                         all[measure].what, verb_size_text(limit, sizes[0]), verb_size_text(count, sizes[1]),
+                         verb_size_text(more, sizes[2]));
+    }
     return verb_fail(v, ERR_LIMIT, NULL,
                      "the tenant's limit of %s is %" PRIu64 "; it has %" PRIu64 ", and this needs %" PRIu64 " more",
                      all[measure].what, limit, count, more);
@@ -45,11 +71,7 @@ enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struc
     if (tenant->limits->quota_bytes == 0) { /* there is room again by now, or a batch had several tenants' names */
         return verb_fail_on(v, ERR_LIMIT, NULL, name, "a limit of the tenant was reached");
     }
-    verb_code(v, "quota_limit");
-    return verb_fail_on(v, ERR_LIMIT, NULL, name,
-                        "each user of the tenant needs a quota, and their sum may be %" PRIu64 " bytes; %" PRIu64
-                        " are given out",
-                        tenant->limits->quota_bytes, tenant->counts->quota_bytes);
+    return quota_refuse(v, name, tenant, growth.quota_bytes);
 }
 
 /* --- quotas --- */

@@ -16,6 +16,7 @@ MUST_CHECK enum err verb_room_require(struct verb *v, enum dir_measure measure, 
 struct verb_growth {
     uint64_t users;
     uint64_t aliases;
+    const uint64_t *quota_bytes; /* that one user was to have; NULL: not known */
 };
 /* Stands around a write to the directory. For ERR_QUOTA it reports which limit is reached, with the code users_limit,
  * aliases_limit or quota_limit, and returns ERR_LIMIT. Other results pass unreported. */

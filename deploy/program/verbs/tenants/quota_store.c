@@ -76,5 +76,5 @@ enum err verb_quota_store(struct verb *v, const struct verb_quota_change *c)
         TRY(account_quota_write(v, c, c->after, &has));
     }
     TRY(quota_settle(v, c));
-    return verb_tenant_refusal(v, e, c->name, (struct verb_growth){.users = 0});
+    return verb_tenant_refusal(v, e, c->name, (struct verb_growth){.quota_bytes = &c->after.bytes});
 }

@@ -22,7 +22,7 @@ static enum err name_reserve(struct verb *v, Pb__OpAccountCreate *io, struct sha
         io->account = account.v;
         return verb_quota_reserved(v, io->name, account, &io->quota_bytes);
     }
-    TRY(verb_tenant_refusal(v, e, io->name, (struct verb_growth){.users = 1}));
+    TRY(verb_tenant_refusal(v, e, io->name, (struct verb_growth){.users = 1, .quota_bytes = &io->quota_bytes}));
     const Pb__OpDirAccountAddResult *r = (const Pb__OpDirAccountAddResult *)(const void *)reply;
     out_shard->v = r->shard;
     io->account = r->account;
