@@ -2,6 +2,7 @@
 #include "deploy/program/import/reader.h"
 
 #define NAME_BYTES_MAX 48
+#define REQUIRED "required" /* Google Workspace writes "Password [Required]" */
 
 static const char *const names[FIELD_N] = {
     [FIELD_ADDRESS] = "address email emailaddress mail mailaddress primaryemail primaryaddress adresse emailadresse "
@@ -50,6 +51,9 @@ struct import_column import_column_find(struct slice name)
         if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '@') {
             letters[n++] = c;
         }
+    }
+    if (n > strlen(REQUIRED) && memcmp(letters + n - strlen(REQUIRED), REQUIRED, strlen(REQUIRED)) == 0) {
+        n -= strlen(REQUIRED);
     }
     for (enum import_field field = FIELD_ADDRESS; field < FIELD_N; field++) {
         if (slice_iamong(slice_make(letters, n), names[field])) {

@@ -1,6 +1,7 @@
 /* A row's password. No message shows it. */
 #include "deploy/program/import/reader.h"
 #include "frontend/auth/credentials_hash.h"
+#include "proto/base/hex.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/utf8.h"
@@ -23,6 +24,16 @@ static bool is_spreadsheet_damage(struct slice text)
            slice_iamong(text, "#NAME? #VALUE! #REF! #DIV/0! #N/A #NUM! #ERROR! #WERT! #BEZUG! #NOM? Err:509 ");
 }
 
+/* As long as MD5, SHA-1, SHA-256 or SHA-512. */
+static bool is_hex_digest(struct slice text)
+{
+    size_t n = 0;
+    while (n < text.n && hex_value(text.p[n]) >= 0) {
+        n++;
+    }
+    return n == text.n && (n == 32 || n == 40 || n == 64 || n == 128);
+}
+
 static enum err clear_check(struct import_set *s, const struct import_row *r, struct slice cell,
                             const struct password_hash *h)
 {
@@ -37,6 +48,11 @@ static enum err clear_check(struct import_set *s, const struct import_row *r, st
     }
     if (import_find_any(clear, "\r\n") < clear.n || strstr(h->text, UTF8_REPLACEMENT) != NULL) {
         return import_bad(s, r->line, "the password has a line break, or a character that a wrong encoding has lost");
+    }
+    if (is_hex_digest(cell)) {
+        return import_note(s, r->line,
+                           "the password looks like an MD5 or SHA hash, but is taken as clear text: if it is a hash, "
+                           "write its scheme before it, such as {PLAIN-MD5} or {SHA256.HEX}");
     }
     return OK;
 }
