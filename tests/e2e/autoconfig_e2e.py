@@ -221,6 +221,7 @@ class Customers(api.ApiCase):
     def test_an_administrator_gets_records_in_plain_words_and_nothing_of_the_operators(self):
         client, path = self.api.token("domain", scope=DOMAIN), f"/domains/{DOMAIN}/dns"
         rows = client.items(path + "?check=true")
+        self.assertEqual([r["published"] for r in rows if r["purpose"] == "MX"], ["10 old.far.test"])
         self.assertEqual({(r["purpose"], r["status"]) for r in rows}, {
             ("MX", "wrong"), ("SPF", "skipped"), ("DKIM", "missing"), ("DMARC", "missing"), ("MTA-STS", "optional"), ("TLS-RPT", "skipped"),
             ("autoconfig", "optional")})

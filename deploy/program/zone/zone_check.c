@@ -100,7 +100,31 @@ static enum err check_service(struct check *c)
     return check_target(c, &answer);
 }
 
-/* Other hosts may stand behind ours, as backups. */
+/* Appends to a text as far as it has room. What is not printable ASCII becomes a question mark. */
+static void printable_append(char *io, size_t bytes, struct slice text)
+{
+    size_t n = strlen(io);
+    for (size_t i = 0; i < text.n && n + 1 < bytes; i++, n++) {
+        io[n] = '?';
+        if (text.p[i] >= ' ' && text.p[i] <= '~') {
+            io[n] = (char)text.p[i];
+        }
+    }
+    io[n] = '\0';
+}
+
+static void further_mx_remark(struct check *c, struct slice host)
+{
+    char *why = c->verdict.why;
+    const char *before = ", ";
+    if (why[0] == '\0') {
+        before = "mail may also go to ";
+    }
+    printable_append(why, sizeof(c->verdict.why), slice_str(before));
+    printable_append(why, sizeof(c->verdict.why), host);
+}
+
+/* Other hosts may stand behind ours, as backups. Often they are those of an earlier provider, so they are named. */
 static enum err check_mx(struct check *c)
 {
     struct dns_answer mx;
@@ -115,11 +139,19 @@ static enum err check_mx(struct check *c)
         first = u32_min(first, mx.records[i].preference);
     }
     for (size_t i = 0; i < mx.n_records; i++) {
-        bool fine = mx.records[i].preference > first;
+        const bool further = mx.records[i].preference > first;
+        bool fine = false;
         for (size_t k = 0; k < c->facts->n_mx; k++) {
-            TRY(same_host(c, mx.records[i].data, c->facts->mx[k], &fine));
+            const enum err e = same_host(c, mx.records[i].data, c->facts->mx[k], &fine);
+            if (!further) { /* a backup's name server may be silent */
+                TRY(e);
+            }
         }
-        if (!fine && c->facts->for_customer) {
+        if (further) {
+            if (!fine && c->verdict.status == ZONE_OK) {
+                further_mx_remark(c, mx.records[i].data);
+            }
+        } else if (!fine && c->facts->for_customer) {
             found(c, ZONE_WRONG, "mail goes to %s", mx.records[i].data.p);
         } else if (!fine) {
             found(c, ZONE_WRONG, "mail goes to %s; if that is meant, name all hosts with --mx", mx.records[i].data.p);
@@ -376,6 +408,38 @@ static const struct {
     [ZONE_TLS_RPT] = {check_tls_rpt, ZONE_OPTIONAL}, [ZONE_AUTOCONFIG] = {check_service, ZONE_OPTIONAL},
 };
 
+static void published_add(struct check *c, const struct dns_record *r)
+{
+    char *all = c->verdict.published;
+    char numbers[32] = "";
+    if (all[0] != '\0') {
+        printable_append(all, sizeof(c->verdict.published), slice_str(" | "));
+    }
+    if (c->record->type == DNS_MX) {
+        snprintf(numbers, sizeof(numbers), "%u ", r->preference);
+    } else if (c->record->type == DNS_SRV) {
+        snprintf(numbers, sizeof(numbers), "port %u of ", r->port);
+    }
+    printable_append(all, sizeof(c->verdict.published), slice_str(numbers));
+    printable_append(all, sizeof(c->verdict.published), r->data);
+}
+
+/* A domain's own name has other TXT records than SPF too. */
+static void published_read(struct check *c)
+{
+    const struct zone_record *r = c->record;
+    struct dns_answer answer;
+    if ((r->type != DNS_TXT && r->type != DNS_MX && r->type != DNS_SRV) ||
+        zone_dns_lookup(c->dns, slice_str(r->name), r->type, &answer) != OK) {
+        return;
+    }
+    for (size_t i = 0; i < answer.n_records; i++) {
+        if (r->purpose != ZONE_SPF || slice_istarts_with(answer.records[i].data, "v=spf1")) {
+            published_add(c, &answer.records[i]);
+        }
+    }
+}
+
 struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_facts *facts, const struct zone_record *r)
 {
     struct check c = {.dns = dns, .facts = facts, .record = r};
@@ -391,6 +455,9 @@ struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_fac
         found(&c, ZONE_WRONG, "there are several such records");
     } else if (e != OK) {
         found(&c, ZONE_UNKNOWN, "DNS gave no answer: %s", err_text(e));
+    }
+    if (c.verdict.status == ZONE_WRONG || (c.verdict.status == ZONE_OK && r->purpose == ZONE_DMARC)) {
+        published_read(&c);
     }
     return c.verdict;
 }

@@ -24,7 +24,8 @@ enum zone_status {
 
 struct zone_verdict {
     enum zone_status status;
-    char why[400]; /* printable ASCII; may be empty */
+    char why[400];       /* printable ASCII; may be empty. With ZONE_OK it is a remark */
+    char published[600]; /* the same: what DNS has of a wrong TXT, MX or SRV record, and of DMARC; it may be cut */
 };
 
 /* Only MX, SPF and MTA-STS records need the facts. */

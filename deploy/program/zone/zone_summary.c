@@ -26,7 +26,11 @@ static void verdict_summarize(const struct zone_record *r, const struct zone_ver
     const char *without = sentences[r->purpose].without;
     switch (verdict->status) {
     case ZONE_OK:
-        snprintf(out, ZONE_SUMMARY_BYTES, "The record is right. %s", purpose);
+        if (verdict->why[0] != '\0') {
+            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right, but %s.", verdict->why);
+        } else {
+            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right. %s", purpose);
+        }
         break;
     case ZONE_SKIPPED:
         snprintf(out, ZONE_SUMMARY_BYTES, "The record is not checked. %s", purpose);

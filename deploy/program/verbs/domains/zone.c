@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/routing.h"
+#include "deploy/program/verbs/wording.h"
 #include "deploy/program/zone/zone_summary.h"
 #include "proto/base/clock.h"
 #include "proto/base/scope.h"
@@ -18,7 +19,8 @@ const struct verb_cell verb_zone_cells[] = {
     {"value", CELL_TEXT, "its data; no value if it is left out"},
     {"note", CELL_TEXT, "advice, or why it is left out"},
     {"status", CELL_TEXT, "of a check: how it compares with DNS"},
-    {"reason", CELL_TEXT, "of a check: what is wrong"},
+    {"reason", CELL_TEXT, "of a check: what is wrong, or a remark"},
+    {"published", CELL_TEXT, "of a check: what DNS has of a wrong record, and of DMARC; else empty", .only = FORM_DATA},
     {"summary", CELL_TEXT, "a sentence: what the record is for, or after a check its state", .only = FORM_DATA},
     {NULL},
 };
@@ -78,17 +80,19 @@ void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zon
         value = target_text(r, target);
     }
     char summary[ZONE_SUMMARY_BYTES];
-    struct verb_value row[8] = {{"purpose", .text = zone_purpose_name(r->purpose)},
+    char worded[3][VERB_WORDING_BYTES];
+    struct verb_value row[9] = {{"purpose", .text = zone_purpose_name(r->purpose)},
                                 {"name", .text = or_empty(r->name)},
                                 {"type", .text = zone_type_name(r->type)},
                                 {"value", .text = value},
-                                {"note", .text = or_empty(r->note)}};
+                                {"note", .text = verb_wording(v, or_empty(r->note), worded[0])}};
     size_t n = 5;
     if (verdict != NULL) {
         row[n++] = (struct verb_value){"status", .text = zone_status_name(verdict->status)};
-        row[n++] = (struct verb_value){"reason", .text = or_empty(verdict->why)};
+        row[n++] = (struct verb_value){"reason", .text = verb_wording(v, verdict->why, worded[1])};
+        row[n++] = (struct verb_value){"published", .text = verdict->published};
     }
-    row[n++] = (struct verb_value){"summary", .text = zone_summary(r, verdict, summary)};
+    row[n++] = (struct verb_value){"summary", .text = verb_wording(v, zone_summary(r, verdict, summary), worded[2])};
     verb_row(v, row, n);
 }
 
