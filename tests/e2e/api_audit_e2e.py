@@ -69,6 +69,14 @@ class Audit(Tenants):
         self.b.get("/audit?domain=a2.test", want=404)
         self.assertIn('"claimed_client":"127.0.0.1"', self.server.processes[0].log())
 
+    def test_a_link_does_not_tell_a_customer_who_made_it(self):
+        link = self.provider.post("/login-links", {"role": "tenant", "scope": "b"})["link"]
+        maker = self.api.client().post("/login", {"link": link})["login"]
+        line = self.lines(self.b, "link", 2)[0]
+        self.assertEqual((line["verb"], line["who"], line["client"]), ("console login", "link:(hidden)", ""))
+        self.assertEqual(self.lines(self.provider, "link", 2)[0]["who"], maker)
+        self.assertNotIn(maker.removeprefix("link:"), json.dumps(self.b.items("/audit")))
+
     def test_pages_and_times(self):
         for n in range(3):
             self.a.put(f"/aliases/page{n}@a.test", {"targets": ["x@b.test"]})

@@ -3,6 +3,7 @@
 
 #include "deploy/program/api/api_auth.h"
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/audit_words.h"
 #include "deploy/program/verbs/tokens/rights.h"
 #include "deploy/program/verbs/tokens/totp.h"
 #include "proto/base/clock.h"
@@ -127,6 +128,17 @@ static enum err session_begin(struct verb *v, Pb__OpTokenSet *op)
     return api_identity_take(id, state);
 }
 
+/* The line names who signs in, although the request came from nobody. */
+static enum err sign_in_audit(struct verb *v, const char *subject, const char *login, const Pb__Token *session)
+{
+    if (login == NULL) {
+        return ERR_NOMEM;
+    }
+    v->audit->words.login = (char *)(uintptr_t)login;
+    verb_token_audit(v, subject, NULL, session);
+    return OK;
+}
+
 /* One write removes the link and adds the session, so the link works once. */
 static enum err login_by_link(struct verb *v)
 {
@@ -140,7 +152,7 @@ static enum err login_by_link(struct verb *v)
     op.add = &session;
     op.remove = link->token->id;
     op.maker = link->token->id;
-    verb_token_audit(v, verb_token_login(&v->arena, &session), NULL, &session);
+    TRY(sign_in_audit(v, "link", verb_token_login(&v->arena, &session), &session));
     return session_begin(v, &op);
 }
 
@@ -170,7 +182,7 @@ static enum err session_begin_as(struct verb *v, struct account_ref *user)
         session = *grant->token;
         session.parent = grant->token->id;
         op.maker = grant->token->id;
-        verb_token_audit(v, user->name, NULL, &session);
+        TRY(sign_in_audit(v, user->name, arena_strdup(&v->arena, user->name), &session));
     }
     session.mailbox = user->name;
     session.mailbox_version = user->version;

@@ -114,7 +114,19 @@ static bool states_are_own(const char *verb)
 {
     const struct slice name = slice_str(verb);
     return slice_istarts_with(name, "alias ") || slice_istarts_with(name, "forward ") ||
-           slice_istarts_with(name, "sender ");
+           slice_istarts_with(name, "sender ") || slice_istarts_with(name, "apply alias ");
+}
+
+/* A link's login names its maker. Unless that is a mailbox of the scope, it may work for the provider. */
+static enum err customer_login_hide(struct verb *v, const Pb__AuditScope *scope, Pb__Audit *io)
+{
+    const bool by_link = slice_istarts_with(slice_str(io->login), "link:");
+    TRY(text_hide(v, scope, &io->login));
+    if (by_link && !mail_address_has_at(slice_str(io->login))) {
+        io->login = (char *)(uintptr_t) "link:" HIDDEN;
+        io->client = (char *)(uintptr_t)protobuf_c_empty_string;
+    }
+    return OK;
 }
 
 static enum err line_hide(struct verb *v, Pb__AuditLine *line)
@@ -123,7 +135,7 @@ static enum err line_hide(struct verb *v, Pb__AuditLine *line)
     Pb__AuditChange *change = line->change;
     line->peer = line->audit->host = none;
     if (line->audit->by_customer) {
-        TRY(text_hide(v, change->scope, &line->audit->login));
+        TRY(customer_login_hide(v, change->scope, line->audit));
     } else {
         line->audit->login = (char *)(uintptr_t) "provider";
         line->audit->client = none;
