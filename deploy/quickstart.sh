@@ -105,7 +105,7 @@ if [ ! -f "$data/tls.crt" ]; then
 fi
 
 args=(--set "data_dir=$data" --set "hostname=$host" --set "tls.certificate=$data/tls.crt" --set "tls.key=$data/tls.key"
-  --set "auth.insecure=$insecure" --set "storage.flush_delay_ms=$flush_delay"
+  --set "auth.insecure=$insecure" --set "storage.flush_delay_ms=$flush_delay" --set "storage.undelete_retention=7 d"
   --set "smtp.listen=127.0.0.1:$(port 525)" --set "submission.listen=127.0.0.1:$(port 587)"
   --set "submissions.listen=127.0.0.1:$(port 465)" --set "lmtp.listen=127.0.0.1:$(port 424)"
   --set "pop3.listen=127.0.0.1:$(port 110)" --set "pop3s.listen=127.0.0.1:$(port 995)"

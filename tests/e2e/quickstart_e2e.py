@@ -162,6 +162,8 @@ class Console(Case):
             self.assertEqual(self.sign_in(url, link=self.paste(re.search("console: (.*)", text)[1]).split("=")[1].strip()), "operator")
             self.assertEqual(self.sign_in(url, address="bob@example.test", password=re.search(r"bob@\S+ +password (\S+)", text)[1]), "user")
             socket.create_connection(("127.0.0.1", 3443)).close()
+            ctl = re.search(r"Operate it: (.*) help", text)[1]
+            self.assertIn("bob@example.test", self.paste(f"{ctl} user remove bob@example.test >/dev/null && {ctl} user removed"))
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", 3088))
 
 
