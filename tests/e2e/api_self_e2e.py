@@ -63,7 +63,7 @@ class Settings(SelfCase):
                 wanted = {"targets": targets, "keep_copy": keep_copy}
                 self.assertEqual([me.put(path, wanted), me.get(path)], [wanted] * 2)
                 self.assertNotIn("secret@", me.call("GET", base).text)
-        for targets in ["@foreign.test"], ["no address"], ["a@far.test\r\nRCPT"], [user.upper()], [f"n{n}@far.test" for n in range(21)]:
+        for targets in ["@foreign.test"], ["no address"], ["ann@gmail"], ["a@far.test\r\nRCPT"], [user.upper()], [f"n{n}@far.test" for n in range(21)]:
             self.refused(me, path, {"targets": targets}, "targets")
         self.assertEqual(me.patch(path, {"keep_copy": True}), {**wanted, "keep_copy": True})
         self.assertEqual(me.put(path, {"targets": [], "keep_copy": False}), {"targets": [], "keep_copy": True})

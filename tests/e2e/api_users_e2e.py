@@ -274,7 +274,9 @@ class Users(TenantCase):
 
     def test_every_way_to_a_new_user_meets_the_tenants_limits(self):
         c = self.tenant("small", "small.test", users=2, aliases=1, quota_bytes=10)
-        self.assertEqual(c.put("/users/one@small.test", {}, 409)["code"], "quota_limit")
+        for body, words in ({}, "needs a quota"), ({"quota_bytes": 11}, "too large: the tenant's users share 10 B"):
+            problem = c.put("/users/one@small.test", body, 409)
+            self.assertEqual((problem["code"], words in problem["detail"]), ("quota_limit", True), problem)
         c.put("/users/gone@small.test", {"quota_bytes": 4})
         c.delete("/users/gone@small.test")
         c.post("/user-imports", {"file": "address,password,quota\none@small.test,*,4\ntwo@small.test,*,4\n", "quota_unit": "B"})
@@ -304,6 +306,23 @@ class Users(TenantCase):
         short = self.a.post("/user-imports", {"file": "address,password\nshort@a.test,{PLAIN}1\n", "dry_run": True})
         self.assertIn("fewer than 8", json.dumps(short["notes"]))
         self.assertEqual(self.a.post("/user-imports", {"file": "\x01", "dry_run": True})["users_added"], 0)
+
+    def test_an_import_warns_of_a_digest_and_names_no_option(self):
+        digest = hashlib.md5(b"secret").hexdigest()
+        file = f"Email Address [Required],Password [Required]\nhex@a.test,{digest}\nmeant@a.test,{{PLAIN}}{digest}\n"
+        dry = self.a.post("/user-imports", {"file": file, "scheme": "PLAIN", "dry_run": True})
+        self.assertEqual((dry["users_added"], [n["line"] for n in dry["notes"] if "MD5" in n["message"]]), (2, [2]), dry)
+        dry = self.a.post("/user-imports", {"file": "address,password,quota\nq@a.test,*,5\n", "dry_run": True})
+        self.assertRegex(dry["problems"][0]["message"], "or as `quota_unit`$")
+        self.assertRegex(self.a.post("/user-imports", {"file": file, "format": "xn--a"}, 422)["detail"], "^`format` 'xn--a'")
+        self.assertIn("5GiB", self.a.put("/users/q@a.test", {"quota_bytes": "1GB"}, 422)["detail"])
+
+    def test_disabling_warns_of_a_forward(self):
+        self.a.put("/users/left@a.test", {})
+        self.a.put("/users/left@a.test/forward", {"targets": ["x@far.test"]})
+        self.assertEqual(self.a.patch("/users/left@a.test", {"disabled": True})["warnings"], ["left@a.test: its mail is still forwarded to x@far.test"])
+        self.assertIs(self.a.get("/users/left@a.test")["totp"], False)
+        self.a.delete("/users/left@a.test")
 
     def test_settings_of_a_user(self):
         path = "/users/opt@a.test"
@@ -357,7 +376,9 @@ class Apply(TenantCase):
                          [("remove", "domain", "alt.test"), ("add", "user", "info@acme.test"), ("remove", "user", "bob@acme.test"),
                           ("add", "alias", "bob@acme.test"), ("remove", "alias", "info@acme.test")])
         self.assertEqual([a["alias"] for a in own.items("/aliases")], ["ann@acme.test", "bob@acme.test"])
-        self.assertEqual(own.post("/apply?prune=true", less)["changes"], [])
+        self.assertEqual(own.post("/apply?prune=true", b"\xef\xbb\xbf" + json.dumps(less).encode())["changes"], [])
+        verbs = {"apply user add", "apply user change", "apply user remove", "apply alias add"}
+        eventually(lambda: {line["verb"] for line in own.items("/audit?subject=bob@acme.test")} >= verbs, "lines that say what was done")
         self.assertEqual(own.post("/apply?prune=true", {"tenant": "acme"})["kept"], 4)
         self.assertEqual(own.post("/apply", {"tenant": "acme", "users": []})["changes"], [])
 

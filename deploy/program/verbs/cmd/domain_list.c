@@ -20,7 +20,7 @@ static const struct verb_param params[] = {
 
 static const struct verb_cell rows[] = {
     {"domain", CELL_TEXT, "its name, as it is stored"},
-    {"other_spelling", CELL_TEXT, "of an internationalised name", .optional = true, .only = FORMS_TEXT},
+    {"other_spelling", CELL_TEXT, "of an internationalised name", .optional = true, .only = FORMS_TEXT | FORM_DATA},
     {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
     {"relayed", CELL_TEXT, "all or listed", .optional = true, .only = WIDE},
     {"catch_all", CELL_TEXTS, "who gets mail for unknown addresses", .optional = true, .only = WIDE},

@@ -27,7 +27,26 @@ struct forward_change {
     struct verb_forward made;
 };
 
-static enum err targets_take(struct verb *v, const char *user, struct verb_targets *out)
+/* "ann@gmail" is a slip that would lose mail. A target that the forward has already may stay. */
+static enum err target_domain_check(struct verb *v, const char *target, const struct verb_targets *old)
+{
+    const char *domain = mail_address_domain(target);
+    bool fine = strpbrk(domain, ".[") != NULL;
+    for (size_t i = 0; i < old->n && !fine; i++) {
+        fine = verb_name_same(v, old->list[i], target);
+    }
+    if (fine) {
+        return OK;
+    }
+    const enum err e = verb_domain_find(v, domain, &domain);
+    if (e == ERR_NOTFOUND) {
+        return verb_fail(v, ERR_INVAL, "target", "no mail can be sent to '%s': its domain has no dot",
+                         verb_safe(&v->arena, target));
+    }
+    return e;
+}
+
+static enum err targets_take(struct verb *v, const char *user, const struct verb_targets *old, struct verb_targets *out)
 {
     const struct verb_texts given = verb_texts(v, "target");
     *out = (struct verb_targets){.n = 0};
@@ -38,6 +57,7 @@ static enum err targets_take(struct verb *v, const char *user, struct verb_targe
         if (verb_name_same(v, given.list[i], user)) {
             return verb_fail(v, ERR_INVAL, "target", "%s is the user's own address; keep a copy instead", user);
         }
+        TRY(target_domain_check(v, given.list[i], old));
         TRY(verb_targets_add(v, out, given.list[i]));
     }
     return OK;
@@ -51,7 +71,7 @@ static enum err forward_set_edit(struct verb *v, const struct verb_targets *old,
     const uint64_t version = verb_forward_version(f);
     TRY(verb_precondition(v, true, version));
     if (verb_sets(v, "target")) {
-        TRY(targets_take(v, ch->user, &f->targets));
+        TRY(targets_take(v, ch->user, old, &f->targets));
     }
     if (verb_sets(v, "keep_copy")) {
         f->keep_copy = !verb_given(v, "keep_copy") || verb_number(v, "keep_copy") != 0;

@@ -11,6 +11,7 @@
 #include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/verbs/sending/queue.h"
 #include "deploy/program/verbs/sieve/sieve.h"
+#include "deploy/program/verbs/tokens/totp.h"
 #include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/mailboxes.h"
 #include "deploy/program/verbs/users/namespace.h"
@@ -50,6 +51,7 @@ static const struct verb_cell fields[] = {
     {"password_imported", CELL_BOOL, "whether that is another server's hash"},
     {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
     {"application_passwords", CELL_NUMBER, "how many `password list` has"},
+    {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_DATA},
     {"login_names", CELL_TEXTS, "under which the user also logs in"},
     {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
     {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
@@ -96,6 +98,11 @@ static unsigned text_unless(bool used)
 static enum err logins_show(struct verb *v, const struct showing *s, const Pb__Credentials *c)
 {
     struct verb_texts names;
+    bool totp;
+    if (verb_form(v) == FORM_DATA) {
+        TRY(verb_totp_is_on(v, s->name, &totp));
+        VERB_FIELDS(v, {"totp", .flag = totp});
+    }
     TRY(verb_login_names_get(v, s->name, &names));
     VERB_FIELDS(v, {"password_off", .flag = c->password_off, .hidden = text_unless(c->password_off)},
                 {"application_passwords", .number = c->n_app_passwords, .hidden = text_unless(c->n_app_passwords > 0)},

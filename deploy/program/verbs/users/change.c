@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/users/change.h"
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/account.h"
@@ -40,14 +41,30 @@ enum err verb_user_credentials_set(struct verb *v, const struct verb_user_row *u
     return verb_call(v, u->shard, u->account, METHOD_CREDENTIALS_SET, &op.base, NULL);
 }
 
+/* Whoever has taken over the account may have set it. */
+static void forward_warn(struct verb *v, const char *user, const struct verb_targets *targets)
+{
+    for (size_t i = 0; i < targets->n; i++) {
+        if (!verb_name_same(v, targets->list[i], user)) {
+            verb_warn_on(v, user, "its mail is still forwarded to %s", verb_safe(&v->arena, targets->list[i]));
+        }
+    }
+}
+
 enum err verb_user_disabled_set(struct verb *v, const struct verb_user_row *u, bool disabled)
 {
     static const char *const words[] = {"disabled=no", "disabled=yes"};
     Pb__OpAccountDisable op = PB__OP_ACCOUNT_DISABLE__INIT;
+    struct verb_targets forward = {.n = 0};
+    if (disabled) {
+        TRY(verb_alias_get(v, u->name, &forward));
+    }
     op.account = u->account.v;
     op.disabled = disabled;
     verb_audit(v, u->name, words[u->row->disabled != 0], words[disabled]);
-    return verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL);
+    TRY(verb_call(v, u->shard, u->account, METHOD_ACCOUNT_DISABLE, &op.base, NULL));
+    forward_warn(v, u->name, &forward);
+    return OK;
 }
 
 enum err verb_user_quota_set(struct verb *v, const struct verb_user_row *u, struct verb_quota quota)
