@@ -4,7 +4,7 @@ import { api, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
 import { fill, h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, expiryField, field, fieldRow, select } from '../lib/form.js';
-import { date } from '../lib/format.js';
+import { date, dateTime } from '../lib/format.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
 import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
@@ -136,20 +136,23 @@ function tokensCard() {
 
 /** "User removed" for the verb `user remove`. @param {AuditLine} line */
 function action({ verb, before }) {
+  const applied = verb.startsWith('apply ');
+  if (verb === 'user set' && !before) return 'User added';
   /** @type {Record<string, string>} */
   const words = {
-    add: before ? 'changed' : 'added', set: before ? 'changed' : 'saved', remove: 'removed', rename: 'renamed', restore: 'restored',
+    add: before && !applied ? 'changed' : 'added', change: 'changed', set: before ? 'changed' : 'saved', remove: 'removed', rename: 'renamed', restore: 'restored',
     me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
     admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
-  return verb.replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());
+  return verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());
 }
 
 /** @param {AuditLine} line */
 function difference({ before, after }) {
   // States are "name=value name=value". What is in both did not change.
   const [old, now] = [before, after].map((state) => (state ? state.split(/ (?=[a-z_.]+=)/) : []));
-  const [gone, come] = [old.filter((x) => !now.includes(x)), now.filter((x) => !old.includes(x))].map((list) => list.join(' '));
+  const [gone, come] = [old.filter((x) => !now.includes(x)), now.filter((x) => !old.includes(x))]
+    .map((list) => list.map((x) => x.replace(/^(expires|from|until)=(\d{9,11})$/, (_, key, time) => `${key}=${dateTime(Number(time))}`)).join(' '));
   return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, 'before: '), text(gone)), come && h('span', {}, text(come)));
 }
 

@@ -46,14 +46,23 @@ function vacationCard(route, vacation) {
     fill(state, vacationState(saved));
     toast(saved.enabled ? 'The away message is saved.' : 'The away message is saved, and off.');
   }
+  const enabled = checkbox('enabled', 'Answer automatically', vacation.enabled);
+  const message = textArea('text', 'Message', vacation.text ?? '', { rows: 8 });
+  // Whoever writes a message wants it sent, unless they have chosen otherwise on this page.
+  let chosen = false;
+  enabled.addEventListener('change', () => { chosen = true; });
+  message.addEventListener('input', () => {
+    const box = enabled.querySelector('input');
+    if (box && !chosen) box.checked = true;
+  });
   return card({ title: 'Away message', lead: 'Answers people who write, but not mailing lists.', actions: state },
     form({ submit: 'Save away message', save },
-      checkbox('enabled', 'Answer automatically', vacation.enabled),
+      enabled,
       fieldRow(
         field('from', 'First day', { type: 'date', max: '9999-01-01', value: first, hint: 'If empty, from now.' }),
         field('until', 'Last day', { type: 'date', max: '9999-01-01', value: last, hint: 'If empty, without an end.' })),
       field('subject', 'Subject', { value: vacation.subject, dir: 'auto', autocapitalize: 'sentences', spellcheck: 'true' }),
-      textArea('text', 'Message', vacation.text ?? '', { rows: 8 })));
+      message));
 }
 
 /** @param {string} route @param {{targets: string[], keep_copy: boolean}} forward */

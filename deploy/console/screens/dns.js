@@ -7,7 +7,8 @@ import { icon } from '../lib/icons.js';
 import { live } from '../lib/live.js';
 import { badge, card, muted } from '../lib/ui.js';
 
-/** @typedef {{purpose: string, name: string, type: string, value: string | null, note: string | null, status?: string, reason?: string}} DnsRecord */
+/** @typedef {{purpose: string, name: string, type: string, value: string | null, note: string | null, status?: string, reason?: string,
+ *   published?: string}} DnsRecord */
 
 const CHECK_EVERY_S = 30;
 /** @type {Record<string, [title: string, why: string]>} */
@@ -24,6 +25,7 @@ const PURPOSES = {
 /** @type {Record<string, [import('../lib/ui.js').Tone, string]>} */
 const STATES = {
   ok: ['ok', 'Correct'],
+  shared: ['warn', 'Not the only one'],
   missing: ['warn', 'Missing'],
   wrong: ['bad', 'Wrong'],
   optional: ['plain', 'Optional'],
@@ -31,11 +33,17 @@ const STATES = {
   skipped: ['plain', 'Not checked'],
 };
 
+/** A correct record has a reason if further MX hosts stand beside it. @param {DnsRecord} record */
+function isShared({ status, reason }) {
+  return status === 'ok' && Boolean(reason);
+}
+
 /** @param {DnsRecord} record */
-function recordItem({ name, type, value, note, status, reason }) {
-  const [tone, label] = STATES[status ?? ''] ?? ['plain', 'Checking…'];
+function recordItem(record) {
+  const { name, type, value, note, status, reason, published } = record;
+  const [tone, label] = STATES[isShared(record) ? 'shared' : status ?? ''] ?? ['plain', 'Checking…'];
   // Where the record is simply absent, the badge says all.
-  const remark = ['wrong', 'unknown'].includes(status ?? '') ? reason : value === null && status !== 'ok' && note;
+  const remark = isShared(record) || ['wrong', 'unknown'].includes(status ?? '') ? reason : value === null && status !== 'ok' && note;
   return h('li', { class: 'record' },
     h('code', { class: 'record-type' }, type),
     h('div', { class: 'record-data' },
@@ -45,6 +53,7 @@ function recordItem({ name, type, value, note, status, reason }) {
         h('span', { class: 'muted' }, 'Value'),
         h('span', { class: 'record-value' }, copyable(value, `the value of ${type} ${name}`)),
       ],
+      published && published !== value && [h('span', { class: 'muted' }, 'Found'), h('span', { class: 'record-found' }, published)],
       remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, text(sentence(remark)))),
     badge(tone, value === null && tone === 'plain' ? 'Left out' : label));
 }
@@ -59,6 +68,7 @@ function verdict(records, again) {
     [records.every((r) => !r.status), 'info', 'Checking DNS…', 'These records belong at the domain’s DNS provider.'],
     [faults > 0, 'warn', `${count(faults, 'record needs', 'records need')} attention`,
       'Copy name and value to the domain’s DNS provider. A change can take an hour.'],
+    [records.some(isShared), 'warn', 'Mail may also go to another server', 'Remove the other MX records, unless they are meant as a backup.'],
     [unknown > 0, 'info', `${count(unknown, 'record')} could not be checked`, 'The reason stands with each of them.'],
     [true, 'ok', 'Everything that mail needs is in DNS',
       optional ? `${count(optional, 'optional record is', 'optional records are')} not published.` : 'All records are correct.'],

@@ -83,8 +83,10 @@ export async function domainScreen({ params: [name, part] }) {
   const domain = await api.get(path`/domains/${name}`);
   const href = path`#/domains/${domain.domain}`;
   const settings = part === 'settings';
+  const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
+  const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
   return page({
-    title: row(text(domain.domain), domain.suspended && badge('warn', 'Suspended')),
+    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', 'Suspended')),
     back: may('tenant') ? { href: '#/domains', label: 'Domains' } : undefined,
     lead: domain.alias_of && ['Another name of ', text(domain.alias_of)],
     actions: [

@@ -12,7 +12,8 @@ import { badge, card, empty, facts, muted, page, row } from '../lib/ui.js';
 import { domainScreen } from './domain.js';
 import { tenantStats } from './tenant_stats.js';
 
-/** @typedef {{domain: string, tenant: string | null, users: number | null, aliases: number | null, alias_of: string | null, relayed: string | null}} DomainRow */
+/** @typedef {{domain: string, tenant: string | null, users: number | null, aliases: number | null, alias_of: string | null, relayed: string | null,
+ *   other_spelling?: string | null}} DomainRow */
 /** @typedef {{domain: string, record_name: string, record_value: string, granted: boolean}} Claim */
 
 /** @param {string} domain */
@@ -66,7 +67,7 @@ export function domainList(tenant) {
   const link = (d, kind) => h('a', { href: path`#/${kind}?domain=${d.domain}` }, number(d[kind] ?? 0), h('span', { class: 'hidden' }, ` ${kind}`));
   /** @type {import('../lib/table.js').Column<DomainRow>[]} */
   const columns = [
-    { title: 'Domain', cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)),
+    { title: 'Domain', cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
       d.alias_of && muted('Another name of ', text(d.alias_of)), d.relayed && muted('Relayed to another server')] },
     { title: 'Tenant', cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted('None')) },
     { title: 'Users', kind: 'number', cell: (d) => d.users !== null && link(d, 'users') },

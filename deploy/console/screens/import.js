@@ -51,7 +51,7 @@ function preview(request, result, done) {
   }
   formDialog({ title: 'The file is ready to import', submit: 'Import', save: () => api.post('/user-imports', request), message: 'The file is imported.', done },
     facts([['Users', counts(result, 'users')], ['Aliases', counts(result, 'aliases')]]),
-    result.notes.length > 0 && notice('info', remarks(result.notes)));
+    result.notes.length > 0 && notice('warn', remarks(result.notes)));
 }
 
 /** @param {string | null} domain for names that have none @param {() => unknown} done */

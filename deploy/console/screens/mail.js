@@ -14,6 +14,7 @@ import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/
  * @property {string} user
  * @property {boolean} disabled
  * @property {number} application_passwords
+ * @property {boolean} totp
  * @property {number} used_bytes
  * @property {number} used_messages
  * @property {number} quota_bytes

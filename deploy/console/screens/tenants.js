@@ -53,7 +53,8 @@ function changes(tenant, done) {
       title: [suspended ? 'Resume ' : 'Suspend ', text(name), '?'], submit: suspended ? 'Resume' : 'Suspend', danger: !suspended, done,
       message: suspended ? 'The tenant is resumed.' : 'The tenant is suspended.',
       save: () => api.patch(route, { suspended: !suspended }),
-    }, h('p', {}, suspended ? 'Its users can sign in again.' : 'Its users are signed out, and cannot sign in or change anything. Their mail still arrives.')),
+    }, h('p', {}, suspended ? 'Its users can sign in again.'
+      : 'Its users are signed out, and cannot sign in or change anything. Their mail still arrives, and their forwards and away messages go on.')),
 
     remove: () => formDialog({
       title: ['Remove ', text(name), '?'], submit: 'Remove tenant', message: 'The tenant is removed.', danger: true,

@@ -2,7 +2,7 @@
 import { button } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
-import { h, text } from '../lib/dom.js';
+import { h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, newPasswordField, sizeField } from '../lib/form.js';
 import { bytes, duration } from '../lib/format.js';
 import { badge, card, columns, muted, notice, page, row, setting, tabs } from '../lib/ui.js';
@@ -15,8 +15,9 @@ import { appPasswordsCard, sessionsCard } from './security.js';
 /** @typedef {import('./mail.js').User} User */
 
 /** The dialogs that change a user. @param {User} user @param {() => unknown} done */
-function changes({ user: address, quota_bytes, disabled, application_passwords }, done) {
+function changes({ user: address, quota_bytes, disabled, application_passwords, forward }, done) {
   const route = path`/users/${address}`;
+  const targets = forward.filter((target) => target !== address);
   return {
     space: () => formDialog({
       title: 'Change the space', submit: 'Save', message: 'The space is changed.', done,
@@ -30,7 +31,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords }
     application_passwords > 0 && notice('warn', 'Application passwords go on working. To shut a stranger out, also revoke them under “Mail programs”.')),
 
     totp: () => formDialog({
-      title: 'Turn off two-step sign-in?', submit: 'Turn off', message: 'Two-step sign-in is off.', danger: true,
+      title: 'Turn off two-step sign-in?', submit: 'Turn off', message: 'Two-step sign-in is off.', danger: true, done,
       save: () => api.delete(`${route}/totp`),
     }, h('p', {}, 'The password alone then opens the console for ', text(address), '.')),
 
@@ -44,7 +45,8 @@ function changes({ user: address, quota_bytes, disabled, application_passwords }
       title: [disabled ? 'Enable ' : 'Disable ', text(address), '?'], submit: disabled ? 'Enable' : 'Disable', done,
       message: disabled ? 'The user is enabled.' : 'The user is disabled.',
       save: () => api.patch(route, { disabled: !disabled }),
-    }, h('p', {}, disabled ? 'The user can sign in again.' : 'The user is signed out, and cannot sign in. Mail still arrives.')),
+    }, h('p', {}, disabled ? 'The user can sign in again.' : 'The user is signed out, and cannot sign in. Mail still arrives, and a forward or an away message goes on.'),
+    !disabled && targets.length > 0 && notice('warn', ['Mail is still forwarded to ', texts(targets), '. You can end that under “Away and forward”.'])),
 
     /** @param {{retention_ms: number}} kept */
     remove: ({ retention_ms }) => formDialog({
@@ -62,7 +64,8 @@ function accountCard(user, changed) {
   return card({ title: 'Account' }, h('div', {},
     setting('Space', user.quota_bytes ? bytes(user.quota_bytes) : 'No limit', button('Change space', change.space)),
     setting('Password', 'Give the user a new one, if it is forgotten or known to others.', button('Reset password', change.password)),
-    setting('Two-step sign-in', 'For a user who has turned it on, and has lost the device.', button('Reset', change.totp)),
+    setting('Two-step sign-in', user.totp ? 'On. Turn it off if the device is lost.' : 'Off. Only the user can turn it on.',
+      user.totp && button('Turn off', change.totp)),
     setting('Address', 'Mail, password and settings stay.', button('Rename', change.rename)),
     setting('Signing in', user.disabled ? 'Refused. Mail still arrives.' : 'Allowed.', button(user.disabled ? 'Enable' : 'Disable', change.toggle)),
     setting('Removal', 'The address stops receiving mail.', button('Remove', () => api.get(path`/users/${user.user}/deleted`).then(change.remove), { kind: 'danger' }))));

@@ -46,6 +46,15 @@ export const short = {
 };
 
 export const long = {
+  async anInternationalisedDomainIsShownAsPeopleWriteIt(tab, world) {
+    await world.put('/tenants/books', {});
+    for (const domain of ['xn--bcher-kva.example', 'books.example']) await world.put(`/domains/${domain}`, { tenant: 'books', no_dkim: true });
+    await tab.go(await world.link('tenant', 'books'));
+    await tab.sees('bücher.example');
+    await tab.press('xn--bcher-kva.example');
+    await tab.heading('bücher.example (xn--bcher-kva.example)');
+  },
+
   async tenantClaimsADomainAndPublishesItsRecords(tab, world) {
     await world.put('/tenants/claims', {});
     await tab.go(await world.link('tenant', 'claims'));
@@ -63,14 +72,21 @@ export const long = {
     await world.publish([{ type: 'MX', name: 'claimed.example', value: '10 old.example.com.' }]);
     await tab.press('Check again');
     await tab.sees('Wrong');
+    await tab.sees('10 old.example.com');
     await tab.check('dns-wrong');
     await tab.page.getByRole('button', { name: /^Copy the value of MX/ }).click();
     await tab.sees('Copied.');
     assert.match(await tab.clipboard(), /^10 mail\.example\.net/);
     const shown = await tab.page.locator('.record').evaluateAll((items) => items.map((item) => [...item.querySelectorAll('code')].map((c) => c.textContent)));
-    await world.publish(shown.filter((r) => r.length === 3).map((r) => ({ type: r[0], name: r[1], value: r[2] })));
+    const records = shown.filter((r) => r.length === 3).map((r) => ({ type: r[0], name: r[1], value: r[2] }));
+    await world.publish(records);
     await tab.press('Check again');
     await tab.sees('Everything that mail needs is in DNS');
+    const further = [{ type: 'MX', name: 'claimed.example', value: '20 old.example.com.' }];
+    await world.publish([...records, ...further]);
+    await tab.press('Check again');
+    await tab.sees('Mail may also go to old.example.com.');
+    await tab.check('dns-further-mx');
 
     await tab.press('Settings');
     await tab.submit('Save settings', { 'Space of new users in GiB': '3', 'Incoming mail with a forged sender': { choose: 'reject' } });
@@ -111,7 +127,12 @@ export const long = {
     await tab.submit('Reset password');
     await tab.sees('The password is reset.');
     await world.wait_login(address, suggested, true);
-    await tab.ask('Disable', 'Disable');
+    await tab.sees('Only the user can turn it on.');
+    await world.put(`/users/${address}/forward`, { targets: ['thief@example.com'] });
+    await tab.reload();
+    await tab.press('Disable');
+    await tab.sees('Mail is still forwarded to thief@example.com.');
+    await tab.submit('Disable');
     await tab.heading('Disabled');
     await world.wait_login(address, suggested, false);
     await tab.ask('Enable', 'Enable');

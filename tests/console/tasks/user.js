@@ -38,7 +38,7 @@ export const short = {
     const { address } = await signedIn(tab, world, 'away');
     await tab.sees('mail.example.net');
     await tab.press('Away and forward');
-    await tab.submit('Save away message', { 'Answer automatically': true, 'Last day': '2099-07-31', Subject: 'Closed', Message: 'We are back in August.' });
+    await tab.submit('Save away message', { 'Last day': '2099-07-31', Subject: 'Closed', Message: 'We are back in August.' });
     await tab.sees('Answering now');
     assert.equal((await world.get(`/users/${address}/vacation`)).until, Date.parse('2099-08-01T00:00+02:00') / 1000);
     await tab.submit('Save forward', { 'Forward to': 'deputy@example.com' });
