@@ -7,42 +7,6 @@
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "proto/message/mail_address.h"
 
-/* --- roles --- */
-
-const struct verb_principal *verb_principal(const struct verb *v)
-{
-    static const struct verb_principal at_ctl = {.role = ROLE_OPERATOR};
-    if (v->caller->principal == NULL) {
-        return &at_ctl;
-    }
-    return v->caller->principal;
-}
-
-bool verb_has_role(const struct verb *v, enum verb_role role)
-{
-    const enum verb_role own = verb_principal(v)->role;
-    return own == ROLE_OPERATOR || (own != ROLE_UNSET && own <= role);
-}
-
-bool verb_is_scoped(const struct verb *v)
-{
-    return !verb_has_role(v, ROLE_PROVIDER);
-}
-
-const char *verb_role_name(enum verb_role role)
-{
-    static const char *const names[] = {"operator", "operator", "provider", "tenant", "domain", "user", "anyone"};
-    return names[role];
-}
-
-static enum err role_require(struct verb *v, const char *param, enum verb_role role)
-{
-    if (verb_has_role(v, role)) {
-        return OK;
-    }
-    return verb_fail(v, ERR_PERM, param, "this needs the role %s", verb_role_name(role));
-}
-
 /* --- scopes --- */
 
 static enum err tenant_owns(struct verb *v, const char *domain, bool *out)
@@ -110,6 +74,14 @@ enum err verb_scope_require(struct verb *v, const char *param, const char *name,
 }
 
 /* --- a request --- */
+
+static enum err role_require(struct verb *v, const char *param, enum verb_role role)
+{
+    if (verb_has_role(v, role)) {
+        return OK;
+    }
+    return verb_fail(v, ERR_PERM, param, "this needs the role %s", verb_role_name(role));
+}
 
 enum param_kind { KIND_VALUE, KIND_TEXT, KIND_NAME };
 
