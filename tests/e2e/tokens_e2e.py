@@ -241,6 +241,7 @@ class Administrators(Case):
         ann = self.sign_in(self.ann)
         tenant, domain, _ = self.order()
         customer = self.sign_in_as(ann, "tenant", tenant)
+        self.assertEqual([(r["login"], r["client"]) for r in self.token("tenant", tenant).items("/console-sessions")], [("link", None)])
         self.assertEqual((customer.me["mailbox"], customer.me["by_link"]), (None, True))
         customer.put(f"/users/new@{domain}", {"password_hash": HASH})
         self.assertIn((f"new@{domain}", f"link:{self.ann}"), [(line.get("subject"), line.get("claimed_login")) for line in audit_lines(self.server.logs())])

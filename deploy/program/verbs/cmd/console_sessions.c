@@ -14,7 +14,7 @@ static const struct verb_cell rows[] = {
     {"login", CELL_TEXT, "who has signed in, or has made the link"},
     {"role", CELL_TEXT, "what it may do"},
     {"scope", CELL_TEXT, "where, if the role has a scope"},
-    {"client", CELL_TEXT, "the IP address from which it began"},
+    {"client", CELL_TEXT, "the IP address from which it began; customers do not get that of a link"},
     {"created", CELL_TIME, "when it began", .before = "\tcreated="},
     {"expires", CELL_TIME, "when it ends", .before = "\texpires="},
     {"current", CELL_BOOL, "it has sent this request", .only = FORM_JSON},
@@ -30,10 +30,17 @@ static enum err console_sessions_row(struct verb *v, const Pb__TokenState *state
         return OK;
     }
     TRY(e);
-    VERB_ROW(v, {"id", .text = arena_printf(&v->arena, "%016" PRIx64, t->id)},
-             {"login", .text = verb_token_login(&v->arena, t)}, {"role", .text = verb_role_name(verb_token_role(t))},
-             verb_text_value("scope", t->scope), {"client", .text = t->client}, {"created", .seconds = t->created_s},
-             {"expires", .seconds = t->expires_s}, {"current", .flag = own != NULL && own->id == t->id});
+    const bool current = own != NULL && own->id == t->id;
+    const char *login = verb_token_login(&v->arena, t);
+    const char *client = t->client;
+    if (t->by_link && !current && verb_is_scoped(v)) { /* it may be the provider's staff */
+        login = "link";
+        client = NULL;
+    }
+    VERB_ROW(v, {"id", .text = arena_printf(&v->arena, "%016" PRIx64, t->id)}, {"login", .text = login},
+             {"role", .text = verb_role_name(verb_token_role(t))}, verb_text_value("scope", t->scope),
+             {"client", .text = client}, {"created", .seconds = t->created_s}, {"expires", .seconds = t->expires_s},
+             {"current", .flag = current});
     return OK;
 }
 
