@@ -311,6 +311,14 @@ class Neighbours(Tenants):
         sharp.post("/users/boss@straße.test/app-passwords", {"name": "phone"}, 404)
         self.assertEqual(sharp.get("/users/ANN@Straße.test")["user"], "ann@xn--strae-oqa.test")
 
+    def test_another_owners_alias_domain_does_not_lead_to_a_name_that_a_rename_has_freed(self):
+        t = self.order("mover", "mover2.test")
+        self.order("follower")
+        self.operator.patch("/domains/follower.test", {"alias_of": "mover.test"})
+        self.assertEqual(t.post("/domains/mover.test/rename", {"to": "mover2.test", "no_alias": True}, 409)["code"], "alias_domain")
+        self.provider.post("/domains/mover.test/rename", {"to": "mover2.test", "no_alias": True})
+        self.assertEqual(self.operator.get("/domains/follower.test")["alias_of"], "mover2.test")
+
     def test_no_tenant_gets_the_mail_of_the_servers_postmaster(self):
         self.user(self.order("aaa"), "postmaster@aaa.test")
         self.user(self.provider, f"postmaster@{self.domain('zzz.test')}")

@@ -14,6 +14,7 @@
 #include "deploy/program/verbs/logins/masters.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/owner.h"
+#include "deploy/program/verbs/tenants/ties.h"
 #include "deploy/program/verbs/tokens/bearer.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
@@ -194,6 +195,9 @@ static enum err names_check(struct verb *v, struct renaming *r)
     TRY(arrival_plan(v, r, &limited));
     if (verb_is_scoped(v)) {
         TRY(verb_list_visit(v, USERS, r->old_domain, administrator_check, NULL));
+    }
+    if (verb_is_scoped(v) && !r->names.keep_old) { /* a customer's rename changes no other owner's alias domain */
+        TRY(verb_ties_check(v, r->old_domain, r->arrival.to));
     }
     if (r->merges || limited) {
         TRY(verb_list_visit(v, USERS, r->old_domain, user_check, r));
