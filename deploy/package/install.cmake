@@ -55,6 +55,8 @@ set(role %i)
 set(title %i)
 filled(text pillarbox.service.in)
 put("${prefix}/lib/systemd/system/pillarbox@.service" "${text}")
+filled(text api-weight.conf)
+put("${prefix}/lib/systemd/system/pillarbox@api.service.d/weight.conf" "${text}")
 # A storage node for each disk: each has a configuration and a state directory of its own.
 string(REGEX REPLACE "pillarbox\\.yaml$" "disk-%i.yaml" config "${config}")
 set(state pillarbox-%i)

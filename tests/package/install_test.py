@@ -46,6 +46,7 @@ class Install(Case):
         disk = text(self.folder + "/usr/local/lib/systemd/system/pillarbox-disk@.service")
         self.assertIn('ExecStart="/usr/local/bin/pillarbox" storage --config "/etc/pillarbox/disk-%i.yaml"', disk)
         self.assertIn("StateDirectory=pillarbox-%i\n", disk)
+        self.assertIn("CPUWeight=", text(self.folder + "/usr/local/lib/systemd/system/pillarbox@api.service.d/weight.conf"))
         with open(config, "a") as f:
             f.write("hostname: mine.example\n")
         output("cmake", "--install", BUILD, "--prefix", "/usr/local", DESTDIR=self.folder)
