@@ -82,7 +82,7 @@ class Record(unittest.TestCase):
             for option, rest in options_of(verb).items():
                 value = ["1"] if re.match(r" \w", rest) else []
                 wrong += [([option], "the option's value is missing")] * len(value)
-                wrong += [([option, *value] * 2, "the option is given twice")] * (re.match(r"[^][|]*\]\.\.\.", rest) is None)
+                wrong += [([option, *value] * 2, "the option is given twice")] * (re.match(r"([^][|]|\|(?! ))*\]\.\.\.", rest) is None)
             wrong += [(["--json"], "unknown option")] * ("--json" not in VERBS[verb])
             for words, problem in wrong:
                 r = subprocess.run([program_for(verb.split()), "ctl", *verb.split(), *words], stdin=subprocess.DEVNULL, capture_output=True, text=True,

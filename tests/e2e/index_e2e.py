@@ -266,11 +266,11 @@ class OlderMail(Index):
             return files, int(re.search(r"(\d+) rows", said)[1])
         self.stop()
         self.start(index=False)
-        without = content("without")
+        files, rows = content("without")
         self.stop()
         self.start()
         self.build()
-        self.assertEqual(content("with"), without)
+        self.assertEqual(content("with"), (files, rows + 2))  # the audit line of the first backup
 
 
 class FullDisk(SmallDisk, Index):
