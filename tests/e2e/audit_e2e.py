@@ -293,7 +293,7 @@ class Walk(Audited, QueueCase):
         for line, wanted in zip(got, step.lines):
             for text, pattern in zip(line, wanted):
                 self.assertRegex(text, "^" + re.escape(pattern.format(**self.facts)).replace(r"\*", r"\S*") + "$", got)
-        self.assertLessEqual({line["verb"] for line in lines}, {verb_of(argv, self.verbs)})
+        self.assertLessEqual({re.sub(r"^apply .*", "apply", line["verb"]) for line in lines}, {verb_of(argv, self.verbs)})
 
     def test_every_verb_is_accounted_for(self):
         known = verbs()
