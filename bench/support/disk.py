@@ -15,7 +15,7 @@ import mailio
 from pages import Pages
 
 ACCOUNT_TABLES = {b"e": "records", b"m": "message_rows", b"D": "requests"}
-# The tables that stay for as long as the mail does. The log is trimmed later, and records of requests go after 15 minutes.
+# The tables that stay for as long as the mail does. The log and the trace are trimmed later, and records of requests go after 15 minutes.
 LASTING = ("bodies", "records", "message_rows", "rest")
 
 
@@ -23,6 +23,8 @@ def table_of(key: bytes) -> str:
     """replication/README.md and storage/README.md have the layout of keys."""
     if key[4:6] == b"Sa":
         return ACCOUNT_TABLES.get(key[14:15], "rest")
+    if key[4:6] == b"St":
+        return "trace"
     return {b"B": "bodies", b"P": "bodies", b"L": "log"}.get(key[4:5], "rest")
 
 
