@@ -51,7 +51,7 @@ static const struct verb_cell fields[] = {
     {"password_imported", CELL_BOOL, "whether that is another server's hash"},
     {"password_off", CELL_BOOL, "whether only application passwords and tokens count"},
     {"application_passwords", CELL_NUMBER, "how many `password list` has"},
-    {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_DATA},
+    {"totp", CELL_BOOL, "whether signing in to the console needs a code", .only = FORM_JSON},
     {"login_names", CELL_TEXTS, "under which the user also logs in"},
     {"source", CELL_TEXT, "the old server from which the account moves in, or has moved"},
     {"state", CELL_TEXT, "local; remote, while the source serves it; or held, while nobody does"},
@@ -99,7 +99,7 @@ static enum err logins_show(struct verb *v, const struct showing *s, const Pb__C
 {
     struct verb_texts names;
     bool totp;
-    if (verb_form(v) == FORM_DATA) {
+    if ((verb_form(v) & FORMS_TEXT) == 0) {
         TRY(verb_totp_is_on(v, s->name, &totp));
         VERB_FIELDS(v, {"totp", .flag = totp});
     }

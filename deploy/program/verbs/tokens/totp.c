@@ -19,8 +19,10 @@ struct totp_change {
 
 enum err verb_totp_is_on(struct verb *v, const char *address, bool *out)
 {
-    Pb__Setting *setting;
-    TRY(verb_setting_get(v, KIND, address, &setting));
+    Pb__Setting *setting = NULL;
+    if (verb_require(v, FEATURE_TOKENS) != ERR_UNSUPPORTED) {
+        TRY(verb_setting_get(v, KIND, address, &setting));
+    }
     *out = setting != NULL && setting->totp->secret.len > 0;
     return OK;
 }
