@@ -63,7 +63,7 @@ class Expiry(unittest.TestCase):
         self.clock.move(30 * 60)
         eventually(lambda: metric(server, "store_entries") >= before + SHARDS, "the purges")
         time.sleep(1.5)  # a second round of housekeeping finds nothing
-        self.assertLessEqual(metric(server, "store_entries") - before, 2 * (SHARDS + 1))
+        self.assertLessEqual(metric(server, "store_entries") - before, 5 * (SHARDS + 1))  # each shard also passes on and drops its audit lines
 
 
 if __name__ == "__main__":

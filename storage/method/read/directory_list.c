@@ -221,7 +221,8 @@ static bool domains_are_valid(const Pb__ReadDirectoryList *req)
     bool valid = req->n_domains <= LIST_MAX;
     for (size_t i = 0; i < req->n_domains && valid; i++) {
         const size_t bytes = strlen(req->domains[i]);
-        valid = bytes > 0 && bytes <= DIR_DOMAIN_BYTES_MAX && (i == 0 || strcmp(req->domains[i - 1], req->domains[i]) < 0);
+        valid =
+            bytes > 0 && bytes <= DIR_DOMAIN_BYTES_MAX && (i == 0 || strcmp(req->domains[i - 1], req->domains[i]) < 0);
     }
     return valid;
 }

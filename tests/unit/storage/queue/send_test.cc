@@ -60,7 +60,7 @@ TEST_F(Sending, unknown_fields_cannot_use_up_the_memory_of_a_later_entry)
     uint8_t zero = 0;
     TestMail l = make_message();
     l.parcels.resize(QUEUE_SEND_PARCELS_MAX, {"a@x"});
-    l.unknown.assign(7000, {15, PROTOBUF_C_WIRE_TYPE_VARINT, 1, &zero});
+    l.unknown.assign(7000, {100, PROTOBUF_C_WIRE_TYPE_VARINT, 1, &zero});
     EXPECT_EQ(ERR_LIMIT, send({{l}}));
     l.unknown.resize(32);
     post(l);

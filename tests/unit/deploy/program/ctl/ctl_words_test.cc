@@ -45,7 +45,7 @@ Parsed parse(const struct verb_def *def, Words words)
         auto value = std::find(argv.begin(), argv.end(), args[i].text);
         bool named = (param->use & PARAM_OPTION) != 0 && value != argv.begin() && value != argv.end() &&
                      value[-1] == option_of(param);
-        EXPECT_EQ(param->type == PARAM_FLAG, value == argv.end());
+        EXPECT_EQ(verb_param_is_flag(param), value == argv.end());
         p.args.push_back({args[i].name, args[i].text != nullptr ? args[i].text : ""});
         p.words += 1 + named;
     }
@@ -112,7 +112,7 @@ TEST(CtlWords, OptionsMayStandAnywhereAmongThePositions)
             }
             for (const struct verb_param *p : params_of(def)) {
                 if ((p->use & PARAM_OPTION) != 0 && random() % 2 == 0) {
-                    const bool flag = p->type == PARAM_FLAG;
+                    const bool flag = verb_param_is_flag(p);
                     items.insert(items.begin() + (ptrdiff_t)(random() % (items.size() + 1)),
                                  {flag ? Words{option_of(p)} : Words{option_of(p), "-1"}, {p->name, flag ? "" : "-1"}});
                 }
