@@ -51,6 +51,8 @@ void turn_deliver(void *state)
     op.record = pb_bytes(buf_slice(&t->mail.record));
     op.threading = pb_bytes(buf_slice(&t->mail.threading));
     op.reverse_path = (char *)"alice.liddell@mail.example.org";
+    op.message_id = (char *)"<20261130091502.4f2a9c@mail.example.org>";
+    op.traced = true;
     for (int i = 0; i < SHARD_BATCH; i++) {
         shard_write(t->shard, METHOD_DELIVER, &op.base, buf_slice(&t->mail.blob));
     }
