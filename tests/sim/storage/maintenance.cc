@@ -458,7 +458,7 @@ void World::check_empty()
             std::string key(reinterpret_cast<const char *>(k.p) + 4, k.n - 4);
             bool body = key[0] == 'B' || key[0] == 'Q';
             bool shard_account = key == std::string("Sa\0\0\0\0\0\0\0\0A", 11);
-            bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("cCOd", key[2]) != nullptr;
+            bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("cCOdG", key[2]) != nullptr;
             bool noted = key.compare(0, 2, "Sg") == 0 || /* only later notes, counts, lines and tokens drop these */
                          (s == 0 && key.compare(0, 2, "SA") == 0) ||
                          (s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("wWxk", key[2]) != nullptr);
