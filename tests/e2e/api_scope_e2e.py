@@ -57,6 +57,10 @@ class Site:
         return self.clients[role, read_only]
 
     @cached_property
+    def second_domain(self):
+        return self.put(f"/domains/second-{self.domain}", {"tenant": self.tenant, "no_dkim": True})["domain"]
+
+    @cached_property
     def token(self):
         return self.post("/tokens", {"name": self.word, "role": "user", "scope": self.user})["id"]
 
@@ -138,7 +142,7 @@ SAMPLES = {
     r"POST /domain-claims": lambda s: {"domain": f"new-{s.domain}"},
     r"DELETE /domain-claims/": lambda s: {"domain": s.claim},
     r"GET /certificates": lambda s: {"domain": s.domain},
-    r"/domains/.*/rename": lambda s: {"to": f"renamed-{s.domain}"},
+    r"/domains/.*/rename": lambda s: {"to": s.second_domain},
     r"/restore": lambda s: {"address": s.removed},
     r"/dkim/activate": lambda s: {"selector": s.selector, "force": True},
     r"DELETE .*/dkim/": lambda s: {"force": True},
@@ -285,7 +289,7 @@ class Scopes(api.ApiCase):
             answer, other = ((a or {}).get("warnings") if s < 300 else s for s, a in ((status, answer), (other_status, other)))
         elif status != other_status:
             answer, other = (status, answer), (other_status, other)
-        told, untold = (re.sub(r"(?i)rival|ghost|[0-9a-f]{8,}(\.\d+)?", "*", json.dumps(a)) for a in (answer, other))
+        told, untold = (re.sub(r"rival|ghost|[0-9a-f]{8,}(\.\d+)?", "*", json.dumps(a).lower()) for a in (answer, other))
         if told != untold:
             self.faults.append(f"{what} tells that it exists: {told[:150]} / {untold[:150]}")
 

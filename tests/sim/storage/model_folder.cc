@@ -226,6 +226,9 @@ Outcome Model::account_disable(const Entry &e)
     if (o.status == OK && !e.dry && a->disabled != (req->disabled != 0)) {
         a->version++;
         a->disabled = req->disabled != 0;
+        if (a->disabled && e.level >= 9) {
+            a->password_since = a->version;
+        }
         o.changed = true;
     }
     return o;
