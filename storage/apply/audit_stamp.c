@@ -1,5 +1,6 @@
 #include "storage/apply/audit_stamp.h"
 
+#include "storage/apply/restoring.h"
 #include "storage/audit/audit_outbox.h"
 #include "storage/directory/tenants.h"
 
@@ -122,6 +123,12 @@ static enum err scope_resolve(struct op_context *ox, Pb__AuditScope *io)
 
 enum err audit_stamp_store(struct op_context *ox, Pb__AuditStamp *stamp)
 {
+    struct restoring_row restoring;
+    TRY(restoring_get(&ox->store, &restoring));
+    if (restoring_is_closed(
+            &restoring)) { /* the backup's rows, with their sums of bytes, are taking the place of all */
+        return OK;
+    }
     for (size_t i = 0; i < stamp->audit->n_changes; i++) {
         struct stamped_line l;
         stamped_line_make(ox, stamp, i, &l);

@@ -29,11 +29,12 @@ bool verb_audit_is_internal(const struct verb *v)
            name_begins(v->name, of_provider, sizeof(of_provider) / sizeof(of_provider[0]));
 }
 
+/* A node's URL is no name. Its owner must not be looked up, since nodes are added while a restore refuses that. */
 struct verb_audit_owner verb_audit_owner_of(const struct verb *v, const char *subject)
 {
     const struct verb_principal *who = verb_principal(v);
     const bool is_name = mail_address_has_at(slice_str(subject)) || strchr(subject, '.') != NULL;
-    if (is_name && subject[0] != '-' && strchr(mail_address_domain(subject), ' ') == NULL) {
+    if (is_name && subject[0] != '-' && strpbrk(mail_address_domain(subject), " /") == NULL) {
         return (struct verb_audit_owner){.name = subject};
     }
     if (who->role == ROLE_TENANT) {
