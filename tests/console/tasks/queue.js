@@ -6,22 +6,22 @@ const states = async (world, query) => (await world.get(`/queue?${query}`)).item
 export const long = {
   async providerHoldsReleasesAndDropsMail(tab, world) {
     await world.customer('queued', ['office']);
-    await world.send('office@queued.example', ['busy@slow.example', 'busy@slower.example']);
+    await world.send('office@queued.example', ['busy@late.example', 'busy@later.example']);
     await tab.go(await world.link('provider'));
     await tab.press('Queue');
     await tab.sees('greylisted, try again later');
 
-    await tab.ask('Hold all waiting mail for slow.example', 'Hold', { Reason: 'their server is down' });
+    await tab.ask('Hold all waiting mail for late.example', 'Hold', { Reason: 'their server is down' });
     await tab.sees('Mail for 1 recipient is held.');
-    assert.deepEqual([await states(world, 'domain=slow.example'), await states(world, 'domain=slower.example')], [['held'], ['waiting']]);
+    assert.deepEqual([await states(world, 'domain=late.example'), await states(world, 'domain=later.example')], [['held'], ['waiting']]);
     await tab.sees('their server is down');
     await tab.check('queue');
-    await tab.press('Release all held mail for slow.example');
+    await tab.press('Release all held mail for late.example');
     await tab.sees('Mail for 1 recipient is released.');
 
-    await tab.ask('Drop all waiting mail for slower.example', 'Drop');
+    await tab.ask('Drop all waiting mail for later.example', 'Drop');
     await tab.sees('Mail for 1 recipient is dropped.');
-    assert.deepEqual([(await states(world, 'domain=slow.example')).length, await states(world, 'domain=slower.example')], [1, []]);
+    assert.deepEqual([(await states(world, 'domain=late.example')).length, await states(world, 'domain=later.example')], [1, []]);
   },
 
   async providerStopsAStolenAccount(tab, world) {
