@@ -9,9 +9,14 @@ import { notice, row } from './ui.js';
 /** @param {Child} title @param {(close: () => void) => Child} content */
 export function dialog(title, content) {
   const id = newId();
+  const toasts = h('div', { class: 'toasts', role: 'status' });
+  function onclose() {
+    document.getElementById('toasts')?.append(...toasts.children); // they tell what its last request has done
+    element.remove();
+  }
   /** @type {HTMLDialogElement} */
-  const element = h('dialog', { 'aria-labelledby': id, onclose: () => element.remove() });
-  element.append(h('div', { class: 'stack' }, h('h2', { id }, title), content(() => element.close())), h('div', { class: 'toasts', role: 'status' }));
+  const element = h('dialog', { 'aria-labelledby': id, onclose });
+  element.append(h('div', { class: 'stack' }, h('h2', { id }, title), content(() => element.close())), toasts);
   document.body.append(element);
   element.showModal();
   return element;
