@@ -83,7 +83,8 @@ class Audit(Tenants):
         lines = self.a.items("/audit")
         self.assertEqual([(line["subject"], line["after"]) for line in lines[:3]], [(f"page{n}@a.test", "x@b.test") for n in (2, 1, 0)])
         self.assertEqual(self.a.items("/audit?limit=2"), lines)
-        self.assertEqual(self.a.items(f"/audit?since={lines[0]['time'] + 1}"), [])
+        for fraction in ("", ".5", ".25", ".1234567"):
+            self.assertEqual(self.a.items(f"/audit?since={int(lines[0]['time']) + 1}{fraction}"), [])
         for cursor in "zz", "00", "0" * 200:
             self.a.get("/audit?after=" + cursor, want=422)
         self.assertEqual({line["tenant"] for line in self.b.items("/audit?after=" + self.a.get("/audit?limit=1")["next"])}, {"b"})

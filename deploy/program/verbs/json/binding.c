@@ -69,7 +69,11 @@ static enum err flag_bind(struct verb_binding *b, const struct verb_param *p, co
 static enum err time_bind(struct verb_binding *b, const struct verb_param *p, const char *text)
 {
     if (text[0] != '\0' && text[strspn(text, "0123456789.")] == '\0') {
-        text = arena_printf(b->arena, "@%s", text);
+        const int whole = (int)strcspn(text, ".");
+        char ms[] = "000"; /* JSON's writers leave out zeros at the end */
+        const char *fraction = text + whole + (text[whole] == '.');
+        memcpy(ms, fraction, strnlen(fraction, strlen(ms)));
+        text = arena_printf(b->arena, "@%.*s.%s", whole, text, ms);
     }
     if (text == NULL) {
         return ERR_NOMEM;
