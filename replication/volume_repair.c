@@ -436,6 +436,9 @@ static enum err repair_row(struct repair *r, const struct checked_finding *f)
         }
         volume_end_reader(r->v);
         enum err e = repair_here(r, f);
+        if (e == ERR_CORRUPT) { /* the row's page cannot be changed */
+            return structure_damaged(r);
+        }
         if (e != ERR_NOTFOUND) {
             return e;
         }
@@ -519,10 +522,7 @@ static enum err repair_step(struct repair *r)
 static void step_failed(struct repair *r, enum err e)
 {
     r->v->dead = r->v->dead || e == ERR_IO;
-    if (e == ERR_CORRUPT && !row_is_chunk(key_of(r->d))) { /* the row's page cannot be changed */
-        enum err ignored = structure_damaged(r);
-        (void)ignored; /* it cannot fail */
-    } else if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
+    if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
         stall_repair(r, DAMAGE_WAITING);
     }
 }

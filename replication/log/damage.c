@@ -34,20 +34,36 @@ static struct slice key_bounded(struct slice key)
     return slice_sub(key, 0, KV_KEY_BYTES_MAX);
 }
 
+static bool is_about(const struct damage *d, struct slice key)
+{
+    const struct slice known = damage_key_slice(&d->key);
+    return slice_eq(known, key) || row_same_body(known, key);
+}
+
 static struct damage *find_locked(const struct damage_list *l, struct slice key)
 {
     for (size_t i = 0; i < l->n; i++) {
-        const struct slice known = damage_key_slice(&l->at[i]->key);
-        if (slice_eq(known, key) || row_same_body(known, key)) {
+        if (is_about(l->at[i], key)) {
             return l->at[i];
         }
     }
     return NULL;
 }
 
+/* The repair of a row may be what finds that its page cannot be changed, so the row's entry must not hide that. */
+static bool is_known(const struct damage_list *l, enum damage_kind kind, struct slice key)
+{
+    for (size_t i = 0; i < l->n; i++) {
+        if (is_about(l->at[i], key) && (kind != DAMAGE_STRUCTURE || l->at[i]->kind == DAMAGE_STRUCTURE)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool note_locked(struct damage_list *l, enum damage_kind kind, struct slice key, struct slice near)
 {
-    if (l->n == DAMAGE_MAX || find_locked(l, key) != NULL) {
+    if (l->n == DAMAGE_MAX || is_known(l, kind, key)) {
         return false;
     }
     struct damage *d = mem_zalloc(sizeof(*d));

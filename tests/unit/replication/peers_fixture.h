@@ -33,6 +33,7 @@ struct Node {
     struct kv *kv = nullptr;
     struct rng rng;
     struct volume *volume = nullptr;
+    bool broken = false; /* the structure of its store */
     Machine machine;
     std::deque<Packet> *wire = nullptr;
     std::vector<Write *> queued;
@@ -105,6 +106,8 @@ class Peers : public testing::Test
         c.reserve_bytes = reserve_bytes;
         c.send = Node::send;
         c.send_ctx = n;
+        c.broken = [](void *ctx) { static_cast<Node *>(ctx)->broken = true; };
+        c.broken_ctx = n;
         struct repl_fsm fsm = n->machine.fsm();
         fsm.moved = Node::moved;
         ASSERT_EQ(volume_open(&c, &n->volume), OK);

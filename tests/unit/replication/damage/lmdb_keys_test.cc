@@ -2,6 +2,7 @@
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
 #include "repair_fixture.h"
+#include "replication/log/row_checksum.h"
 
 namespace
 {
@@ -62,23 +63,36 @@ class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
         const std::vector<uint64_t> &among = rng_below(&rng, 3) == 0 ? all : edges;
         return among[rng_below(&rng, among.size())];
     }
+    /* A chunk that lies in its leaf, and gets shorter when bit 1 of its size flips. */
+    uint64_t small_chunk() const
+    {
+        std::vector<uint64_t> all;
+        collect(file->root(PageFile::ROWS), &all);
+        for (size_t i = 1; i < all.size(); i++) {
+            if (row_is_chunk(slice_of(file->key(all[i]))) && !file->is_large(all[i]) &&
+                (file->number_at(all[i], 1) & 2) != 0) {
+                return all[i];
+            }
+        }
+        ADD_FAILURE() << "there is no such chunk";
+        return all[0];
+    }
     void try_scrub()
     {
         struct volume_scrub s = {};
         s.shard = SHARD;
-        EXPECT_TRUE(until([&] { return volume_scrub_step(nodes[2]->volume, &s, 10000) == ERR_CORRUPT || s.done; }));
+        EXPECT_TRUE(until([&] {
+            return volume_scrub_step(nodes[2]->volume, &s, 10000) == ERR_CORRUPT || s.done || nodes[2]->broken;
+        }));
     }
     /* Node 2 then stops, as a program would. */
     bool has_damaged_structure()
     {
         run(50);
-        for (size_t i = 0; volume_damage_get(nodes[2]->volume, i, &damage); i++) {
-            if (!damage.has_shard && damage.state == VOLUME_DAMAGE_LOST) {
-                stop(2);
-                return true;
-            }
+        if (nodes[2]->broken) {
+            stop(2);
         }
-        return false;
+        return nodes[2]->broken;
     }
 
     QuickDir dir;
@@ -118,6 +132,27 @@ TEST_P(LmdbKeys, ABranchKeyThatHidesOneRowIsDamageToTheStructure)
     ASSERT_EQ(key.back() % 2, 0);
     file->flip(node + 8 + key.size() - 1, 0);
     try_scrub();
+    EXPECT_TRUE(has_damaged_structure());
+}
+
+/* A read finds only a wrong checksum. The write of the peer's chunk finds that the nodes do not fill the leaf. */
+TEST_P(LmdbKeys, AChunkWithAWrongSizeIsDamageToTheStructure)
+{
+    checkpoint();
+    file->flip(small_chunk(), 1);
+    try_scrub();
+    run(1000);
+    EXPECT_TRUE(has_damaged_structure());
+}
+
+TEST_P(LmdbKeys, AChunksKeyThatCannotBeCorrectedInItsLeafIsDamageToTheStructure)
+{
+    checkpoint();
+    const uint64_t node = small_chunk();
+    file->flip(node + 4, 1); /* a flag that reads ignore */
+    file->flip(node + 8 + KEY_HEAD_BYTES, 0);
+    try_scrub();
+    run(1000);
     EXPECT_TRUE(has_damaged_structure());
 }
 
