@@ -52,14 +52,14 @@ bool handoffs_is_due(uint64_t made_ms, uint64_t last_ms, uint64_t now_ms)
     if (last_ms == 0) {
         return true;
     }
-    if (now_ms <= made_ms || last_ms <= made_ms) {
+    if (now_ms <= made_ms) {
         return false; /* it was full just now */
     }
     uint64_t step_ms = QUOTA_TRY_MS;
     while (step_ms < QUOTA_TRY_MS_MAX && step_ms * 16 <= now_ms - made_ms) {
         step_ms *= 2;
     }
-    return (now_ms - made_ms) / step_ms != (last_ms - made_ms) / step_ms;
+    return (now_ms - made_ms) / step_ms != u64_minus(last_ms, made_ms) / step_ms;
 }
 
 bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due, uint64_t now_ms)

@@ -29,6 +29,7 @@ TEST(Handoffs, after_a_start_and_when_clocks_step_all_are_looked_at_soon)
     EXPECT_TRUE(handoffs_is_due(5000, 0, 6000));
     EXPECT_FALSE(handoffs_is_due(5000, 4000, 4500)) << "the clock went back";
     EXPECT_TRUE(handoffs_is_due(5000, 10000, 3600000));
+    EXPECT_TRUE(handoffs_is_due(5000, 4700, 3600000)) << "the clock stepped before the first look";
 }
 
 TEST(Handoffs, scheduled_mail_is_not_looked_at_again_before_the_first_release)
