@@ -300,7 +300,8 @@ class Expiring(SwitchCase):
         cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.environment, cls.ahead_s = cls.clock.environment, 0
         super().setUpClass()
-        cls.enterClassContext(mock.patch.dict(os.environ, cls.clock.environment))  # for ctl
+        # For ctl, which must not see a move later than the server: its requests would be refused as too old.
+        cls.enterClassContext(mock.patch.dict(os.environ, cls.clock.environment, FAKETIME_NO_CACHE="1"))
 
     def let_the_hold_end(self, user: str) -> None:
         type(self).ahead_s += HOLD_S + 1
