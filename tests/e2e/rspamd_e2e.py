@@ -80,6 +80,10 @@ class Case(case.ServerCase):
         self.assertEqual(found, folder)
         return header
 
+    def logged(self, event):
+        """A line may reach the log after the reply has reached the client."""
+        return eventually(lambda: events(self.server, event), f"{event} in the log")
+
     def told(self, **how):
         return json.loads(self.arrives(make_message(tell=True), "INBOX", **how)["X-Told"])
 
@@ -111,8 +115,8 @@ class Actions(Case):
 
     def test_greylisting_is_left_to_the_frontend(self):
         eventually(lambda: self.send(make_message(score=5), client="127.0.0.4").startswith("451 4.7."), "the frontend to have read its client records")
-        self.assertEqual(events(self.server, "smtp.judged")[-1]["fate"], "greylisted")
-        self.assertRegex(events(self.server, "smtp.judged")[-1]["note"], "^greylist, score 5.00")
+        line, = eventually(lambda: [e for e in events(self.server, "smtp.judged") if e["fate"] == "greylisted"], "the line in the log")
+        self.assertRegex(line["note"], "^greylist, score 5.00")
 
     def test_an_allowed_sender_is_kept_out_of_junk_unless_it_is_forged(self):
         user = self.new_user("trusting")
@@ -218,16 +222,16 @@ class Away(Case):
         begun = time.monotonic()
         self.assertEqual(self.send(make_message()), deferred)
         self.assertGreater(time.monotonic() - begun, 1.9)
-        self.assertEqual(events(self.server, "filter.failed")[0]["why"], "the server took too long")
+        self.assertEqual(self.logged("filter.failed")[0]["why"], "the server took too long")
         rspamd.kill()
         self.ok(self.imap("bob").append("Junk", None, None, make_message()))
-        eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")
+        self.logged("rspamd.learn")
         self.assertEqual({self.send(make_message()) for _ in range(20)}, {deferred})
-        self.assertEqual(len(events(self.server, "filter.down")), 1)
+        self.assertEqual(len(self.logged("filter.down")), 1)
         self.assertLess(len(events(self.server, "filter.failed")), 15, "the breaker lets only few through")
         rspamd.start()
         eventually(lambda: self.send(make_message()).startswith("250 "), "the breaker to close")
-        self.assertEqual(len(events(self.server, "filter.up")), 1)
+        self.assertEqual(len(self.logged("filter.up")), 1)
         eventually(lambda: metrics(self.server, "pillarbox_rspamd_lessons_total")['{result="spam"}'] == 1, "the learn job")
 
 
@@ -240,7 +244,7 @@ class Lenient(Case):
 
     def test_the_controller_wants_its_password(self):
         self.ok(self.imap("bob").append("Junk", None, None, make_message()))
-        self.assertRegex(eventually(lambda: events(self.server, "rspamd.learn"), "a complaint")[0]["why"], "^status 40[13]: ")
+        self.assertRegex(self.logged("rspamd.learn")[0]["why"], "^status 40[13]: ")
 
     def test_without_it_mail_is_accepted_but_not_its_forged_fields(self):
         rspamd.kill()  # by its name this test is the suite's last
