@@ -34,7 +34,7 @@ struct dir_setting_kind {
 extern const struct dir_setting_kind dir_setting_kinds[];
 /* ERR_INVAL. */
 MUST_CHECK enum err dir_setting_kind_find(Pb__SettingKind id, const struct dir_setting_kind **out);
-/* Whether every frontend watches the settings of the kind. They are then also listed by their versions. */
+/* Whether the kind is also listed by versions: for frontends, which watch it, or so that the oldest can be dropped. */
 bool dir_setting_followed(Pb__SettingKind kind);
 
 struct dir_setting_name {

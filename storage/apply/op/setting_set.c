@@ -19,14 +19,11 @@ static int64_t expiry_s(const Pb__Setting *setting)
     if (setting->kind == PB__SETTING_KIND__SETTING_STS) {
         return setting->sts->expires_s;
     }
-    if (setting->kind == PB__SETTING_KIND__SETTING_API_JOB) {
-        return setting->api_job->expires_s;
-    }
     return setting->srs_sender->expires_s;
 }
 
-/* Nobody removes other domains' MTA-STS policies, the senders of SRS or the API's jobs, so each new one takes its
- * expired neighbours away. */
+/* Nobody removes other domains' MTA-STS policies or the senders of SRS, so each new one takes its expired neighbours
+ * away. */
 static enum err find_expired(struct op_context *ox, struct plan *p)
 {
     Pb__Setting *next = &p->setting;
@@ -42,11 +39,27 @@ static enum err find_expired(struct op_context *ox, struct plan *p)
     return OK;
 }
 
+/* Jobs expire in the order of their last writes. So each write takes the oldest away, whoever has owned them. */
+static enum err find_expired_jobs(struct op_context *ox, struct plan *p)
+{
+    uint64_t version = 0;
+    for (int i = 0; i < EXPIRY_LOOKS; i++) {
+        Pb__Setting *job;
+        TRY(dir_setting_next_written(&ox->store, p->setting.kind, version, ox->arena, &job));
+        TRY(store_required(dir_setting_get(&ox->store, job->kind, job->name, ox->arena, &job)));
+        if (job->api_job->expires_s > op_wall_s(ox)) {
+            break;
+        }
+        p->expired[p->n_expired++] = job->name;
+        version = job->version;
+    }
+    return OK;
+}
+
 static enum err check_room(struct op_context *ox, const struct dir_setting_kind *kind, struct plan *p)
 {
     uint32_t count;
-    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER ||
-        kind->id == PB__SETTING_KIND__SETTING_API_JOB) {
+    if (kind->id == PB__SETTING_KIND__SETTING_STS || kind->id == PB__SETTING_KIND__SETTING_SRS_SENDER) {
         TRY(find_expired(ox, p));
     }
     TRY(dir_setting_count(&ox->store, kind->id, &count));
@@ -77,6 +90,9 @@ static enum err check_change(struct op_context *ox, const Pb__OpSettingSet *req,
     }
     if (kind->id == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
         TRY(dir_login_names_check(&ox->store, &p->setting));
+    }
+    if (kind->id == PB__SETTING_KIND__SETTING_API_JOB) { /* the API bounds each owner's (api_job_store.h) */
+        return store_optional(find_expired_jobs(ox, p));
     }
     if (version == 0) {
         return check_room(ox, kind, p);

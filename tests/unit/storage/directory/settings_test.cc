@@ -217,6 +217,28 @@ TEST_F(Settings, a_new_srs_sender_takes_expired_ones_away)
     EXPECT_EQ((Names{"a", "b"}), read(kind));
 }
 
+TEST_F(Settings, jobs_share_no_limit_and_each_write_takes_expired_ones_of_any_owner_away)
+{
+    const auto kind = PB__SETTING_KIND__SETTING_API_JOB;
+    const struct dir_setting_kind *found;
+    ASSERT_EQ(OK, dir_setting_kind_find(kind, &found));
+    EXPECT_EQ(UINT32_MAX, found->count_max);
+    auto write = [&](const char *name) {
+        SettingOp job(kind, name);
+        job.api_job.expires_s = static_cast<int64_t>(s.now_ms / 1000) + 100;
+        ASSERT_EQ(OK, set(job));
+        s.now_ms += 30 * 1000;
+    };
+    for (const char *name : {"a", "y", "b", "z", "y"}) {
+        write(name);
+    }
+    EXPECT_EQ((Names{"b", "y", "z"}), read(kind));
+    s.now_ms += 100 * 1000;
+    write("z");
+    EXPECT_EQ(Names{"z"}, read(kind));
+    EXPECT_EQ("", s.check());
+}
+
 TEST_F(Settings, certificates_are_listed_in_the_order_of_their_last_write)
 {
     Names all;
