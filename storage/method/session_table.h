@@ -15,7 +15,7 @@ extern "C" {
 #define SESSION_LIST_MS 10000              /* a list that its frontend does not name again is forgotten */
 #define SESSION_PAGE_MAX 1000              /* sessions */
 #define SESSION_TABLE_BYTES_MAX (64 << 20) /* a list beyond is left out, and listings say so */
-#define SESSION_KICKS_MAX 10000            /* accounts */
+#define SESSION_KICKS_MAX 100000           /* accounts */
 #define SESSION_KICK_MS 60000              /* by then every frontend has reported what ran at the kick */
 
 struct session_table;
