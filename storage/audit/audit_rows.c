@@ -1,11 +1,13 @@
 #include "storage/audit/audit_rows.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/pb.h"
 
 #define LISTS_BYTES 160   /* about what a line's keys take */
 #define PUSHED_OUT_MAX 32 /* by one line: more than it takes to make room for the longest */
+#define USER_DIVISOR 16   /* one user's lines get this part of the size, and room for the longest at least */
 #define DROP_LINES_MAX 1000
 #define LINE_ARENA_BYTES (256 * 1024)
 
@@ -41,7 +43,7 @@ void audit_key(struct key *k, const struct store *s, enum audit_table table)
     key_u8(k, (uint8_t)table);
 }
 
-void audit_key_id(struct key *k, const Pb__AuditLine *line)
+static void audit_key_id(struct key *k, const Pb__AuditLine *line)
 {
     key_u64(k, line->ms);
     key_bytes(k, line->request.data, line->request.len);
@@ -61,36 +63,42 @@ void audit_key_owner(struct key *k, uint64_t tenant, const char *domain)
     }
 }
 
-/* All rows that a line has to do with. */
-struct line_keys {
-    struct key line;
-    struct key by_owner;
-    struct key by_domain; /* empty: it has no domain */
-    struct key size;
-};
-
-static void line_keys_make(const struct store *s, const Pb__AuditLine *line, struct line_keys *k)
+static void sum_keys_make(const struct store *s, const Pb__AuditLine *line, uint64_t user, struct audit_sum_keys *k)
 {
     const Pb__AuditScope *scope = line->change->scope;
-    audit_key(&k->line, s, AUDIT_LINES);
-    audit_key_id(&k->line, line);
-    audit_key(&k->size, s, AUDIT_SIZES);
+    audit_key(&k->listed, s, user == 0 ? AUDIT_BY_OWNER : AUDIT_BY_USER);
+    audit_key(&k->size, s, user == 0 ? AUDIT_SIZES : AUDIT_USER_SIZES);
+    audit_key_owner(&k->listed, scope->tenant, scope->domain);
     audit_key_owner(&k->size, scope->tenant, scope->domain);
-    audit_key(&k->by_owner, s, AUDIT_BY_OWNER);
-    audit_key_owner(&k->by_owner, scope->tenant, scope->domain);
-    audit_key_id(&k->by_owner, line);
-    k->by_domain.n = 0;
+    if (user != 0) {
+        key_u64(&k->listed, user);
+        key_u64(&k->size, user);
+    }
+    audit_key_id(&k->listed, line);
+}
+
+void audit_line_keys_make(const struct store *s, const Pb__AuditLine *line, struct audit_line_keys *out)
+{
+    const Pb__AuditScope *scope = line->change->scope;
+    audit_key(&out->line, s, AUDIT_LINES);
+    audit_key_id(&out->line, line);
+    out->n_sums = 0;
+    sum_keys_make(s, line, 0, &out->sums[out->n_sums++]);
+    if (line->audit->user != 0) {
+        sum_keys_make(s, line, line->audit->user, &out->sums[out->n_sums++]);
+    }
+    out->by_domain.n = 0;
     if (scope->domain[0] != '\0') {
-        audit_key(&k->by_domain, s, AUDIT_BY_DOMAIN);
-        audit_key_domain(&k->by_domain, scope->domain);
-        key_u64(&k->by_domain, scope->generation);
-        audit_key_id(&k->by_domain, line);
+        audit_key(&out->by_domain, s, AUDIT_BY_DOMAIN);
+        audit_key_domain(&out->by_domain, scope->domain);
+        key_u64(&out->by_domain, scope->generation);
+        audit_key_id(&out->by_domain, line);
     }
 }
 
 /* --- sizes --- */
 
-static enum err owner_size_get(const struct store *s, const struct key *k, uint64_t *out_bytes)
+static enum err sum_size_get(const struct store *s, const struct key *k, uint64_t *out_bytes)
 {
     uint8_t row[8] = {0};
     TRY(store_optional(store_get_row(s, k, row, sizeof(row))));
@@ -98,11 +106,11 @@ static enum err owner_size_get(const struct store *s, const struct key *k, uint6
     return OK;
 }
 
-static enum err owner_size_change(const struct store *s, const struct key *k, uint64_t plus, uint64_t minus)
+static enum err sum_size_change(const struct store *s, const struct key *k, uint64_t plus, uint64_t minus)
 {
     uint8_t row[8];
     uint64_t bytes;
-    TRY(owner_size_get(s, k, &bytes));
+    TRY(sum_size_get(s, k, &bytes));
     if (bytes + plus <= minus) {
         return store_del_any(s, k);
     }
@@ -141,17 +149,19 @@ static enum err list_first(const struct store *s, const struct key *list, uint8_
 static enum err line_delete(const struct store *s, const uint8_t id[AUDIT_ID_BYTES])
 {
     struct slice value;
-    struct line_keys k;
+    struct audit_line_keys k;
     Pb__AuditLine *line;
     SCOPED_ARENA(arena, LINE_ARENA_BYTES);
     TRY(audit_rows_get(s, slice_make(id, AUDIT_ID_BYTES), &value));
     TRY(audit_line_unpack(value, &arena, &line));
-    line_keys_make(s, line, &k);
-    TRY(owner_size_change(s, &k.size, 0, audit_line_cost(value.n)));
+    audit_line_keys_make(s, line, &k);
+    for (size_t i = 0; i < k.n_sums; i++) {
+        TRY(sum_size_change(s, &k.sums[i].size, 0, audit_line_cost(value.n)));
+        TRY(store_del_must(s, &k.sums[i].listed));
+    }
     if (k.by_domain.n > 0) {
         TRY(store_del_must(s, &k.by_domain));
     }
-    TRY(store_del_must(s, &k.by_owner));
     return store_del_must(s, &k.line);
 }
 
@@ -180,14 +190,14 @@ enum err audit_rows_drop(const struct store *s, uint64_t before_ms)
     return OK;
 }
 
-static enum err owner_shrink(const struct store *s, const struct line_keys *of, uint64_t keep_bytes)
+static enum err sum_shrink(const struct store *s, const struct audit_sum_keys *of, uint64_t keep_bytes)
 {
-    struct key list = of->by_owner;
+    struct key list = of->listed;
     list.n -= AUDIT_ID_BYTES;
-    for (unsigned i = 0; i < PUSHED_OUT_MAX && keep_bytes != 0; i++) {
+    for (unsigned i = 0; i < PUSHED_OUT_MAX; i++) {
         uint8_t id[AUDIT_ID_BYTES];
         uint64_t bytes;
-        TRY(owner_size_get(s, &of->size, &bytes));
+        TRY(sum_size_get(s, &of->size, &bytes));
         if (bytes <= keep_bytes) {
             break;
         }
@@ -201,20 +211,28 @@ static enum err owner_shrink(const struct store *s, const struct line_keys *of, 
 
 enum err audit_rows_add(const struct store *s, const Pb__AuditLine *line, uint64_t keep_bytes)
 {
-    struct line_keys k;
+    struct audit_line_keys k;
     struct slice there;
     uint8_t value[KV_CHUNK_BYTES];
-    line_keys_make(s, line, &k);
+    audit_line_keys_make(s, line, &k);
     enum err e = store_get(s, &k.line, &there);
     if (e != ERR_NOTFOUND) {
         return e;
     }
     const size_t bytes = pb__audit_line__pack(line, value);
     TRY(store_put(s, &k.line, slice_make(value, bytes)));
-    TRY(store_put(s, &k.by_owner, slice_str("")));
     if (k.by_domain.n > 0) {
         TRY(store_put(s, &k.by_domain, slice_str("")));
     }
-    TRY(owner_size_change(s, &k.size, audit_line_cost(bytes), 0));
-    return owner_shrink(s, &k, keep_bytes);
+    for (size_t i = 0; i < k.n_sums; i++) {
+        TRY(store_put(s, &k.sums[i].listed, slice_str("")));
+        TRY(sum_size_change(s, &k.sums[i].size, audit_line_cost(bytes), 0));
+    }
+    if (keep_bytes == 0) {
+        return OK;
+    }
+    if (k.n_sums > 1) {
+        TRY(sum_shrink(s, &k.sums[1], u64_max(keep_bytes / USER_DIVISOR, audit_line_cost(KV_CHUNK_BYTES))));
+    }
+    return sum_shrink(s, &k.sums[0], keep_bytes);
 }

@@ -6,7 +6,7 @@
 
 struct audit_walk {
     struct check_run *run;
-    struct counts owners; /* (hash of the owner's key, 0): value = bytes of its lines, less its stored size */
+    struct counts owners; /* (hash of a size's key, 0): value = bytes of its lines, less its stored size */
     uint64_t listed;      /* rows that the lines have in lists */
     uint64_t in_lists;    /* rows that the lists have */
 };
@@ -21,35 +21,35 @@ static enum err owner_count(struct audit_walk *w, struct slice owner, uint64_t p
     return OK;
 }
 
-static enum err listing_check(struct audit_walk *w, struct key *k, const Pb__AuditLine *line)
+static enum err listing_check(struct audit_walk *w, const struct key *k)
 {
     struct slice value;
-    audit_key_id(k, line);
     w->listed++;
     return store_required(store_get(&w->run->store, k, &value));
 }
 
-static enum err audit_line_check(struct audit_walk *w, struct slice id, const Pb__AuditLine *line, size_t bytes)
+/* What follows the prefix of all audit rows. */
+static struct slice key_rest(const struct key *prefix, const struct key *k)
 {
-    const Pb__AuditScope *scope = line->change->scope;
-    struct key k = {.n = 0};
-    audit_key_id(&k, line);
-    if (!slice_eq(key_slice(&k), id)) {
+    return slice_sub(key_slice(k), prefix->n, k->n);
+}
+
+static enum err audit_line_check(struct audit_walk *w, const struct key *prefix, struct slice rest,
+                                 const Pb__AuditLine *line, size_t bytes)
+{
+    struct audit_line_keys k;
+    audit_line_keys_make(&w->run->store, line, &k);
+    if (!slice_eq(key_rest(prefix, &k.line), rest)) {
         return ERR_CORRUPT;
     }
-    k.n = 0;
-    audit_key_owner(&k, scope->tenant, scope->domain);
-    TRY(owner_count(w, key_slice(&k), audit_line_cost(bytes), 0));
-    audit_key(&k, &w->run->store, AUDIT_BY_OWNER);
-    audit_key_owner(&k, scope->tenant, scope->domain);
-    TRY(listing_check(w, &k, line));
-    if (scope->domain[0] == '\0') {
+    for (size_t i = 0; i < k.n_sums; i++) {
+        TRY(owner_count(w, key_rest(prefix, &k.sums[i].size), audit_line_cost(bytes), 0));
+        TRY(listing_check(w, &k.sums[i].listed));
+    }
+    if (k.by_domain.n == 0) {
         return OK;
     }
-    audit_key(&k, &w->run->store, AUDIT_BY_DOMAIN);
-    audit_key_domain(&k, scope->domain);
-    key_u64(&k, scope->generation);
-    return listing_check(w, &k, line);
+    return listing_check(w, &k.by_domain);
 }
 
 static enum err audit_row_check(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
@@ -60,15 +60,15 @@ static enum err audit_row_check(void *ctx, const struct key *prefix, struct slic
     const uint8_t table = rest.n > 0 ? rest.p[0] : 0;
     if (table == AUDIT_LINES) {
         TRY(audit_line_unpack(value, &arena, &line));
-        return audit_line_check(w, slice_sub(rest, 1, rest.n), line, value.n);
+        return audit_line_check(w, prefix, rest, line, value.n);
     }
     if (table == AUDIT_OUTBOX && rest.n == 1 + sizeof(uint64_t)) {
         return audit_line_unpack(value, &arena, &line);
     }
-    if (table == AUDIT_SIZES && value.n == sizeof(uint64_t)) {
-        return owner_count(w, slice_sub(rest, 1, rest.n), 0, get_le64(value.p));
+    if ((table == AUDIT_SIZES || table == AUDIT_USER_SIZES) && value.n == sizeof(uint64_t)) {
+        return owner_count(w, rest, 0, get_le64(value.p));
     }
-    if (table == AUDIT_BY_OWNER || table == AUDIT_BY_DOMAIN) {
+    if (table == AUDIT_BY_OWNER || table == AUDIT_BY_DOMAIN || table == AUDIT_BY_USER) {
         w->in_lists++;
     } else {
         check_problem_row(w->run, prefix, rest, "a row of the audit log of no known form");

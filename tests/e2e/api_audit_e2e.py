@@ -117,6 +117,14 @@ class Audit(Tenants):
         self.assertLess(len(self.provider.items("/audit?tenant=flood")), 100)
         self.assertEqual(self.b.items("/audit"), before)
 
+    def test_a_user_cannot_push_out_the_lines_of_its_tenant(self):
+        self.order("quiet", "quiet.test")
+        self.provider.put("/users/loud@quiet.test", {"password_hash": HASH})
+        user = self.api.token("user", "loud@quiet.test")
+        for n in range(15):
+            user.put("/users/loud@quiet.test/forward", {"targets": [f"{'x' * 50}{n}.{k}@far.test" for k in range(15)]})
+        self.assertEqual(changes(self.provider.items("/audit?tenant=quiet"))[-1], ("tenant set", "quiet"))
+
 
 class Trace(Tenants):
     def test_incoming_mail_is_found_with_its_folder_and_others_recipients_stay_hidden(self):

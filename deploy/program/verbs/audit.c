@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit_words.h"
+#include "proto/base/hash.h"
 #include "proto/base/mem.h"
 #include "proto/message/mail_address.h"
 
@@ -108,6 +109,9 @@ static enum err change_add(struct verb *v, const char *subject, const char *befo
     a->changes[a->words.n_changes++] = change;
     a->words.client = (char *)(uintptr_t)v->caller->client_address;
     a->words.by_customer = verb_is_scoped(v);
+    if (verb_principal(v)->role == ROLE_USER) {
+        a->words.user = hash_stable(verb_principal(v)->scope, strlen(verb_principal(v)->scope));
+    }
     a->words.internal = verb_audit_is_internal(v);
     return owner_set(v, verb_audit_owner_of(v, change->subject));
 }

@@ -138,6 +138,25 @@ TEST_F(AuditLines, a_flood_pushes_out_only_its_owners_lines)
     EXPECT_EQ("", directory.check());
 }
 
+TEST_F(AuditLines, a_users_flood_leaves_the_lines_of_administrators_and_other_users)
+{
+    const uint64_t keep = 16 * 1024;
+    Words other("other", 1, "a.test");
+    Words flood(std::string(1000, 'f'), 1, "a.test");
+    other.audit.user = 7;
+    flood.audit.user = 8;
+    ASSERT_EQ(OK, write(directory, METHOD_AUDIT_DROP, ""));
+    const auto empty = directory.state();
+    ASSERT_EQ(OK, write(directory, METHOD_AUDIT_ADD, Words("admin", 1, "a.test").add(1, keep) + other.add(2, keep)));
+    for (uint64_t ms = 10; ms < 40; ms++) {
+        ASSERT_EQ(OK, write(directory, METHOD_AUDIT_ADD, flood.add(ms, keep)));
+    }
+    EXPECT_EQ((Subjects{flood.subject, flood.subject, flood.subject, "other", "admin"}), list());
+    EXPECT_EQ("", directory.check());
+    ASSERT_EQ(OK, write(directory, METHOD_AUDIT_DROP, drop_request(40, 0)));
+    EXPECT_EQ(empty, directory.state());
+}
+
 TEST_F(AuditLines, a_scope_is_read_without_walking_others_lines)
 {
     ASSERT_EQ(OK, write(directory, METHOD_AUDIT_ADD,
