@@ -115,6 +115,16 @@ TEST_F(Tenants, EveryWayOfMakingAUserMeetsTheLimit)
     EXPECT_EQ((Counts{1, 2, 1, 0, 2}), counts("a"));
 }
 
+TEST_F(Tenants, ANewDomainAndAGivenOneMeetTheLimit)
+{
+    terms("a", {2});
+    EXPECT_EQ(OK, run(s, domain_give("second.test", a)));
+    EXPECT_EQ(ERR_QUOTA, run(s, domain_give("third.test", a)));
+    EXPECT_EQ(ERR_QUOTA, run(s, domain_give("b.test", a)));
+    EXPECT_EQ(OK, run(s, domain_set("second.test", true)));
+    EXPECT_EQ(OK, run(s, domain_give("b.test", a)));
+}
+
 TEST_F(Tenants, AForwardIsNoAliasAndAnOldNameIsOne)
 {
     terms("a", {0, 0, 1});

@@ -184,6 +184,35 @@ TEST_F(AuditLines, a_scope_is_read_without_walking_others_lines)
     EXPECT_EQ(1u, calls);
 }
 
+TEST_F(AuditLines, a_tenant_reads_neither_an_earlier_owners_lines_of_its_domain_nor_internal_ones)
+{
+    Words internal("internal", 2, "a.test", 2);
+    internal.audit.internal = true;
+    ASSERT_EQ(OK, write(directory, METHOD_AUDIT_ADD,
+                        Words("old", 1, "a.test", 1).add(1) + Words("new", 2, "a.test", 2).add(2) + internal.add(3)));
+    EXPECT_EQ(Subjects{"new"}, list([](Pb__ReadAudit &q) {
+                  q.tenant = 2;
+                  q.domain = const_cast<char *>("a.test");
+                  q.for_customer = true;
+              }));
+}
+
+TEST_F(AuditLines, a_line_goes_to_an_unknown_domain_only_if_its_write_adds_that_for_its_tenant)
+{
+    auto add = [&](const char *subject, uint64_t tenant, const char *domain) {
+        Words words(subject, tenant, domain);
+        words.scope.unresolved = true;
+        directory.now_ms += 1000;
+        ASSERT_EQ(OK, write(directory, METHOD_DOMAIN_SET, words.stamp() + domain_set(domain)));
+    };
+    add("added", 0, "a.test");
+    add("late", 0, "a.test");
+    add("not its own", 5, "b.test");
+    EXPECT_EQ(Subjects{"added"}, list([](Pb__ReadAudit &q) { q.domain = const_cast<char *>("a.test"); }));
+    EXPECT_EQ(Subjects{}, list([](Pb__ReadAudit &q) { q.domain = const_cast<char *>("b.test"); }));
+    EXPECT_EQ(Subjects{"not its own"}, list([](Pb__ReadAudit &q) { q.tenant = 5; }));
+}
+
 TEST_F(AuditLines, old_lines_leave_no_row_and_the_check_finds_one_that_is_missing)
 {
     ASSERT_EQ(OK, write(directory, METHOD_AUDIT_DROP, ""));
