@@ -278,16 +278,14 @@ enum err dir_domain_suspended(const struct store *s, struct slice domain, bool *
     return OK;
 }
 
-static enum err user_count(const struct store *s, struct slice domain, struct slice local, struct dir_usage *io)
+/* Its user was counted as unlimited. */
+static enum err reservation_count(struct slice value, struct dir_usage *io)
 {
-    uint64_t bytes = 0;
-    if (local.n > DIR_LOCAL_BYTES_MAX) {
+    if (value.n != sizeof(uint64_t)) {
         return ERR_CORRUPT;
     }
-    TRY(store_optional(dir_quota_get(s, &(struct dir_name){local, domain}, &bytes)));
-    io->of[DIR_USERS]++;
-    io->of[DIR_QUOTA_BYTES] += bytes;
-    io->of[DIR_UNLIMITED_USERS] += bytes == 0;
+    io->of[DIR_QUOTA_BYTES] += get_le64(value.p);
+    io->of[DIR_UNLIMITED_USERS] -= get_le64(value.p) != 0;
     return OK;
 }
 
@@ -324,7 +322,10 @@ static enum err table_count(const struct store *s, enum directory_table table, s
         }
         (*io_budget)--;
         if (table == DIRECTORY_NAMES) {
-            TRY(user_count(s, domain, rest, io));
+            io->of[DIR_USERS]++;
+            io->of[DIR_UNLIMITED_USERS]++;
+        } else if (table == DIRECTORY_QUOTAS) {
+            TRY(reservation_count(value, io));
         } else {
             TRY(alias_count(s, domain, rest, io));
         }
@@ -336,6 +337,7 @@ enum err dir_domain_count(const struct store *s, struct slice domain, uint64_t *
 {
     struct dir_usage usage = {.of[DIR_DOMAINS] = 1};
     TRY(table_count(s, DIRECTORY_NAMES, domain, io_budget, &usage));
+    TRY(table_count(s, DIRECTORY_QUOTAS, domain, io_budget, &usage));
     TRY(table_count(s, DIRECTORY_ALIASES, domain, io_budget, &usage));
     *out = usage;
     return OK;
