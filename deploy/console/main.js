@@ -2,14 +2,22 @@
 import { showJob } from './jobs.js';
 import { messageOf, toast } from './lib/actions.js';
 import { api, ApiError, events } from './lib/api.js';
-import { text } from './lib/dom.js';
-import { loadMe } from './lib/session.js';
-import { showShell } from './shell.js';
+import { fill, text } from './lib/dom.js';
+import { loadMe, me } from './lib/session.js';
+import { showShell, titleOf } from './shell.js';
 import { showSignIn } from './sign_in.js';
 
 const root = /** @type {HTMLElement} */ (document.getElementById('app'));
 /** @type {(() => Promise<void>) | null} null while nobody is signed in */
 let showScreen = null;
+/** @type {{who: string, resume: () => void} | null} the screen with a form that was open when the session ended */
+let interrupted = null;
+/** All tabs have one cookie, so each tells the others when it signs in or out. */
+const otherTabs = new BroadcastChannel('session');
+
+function who() {
+  return JSON.stringify([me.role, me.scope, me.mailbox, me.read_only]);
+}
 
 function closeDialogs() {
   for (const dialog of document.querySelectorAll('dialog')) dialog.close();
@@ -19,16 +27,64 @@ function closeDialogs() {
 function leave(why) {
   showScreen = null;
   closeDialogs();
-  showSignIn(root, enter, why);
+  showSignIn(root, signedIn, why);
+}
+
+/** Takes the screen and its dialog out of the page with what was typed, and returns the function that puts them back. */
+function putAside() {
+  const [show, address, focused, frame, dialogs] = [showScreen, location.href, document.activeElement, [...root.children], document.querySelectorAll('dialog')];
+  for (const dialog of dialogs) dialog.remove();
+  return () => {
+    showScreen = show;
+    history.replaceState(null, '', address);
+    document.title = titleOf(frame[0]);
+    fill(root, frame);
+    for (const dialog of dialogs) {
+      dialog.removeAttribute('open');
+      document.body.appendChild(dialog).showModal();
+    }
+    if (focused instanceof HTMLElement) focused.focus();
+  };
+}
+
+/** @param {string} why */
+function sessionEnded(why) {
+  if (!showScreen) return;
+  if (document.querySelector('form')) interrupted = { who: who(), resume: putAside() };
+  leave(why);
+}
+
+function signedOut() {
+  history.replaceState(null, '', location.pathname);
+  otherTabs.postMessage(null);
+  leave();
 }
 
 async function enter() {
   await loadMe();
-  showScreen = showShell(root, () => {
+  const left = interrupted;
+  interrupted = null;
+  if (left?.who === who()) return left.resume();
+  showScreen = showShell(root, signedOut);
+  return showScreen();
+}
+
+function signedIn() {
+  otherTabs.postMessage(null);
+  return enter();
+}
+
+/** A screen must not stay that would act with somebody else's rights. */
+async function followOtherTab() {
+  if (showScreen) {
+    const before = who();
+    await loadMe();
+    if (who() === before) return;
+    closeDialogs();
     history.replaceState(null, '', location.pathname);
-    leave();
-  });
-  await showScreen();
+    toast('Another tab has signed in as somebody else, and that holds for this one too.', 'info');
+  }
+  await enter();
 }
 
 /** @param {string} secret */
@@ -37,7 +93,7 @@ async function redeem(secret) {
   history.replaceState(null, '', location.pathname);
   try {
     await api.post('/login', { link: secret });
-    await enter();
+    await signedIn();
   } catch (error) {
     leave(error instanceof ApiError && error.status === 401 ? 'This link was used already, or has expired. Get a new one, or sign in here.' : messageOf(error));
   }
@@ -50,7 +106,8 @@ async function follow() {
   else await enter().catch((error) => leave(error.status === 401 ? '' : messageOf(error)));
 }
 
-events.addEventListener('signed-out', (event) => showScreen && leave(/** @type {CustomEvent} */ (event).detail));
+events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomEvent} */ (event).detail));
+otherTabs.addEventListener('message', () => followOtherTab().catch((error) => error.status === 401 || sessionEnded(messageOf(error))));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
 events.addEventListener('warning', (event) => setTimeout(() => toast(text(/** @type {CustomEvent} */ (event).detail), 'warn')));

@@ -5,7 +5,7 @@ import { may, me } from './lib/session.js';
  * @typedef {object} View what a screen gets. For #/domains/example.org/settings?a=b:
  * @property {string[]} params ["example.org", "settings"]
  * @property {URLSearchParams} query a=b
- * @property {() => Promise<void>} reload draws the screen again
+ * @property {() => unknown} reload draws the screen again, unless it was left
  */
 /**
  * @typedef {object} Screen

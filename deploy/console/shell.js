@@ -1,5 +1,5 @@
 // The frame around the screens: navigation, who is signed in, and the screen that the address names.
-import { button } from './lib/actions.js';
+import { button, onThisScreen } from './lib/actions.js';
 import { api, ApiError } from './lib/api.js';
 import { fill, h, text } from './lib/dom.js';
 import { icon } from './lib/icons.js';
@@ -12,6 +12,11 @@ const ROLE_NAMES = { operator: 'Operator', provider: 'Provider', tenant: 'Admini
 
 export function brand() {
   return h('span', { class: 'brand' }, h('img', { src: 'logo.svg', alt: '', width: 30, height: 30 }), 'Pillarbox');
+}
+
+/** @param {Element} screen */
+export function titleOf(screen) {
+  return `${screen.querySelector('h1')?.textContent} · Pillarbox`;
 }
 
 function notFound() {
@@ -79,10 +84,10 @@ export function showShell(root, signedOut) {
     const mine = ++turn;
     const { name, params, query } = parseAddress();
     for (const link of side.querySelectorAll('a')) link.ariaCurrent = link.hash === `#/${name}` ? 'page' : null;
-    const screen = await render(name, { params, query, reload: async () => { await draw(); } });
+    const screen = await render(name, { params, query, reload: onThisScreen(draw) });
     if (mine !== turn || !content.isConnected) return false;
     refill(content, screen);
-    document.title = `${content.querySelector('h1')?.textContent} · Pillarbox`;
+    document.title = titleOf(content);
     return true;
   }
 

@@ -31,7 +31,7 @@ export function showSignIn(root, signedIn, why) {
       h('div', {}, h('h1', {}, 'Sign in'), muted('Use the address and password of your mailbox.')),
       why && notice('info', why),
       form({ submit: 'Sign in', save, reads: true },
-        addressField('address', 'Address', { autocomplete: 'username' }),
+        addressField('address', 'Address', { autocomplete: 'username', oninput: () => fill(second) }),
         field('password', 'Password', { type: 'password', required: true, autocomplete: 'current-password' }),
         second)),
     h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 }))));

@@ -36,6 +36,15 @@ export async function whileBusy(element, work) {
 }
 
 /**
+ * For what follows a request. It is left out if the user has gone to another screen meanwhile.
+ * @template {unknown[]} A @param {(...args: A) => unknown} work @returns {(...args: A) => unknown}
+ */
+export function onThisScreen(work) {
+  const { hash } = location;
+  return (...args) => location.hash === hash && work(...args);
+}
+
+/**
  * @typedef {object} ButtonOptions
  * @property {import('./icons.js').IconName} [icon]
  * @property {'primary' | 'danger' | 'quiet'} [kind]

@@ -2,6 +2,8 @@
 import { sentence } from './format.js';
 
 const JOB_POLL_MS = 500;
+/** @type {WeakMap<object, string | null>} the ETag of each answer */
+const tags = new WeakMap();
 
 /** @typedef {Record<string, string | number | boolean | null | undefined>} Query */
 
@@ -44,8 +46,10 @@ async function send(method, route, body, headers) {
   const answer = await response.json().catch(() => null);
   if (response.status === 401 && route !== '/login') {
     events.dispatchEvent(new CustomEvent('signed-out', { detail: 'Your session has ended. Sign in again to go on.' }));
+    throw new ApiError(401, { detail: 'Your session had ended. Try again.' });
   }
   if (!response.ok) throw new ApiError(response.status, answer ?? {});
+  if (answer) tags.set(answer, response.headers.get('ETag'));
   return { status: response.status, answer };
 }
 
@@ -73,15 +77,32 @@ async function call(...request) {
   return result;
 }
 
+/**
+ * Gives the function by which a form saves. It replaces somebody else's change only after it has said so.
+ * @param {string} route @param {object} shown the answer of `api.get` from which the form was filled
+ */
+export function saver(route, shown) {
+  let tag = tags.get(shown);
+  return async (/** @type {object} */ body) => {
+    const saved = await call('PATCH', route, body, tag ? { 'If-Match': tag } : {}).catch(async (error) => {
+      if (error.status !== 412) throw error;
+      tag = tags.get(await call('GET', route));
+      throw new ApiError(412, { detail: 'This was changed elsewhere after you opened it. Reload the page to see that change, or save again to replace it.' });
+    });
+    tag = tags.get(saved);
+    return saved;
+  };
+}
+
 export const api = {
   /** @param {string} route @param {Query} [query] */
   get: (route, query = {}) => call('GET', withQuery(route, query)),
   /** @param {string} route @param {object} [body] */
   post: (route, body = {}) => call('POST', route, body),
-  /** @param {string} route @param {object} body */
-  put: (route, body) => call('PUT', route, body),
-  /** A PUT that never replaces what exists. @param {string} route @param {object} body */
-  create: (route, body) => call('PUT', route, body, { 'If-None-Match': '*' }),
+  /** A PUT that never replaces what exists. @param {string} route @param {object} body @param {string} field has the name, and gets that error */
+  create: (route, body, field, detail = 'This exists already.') => call('PUT', route, body, { 'If-None-Match': '*' }).catch((error) => {
+    throw error.status === 412 ? new ApiError(412, { field, detail }) : error;
+  }),
   /** @param {string} route @param {object} body */
   patch: (route, body) => call('PATCH', route, body),
   /** @param {string} route @param {Query} [query] */

@@ -1,5 +1,5 @@
 // Modal dialogs. The browser keeps the focus inside, closes them on Escape, and gives the focus back.
-import { button, copyable, messageOf, toast } from './actions.js';
+import { button, copyable, messageOf, onThisScreen, toast } from './actions.js';
 import { h, newId, text } from './dom.js';
 import { form } from './form.js';
 import { notice, row } from './ui.js';
@@ -36,6 +36,7 @@ export function dialog(title, content) {
  * @returns {void}
  */
 export function formDialog({ title, submit, save, done, message, danger }, ...fields) {
+  const after = done && onThisScreen(done);
   const cancel = button('Cancel', () => element.close(), { reads: true });
   /** @type {HTMLDialogElement} */
   const element = dialog(title, (close) => form({
@@ -52,7 +53,7 @@ export function formDialog({ title, submit, save, done, message, danger }, ...fi
       });
       close();
       if (message) toast(message);
-      await done?.(result);
+      await after?.(result);
     },
   }, ...fields));
   // Enter must not destroy anything by accident.

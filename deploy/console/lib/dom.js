@@ -54,9 +54,9 @@ export function text(value) {
   return h('bdi', {}, safe.split(/(?=@)/).map((part, i) => [i > 0 && h('wbr'), part]));
 }
 
-/** Several such texts, with commas between them. @param {string[]} values */
-export function texts(values) {
-  return h('span', {}, values.map((value, i) => [i > 0 && ', ', text(value)]));
+/** Several such texts, with commas between them. A line breaks inside one only if it is too long for a line. @param {string[]} values */
+export function texts(values, comma = ',') {
+  return h('span', {}, values.map((value, i) => [i > 0 && ' ', h('span', { class: 'whole' }, text(value), i + 1 < values.length && comma)]));
 }
 
 let ids = 0;

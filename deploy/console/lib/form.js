@@ -30,7 +30,8 @@ export function addressField(name, label, options) {
 
 /** For a size, of which `Values.bytes` gives the bytes. @param {string} name @param {string} label @param {number | null} size @param {FieldOptions} [options] */
 export function sizeField(name, label, size, options) {
-  return field(name, `${label} in GiB`, { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', placeholder: 'No limit', ...options });
+  return field(name, `${label} in GiB`,
+    { type: 'number', min: 0, max: 2 ** 22, step: 'any', value: size ? size / GIB : '', placeholder: 'No limit', hint: '0 means no limit.', ...options });
 }
 
 /** @param {string} name @param {Child} label @param {string} value @param {FieldOptions} [options] */
@@ -99,8 +100,8 @@ export class Values {
 
   /** Entries between line ends, commas or semicolons. Of "Name <address>", as mail programs copy it, the address. @param {string} name */
   list(name) {
-    const entries = this.raw(name).replace(/"[^"\n]*" *</g, '<').split(/[\n,;]/);
-    return entries.map((entry) => entry.trim().replace(/^[^<>]*<([^<>]+)>$/, '$1')).filter(Boolean);
+    const entries = this.raw(name).match(/(?:"[^"\n]*"|[^\n,;])+/g) ?? [];
+    return entries.map((entry) => entry.trim().replace(/^.*<([^<>]+)>$/, '$1')).filter(Boolean);
   }
 
   /** A name as the server takes it: "Office iPhone 15" becomes "office-iphone-15". @param {string} name */

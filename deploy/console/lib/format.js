@@ -24,15 +24,10 @@ export function bytes(n) {
   return `${number(value, value < 10 ? 1 : 0)}\u00a0${UNITS[power]}`;
 }
 
-/** @param {number} seconds @returns {[number, Intl.RelativeTimeFormatUnit]} */
-function span(seconds) {
-  const [unit, size] = SPANS.find(([, s]) => Math.abs(seconds) >= s) ?? ['second', 1];
-  return [Math.round(seconds / size), unit];
-}
-
-/** "3 days". @param {number} seconds */
+/** "3 days", "36 hours". It is never rounded up, since it may say how long something is kept. @param {number} seconds */
 export function duration(seconds) {
-  return count(...span(seconds));
+  const [unit, size] = SPANS.find(([, s]) => seconds === s || seconds >= 2 * s) ?? ['second', 1];
+  return count(Math.floor(seconds / size), unit);
 }
 
 /** @param {number} time in Unix seconds, like all times here */
@@ -45,11 +40,17 @@ export function dateTime(time) {
   return new Date(time * 1000).toLocaleString(LOCALE, { dateStyle: 'medium', timeStyle: 'short' });
 }
 
+/** @param {number} time */
+export function clock(time) {
+  return new Date(time * 1000).toLocaleTimeString(LOCALE, { timeStyle: 'short' });
+}
+
 /** "5 minutes ago", "in 2 days". @param {number} time */
 export function relative(time) {
   const ahead = time - Date.now() / 1000;
   if (Math.abs(ahead) < 45) return ahead > 5 ? 'in a moment' : 'just now';
-  return new Intl.RelativeTimeFormat(LOCALE).format(...span(ahead));
+  const [unit, size] = SPANS.find(([, s]) => Math.abs(ahead) >= s) ?? ['second', 1];
+  return new Intl.RelativeTimeFormat(LOCALE).format(Math.round(ahead / size), unit);
 }
 
 /** The API's texts begin in lower case and have no full stop. @param {string} words */

@@ -31,7 +31,9 @@ export function refill(element, content) {
 function shouldWait(element) {
   const selection = getSelection();
   const selecting = selection !== null && !selection.isCollapsed && element.contains(selection.anchorNode);
-  return document.hidden || selecting || element.hasAttribute('aria-busy') || document.querySelector('dialog[open]') !== null;
+  // A row must not move away from under the pointer, nor a plot's slider jump back.
+  const inUse = element.querySelector('td button:hover, input:focus') !== null;
+  return document.hidden || selecting || inUse || document.querySelector('dialog[open]') !== null;
 }
 
 /**
@@ -43,19 +45,19 @@ function shouldWait(element) {
 export function live(render, { every } = {}) {
   const element = h('div', { class: 'live', tabindex: -1 }, loading());
   let turn = 0;
+  let timer = 0;
+  function later() {
+    if (every) timer = setTimeout(() => element.isConnected && (shouldWait(element) ? later() : reload()), every * 1000);
+  }
   async function reload() {
     const mine = ++turn;
+    clearTimeout(timer);
     element.setAttribute('aria-busy', 'true');
     const content = await render().catch((error) => failure(error, reload));
     if (mine !== turn) return;
     element.removeAttribute('aria-busy');
     refill(element, content);
-  }
-  if (every) {
-    const timer = setInterval(() => {
-      if (!element.isConnected) clearInterval(timer);
-      else if (!shouldWait(element)) reload();
-    }, every * 1000);
+    later();
   }
   // The caller has the element before `render` runs, so that it may refer to it.
   queueMicrotask(reload);

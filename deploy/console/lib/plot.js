@@ -1,5 +1,6 @@
 // A plot of values over time. The marks are SVG that stretches; all text is HTML, so it keeps its size.
 import { fill, h, svg } from './dom.js';
+import { clock } from './format.js';
 
 /**
  * @typedef {object} Series
@@ -16,9 +17,6 @@ function roundUp(n) {
   const power = 10 ** Math.floor(Math.log10(Math.max(n, 2)));
   return ([2, 4, 6, 8].find((step) => step * power >= n) ?? 10) * power;
 }
-
-/** @param {number} time */
-const clock = (time) => new Date(time * 1000).toLocaleTimeString(undefined, { hour: 'numeric', minute: '2-digit' });
 
 /** Each series stands on the one before it. @param {Series[]} series @param {number} scale */
 function bars(series, scale) {

@@ -83,8 +83,9 @@ export function pagedTable({ route, query, columns, none, search, tools, every }
   let word = '';
   const status = h('span', { class: 'hidden', role: 'status' });
 
-  /** @param {string} label @param {typeof starts} to */
-  const turn = (label, to) => button(label, async () => {
+  /** @param {string} label @param {typeof starts} to @param {string} asked the word whose pages these are */
+  const turn = (label, to, asked) => button(label, async () => {
+    if (asked !== word) return;
     starts = to;
     await body.reload();
     if (body.getBoundingClientRect().top < 0) body.scrollIntoView();
@@ -100,8 +101,8 @@ export function pagedTable({ route, query, columns, none, search, tools, every }
     return [
       table(columns, items),
       Boolean(next || after) && h('div', { class: 'pager' }, h('span', { class: 'muted' }, range), row(
-        after && turn('Previous', starts.slice(0, -1)),
-        next && turn('Next', [...starts, { after: next, skipped: skipped + items.length }]))),
+        after && turn('Previous', starts.slice(0, -1), asked),
+        next && turn('Next', [...starts, { after: next, skipped: skipped + items.length }], asked))),
     ];
   }
 

@@ -4,7 +4,7 @@ import { api, path } from '../lib/api.js';
 import { formDialog, secretDialog } from '../lib/dialog.js';
 import { fill, h, text, texts } from '../lib/dom.js';
 import { addressField, checkbox, expiryField, field, fieldRow, select } from '../lib/form.js';
-import { date, dateTime } from '../lib/format.js';
+import { bytes, clock, date, dateTime } from '../lib/format.js';
 import { may, me } from '../lib/session.js';
 import { pagedTable } from '../lib/table.js';
 import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
@@ -71,7 +71,8 @@ function rights({ role, scope, read_only, networks }) {
 function administratorsCard() {
   const add = () => formDialog({
     title: 'Add an administrator', submit: 'Add administrator', message: 'The administrator is added.', done: list.reload,
-    save: (values) => api.put(path`/administrators/${values.text('address')}`, grantOf(values)),
+    save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
+      'address', 'This mailbox has a role already. To give it another, remove that first.'),
   }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }), grantFields(['domain', 'tenant', 'provider', 'operator']));
   /** @param {string} address */
   const remove = (address) => formDialog({
@@ -137,14 +138,21 @@ function tokensCard() {
 /** "User removed" for the verb `user remove`. @param {AuditLine} line */
 function action({ verb, before }) {
   const applied = verb.startsWith('apply ');
-  if (verb === 'user set' && !before) return 'User added';
+  if (verb === 'deleted messages') return 'Deleted mail looked at';
+  const makes = ['user set', 'tenant set', 'admin set'].includes(verb);
   /** @type {Record<string, string>} */
   const words = {
-    add: before && !applied ? 'changed' : 'added', change: 'changed', set: before ? 'changed' : 'saved', remove: 'removed', rename: 'renamed', restore: 'restored',
-    me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
+    add: before && !applied ? 'changed' : 'added', change: 'changed', set: before ? 'changed' : (makes && 'added') || 'saved',
+    remove: 'removed', rename: 'renamed', restore: 'restored', me: 'own', confirm: 'turned on', passwd: 'password changed', password: 'application password',
     admin: 'administrator', dkim: 'DKIM keys', rotate: 'made', activate: 'activated', totp: 'two-step sign-in', vacation: 'away message', login: 'sign-in',
   };
   return verb.replace(/^apply (.*)/, '$1 by a document').replace(/\S+/g, (word) => words[word] ?? word).replace(/^./, (letter) => letter.toUpperCase());
+}
+
+/** A time or a size as people read it. @param {string} pair "name=value" */
+function readable(pair) {
+  return pair.replace(/^(expires|from|until)=(\d{9,11})$/, (_, key, time) => `${key}=${dateTime(Number(time))}`)
+    .replace(/^(\w+)_bytes=([1-9]\d*)$/, (_, key, size) => `${key}=${bytes(Number(size))}`);
 }
 
 /** @param {AuditLine} line */
@@ -152,8 +160,8 @@ function difference({ before, after }) {
   // States are "name=value name=value". What is in both did not change.
   const [old, now] = [before, after].map((state) => (state ? state.split(/ (?=[a-z_.]+=)/) : []));
   const [gone, come] = [old.filter((x) => !now.includes(x)), now.filter((x) => !old.includes(x))]
-    .map((list) => list.map((x) => x.replace(/^(expires|from|until)=(\d{9,11})$/, (_, key, time) => `${key}=${dateTime(Number(time))}`)).join(' '));
-  return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, 'before: '), text(gone)), come && h('span', {}, text(come)));
+    .map((list) => list.length > 0 && texts(list.flatMap((x) => x.split(' ')).map(readable), ''));
+  return h('code', { class: 'difference' }, gone && h('del', {}, h('span', { class: 'hidden' }, 'before: '), gone), come);
 }
 
 function auditCard() {
@@ -165,7 +173,7 @@ function auditCard() {
       { title: 'Action', cell: (line) => [h('strong', { title: line.verb }, action(line)), line.subject && muted(text(line.subject))] },
       { title: 'Change', cell: difference },
       { title: 'By', cell: (line) => [h('p', { class: 'actor' }, text(line.who ?? '')), line.client && muted(line.client)] },
-      { title: 'When', cell: (line) => when(line.time) },
+      { title: 'When', cell: (line) => [h('time', {}, date(line.time)), muted(clock(line.time))] },
     ],
   }));
 }

@@ -1,6 +1,6 @@
 // Aliases: addresses without a mailbox, whose mail goes to others.
-import { button } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { button, onThisScreen } from '../lib/actions.js';
+import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
 import { addressField, textArea } from '../lib/form.js';
@@ -28,16 +28,19 @@ export default async function (view) {
 
   const add = () => formDialog({
     title: 'Add an alias', submit: 'Add alias', message: 'The alias is added.', done: list.reload,
-    save: (values) => api.create(path`/aliases/${filter.complete(values.text('address'))}`, { targets: values.list('targets').map(filter.complete) }),
+    save: (values) => filter.create('aliases', values.text('address'), { targets: values.list('targets').map(filter.complete) }),
   },
   addressField('address', 'Alias', { placeholder: filter.example('info'), hint: `${filter.example('')} catches all addresses that do not exist.` }),
   targetsField([]));
 
   /** @param {Alias} a */
-  const edit = ({ alias, targets }) => formDialog({
-    title: ['Edit ', text(alias)], submit: 'Save', message: 'The alias is saved.', done: list.reload,
-    save: (values) => api.put(path`/aliases/${alias}`, { targets: values.list('targets').map(filter.complete) }),
-  }, targetsField(targets));
+  const edit = ({ alias }) => api.get(path`/aliases/${alias}`).then(onThisScreen((/** @type {Alias} */ now) => {
+    const store = saver(path`/aliases/${alias}`, now);
+    formDialog({
+      title: ['Edit ', text(alias)], submit: 'Save', message: 'The alias is saved.', done: list.reload,
+      save: (values) => store({ targets: values.list('targets').map(filter.complete) }),
+    }, targetsField(now.targets));
+  }));
 
   /** @param {Alias} a */
   const remove = ({ alias }) => formDialog({

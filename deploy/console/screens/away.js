@@ -1,6 +1,6 @@
 // Away and forward: the automatic reply, the forward, and the lists of senders.
 import { toast } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { api, path, saver } from '../lib/api.js';
 import { fill, h } from '../lib/dom.js';
 import { checkbox, field, fieldError, fieldRow, form, textArea } from '../lib/form.js';
 import { date } from '../lib/format.js';
@@ -8,6 +8,7 @@ import { myAddress } from '../lib/session.js';
 import { badge, card, columns, page, stack } from '../lib/ui.js';
 
 /** @typedef {{enabled: boolean, active: boolean, subject: string, text: string, from: number | null, until: number | null}} Vacation */
+/** @typedef {ReturnType<typeof saver>} Store */
 
 const LIST = { rows: 2, spellcheck: 'false', autocapitalize: 'none', dir: 'ltr' };
 
@@ -31,8 +32,8 @@ function vacationState({ enabled, active, from }) {
   return from && from > Date.now() / 1000 ? badge('info', `Begins on ${date(from)}`) : badge('plain', 'Ended');
 }
 
-/** @param {string} route @param {Vacation} vacation */
-function vacationCard(route, vacation) {
+/** @param {Store} store @param {Vacation} vacation */
+function vacationCard(store, vacation) {
   const state = h('span', {}, vacationState(vacation));
   const [first, last] = [dayOf(vacation.from), dayOf(vacation.until && vacation.until - 1)];
   /** @param {import('../lib/form.js').Values} values */
@@ -42,7 +43,7 @@ function vacationCard(route, vacation) {
     const until = values.text('until') === last ? vacation.until : midnight(values.text('until'), 1);
     if (from && until && until <= from) throw fieldError('until', 'The last day is before the first.');
     if (values.flag('enabled') && until && until < Date.now() / 1000) throw fieldError('until', 'This day is over, so nobody would get an answer.');
-    const saved = await api.put(route, { enabled: values.flag('enabled'), subject: values.text('subject'), text: values.raw('text'), from, until });
+    const saved = await store({ enabled: values.flag('enabled'), subject: values.text('subject'), text: values.raw('text'), from, until });
     fill(state, vacationState(saved));
     toast(saved.enabled ? 'The away message is saved.' : 'The away message is saved, and off.');
   }
@@ -65,14 +66,14 @@ function vacationCard(route, vacation) {
       message));
 }
 
-/** @param {string} route @param {{targets: string[], keep_copy: boolean}} forward */
-function forwardCard(route, { targets, keep_copy }) {
+/** @param {Store} store @param {{targets: string[], keep_copy: boolean}} forward */
+function forwardCard(store, { targets, keep_copy }) {
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
     const to = values.list('targets');
     const cut = to.find((address) => /@[^.@]*$/.test(address) && !targets.includes(address));
     if (cut) throw fieldError('targets', `${cut} has no complete domain, so its mail would not arrive.`);
-    await api.put(route, { targets: to, keep_copy: values.flag('keep_copy') || to.length === 0 });
+    await store({ targets: to, keep_copy: values.flag('keep_copy') || to.length === 0 });
     toast(to.length ? 'Mail is forwarded.' : 'Mail is not forwarded.');
   }
   return card({ title: 'Forward', lead: 'Sends new mail on to other addresses.' }, form({ submit: 'Save forward', save },
@@ -80,11 +81,11 @@ function forwardCard(route, { targets, keep_copy }) {
     checkbox('keep_copy', 'Keep a copy in this mailbox', keep_copy)));
 }
 
-/** @param {string} route @param {{blocked: string[], allowed: string[]}} senders */
-function sendersCard(route, { blocked, allowed }) {
+/** @param {Store} store @param {{blocked: string[], allowed: string[]}} senders */
+function sendersCard(store, { blocked, allowed }) {
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
-    await api.put(route, { blocked: values.list('blocked'), allowed: values.list('allowed') });
+    await store({ blocked: values.list('blocked'), allowed: values.list('allowed') });
     toast('The senders are saved.');
   }
   return card({ title: 'Senders', lead: 'One address a line, or @example.org for a whole domain.' }, form({ submit: 'Save senders', save },
@@ -96,7 +97,8 @@ function sendersCard(route, { blocked, allowed }) {
 export async function awayCards(address) {
   const routes = ['vacation', 'forward', 'senders'].map((part) => path`/users/${address}/${part}`);
   const [vacation, forward, senders] = await Promise.all(routes.map((route) => api.get(route)));
-  return columns(stack(vacationCard(routes[0], vacation)), stack(forwardCard(routes[1], forward), sendersCard(routes[2], senders)));
+  return columns(stack(vacationCard(saver(routes[0], vacation), vacation)),
+    stack(forwardCard(saver(routes[1], forward), forward), sendersCard(saver(routes[2], senders), senders)));
 }
 
 export default async function () {

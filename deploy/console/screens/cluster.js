@@ -109,7 +109,7 @@ function movesCard({ balance, moves }) {
 async function certificates() {
   /** @type {{name: string, certificate: string, expires: number | null, error: string | null}[]} */
   const all = await api.all('/certificates', { limit: 1000 });
-  if (all.length === 0) return muted('ACME looks after no names. Certificates from files are not listed here.');
+  if (all.length === 0) return muted('No certificates come from ACME. Those from files are not listed here.');
   const soon = Date.now() / 1000 + SOON_S;
   const sorted = all.sort((a, b) => (a.expires ?? 0) - (b.expires ?? 0));
   const valid = sorted.filter((c) => c.certificate === 'valid');

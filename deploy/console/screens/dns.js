@@ -53,7 +53,7 @@ function recordItem(record) {
         h('span', { class: 'muted' }, 'Value'),
         h('span', { class: 'record-value' }, copyable(value, `the value of ${type} ${name}`)),
       ],
-      published && published !== value && [h('span', { class: 'muted' }, 'Found'), h('span', { class: 'record-found' }, published)],
+      published && published !== value && [h('span', { class: 'muted' }, 'Found'), h('span', { class: 'record-found' }, text(published))],
       remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, text(sentence(remark)))),
     badge(tone, value === null && tone === 'plain' ? 'Left out' : label));
 }

@@ -1,6 +1,6 @@
 // One domain: its DNS records, signing keys and settings.
-import { button, toast } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { button, onThisScreen, toast } from '../lib/actions.js';
+import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { form, nameConfirmation, select, sizeField } from '../lib/form.js';
@@ -51,10 +51,12 @@ function keysCard({ domain }) {
 }
 
 /** @param {Domain} domain */
-function settingsCard({ domain, default_quota_bytes, dmarc }) {
+function settingsCard(domain) {
+  const { default_quota_bytes, dmarc } = domain;
+  const store = saver(path`/domains/${domain.domain}`, domain);
   /** @param {import('../lib/form.js').Values} values */
   async function save(values) {
-    await api.patch(path`/domains/${domain}`, { default_quota_bytes: values.bytes('default_quota_bytes'), dmarc: values.text('dmarc') });
+    await store({ default_quota_bytes: values.bytes('default_quota_bytes'), dmarc: values.text('dmarc') });
     toast('The settings are saved.');
   }
   return card({ title: 'Settings' }, form({ submit: 'Save settings', save },
@@ -64,9 +66,10 @@ function settingsCard({ domain, default_quota_bytes, dmarc }) {
 }
 
 /** @param {Domain} domain */
-function removalCard({ domain, users }) {
+function removalCard({ domain }) {
   const confirmation = nameConfirmation(domain);
-  const remove = () => formDialog({
+  /** @param {Domain} now */
+  const remove = ({ users }) => formDialog({
     title: ['Remove ', text(domain), '?'], submit: 'Remove domain', message: 'The domain is removed.', danger: true,
     async save(values) {
       confirmation.check(values);
@@ -74,7 +77,8 @@ function removalCard({ domain, users }) {
     },
     done: () => location.replace('#/domains'),
   }, h('p', {}, `This removes ${users === null ? 'its users' : count(users, 'user')} with their mail, and all its aliases and keys.`), confirmation.field);
-  return card({}, setting('Remove the domain', 'With all its users, aliases and mail.', button('Remove', remove, { kind: 'danger' })));
+  return card({}, setting('Remove the domain', 'With all its users, aliases and mail.',
+    button('Remove', () => api.get(path`/domains/${domain}`).then(onThisScreen(remove)), { kind: 'danger' })));
 }
 
 /** @param {import('../screens.js').View} view */

@@ -1,5 +1,6 @@
-import { withQuery } from '../lib/api.js';
+import { api, path, withQuery } from '../lib/api.js';
 import { h, text } from '../lib/dom.js';
+import { fieldError } from '../lib/form.js';
 import { me } from '../lib/session.js';
 import { muted } from '../lib/ui.js';
 
@@ -7,6 +8,8 @@ import { muted } from '../lib/ui.js';
 export function domainFilter(view, href) {
   const chosen = view.query.get('domain');
   const domain = chosen ?? (me.role === 'domain' ? me.scope : null);
+  /** @param {string} address */
+  const complete = (address) => (domain && !address.includes('@') ? `${address}@${domain}` : address);
   return {
     domain,
     query: { domain: chosen },
@@ -15,7 +18,10 @@ export function domainFilter(view, href) {
     keep: (other) => withQuery(other, { domain: chosen }),
     /** @param {string} local */
     example: (local) => `${local}@${domain ?? 'example.org'}`,
-    /** @param {string} address */
-    complete: (address) => (domain && !address.includes('@') ? `${address}@${domain}` : address),
+    complete,
+    /** @param {'users' | 'aliases'} kind @param {string} address as it was typed into the field of that name @param {object} body */
+    create: (kind, address, body) => api.create(path`/${kind}/${complete(address)}`, body, 'address').catch((error) => {
+      throw error.status === 404 ? fieldError('address', 'This is no address in one of your domains.') : error;
+    }),
   };
 }

@@ -1,5 +1,5 @@
 // Domains: the list, and the claims by which a tenant adds one.
-import { button, copyable, toast } from '../lib/actions.js';
+import { button, copyable, onThisScreen, toast } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
@@ -27,7 +27,7 @@ const domainField = () => field('domain', 'Domain', { required: true, placeholde
 export function addDomain(tenant) {
   formDialog({
     title: 'Add a domain', submit: 'Add domain', message: 'The domain is added. Now publish its DNS records.',
-    save: (values) => api.create(path`/domains/${values.text('domain')}`, { tenant: values.text('tenant') || undefined }),
+    save: (values) => api.create(path`/domains/${values.text('domain')}`, { tenant: values.text('tenant') || undefined }, 'domain'),
     done: ({ domain }) => show(domain),
   }, domainField(), field('tenant', 'Tenant', { value: tenant, hint: 'If empty, it belongs to no customer.' }));
 }
@@ -44,9 +44,10 @@ function claimDomain(changed) {
 /** @param {Claim} claim @param {() => unknown} changed */
 function claimCard({ domain, record_name, record_value }, changed) {
   async function check() {
+    const showIt = onThisScreen(show);
     if ((await api.post('/domain-claims', { domain })).granted) {
       toast('The domain is added. Now publish its DNS records.');
-      show(domain);
+      showIt(domain);
     } else {
       toast('The record is not in DNS yet. A new record can take an hour to appear.', 'info');
     }

@@ -1,6 +1,6 @@
 // Tenants: a provider's customers, with their limits.
-import { button } from '../lib/actions.js';
-import { api, path } from '../lib/api.js';
+import { button, onThisScreen } from '../lib/actions.js';
+import { api, path, saver } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { field, fieldRow, nameConfirmation, sizeField } from '../lib/form.js';
@@ -19,6 +19,7 @@ function tenantFields(tenant) {
   /** @param {'domains' | 'users' | 'aliases'} key @param {string} label */
   const limit = (key, label) => field(`limits.${key}`, label, { type: 'number', min: 0, value: tenant?.limits[key] || '', placeholder: 'No limit' });
   return [
+    muted('An empty limit, or 0, means that there is none.'),
     fieldRow(limit('domains', 'Domains'), limit('users', 'Users'), limit('aliases', 'Aliases'),
       sizeField('limits.quota_bytes', 'Space', tenant?.limits.quota_bytes ?? null, { hint: 'For all its users together.' })),
     field('external_id', 'Customer number', { value: tenant?.external_id, hint: 'Its ID in your billing system, if any.' }),
@@ -34,20 +35,24 @@ function tenantOf(values) {
 function addTenant() {
   formDialog({
     title: 'Add a tenant', submit: 'Add tenant', message: 'The tenant is added.',
-    save: (values) => api.create(path`/tenants/${values.text('tenant')}`, tenantOf(values)),
+    save: (values) => api.create(path`/tenants/${values.text('tenant')}`, tenantOf(values), 'tenant'),
     done({ tenant }) { location.hash = path`#/tenants/${tenant}`; },
   }, field('tenant', 'Name', { required: true, hint: 'Small letters, digits and hyphens. It cannot be changed later.' }), tenantFields());
 }
 
 /** The dialogs that change a tenant. @param {Tenant} tenant @param {() => unknown} done */
 function changes(tenant, done) {
-  const { tenant: name, suspended, counts } = tenant;
+  const { tenant: name, suspended } = tenant;
   const route = path`/tenants/${name}`;
   const confirmation = nameConfirmation(name);
+  /** A billing system may have changed it since the screen was drawn. @param {(now: Tenant) => void} ask */
+  const withFresh = (ask) => () => api.get(route).then(onThisScreen(ask));
   return {
-    edit: () => formDialog({
-      title: ['Limits of ', text(name)], submit: 'Save', message: 'The limits are saved.', done, save: (values) => api.patch(route, tenantOf(values)),
-    }, tenantFields(tenant)),
+    edit: withFresh((now) => {
+      const store = saver(route, now);
+      formDialog({ title: ['Limits of ', text(name)], submit: 'Save', message: 'The limits are saved.', done, save: (values) => store(tenantOf(values)) },
+        tenantFields(now));
+    }),
 
     toggle: () => formDialog({
       title: [suspended ? 'Resume ' : 'Suspend ', text(name), '?'], submit: suspended ? 'Resume' : 'Suspend', danger: !suspended, done,
@@ -56,14 +61,14 @@ function changes(tenant, done) {
     }, h('p', {}, suspended ? 'Its users can sign in again.'
       : 'Its users are signed out, and cannot sign in or change anything. Their mail still arrives, and their forwards and away messages go on.')),
 
-    remove: () => formDialog({
+    remove: withFresh(({ counts }) => formDialog({
       title: ['Remove ', text(name), '?'], submit: 'Remove tenant', message: 'The tenant is removed.', danger: true,
       async save(values) {
         confirmation.check(values);
         await api.delete(route, { recursive: true });
       },
       done: () => location.replace('#/tenants'),
-    }, h('p', {}, `This removes ${count(counts.domains, 'domain')} and ${count(counts.users, 'user')} with their mail.`), confirmation.field),
+    }, h('p', {}, `This removes ${count(counts.domains, 'domain')} and ${count(counts.users, 'user')} with their mail.`), confirmation.field)),
   };
 }
 

@@ -1,5 +1,5 @@
 // One user, as an administrator sees it.
-import { button } from '../lib/actions.js';
+import { button, onThisScreen } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text, texts } from '../lib/dom.js';
@@ -15,7 +15,7 @@ import { appPasswordsCard, sessionsCard } from './security.js';
 /** @typedef {import('./mail.js').User} User */
 
 /** The dialogs that change a user. @param {User} user @param {() => unknown} done */
-function changes({ user: address, quota_bytes, disabled, application_passwords, forward }, done) {
+function changes({ user: address, quota_bytes, disabled, application_passwords, forward, aliases }, done) {
   const route = path`/users/${address}`;
   const targets = forward.filter((target) => target !== address);
   return {
@@ -54,6 +54,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       save: () => api.delete(route),
       done: () => location.replace('#/users'),
     }, h('p', {}, 'Mail to this address is refused from now on.'),
+    aliases.length > 0 && notice('warn', ['These aliases still lead here, so whoever gets the address next gets their mail: ', texts(aliases.map((a) => a.alias))]),
     retention_ms ? muted(`You can restore the user for ${duration(retention_ms / 1000)}.`) : notice('warn', 'All its mail is erased. This cannot be undone.')),
   };
 }
@@ -68,7 +69,8 @@ function accountCard(user, changed) {
       user.totp && button('Turn off', change.totp)),
     setting('Address', 'Mail, password and settings stay.', button('Rename', change.rename)),
     setting('Signing in', user.disabled ? 'Refused. Mail still arrives.' : 'Allowed.', button(user.disabled ? 'Enable' : 'Disable', change.toggle)),
-    setting('Removal', 'The address stops receiving mail.', button('Remove', () => api.get(path`/users/${user.user}/deleted`).then(change.remove), { kind: 'danger' }))));
+    setting('Removal', 'The address stops receiving mail.',
+      button('Remove', () => api.get(path`/users/${user.user}/deleted`).then(onThisScreen(change.remove)), { kind: 'danger' }))));
 }
 
 /** @param {import('../screens.js').View} view */

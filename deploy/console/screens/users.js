@@ -20,7 +20,7 @@ function addUser(filter, done) {
   formDialog({
     title: 'Add a user',
     submit: 'Add user',
-    save: (values) => api.create(path`/users/${filter.complete(values.text('address'))}`,
+    save: (values) => filter.create('users', values.text('address'),
       { password: values.raw('password'), quota_bytes: values.text('quota_bytes') ? values.bytes('quota_bytes') : undefined }),
     message: 'The user is added.',
     done,

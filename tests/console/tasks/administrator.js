@@ -113,7 +113,11 @@ export const long = {
     await tab.press('Users');
     await tab.expecting(412, async () => {
       await tab.ask('Add user', 'Add user', { Address: address });
-      await tab.sees('exists already');
+      await tab.page.locator('.field-error').getByText('exists already').waitFor();
+    });
+    await tab.expecting(404, async () => {
+      await tab.submit('Add user', { Address: 'office@care.exmaple' });
+      await tab.sees('no address in one of your domains');
     });
     await tab.check('add-user');
     await tab.press('Cancel');
@@ -139,7 +143,11 @@ export const long = {
     await tab.sees('The user is enabled.');
     await tab.ask('Rename', 'Rename', { 'New address': 'desk@care.example', 'Keep the old address as an alias': false });
     await tab.heading('desk@care.example');
-    await tab.ask('Remove', 'Remove user');
+    await world.put('/aliases/info@care.example', { targets: ['desk@care.example'] });
+    await tab.reload();
+    await tab.press('Remove');
+    await tab.sees('gets their mail: info@care.example');
+    await tab.submit('Remove user');
     await tab.sees('No users yet');
     await tab.press('Removed');
     await tab.sees('1 message');
@@ -147,6 +155,23 @@ export const long = {
     await tab.ask('Restore desk@care.example', 'Restore');
     await tab.sees('No removed users');
     assert.equal(await world.inbox_size('desk@care.example'), 1);
+  },
+
+  async aLateAnswerLeavesTheNextScreenAlone(tab, world) {
+    await world.customer('late', ['office', 'sales']);
+    await tab.go(await world.link('tenant', 'late'));
+    const changes = [['Change space', 'Save', {}, 'is changed'], ['Rename', 'Rename', { 'New address': 'desk@late.example' }, 'is renamed']];
+    for (const [opener, submit, values, message] of changes) {
+      await tab.go('#/users/office@late.example');
+      const held = new Promise((resolve) => { tab.page.route('**/v1/users/office@**', resolve, { times: 1 }); });
+      await tab.ask(opener, submit, values);
+      await tab.go('#/users/sales@late.example/away');
+      await tab.field('Message').fill('Half written');
+      await (await held).continue();
+      await tab.sees(message);
+      await tab.page.waitForTimeout(500); // for what must not follow
+      assert.equal(await tab.field('Message').inputValue(), 'Half written');
+    }
   },
 
   async administratorImportsUsersAndEditsAliases(tab, world) {
@@ -225,8 +250,14 @@ export const long = {
     assert.equal(await world.status_with(token, '/users'), 401);
     await tab.ask('Add administrator', 'Add administrator', { Mailbox: 'office@access.example', 'Read-only': true });
     await tab.sees('The administrator is added.');
+    await tab.expecting(412, async () => {
+      await tab.ask('Add administrator', 'Add administrator', { Mailbox: 'office@access.example' });
+      await tab.sees('This mailbox has a role already.');
+    });
+    await tab.press('Cancel');
     await tab.press('Audit log');
     await tab.sees('Token added');
+    await tab.sees(/quota=1\sGiB/);
 
     await tab.expecting(401, async () => {
       await tab.go(link);

@@ -100,6 +100,7 @@ export const long = {
       await sendEverywhere(tab, screen);
       for (const opener of openers) {
         await tab.press(opener);
+        await tab.page.locator('dialog[open]').waitFor();
         await sendEverywhere(tab, `${screen}: ${opener}`);
         await tab.picture(`hostile-${opener}`);
         await tab.page.keyboard.press('Escape');

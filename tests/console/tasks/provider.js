@@ -46,7 +46,10 @@ export const long = {
     await tab.sees('of 500');
     await tab.ask('Sign in as', 'Continue', { Where: { choose: 'link' } });
     assert.match(await tab.secret(), /\/#link=./);
-    await tab.ask('Remove', 'Remove tenant', { 'To confirm, type leaving': 'leaving' });
+    await world.many_users('leaving.example', 6);
+    await tab.press('Remove');
+    await tab.sees('1 domain and 7 users');
+    await tab.submit('Remove tenant', { 'To confirm, type leaving': 'leaving' });
     await tab.heading('Tenants');
     await world.get('/tenants/leaving', 404);
     await world.get('/domains/leaving.example', 404);

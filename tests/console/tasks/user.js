@@ -1,7 +1,7 @@
 // What users do for themselves.
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
-import { PHONE } from '../browser.js';
+import { PHONE, Tab } from '../browser.js';
 import { require } from '../packages.js';
 
 /** RFC 6238, for the time step so many after this one. */
@@ -147,6 +147,81 @@ export const long = {
     await tab.page.getByRole('button', { name: /^Bring all back to Inbox/ }).click();
     await tab.sees('3 messages are back.');
     assert.equal(await world.inbox_size(address), 3);
+  },
+
+  async aFormOutlastsItsSessionForTheSameUserOnly(tab, world) {
+    const { address, password } = await signedIn(tab, world, 'typed');
+    await world.customer('other', ['office']);
+    const endSession = async () => world.delete(`/console-sessions/${(await world.get(`/console-sessions?address=${address}`)).items[0].id}`);
+    const interrupt = async (name, values, next) => {
+      await endSession();
+      await tab.submit(name, values);
+      await tab.sees('Your session has ended.');
+      assert.equal(await tab.page.locator('dialog, textarea').count(), 0);
+      await tab.signIn(next, password);
+    };
+    tab.allowed.push(401);
+    await tab.press('Security');
+    await tab.press('New password');
+    await interrupt('Make password', { Name: 'phone' }, address);
+    await tab.page.locator('dialog:modal').getByText('Your session had ended.').waitFor();
+    await tab.press('Make password');
+    await tab.press('Done');
+    await tab.press('Revoke phone');
+    await tab.press('Cancel');
+
+    await tab.press('Away and forward');
+    await tab.heading('Away and forward');
+    await interrupt('Save away message', { Message: 'A long text.' }, address);
+    await tab.press('Save away message');
+    await tab.sees('Answering now');
+    assert.equal((await world.get(`/users/${address}/vacation`)).text, 'A long text.');
+    await interrupt('Save away message', { Message: 'Private.' }, 'office@other.example');
+    assert.equal(await tab.field('Message').inputValue(), '');
+  },
+
+  async aFormSaysWhenItWouldReplaceAChange(tab, world) {
+    const address = 'office@stale.example';
+    await world.customer('stale', ['office']);
+    await world.put('/aliases/info@stale.example', { targets: [address] });
+    await tab.go(await world.link('provider'));
+    tab.allowed.push(412);
+    const away = `users/${address}/away`;
+    const forms = [
+      [away, null, `/users/${address}/vacation`, 'subject', 'Theirs', 'Save away message', { Subject: 'Mine', Message: 'Away.' }, 'Mine'],
+      [away, null, `/users/${address}/forward`, 'targets', ['a@example.com'], 'Save forward', { 'Forward to': 'b@example.com' }, ['b@example.com']],
+      [away, null, `/users/${address}/senders`, 'blocked', ['@a.example'], 'Save senders', { 'Blocked senders': '@b.example' }, ['@b.example']],
+      ['domains/stale.example/settings', null, '/domains/stale.example', 'default_quota_bytes', 5, 'Save settings', { 'Space of new users in GiB': '2' }, 2 ** 31],
+      ['aliases?domain=stale.example', 'Edit info@stale.example', '/aliases/info@stale.example', 'targets', ['a@example.com'], 'Save', {}, [address]],
+      ['tenants/stale', 'Change limits', '/tenants/stale', 'external_id', 'C-1', 'Save', {}, null],
+    ];
+    for (const [screen, opener, route, member, theirs, submit, typed, mine] of forms) {
+      await tab.go(`#/${screen}`);
+      if (opener) await tab.press(opener).then(() => tab.page.locator('dialog[open]').waitFor());
+      await world.patch(route, { ...(member === 'subject' && { text: 'Gone.' }), [member]: theirs });
+      await tab.submit(submit, typed);
+      await tab.sees('This was changed elsewhere');
+      assert.deepEqual((await world.get(route))[member], theirs);
+      // Without a dialog the form stays, and must not take its own change for another's.
+      for (let times = opener ? 1 : 2; times > 0; times--) {
+        await tab.press(submit);
+        await tab.settled();
+        assert.equal(await tab.page.getByText('This was changed elsewhere').count(), 0);
+      }
+      assert.deepEqual((await world.get(route))[member], mine);
+    }
+  },
+
+  async allTabsFollowTheOneSession(tab, world) {
+    await signedIn(tab, world, 'tabs');
+    await world.customer('second', ['office']);
+    const other = new Tab(await tab.page.context().newPage(), tab.url);
+    await tab.press('Security');
+    await other.go(await world.link('user', 'office@second.example'));
+    await tab.heading('My mail');
+    await tab.page.locator('main').getByText('office@second.example').first().waitFor();
+    await other.press('Sign out');
+    await tab.heading('Sign in');
   },
 
   async aSessionThatEndsLeadsToTheFormAndBack(tab, world) {
