@@ -4,22 +4,12 @@
 #include "storage/audit/audit_outbox.h"
 #include "storage/directory/tenants.h"
 
-#define STAMP_TAG ((2045 << 3) | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) /* AuditStamped.stamp */
-#define RESOLVED_BYTES 128                                             /* that looking up its scope may add to a line */
+#define STAMP_FIELD 2045   /* AuditStamped.stamp */
+#define RESOLVED_BYTES 128 /* that looking up its scope may add to a line */
 
 bool audit_stamp_split(struct slice *io_request, struct slice *out_stamp)
 {
-    struct reader in = reader_make(*io_request);
-    if (reader_varint(&in) != STAMP_TAG) {
-        return false;
-    }
-    const struct slice stamp = reader_bytes(&in, reader_varint(&in));
-    if (in.failed) {
-        return false;
-    }
-    *out_stamp = stamp;
-    *io_request = slice_sub(*io_request, io_request->n - reader_left(&in), io_request->n);
-    return true;
+    return pb_front_split(io_request, STAMP_FIELD, out_stamp);
 }
 
 /* A line, and the parts that it does not share with the stamp. */

@@ -8,6 +8,7 @@
 #include "storage/apply/event_log.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/restoring.h"
+#include "storage/apply/scope_check.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/warning.h"
 
@@ -156,10 +157,22 @@ static enum err fsm_execute(struct storage_fsm *f, struct op_context *ox, const 
     return op_context_flush(ox);
 }
 
+/* What may stand in front of an operation. */
+struct fsm_front {
+    Pb__AuditStamp *stamp;
+    Pb__ScopeCheck *check;
+};
+
 static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, const struct storage_op *op,
-                               const ProtobufCMessage *req, struct op_account *owner)
+                               const ProtobufCMessage *req, struct op_account *owner, const Pb__ScopeCheck *check)
 {
     enum err refused = fsm_gate(ox, op, owner);
+    if (refused == OK) {
+        refused = scope_check_verify(ox, check);
+    }
+    if (op_error_is_fatal(refused)) {
+        return refused;
+    }
     if (refused != OK) {
         return put_moved(&f->value, refused, owner);
     }
@@ -168,9 +181,10 @@ static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, con
 
 /* ERR_INVAL. */
 static enum err fsm_unpack(struct op_context *ox, const struct storage_op *op, struct slice bytes,
-                           Pb__AuditStamp **out_stamp, ProtobufCMessage **out)
+                           struct fsm_front *out_front, ProtobufCMessage **out)
 {
-    TRY(audit_stamp_take(ox, &bytes, out_stamp));
+    TRY(audit_stamp_take(ox, &bytes, &out_front->stamp));
+    TRY(scope_check_take(ox, &bytes, &out_front->check));
     return pb_unpack(method_info(op->method)->request, bytes, ox->arena, out);
 }
 
@@ -178,13 +192,13 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
 {
     struct op_account *owner;
     ProtobufCMessage *req;
-    Pb__AuditStamp *stamp;
+    struct fsm_front front;
     bool found;
     const struct storage_op *op = storage_op_find(ox->head.method);
     if (op == NULL) {
         return put_status(&f->value, ERR_UNSUPPORTED);
     }
-    enum err e = fsm_unpack(ox, op, op_bytes, &stamp, &req);
+    enum err e = fsm_unpack(ox, op, op_bytes, &front, &req);
     if (e == ERR_INVAL) {
         return put_status(&f->value, e);
     }
@@ -193,15 +207,15 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     buf_reset(&f->value);
     TRY(op_dedupe_find(ox, owner, f->cfg.dedupe_ms, &f->value, &found));
     if (!found) {
-        TRY(fsm_answer_new(f, ox, op, req, owner));
+        TRY(fsm_answer_new(f, ox, op, req, owner, front.check));
     } else if (f->value.len < APPLY_RESULT_HEAD_BYTES) {
         return ERR_CORRUPT;
     }
     if (get_le32(buf_slice(&f->value).p) != OK) {
         return OK;
     }
-    if (stamp != NULL && !found) {
-        TRY(audit_stamp_store(ox, stamp));
+    if (front.stamp != NULL && !found) {
+        TRY(audit_stamp_store(ox, front.stamp));
     }
     if (op->finish == NULL) {
         return OK;

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/restoring.h"
+#include "storage/apply/scope_check.h"
 #include "storage/check/check_internal.h"
 
 /* --- the walk over a shard --- */
@@ -14,6 +15,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_COPIES:
     case SHARD_CROSS_COPIES:
     case SHARD_DIRECTORY:
+    case SHARD_REVOCATIONS:
     case SHARD_ABUSE:
     case SHARD_HANDOFFS:
     case SHARD_PENDING:
@@ -94,11 +96,13 @@ static bool is_account_table(uint8_t table)
 static enum err known_table(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
     struct check_run *r = ctx;
-    (void)value;
     if (rest.n == 0 || !is_shard_table(rest.p[0]) ||
         (rest.n > 1 && (rest.p[0] == SHARD_KEPT_TOTAL || rest.p[0] == SHARD_QUEUE_TOTAL))) {
         check_problem_row(r, prefix, rest, "a row of no known table");
         return OK;
+    }
+    if (rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct scope_revocation))) {
+        check_problem_row(r, prefix, rest, "a revocation of no known form");
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {
         check_problem_row(r, prefix, rest, "an account's row of no known table");

@@ -52,7 +52,7 @@ MUST_CHECK enum err dir_tenant_del(const struct store *s, const struct dir_tenan
 void dir_external_id_key(struct key *k, const struct store *s, const char *external_id);
 
 struct dir_serials {
-    uint64_t last;        /* of tenants' ids and domains' generations */
+    uint64_t last;        /* of tenants' ids, domains' generations and revocations */
     uint64_t suspensions; /* as in DirectoryFacts */
 };
 MUST_CHECK enum err dir_serials_get(const struct store *s, struct dir_serials *out);

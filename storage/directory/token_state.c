@@ -70,6 +70,7 @@ static enum err scope_look_up(const struct store *s, struct arena *a, Pb__TokenS
 enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a, Pb__TokenState **out,
                            uint64_t *out_epoch)
 {
+    struct dir_serials serials;
     struct owner of_scope;
     struct owner of_mailbox = {.generation = 0};
     Pb__TokenState *state = arena_alloc(a, sizeof(*state));
@@ -86,6 +87,8 @@ enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a,
     if (state->tenant == NULL) {
         return ERR_NOMEM;
     }
+    TRY(dir_serials_get(s, &serials));
+    state->serial = serials.last;
     state->tenant_id = of_scope.tenant.id;
     state->suspended = of_scope.tenant.suspended;
     *out = state;

@@ -47,6 +47,7 @@ enum shard_table {
     SHARD_STAGED = 's',        /* index(8) */
     SHARD_STAGED_MAIL = 'S',   /* index(8) piece(2) */
     SHARD_TRACES = 't',        /* storage/queue/trace.h */
+    SHARD_REVOCATIONS = 'v',   /* tenant(8) */
     SHARD_CROSS_COPIES = 'x',  /* account(8): the account has rows in ACCOUNT_CROSS_COPIES */
 };
 

@@ -1,5 +1,7 @@
 #include "storage/mailbox/pb.h"
 
+#include "proto/base/bytes.h"
+
 struct pb_heap {
     struct arena *arena;
     bool failed;
@@ -54,4 +56,19 @@ enum err pb_pack(const ProtobufCMessage *m, struct buf *out)
     TRY(buf_reserve(out, n, &p));
     buf_commit(out, protobuf_c_message_pack(m, p));
     return OK;
+}
+
+bool pb_front_split(struct slice *io, uint32_t field, struct slice *out)
+{
+    struct reader in = reader_make(*io);
+    if (reader_varint(&in) != ((uint64_t)field << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED)) {
+        return false;
+    }
+    const struct slice front = reader_bytes(&in, reader_varint(&in));
+    if (in.failed) {
+        return false;
+    }
+    *out = front;
+    *io = slice_sub(*io, io->n - reader_left(&in), io->n);
+    return true;
 }

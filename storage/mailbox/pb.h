@@ -17,6 +17,8 @@ MUST_CHECK enum err pb_unpack(const ProtobufCMessageDescriptor *type, struct sli
 /* The same for a row of the store: ERR_CORRUPT for what is no such message. */
 MUST_CHECK enum err pb_unpack_stored(const ProtobufCMessageDescriptor *type, struct slice in, struct arena *arena,
                                      ProtobufCMessage **out);
+/* Takes a message with this field number off the front of a packed one. False: there is none, and *io stays. */
+bool pb_front_split(struct slice *io, uint32_t field, struct slice *out);
 /* Appends. */
 MUST_CHECK enum err pb_pack(const ProtobufCMessage *m, struct buf *out);
 

@@ -13,6 +13,8 @@ import api
 import case
 import dns_lab
 import login_ways_e2e
+import ports
+import rpc_proxy
 from queue_case import eventually
 
 MIB = 1 << 20
@@ -176,6 +178,62 @@ class Owners(Tenants):
         new.post("/users/ann@twice.test/restore", {}, 404)
         self.provider.post("/users/ann@twice.test/restore", {}, (403, 404, 409))
         self.assertIn("ann@twice.test", self.ctl("user", "removed"))
+
+
+class UnderWay(Tenants):
+    """The old owner's request is held up between the API and storage, after its rights were checked."""
+
+    ALIAS_SET, SCRIPT_PUT, DIRECTORY_LIST = 4, 25, 129  # proto/rpc/method.h
+    SCRIPT = {"text": 'redirect "old@elsewhere.test";'}
+
+    @classmethod
+    def setUpClass(cls):
+        port = ports.block()[0]
+        cls.proxy = rpc_proxy.Proxy(port)
+        cls.addClassCleanup(cls.proxy.stop)
+        cls.settings = {**cls.settings, "storage.listen": f"tcp://127.0.0.1:{port}"}
+        cls.api_settings = {"frontend.storage": f"tcp://127.0.0.1:{cls.proxy.port}"}
+        super().setUpClass()
+
+    def overtaken(self, method, octets, request, *changes):
+        """The status of the request, if the provider's changes come first."""
+        sent = []
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.proxy.holding(method, octets, lambda: sent.append(pool.submit(request))):
+                for change in changes:
+                    self.ctl(*change.split())
+            return sent[0].result().status
+
+    def test_it_changes_nothing_of_the_new_owner_and_reads_nothing(self):
+        old = self.order("old", "moved.test", "readded.test", "read.test")
+        new = self.order("new")
+        for address in ("ann@moved.test", "bob@old.test", "cat@old.test"):
+            self.user(old, address)
+        moved = self.api.token("domain", "moved.test")
+        for method, octets, request, *changes in (
+            (self.ALIAS_SET, b"all@", lambda: moved.call("PUT", "/aliases/all@moved.test", {"targets": ["old@elsewhere.test"]}),
+             "domain set moved.test --tenant new"),
+            (self.ALIAS_SET, b"all@", lambda: old.call("PUT", "/aliases/all@readded.test", {"targets": ["old@elsewhere.test"]}),
+             "domain remove readded.test", "domain set readded.test --tenant new --no-dkim"),
+            (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/bob@old.test/scripts/late", self.SCRIPT),
+             "user rename bob@old.test bob@new.test"),
+            (self.DIRECTORY_LIST, b"read.test", lambda: old.call("GET", "/aliases?domain=read.test"),
+             "domain set read.test --tenant new", "alias add secret@read.test new@elsewhere.test"),
+            (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/cat@old.test/scripts/late", self.SCRIPT),
+             "domain set old.test --tenant new"),
+        ):
+            with self.subTest(changes[0]):
+                self.assertEqual(self.overtaken(method, octets, request, *changes), 503)
+        self.assertEqual([a["alias"] for a in new.items("/aliases")], ["bob@old.test", "secret@read.test"])
+        self.assertEqual([new.items(f"/users/{address}/scripts") for address in ("bob@new.test", "cat@old.test")], [[], []])
+
+    def test_other_tenants_and_later_requests_are_not_hindered(self):
+        first, second = self.order("first", "leaves.test"), self.order("second")
+        self.user(first, "ann@first.test")
+        self.user(second, "ann@second.test")
+        self.assertEqual(self.overtaken(self.SCRIPT_PUT, b"late", lambda: second.call("PUT", "/users/ann@second.test/scripts/late", self.SCRIPT),
+                                        "domain set leaves.test --tenant second"), 201)
+        first.put("/users/ann@first.test/scripts/late", self.SCRIPT, 201)
 
 
 class Suspension(Tenants):

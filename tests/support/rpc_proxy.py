@@ -4,6 +4,8 @@ It knows both wires (rpc_wire.py), so requests can be told by their method. plan
 requests of some methods; what is not planned passes. One thread; a frontend has one connection at a time here.
 """
 
+import contextlib
+import queue
 import selectors
 import socket
 import threading
@@ -82,6 +84,8 @@ class Link:
 
     def request(self, message):
         self.proxy.wires.add(message.wire)
+        if self.proxy.holds(self, message):
+            return
         fault, octets = self.proxy.fault_for(message.frame), bytes(message)
         if fault == REFUSE:
             self.cut()
@@ -147,6 +151,8 @@ class Proxy:
         self.chance = None  # (random.Random, probability, faults): for load
         self.waiting = []   # (when, link, request)
         self.wires = set()  # on which requests came
+        self.wanted = None  # (method, octets) of the request to hold back
+        self.held = queue.Queue()
         self.links = []
         self.selector = selectors.DefaultSelector()
         self.selector.register(self.listener, selectors.EVENT_READ)
@@ -165,6 +171,17 @@ class Proxy:
         with self.mutex:
             self.chance = (rng, probability, faults)
             self.fired = []
+
+    @contextlib.contextmanager
+    def holding(self, method, octets, send):
+        """Calls send(), and runs the block while the next request of the method with these octets is on its way."""
+        self.wanted = (method, octets)
+        send()
+        link, request = self.held.get(timeout=WAIT_S)
+        try:
+            yield
+        finally:
+            self.later(0, link, request)
 
     def calm(self):
         with self.mutex:
@@ -187,6 +204,13 @@ class Proxy:
         self.thread.join(10)
 
     # --- the proxy's thread ---
+
+    def holds(self, link, request):
+        if self.wanted is None or method_of(request.frame) != self.wanted[0] or self.wanted[1] not in request.frame:
+            return False
+        self.wanted = None
+        self.held.put((link, request))
+        return True
 
     def fault_for(self, frame):
         method = method_of(frame)

@@ -126,6 +126,7 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
                                             .scope = text_or_null(state->token->scope),
                                             .tenant = text_or_null(state->tenant),
                                             .tenant_id = state->tenant_id,
+                                            .serial = state->serial,
                                             .read_only = state->token->read_only,
                                             .suspended = state->suspended,
                                             .token = &id->bearer};

@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit_words.h"
 #include "deploy/program/verbs/cluster/outage.h"
+#include "deploy/program/verbs/scope_noted.h"
 #include "deploy/program/verbs/note.h"
 #include "frontend/backend/gateway.h"
 #include "proto/base/fault.h"
@@ -18,13 +19,15 @@
 static enum err call_before(void *caller, const struct backend_request *req, struct buf *front)
 {
     struct verb *v = caller;
-    if (method_info(req->method)->write) {
-        fault_pass(FAULT_CTL_WRITE);
-        if (v->caller->before_write != NULL) {
-            TRY(v->caller->before_write(v));
-        }
+    if (!method_info(req->method)->write) {
+        return verb_audit_pack(v->audit, req, front);
     }
-    return verb_audit_pack(v->audit, req, front);
+    fault_pass(FAULT_CTL_WRITE);
+    if (v->caller->before_write != NULL) {
+        TRY(v->caller->before_write(v));
+    }
+    TRY(verb_audit_pack(v->audit, req, front));
+    return verb_scope_pack(v, req, front);
 }
 
 static bool call_gives_up(void *caller, const struct backend_request *req, struct shard_id shard, enum err e,

@@ -93,6 +93,7 @@ struct verb_principal {
     const char *scope;  /* a tenant's name, a domain or an address, as it is stored; NULL if the role has none */
     const char *tenant; /* that is the scope or owns it; NULL: none */
     uint64_t tenant_id; /* 0: none */
+    uint64_t serial;    /* the directory's, when all this was read */
     bool read_only;
     bool suspended;    /* its tenant is */
     const void *token; /* that it has shown; tokens/ knows the type */

@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/verb.h"
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/scope_change.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/tls.h"
 
@@ -11,6 +12,7 @@ enum err verb_open(struct verb *v, const struct verb_caller *caller, const char 
     v->caller = caller;
     v->name = name;
     arena_init(&v->arena, ARENA_BYTES);
+    buf_init(&v->noted_domains, ARENA_BYTES);
     return verb_audit_new(v, &v->audit);
 }
 
@@ -21,6 +23,7 @@ void verb_close(struct verb *v)
     }
     rpc_tls_close(v->tls);
     verb_audit_free(v->audit);
+    buf_fini(&v->noted_domains);
     arena_fini(&v->arena);
 }
 
@@ -29,7 +32,11 @@ static enum err checked_run(struct verb *v, struct arena *arena)
     TRY(verb_params_take(v, arena));
     TRY(verb_access_check(v));
     TRY(verb_params_check(v));
+    if ((v->def->traits & VERB_LONG) != 0) { /* a job may have waited for long */
+        TRY(verb_scope_confirm(v));
+    }
     TRY(v->def->run(v));
+    TRY(verb_scope_confirm(v));
     verb_end(v);
     return OK;
 }

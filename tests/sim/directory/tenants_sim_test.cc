@@ -76,7 +76,7 @@ class Customers : public cluster::World
     Request some_request(std::string *out_added)
     {
         const std::string name = some_name();
-        switch (below(9)) {
+        switch (below(10)) {
         case 0:
             return user_remove(name);
         case 1:
@@ -84,11 +84,13 @@ class Customers : public cluster::World
         case 2:
             return quota_reserve(name, accounts_[name], below(10));
         case 3:
-            return alias_set(name);
+            return checked(alias_set(name), 1 + below(2), below(20), name.substr(2));
         case 4:
             return alias_set(name, true);
         case 5:
             return domain_give(DOMAINS[2], 1 + below(2));
+        case 6:
+            return scope_revoke();
         default:
             *out_added = name;
             return user_add(name, below(8));

@@ -1,5 +1,6 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/scope_change.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/verb.h"
@@ -66,6 +67,7 @@ static enum err user_rename(struct verb *v, struct renaming *r)
     TRY(verb_rename_init(v, from, to, &r->names));
     TRY(directory_step(v, r));
     r->begun = true;
+    TRY(verb_scope_revoke_renamed(v, r->names.from, r->names.to, r->shard, r->account));
     TRY(verb_rename_references(v, &r->names));
     if (!r->names.keep_old) {
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));

@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/scope_change.h"
 #include "deploy/program/verbs/tenants/accounts.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/ties.h"
@@ -178,10 +179,13 @@ enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
         TRY(verb_ties_cut(v, t->domain, t->to));
     }
     TRY(owner_refusal(v, t, owner_write(v, t)));
-    if (t->from == 0) {
+    if (t->from != 0) {
+        TRY(verb_ties_cut(v, t->domain, t->to));
+    }
+    if (!t->exists) {
         return OK;
     }
-    return verb_ties_cut(v, t->domain, t->to);
+    return verb_scope_revoke(v, t->from);
 }
 
 /* --- the quotas from before the first owner --- */

@@ -625,6 +625,8 @@ inline std::vector<std::pair<uint32_t, Entry>> audit_entries()
         {1, {METHOD_QUOTA_SET, line.stamp() + pack(quota), kAlice, ""}},
         {1, {METHOD_AUDIT_DROP, drop_request(1, 1), 0, ""}},
         {1, delivery},
+        {1, {METHOD_SCOPE_REVOKE, tenant_requests::scope_revoke(1, 5).op, 0, ""}},
+        {1, {METHOD_QUOTA_SET, tenant_requests::checked({METHOD_QUOTA_SET, pack(quota)}, 1, 5).op, kAlice, ""}},
         {0, {METHOD_DOMAIN_SET, made.stamp() + pack(domain), 0, ""}},
         {0, {METHOD_AUDIT_ADD, line.add(1, 300) + line.add(2, 300), 0, ""}},
         {0, {METHOD_TRACE_ADD, refusal_request("nobody@example.test"), 0, ""}}};

@@ -150,6 +150,28 @@ inline Request quota_reserve(std::string name, uint64_t account, uint64_t bytes,
     return request(METHOD_QUOTA_RESERVE, op);
 }
 
+inline Request scope_revoke(uint64_t tenant = 0, uint64_t serial = 0)
+{
+    Pb__OpScopeRevoke op = PB__OP_SCOPE_REVOKE__INIT;
+    op.tenant = tenant;
+    op.serial = serial;
+    return request(METHOD_SCOPE_REVOKE, op);
+}
+
+/* The request as a customer sends it whose rights were read at this serial. */
+inline Request checked(const Request &r, uint64_t tenant, uint64_t serial, std::string domain = "")
+{
+    char *domains = domain.data();
+    Pb__ScopeCheck check = PB__SCOPE_CHECK__INIT;
+    Pb__ScopeChecked front = PB__SCOPE_CHECKED__INIT;
+    check.tenant = tenant;
+    check.serial = serial;
+    check.domains = &domains;
+    check.n_domains = !domain.empty();
+    front.check = &check;
+    return {r.method, request(r.method, front).op + r.op};
+}
+
 /* --- on a shard_test::Shard --- */
 
 template <class Shard> enum err run(Shard &s, const Request &r)
@@ -187,7 +209,8 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             tenant_set("two", two.version, {}, true),
             domain_give("example.test", two.id),
             domain_give("new.test", two.id, false, "empty.test"),
-            quota_reserve("alice@example.test", 1, 2000)};
+            scope_revoke(),
+            checked(quota_reserve("alice@example.test", 1, 2000), one.id, 0, "example.test")};
 }
 
 } // namespace tenant_requests

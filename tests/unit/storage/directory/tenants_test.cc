@@ -1,6 +1,7 @@
 /* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows.
  */
 #include "proto/rpc/level.h"
+#include "storage/apply/scope_check.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 
@@ -269,6 +270,50 @@ TEST_F(Tenants, TheCheckFindsWrongCounts)
         EXPECT_EQ(users == 1, s.check().find("counts of a tenant") != std::string::npos);
         EXPECT_EQ(users == 1, s.check().find("counts of a domain") != std::string::npos);
     }
+}
+
+TEST_F(Tenants, ACustomersWriteIsRefusedOnceItsDomainIsAnothers)
+{
+    const uint64_t serial = owner("b.test").second;
+    const Request alias = checked(alias_set("x@a.test"), a, serial, "a.test");
+    ASSERT_EQ(OK, run(s, domain_set("a.test", true)));
+    EXPECT_EQ(OK, run(s, checked(alias_set("x@b.test"), b, serial, "a.test")));
+    ASSERT_EQ(OK, run(s, domain_give("a.test", b)));
+    EXPECT_EQ(ERR_EXPIRED, run(s, alias));
+    EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("x@a.test"), 0, serial, "a.test")));
+    EXPECT_EQ(ERR_INVAL, run(s, checked(alias_set("x@a.test"), a, serial, std::string(600, 'd'))));
+    EXPECT_EQ(1u, counts("b")[DIR_ALIASES]);
+    ASSERT_EQ(OK, run(s, domain_give("a.test", a)));
+    const struct entry_head head = s.head_of(alias.method, 0, {});
+    EXPECT_EQ(OK, s.apply_head(head, alias.op).status);
+    ASSERT_EQ(OK, run(s, domain_give("a.test", 0)));
+    EXPECT_EQ(OK, s.apply_head(head, alias.op).status) << "a retry learns that it was done";
+    EXPECT_EQ(ERR_EXPIRED, run(s, alias));
+}
+
+TEST_F(Tenants, AnAccountShardRefusesWhatATenantBeganBeforeARevocation)
+{
+    Shard accounts{1};
+    Pb__OpQuotaSet op = PB__OP_QUOTA_SET__INIT;
+    op.account = 7;
+    accounts.level = LEVEL_TENANTS;
+    ASSERT_EQ(OK, accounts.create_account(7));
+    const auto write = [&](uint64_t tenant, uint64_t serial, uint64_t later_ms = 0) {
+        struct entry_head head = accounts.head_of(METHOD_QUOTA_SET, 7, {});
+        head.entry_ms = head.issue_ms = head.entry_ms + later_ms;
+        return accounts.apply_head(head, checked(request(METHOD_QUOTA_SET, op), tenant, serial).op).status;
+    };
+    const uint64_t before = owner("b.test").second;
+    const Result given = s.apply_head(s.head_of(METHOD_SCOPE_REVOKE, 0, {}), "");
+    const uint64_t serial = UNPACK(Pb__OpScopeRevokeResult, pb__op_scope_revoke_result, given)->serial;
+    EXPECT_EQ(OK, write(a, before));
+    ASSERT_EQ(OK, run(accounts, scope_revoke(a, serial)));
+    ASSERT_EQ(OK, run(accounts, scope_revoke(a, before)));
+    EXPECT_EQ(ERR_EXPIRED, write(a, before));
+    EXPECT_EQ(OK, write(a, serial));
+    EXPECT_EQ(OK, write(b, before));
+    EXPECT_EQ(OK, write(a, before, SCOPE_REVOCATION_MS));
+    EXPECT_EQ("", accounts.check());
 }
 
 } // namespace

@@ -1,0 +1,72 @@
+#include "deploy/program/verbs/scope_change.h"
+
+#include "deploy/program/verbs/parallel.h"
+#include "deploy/program/verbs/scope_noted.h"
+#include "deploy/program/verbs/tenants/tenant.h"
+#include "storage/apply/scope_check.h"
+
+enum err verb_scope_confirm(struct verb *v)
+{
+    Pb__ScopeCheck check;
+    TRY(verb_scope_check(v, true, &v->arena, &check));
+    for (size_t i = 0; i < check.n_domains; i++) {
+        const Pb__HostedDomain *domain = NULL;
+        TRY(store_optional(verb_domain_owner(v, check.domains[i], &domain)));
+        if (domain != NULL && !scope_check_admits(&check, domain->tenant, domain->generation)) {
+            return ERR_EXPIRED;
+        }
+    }
+    return OK;
+}
+
+/* --- revocations --- */
+
+static enum err revocation_make(struct verb *v, uint64_t tenant, Pb__OpScopeRevoke *out)
+{
+    ProtobufCMessage *reply = NULL;
+    pb__op_scope_revoke__init(out);
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &out->base, &reply));
+    out->tenant = tenant;
+    out->serial = ((const Pb__OpScopeRevokeResult *)(const void *)reply)->serial;
+    return OK;
+}
+
+static enum err revocation_send(struct verb *v, size_t i, void *revocation)
+{
+    return verb_call(v, (struct shard_id){(uint32_t)i + 1}, (struct account_id){0}, METHOD_SCOPE_REVOKE, revocation,
+                     NULL);
+}
+
+enum err verb_scope_revoke(struct verb *v, uint64_t tenant)
+{
+    Pb__OpScopeRevoke revocation;
+    uint32_t shards;
+    TRY(revocation_make(v, tenant, &revocation));
+    TRY(verb_shards(v, &shards));
+    return verb_parallel(v, VERB_CALLERS, shards, revocation_send, &revocation);
+}
+
+/* Domains without a tenant are customers by themselves. A cluster without tenants has no tokens. */
+enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char *to, struct shard_id shard,
+                                   struct account_id account)
+{
+    const Pb__HostedDomain *left = NULL;
+    const Pb__HostedDomain *joined;
+    Pb__OpScopeRevoke revocation;
+    enum err e = verb_require(v, FEATURE_TENANTS);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    TRY(store_optional(verb_domain_owner(v, from, &left))); /* a repeated rename may find it gone */
+    TRY(verb_domain_owner(v, to, &joined));
+    if (left == NULL ||
+        (left->tenant == joined->tenant && (left->tenant != 0 || strcmp(left->name, joined->name) == 0))) {
+        return OK;
+    }
+    if (account.v == 0) {
+        return verb_scope_revoke(v, left->tenant);
+    }
+    TRY(revocation_make(v, left->tenant, &revocation));
+    return verb_call(v, shard, account, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
+}
