@@ -35,6 +35,7 @@ export const long = {
     await world.customer('leaving', ['office'], { users: 5 });
     await world.many_users('leaving.example', 4);
     await world.patch('/tenants/leaving', { suspended: true });
+    await world.patch('/users/office@leaving.example', { quota_bytes: 0 });
     await tab.go(await world.link('provider'));
     await tab.field('Search tenants').fill('leav');
     await tab.press('leaving');
@@ -42,8 +43,9 @@ export const long = {
     await tab.sees('The tenant is resumed.');
     await tab.press('Change limits');
     await tab.check('limits');
-    await tab.submit('Save', { Users: '500', Aliases: '20' });
+    await tab.submit('Save', { Users: '500', Aliases: '20', 'Space in GiB': '50' });
     await tab.sees('of 500');
+    await tab.sees('1 user has no limit');
     await tab.ask('Sign in as', 'Continue', { Where: { choose: 'link' } });
     assert.match(await tab.secret(), /\/#link=./);
     await world.many_users('leaving.example', 6);
