@@ -136,6 +136,13 @@ class Owners(Tenants):
         self.assertEqual([usage[k] for k in ("domains", "users", "quota_bytes", "unlimited_users", "used_messages")], [2, 3, 3 * MIB, 1, 1])
         self.assertEqual([(d["domain"], d["users"]) for d in self.provider.items("/domains?tenant=buyer&search=büch")], [("xn--bcher-kva.test", 3)])
 
+    def test_users_without_a_quota_do_not_come_under_a_limit_unnoticed(self):
+        self.order("capped", quota_bytes=MIB)
+        self.domain("loose.test")
+        self.user(self.provider, "u@loose.test")
+        self.assertIn("users without a quota: 1.", self.server.ctl("domain", "set", "loose.test", "--tenant", "capped").stderr)
+        self.assertIn("counts.unlimited_users\t1", self.ctl("tenant", "show", "capped"))
+
     def test_a_domain_that_moves_or_goes_loses_its_ties_to_the_old_owner(self):
         t = self.order("seller", "sold.test", "ended.test")
         self.order("heir")
@@ -316,8 +323,11 @@ class Claims(Tenants):
 
     def test_claims_are_bounded_and_meet_the_limit_of_domains(self):
         t = self.order("many", domains=1)
+        self.assertEqual(self.claim(t, "c0.test", 409)["code"], "domains_limit")
+        self.provider.patch("/tenants/many", {"limits": {"domains": 2}})
         answers = together([lambda i=i: t.call("POST", "/domain-claims", {"domain": f"c{i}.test"}) for i in range(24)])
         self.assertEqual(self.outcomes(answers), ["claims_limit"] * 4 + ["done"] * 20)
+        self.provider.patch("/tenants/many", {"limits": {"domains": 1}})
         first, second = t.items("/domain-claims")[:2]
         self.publish(first)
         eventually(lambda: t.call("POST", "/domain-claims", {"domain": first["domain"]}).json.get("code") == "domains_limit", "the refusal")

@@ -8,7 +8,7 @@ const struct verb_cell verb_tenant_cells[] = {
     {"counts.users", CELL_NUMBER, "how many it has", .title = "users"},
     {"counts.aliases", CELL_NUMBER, "how many it has, without users' forwards", .title = "aliases"},
     {"counts.quota_bytes", CELL_BYTES, "the sum of its users' quotas", .title = "quota"},
-    {"counts.unlimited_users", CELL_NUMBER, "its users without a quota", .only = FORM_JSON},
+    {"counts.unlimited_users", CELL_NUMBER, "its users without a quota", .title = "no_quota"},
     {"limits.domains", CELL_NUMBER, "0: no limit", .zero = "-", .title = "max_domains"},
     {"limits.users", CELL_NUMBER, "0: no limit", .zero = "-", .title = "max_users"},
     {"limits.aliases", CELL_NUMBER, "0: no limit", .zero = "-", .title = "max_aliases"},

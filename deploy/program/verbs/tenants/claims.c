@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
@@ -69,9 +70,12 @@ static enum err claim_new(struct verb *v, const char *domain, Pb__DomainClaim **
 
 static enum err claim_insert(struct verb *v, struct claims_change *c, size_t at)
 {
+    const Pb__Tenant *tenant;
     if (c->claim != NULL) {
         return ERR_EXISTS;
     }
+    TRY(verb_tenant_by_id(v, c->tenant->id, &tenant));
+    TRY(verb_room_require(v, DIR_DOMAINS, tenant, 1));
     if (c->value.n_claims == VERB_CLAIMS_MAX) {
         verb_code(v, "claims_limit");
         return verb_fail(v, ERR_LIMIT, NULL, "a tenant may have %d open claims; remove one first", VERB_CLAIMS_MAX);

@@ -1,5 +1,6 @@
 #include "deploy/program/verbs/tenants/owner.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
@@ -225,13 +226,10 @@ static enum err quotas_reserve(struct verb *v, const struct verb_domain_account 
 }
 
 /* A user without a reservation counts as unlimited. So none is missing if the accounts agree with that count. */
-enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t)
+static enum err quotas_complete(struct verb *v, const struct verb_transfer *t)
 {
     const Pb__HostedDomain *d;
     uint64_t unlimited = 0;
-    if (t->to == 0 || !t->exists) {
-        return OK;
-    }
     TRY(verb_domain_owner(v, t->domain, &d));
     if (!d->counted || d->counts->unlimited_users == 0) {
         return OK;
@@ -246,4 +244,31 @@ enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t)
     enum err e = verb_domain_accounts(v, t->domain, quotas_reserve, &progress);
     verb_progress_end(&progress);
     return e;
+}
+
+static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
+{
+    const Pb__HostedDomain *d;
+    const Pb__Tenant *to;
+    TRY(verb_domain_owner(v, t->domain, &d));
+    TRY(verb_tenant_by_id(v, t->to, &to));
+    if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
+        verb_warn_on(v, t->domain,
+                     "users without a quota: %" PRIu64 ". The tenant's limit does not hold for them "
+                     "(see `domain default-quota --existing`)",
+                     d->counts->unlimited_users);
+    }
+    return OK;
+}
+
+enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t)
+{
+    if (t->to == 0 || !t->exists) {
+        return OK;
+    }
+    TRY(quotas_complete(v, t));
+    if (t->from == t->to) {
+        return OK;
+    }
+    return unlimited_warn(v, t);
 }
