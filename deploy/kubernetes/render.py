@@ -40,9 +40,9 @@ def rendered() -> dict[Path, str]:
             files[HERE / "base/config" / name.replace("-config", "")] = textwrap.dedent(text.partition("pillarbox.yaml: |\n")[2])
         else:
             files[HERE / "base" / name] = HEADER + text
-    switched = templates("backup.enabled=true", "restore.enabled=true")
-    files[HERE / "components/backup/backup.yaml"] = HEADER + switched["backup.yaml"]
-    files[HERE / "components/restore/restore.yaml"] = HEADER + switched["restore.yaml"]
+    switched = templates("backup.enabled=true", "restore.enabled=true", "api.enabled=true")
+    for name in ("api", "backup", "restore"):
+        files[HERE / "components" / name / f"{name}.yaml"] = HEADER + switched[f"{name}.yaml"]
     return files
 
 

@@ -132,6 +132,14 @@ function certificatesFit(set) {
   }
 }
 
+// The nodes know the CA of the API's certificate, and the API needs no certificate for users.
+function apiIsAdmitted(set) {
+  const [api, storage] = ['api', 'storage'].map((role) => component(set, role));
+  const known = volume(storage, 'cluster').projected.sources.find((s) => s.secret.name === volume(api, 'cluster').secret.secretName);
+  assert.equal(setting(set, storage, 'cluster.api_ca'), `/etc/pillarbox/cluster/${known.secret.items[0].path}`);
+  assert.deepEqual(['api.plain', 'frontend.storage'].map((key) => setting(set, api, key)), ['true', frontend(set, 'frontend.storage')]);
+}
+
 async function overlay(kustomization) {
   const file = path.join(scratch, `overlay-${files++}`, 'kustomization.yaml');
   const near = (list) => list?.map((f) => path.relative(path.dirname(file), path.join(folder, f)));
@@ -153,6 +161,7 @@ const tests = {
     const storage = pod(component(set, 'storage'));
     secretsAreMade(set);
     certificatesFit(set);
+    apiIsAdmitted(set);
     assert.equal(storage.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey, 'kubernetes.io/hostname');
     assert.equal(storage.topologySpreadConstraints[0].whenUnsatisfiable, 'DoNotSchedule');
     assert.equal(kind(set, 'HorizontalPodAutoscaler').length, 1);
@@ -228,7 +237,8 @@ const tests = {
           { op: 'add', path: '/spec/template/metadata/annotations', value: { scrape: 'true' } }]) }],
     });
     assert.equal(setting(older, component(older, 'storage'), 'cluster.peer_address'), 'tcp://x-pillarbox-storage-y-0.x-pillarbox-storage-y:2102');
-    const more = await overlay({ resources: ['base'], components: ['components/acme', 'components/backup'], namePrefix: 'x-' });
+    const more = await overlay({ resources: ['base'], components: ['components/acme', 'components/api', 'components/backup'], namePrefix: 'x-' });
+    apiIsAdmitted(more);
     assert.equal(frontend(more, 'acme.listen'), '*:2880');
     assert.ok(component(more, 'backup') && setting(more, component(more, 'storage'), 'storage.backup_age_max'));
     return assert.ok(component(await overlay({ resources: ['base'], components: ['components/backup', 'components/restore'] }), 'restore'));

@@ -1,6 +1,8 @@
 {{- if .Values.api.enabled -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $config := include "pillarbox.apiConfig" . -}}
+{{- /* With kustomize it reads the frontends' file, which an overlay has copied, and the component adds its own keys. */ -}}
+{{- if not .Values.kustomize -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,6 +11,7 @@ data:
   pillarbox.yaml: |
     {{- $config | nindent 4 }}
 ---
+{{ end -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -35,6 +38,10 @@ spec:
         - name: api
           {{- include "pillarbox.image" . | nindent 10 }}
           args: [api, --config, /etc/pillarbox/pillarbox.yaml]
+          {{- if .Values.kustomize }}
+          env:
+            {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
+          {{- end }}
           ports:
             - name: api
               containerPort: 2088
@@ -48,7 +55,7 @@ spec:
             {{- toYaml .Values.api.resources | nindent 12 }}
           {{- include "pillarbox.frontendContainer" . | nindent 10 }}
       volumes:
-        {{- include "pillarbox.frontendVolumes" (list . "api" (ternary "operator" "api" .Values.api.operatorRights)) | nindent 8 }}
+        {{- include "pillarbox.frontendVolumes" (list . (ternary "frontend" "api" .Values.kustomize) (ternary "operator" "api" .Values.api.operatorRights)) | nindent 8 }}
 ---
 {{ include "pillarbox.budget" (list . "api") }}
 ---
