@@ -1,6 +1,7 @@
-/* Starts the console, and lets the operator in. */
+/* Starts the console, and lets the operator in. A renewal does neither: its output goes to a log or into a mail. */
 #include <stdio.h>
 
+#include "deploy/program/open_ports.h"
 #include "deploy/program/setup/steps.h"
 #include "deploy/program/verbs/tokens/console_url.h"
 
@@ -8,7 +9,7 @@
 
 void console_start(struct setup *s)
 {
-    if (!setup_server_is_installed(s) || s->config.api_listen[0] == '\0') {
+    if (s->renews || !setup_server_is_installed(s) || s->config.api_listen[0] == '\0') {
         return;
     }
     s->console_started =
@@ -18,9 +19,27 @@ void console_start(struct setup *s)
     }
 }
 
+static void exposure_advise(const struct setup *s)
+{
+    size_t n;
+    const char *open = open_ports_find(s->config.api_listen, &n);
+    if (open == NULL) {
+        return;
+    }
+    printf("It listens on %.*s, so other machines reach it and the HTTP API. To turn both off, empty api.listen in %s",
+           (int)n, open, s->file);
+    if (s->console_started) {
+        fputs(", and run `systemctl disable --now " API_UNIT "`", stdout);
+    }
+    puts(".");
+}
+
 void console_advise(struct setup *s)
 {
     const char *url = NULL;
+    if (s->renews) {
+        return;
+    }
     if (console_url(&s->config, &s->arena, &url) != OK || url == NULL) {
         printf("\nThe web console is off. For it, add api.listen: \"" SETUP_API_LISTEN
                "\" to %s, and run setup again.\n",
@@ -31,7 +50,10 @@ void console_advise(struct setup *s)
     if (!s->console_started) {
         fputs(", while `pillarbox api` runs with this configuration", stdout);
     }
-    fputs(".\nThis link signs you in, once and within an hour. `pillarbox ctl console link` makes another.\n\n    ",
+    puts(".");
+    exposure_advise(s);
+    fputs("This link signs you in as the operator, once and within an hour. `pillarbox ctl console link` makes "
+          "another.\n\n    ",
           stdout);
     fflush(stdout);
     const char *const argv[] = {

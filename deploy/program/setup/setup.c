@@ -14,15 +14,12 @@
 const char setup_more[] =
     "It gives the server a host name and a certificate, adds the domain with DKIM keys, the users, and an alias "
     "postmaster for the first of them. Then it prints the DNS records, the settings of mail programs and a command for "
-    "the first mail, and the console's address with a link that signs in. On a terminal it asks for what the options "
-    "leave open; otherwise it takes the defaults. Another "
-    "run "
-    "adds what is missing, and changes no password.\n"
+    "the first mail, and the console's address with a link that signs in. The first run of the installed service "
+    "opens " SETUP_API_LISTEN " for the console and the API. On a terminal it asks for what the options "
+    "leave open; otherwise it takes the defaults. Another run adds what is missing, and changes no password.\n"
     "`--config` FILE: the configuration of a running server. The default is " INSTALLED_FOLDER "/" INSTALLED_NAME
     ", whose service is started if need be. Only the values of the keys hostname, tls.*, acme.*, relay.* and, at the "
-    "first run, api.listen are "
-    "changed "
-    "there. The server restarts if they need that.\n"
+    "first run, api.listen are changed there. The server restarts if they need that.\n"
     "`--hostname` NAME: this server's name in DNS. The default is the configured one, else the machine's if it lies in "
     "the domain, else mail.DOMAIN.\n"
     "`--user` NAME: an account, NAME@DOMAIN. `--passwords` FILE has a line for each of them; - is standard input. "
@@ -57,6 +54,7 @@ static enum err setup_configure(struct setup *s)
 static enum err setup_steps(struct setup *s)
 {
     TRY(setup_load(s));
+    s->renews = !s->terminal && s->answers.certificate_file != NULL && settings_have_tls(s);
     TRY(setup_server_find(s));
     TRY(answers_complete(s));
     TRY(settings_check_unedited(s));

@@ -51,6 +51,7 @@ struct setup {
     bool file_named;       /* by --config */
     bool terminal;         /* questions may be asked */
     bool password_changed; /* the smarthost's, which the server reads only at its start */
+    bool renews;           /* a script gives a new certificate to a server that has one */
     bool console_started;  /* systemd runs the API */
     struct config config;  /* what the file says now */
     struct buf before;     /* the file's text at the start */
