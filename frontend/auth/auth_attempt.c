@@ -118,6 +118,9 @@ enum err attempt_find(struct attempt *t)
         e = find_by_login_name(t);
     }
     TRY(e);
+    if (t->target->suspended && t->mode != RESOLVE_FRESH) { /* the suspension may have ended */
+        return ERR_STALE;
+    }
     t->account = (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}};
     memcpy(t->account.name, t->target->name, strlen(t->target->name) + 1);
     return OK;

@@ -63,7 +63,7 @@ bool attempt_throttled(const struct attempt *t);
 /* Counts a failure as soon as it is certain, so that attempts that are sent together do not all pass the limits. */
 void attempt_count_failure(struct attempt *t);
 /* Finds the account that has exactly this address, or else this login name: a login is not an alias and has no detail.
- * ERR_NOTFOUND. ERR_STALE: the name leads to others, by an answer that may be out of date. */
+ * ERR_NOTFOUND. ERR_STALE: the name leads to others, or is suspended, by an answer that may be out of date. */
 MUST_CHECK enum err attempt_find(struct attempt *t);
 /* Reads the account, and its credentials unless they have this version. ERR_NOTFOUND. ERR_STALE: the account has
  * another name than the cache says. */

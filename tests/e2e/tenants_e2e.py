@@ -259,7 +259,7 @@ class Suspension(Tenants):
         self.assertEqual([self.entered(ann, password) for password in (PASSWORD, phone)], [set(), set()])
         self.deliver(ann, MESSAGE)
         self.provider.patch("/tenants/late", {"suspended": False})
-        eventually(lambda: self.enters("imap", ann, PASSWORD), "the login")
+        self.assertTrue(self.enters("imap", ann, PASSWORD))
         self.assertEqual(t.get(f"/users/{ann}")["used_messages"], 1)
 
 
