@@ -17,7 +17,7 @@
 #define WAIT_MS 2000
 #define POLL_MS_MAX 100
 #define SLOT_WAIT_MS 3000
-#define JOBS_MAX 256
+#define JOBS_MAX 256       /* and as many again of clients that have no other */
 #define CLIENT_JOBS_MAX 32 /* that have not ended */
 #define KEPT_BYTES_MAX (64 * 1024 * 1024)
 #define PROGRESS_BYTES_MAX 4096
@@ -152,7 +152,7 @@ static enum err job_join(struct api_jobs *all, struct api_call **io_call, struct
         }
         of_client += j->call != NULL && j->work.client == client;
     }
-    if (of_client >= CLIENT_JOBS_MAX || jobs_trim(all) >= JOBS_MAX) {
+    if (of_client >= CLIENT_JOBS_MAX || jobs_trim(all) >= (of_client == 0 ? 2 * JOBS_MAX : JOBS_MAX)) {
         return ERR_THROTTLED;
     }
     return job_begin(all, io_call, request, out);

@@ -25,17 +25,25 @@ struct api_queue {
     struct hmap clients;
     struct list turns;
     uint32_t half;
+    uint32_t idle; /* threads */
     uint32_t strangers_running;
 };
+
+/* The more threads a client has, the more it leaves idle. So two clients with long work do not hold them all. */
+static bool client_may_run(const struct api_queue *q, const struct api_client_queue *c)
+{
+    return c->running < u32_min(q->half, q->idle) && !(c->stranger && q->strangers_running == q->half);
+}
 
 static void *turn_take(void *owner)
 {
     struct api_queue *q = owner;
     LIST_FOREACH (it, &q->turns) {
         struct api_client_queue *c = LIST_ENTRY(it, struct api_client_queue, turn);
-        if (c->running == q->half || (c->stranger && q->strangers_running == q->half)) {
+        if (!client_may_run(q, c)) {
             continue;
         }
+        q->idle--;
         c->running++;
         q->strangers_running += c->stranger;
         list_remove(&c->turn);
@@ -56,7 +64,11 @@ static void turn_work(void *owner, void *memory, void *work)
     (void)memory;
     w->run(w);
     pool_lock(q->pool);
+    q->idle++;
     q->strangers_running -= c->stranger;
+    if (c->waiting > 0) { /* this thread may go to another client */
+        pool_wake(q->pool);
+    }
     if (--c->running == 0 && c->waiting == 0) {
         hmap_remove(&q->clients, &c->node);
         mem_free(c);
@@ -116,6 +128,7 @@ enum err api_queue_open(const char *name, uint32_t threads, struct api_queue **o
     hmap_init(&q->clients);
     list_init(&q->turns);
     q->half = u32_max(threads / 2, 1);
+    q->idle = threads;
     metric_register(&metric_waiting);
     enum err e = pool_open(&cfg, &q->pool);
     if (e != OK) {

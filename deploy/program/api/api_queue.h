@@ -1,5 +1,6 @@
-/* Threads for work that blocks, at a low priority. Each client has a queue of its own, and the queues take turns. None
- * gets more than half of the threads, and neither do all strangers together. Any thread. */
+/* Threads for work that blocks, at a low priority. Each client has a queue of its own, and the queues take turns. A
+ * client gets a further thread only while more are idle than it has. All strangers together get half of the threads at
+ * most. Any thread. */
 #ifndef DEPLOY_PROGRAM_API_API_QUEUE_H
 #define DEPLOY_PROGRAM_API_API_QUEUE_H
 

@@ -74,7 +74,6 @@ static void visit_init(struct visit *t, struct http_exchange *x)
     t->began_us = clock_perf_us();
     t->route = api_routes_find(&t->api->routes, x->request.method, x->request.path);
     api_answer_init(&t->answer);
-    api_clients_upload_end(t->api->clients, conn_id(x->conn)); /* of this request, or of the one before */
 }
 
 static void visit_fini(struct visit *t)
@@ -241,7 +240,9 @@ static enum err visit_answer(struct visit *t, enum err e)
         conn_pause(t->x->conn, REFUSAL_PAUSE_MS);
     }
     TRY(answer_fields_add(t));
-    return http_respond(t->x, t->answer.status, t->answer.type, buf_slice(&t->answer.body));
+    e = http_respond(t->x, t->answer.status, t->answer.type, buf_slice(&t->answer.body));
+    api_clients_upload_end(t->api->clients, conn_id(t->x->conn)); /* its body has been in memory until now */
+    return e;
 }
 
 /* --- requests --- */
