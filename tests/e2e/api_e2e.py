@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import imaplib
+import itertools
 import json
 import os
 import signal
@@ -174,6 +175,44 @@ class Billing(Customers):
         self.assertNotIn("ctl", own.get("/users/nobody@e.test", 404)["detail"])
         self.assertEqual(self.writes(), before)
 
+    def test_a_put_takes_what_a_get_gives_and_changes_nothing(self):
+        own, user = self.order("r", {"users": 5}), "/users/first@r.test"
+        things = {"/tenants/r": {"external_id": "7", "limits": {"users": 5}},
+                  "/domains/R.test": {"default_quota_bytes": GIB},
+                  "/domains/köln.test": {"tenant": "r", "no_dkim": True, "alias_of": "r.test"},
+                  "/aliases/Info@r.test": {"targets": ["first@r.test"]},
+                  "/aliases/@r.test": {"targets": ["first@r.test"]},
+                  "/limits/r.test": {"messages_day": 50, "messages_hour": 0},
+                  user + "/limits": {"messages_hour": 5},
+                  user + "/forward": {"targets": ["away@example.org"]},
+                  "/aliases/first@r.test": None,
+                  user + "/identities": {"grants": ["info@r.test"]},
+                  user + "/senders": {"blocked": ["spam@example.org"]},
+                  user + "/scripts/main": {"text": "keep;", "active": True},
+                  user + "/vacation": {"text": "Away.", "until": 4000000000},
+                  user: {"quota_bytes": GIB, "disabled": True}}
+        walked = [self.api.description.operation("PUT", "/v1" + path)["operationId"] for path in things]
+        self.assertEqual(set(walked), {m["put"]["operationId"] for m in self.api.document["paths"].values() if {"get", "put"} <= m.keys()})
+        for path in (user + "/limits", user + "/forward", user + "/identities", user + "/senders", user + "/vacation", user):
+            with self.subTest(untouched=path):
+                read = self.provider.get(path)
+                self.provider.put(path, read)
+                self.assertEqual(self.provider.get(path), read)
+        for path, body in things.items():
+            if body:
+                self.provider.put(path, body)
+        before = self.writes()
+        for path in things:
+            for client in (self.provider,) if "/limits" in path or "/tenants" in path else (self.provider, own):
+                with self.subTest(path=path):
+                    read = client.get(path)
+                    client.put(path, read, 200)
+                    self.assertEqual(client.get(path), read)
+        self.assertEqual(self.writes(), before)
+        self.assertEqual(self.problem(own, "PATCH", "/domains/r.test", {"suspended": True}), (422, "unknown_member", "suspended"))
+        self.assertEqual(self.problem(own, "PUT", "/domains/r.test", {"domain": "köln.test"}), (422, "invalid", "domain"))
+        self.assertEqual(self.problem(own, "PUT", user, {**own.get(user), "qouta_bytes": 5}), (422, "unknown_member", "qouta_bytes"))
+
     def test_a_member_is_the_text_and_never_a_file(self):
         path = os.path.join(self.server.folder, "script.sieve")
         with open(path, "w") as f:
@@ -208,14 +247,23 @@ class Billing(Customers):
         def status(token, length=1 << 20):
             s = socket.create_connection(("127.0.0.1", self.api.port))
             self.addCleanup(s.close)
+            sockets.append(s)
             s.sendall(f"PUT /v1/tenants/x HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\nExpect: 100-continue\r\n"
                       f"Content-Length: {length}\r\n\r\n".encode())
             return int(s.recv(4096).split()[1])
-        fresh, own = self.token(role="provider").token, self.order("h")
+        fresh, own, sockets = self.token(role="provider").token, self.order("h"), []
         self.assertEqual([status("x"), status(fresh), status(fresh, 3 << 20)], [401, 100, 413])
         for _ in range(9):
             own.patch("/users/first@h.test", b"{" + b" " * 20000 + b"}")
-        self.assertEqual([status(own.token) for _ in range(9)], [100] * 8 + [429])
+        self.assertEqual([status(own.token, 20000) for _ in range(9)], [100] * 8 + [429])
+        storage = self.server.processes[0].process
+        storage.send_signal(signal.SIGSTOP)
+        try:
+            for s in sockets[-9:-1]:
+                s.sendall(b" " * 20000)
+            self.assertEqual([status(own.token) for _ in range(2)], [429] * 2, "bodies count while they wait for their answers")
+        finally:
+            storage.send_signal(signal.SIGCONT)
         self.assertEqual(self.api.client(fresh).put("/tenants/x", b'{"x":"' + b"x" * (1 << 20) + b'"}', 422)["field"], "x")
 
 
@@ -252,6 +300,30 @@ class Jobs(Customers):
             self.assertEqual(client.job_end(first.json), {"id": first.json["id"], "state": "done", "status": 204})
         self.assertNotIn("SETTING_SET", self.server.processes[0].log()[logged:].upper())
         own.delete("/users/nobody@a.test/sessions", 404)
+
+    def test_some_tenants_take_neither_all_threads_nor_all_places(self):
+        def begin_all(tenants):
+            """Each spelling of a user's name is a job of its own."""
+            calls = [(own, f"/users/{''.join(letters)}@{name}.test/sessions")
+                     for name, own in tenants for letters in itertools.product(*zip("first", "FIRST"))]
+            with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
+                return list(pool.map(lambda call: call[0].call("DELETE", call[1]), calls))
+        tenants = [(name, self.order(name, password=PASSWORD)) for name in (f"busy{i}" for i in range(8))]
+        for name, own in tenants:
+            self.wire_imap().login(f"first@{name}.test", PASSWORD)
+        for name, own in tenants:
+            eventually(lambda: own.get(f"/users/first@{name}.test/sessions")["items"], "the session is listed")
+        frontend = self.server.processes[1].process
+        frontend.send_signal(signal.SIGSTOP)
+        try:
+            begun = begin_all(tenants[:2])
+            statuses = [self.provider.call("DELETE", "/users/nobody@busy0.test/sessions").status]
+            begun += begin_all(tenants[2:])
+            statuses.append(self.provider.call("DELETE", "/users/no.one@busy0.test/sessions").status)
+        finally:
+            frontend.send_signal(signal.SIGCONT)
+        self.assertEqual(({answer.status for answer in begun}, statuses), ({202}, [404, 202]))
+        self.api.restart()  # jobs that wait do not keep it from stopping
 
     def test_a_job_tells_its_progress_and_a_repeat_finishes_it_after_a_restart(self):
         own = self.order("c")

@@ -5,6 +5,7 @@
 #include "frontend/http/http_request.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/domain_name.h"
 
 /* e: as decoding has ended. */
 static enum err escape_check(struct verb_binding *b, const char *field, enum err e)
@@ -99,6 +100,30 @@ static bool type_is_json(struct slice content_type)
     return slice_ieq_str(type, API_JSON_TYPE) || slice_ieq_str(type, "application/merge-patch+json");
 }
 
+/* Results have a domain as it is stored, and the path may spell it otherwise. */
+static bool repeats_domain(const struct verb_binding *b, const char *member, const json_t *value)
+{
+    const struct verb_param *p = verb_member_find(b->def, member);
+    struct slice in_path;
+    struct slice in_body;
+    return p != NULL && p->type == PARAM_DOMAIN && json_is_string(value) && b->values[p - b->def->params].n > 0 &&
+           domain_name_parse(b->arena, b->values[p - b->def->params], DOMAIN_DNS, &in_path) == OK &&
+           domain_name_parse(b->arena, slice_str(json_string_value(value)), DOMAIN_DNS, &in_body) == OK &&
+           slice_eq(in_path, in_body);
+}
+
+/* A client may PUT what it has got from a GET. */
+static void shown_members_drop(const struct api_route *route, const struct verb_binding *b, json_t *object)
+{
+    for (void *it = json_object_iter(object), *next; it != NULL; it = next) {
+        const char *member = json_object_iter_key(it);
+        next = json_object_iter_next(object, it);
+        if (api_route_only_shows(route, member) || repeats_domain(b, member, json_object_iter_value(it))) {
+            json_object_del(object, member);
+        }
+    }
+}
+
 /* ERR_UNSUPPORTED: it has another type. ERR_PROTOCOL: it is no JSON object. */
 static enum err body_bind(const struct api_request *r, struct verb_binding *b)
 {
@@ -119,6 +144,7 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
     if (object == NULL) {
         return ERR_PROTOCOL;
     }
+    shown_members_drop(r->route, b, object);
     return verb_bind_json(b, object);
 }
 

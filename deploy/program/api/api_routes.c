@@ -36,6 +36,28 @@ bool api_route_has_members(const struct api_route *r)
     return !api_route_is(r, "GET") && !api_route_is(r, "DELETE") && verb_member_find(r->def, VERB_WHOLE_BODY) == NULL;
 }
 
+/* Whether the name is that of the member, or of one within it. */
+static bool name_is_within(const char *name, const char *member)
+{
+    struct slice rest = slice_str(name);
+    return slice_eq_str(piece_cut(&rest, '.'), member);
+}
+
+bool api_route_only_shows(const struct api_route *r, const char *member)
+{
+    for (const struct verb_param *p = r->def->params; p != NULL && p->name != NULL; p++) {
+        if (name_is_within(verb_member_name(p), member)) {
+            return false;
+        }
+    }
+    for (const struct verb_cell *cell = r->shown; cell != NULL && cell->name != NULL; cell++) {
+        if (name_is_within(cell->name, member)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool api_route_is_paged_here(const struct api_route *r)
 {
     return api_route_is(r, "GET") && r->def->rows != NULL && verb_param_find(r->def, "after") == NULL;
@@ -80,6 +102,12 @@ enum err api_routes_add(struct api_routes *all, const struct verb_def *const *ta
 {
     for (; *table != NULL; table++) {
         TRY(routes_of_verb(all, *table, why));
+    }
+    for (struct api_route *r = all->list; r < all->list + all->n; r++) {
+        const struct api_route *get = api_routes_find(all, slice_str("GET"), r->path);
+        if (api_route_is(r, "PUT") && get != NULL) {
+            r->shown = get->def->fields;
+        }
     }
     return OK;
 }

@@ -14,6 +14,8 @@ struct api_route {
     struct slice path;  /* with its placeholders */
     bool second_method; /* of its path: the PATCH of "PUT|PATCH" */
     bool second_path;   /* of its verb */
+
+    const struct verb_cell *shown; /* of a PUT: the fields that the GET of its path gives; may be NULL */
 };
 
 struct api_routes {
@@ -37,6 +39,8 @@ const struct verb_param *api_route_placeholder(const struct api_route *r, struct
 bool api_route_has_in_path(const struct api_route *r, const struct verb_param *p);
 /* Whether the other parameters are members of a body, and not in the query. */
 bool api_route_has_members(const struct api_route *r);
+/* Whether this member of a body is among `shown`, and nothing in it can be set. The PUT ignores it. */
+bool api_route_only_shows(const struct api_route *r, const char *member);
 /* Whether the API cuts its list into pages, since the verb does not. */
 bool api_route_is_paged_here(const struct api_route *r);
 

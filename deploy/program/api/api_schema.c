@@ -134,6 +134,20 @@ bool api_param_is_required(const struct verb_param *p)
            (p->type == PARAM_INPUT && slice_eq_str(slice_str(p->otherwise), "-"));
 }
 
+static void shown_members_add(const struct api_route *r, json_t *body)
+{
+    json_t *shown = api_schema_of_cells(r->shown);
+    json_t *members = json_object_get(shown, "properties");
+    for (void *it = json_object_iter(members); it != NULL; it = json_object_iter_next(members, it)) {
+        json_t *member = json_object_iter_value(it);
+        if (api_route_only_shows(r, json_object_iter_key(it))) {
+            json_object_set_new(member, "readOnly", json_true());
+            api_schema_add(body, json_object_iter_key(it), json_incref(member));
+        }
+    }
+    json_decref(shown);
+}
+
 json_t *api_schema_of_body(const struct api_route *r)
 {
     json_t *body = object_schema();
@@ -160,6 +174,7 @@ json_t *api_schema_of_body(const struct api_route *r)
         json_decref(body);
         return NULL;
     }
+    shown_members_add(r, body);
     return body;
 }
 

@@ -8,7 +8,14 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
+#define OWN_CELL(name) name, CELL_NUMBER, "as it is set here; 0: no limit; no value: it is inherited", .only = FORM_JSON
+
 static const struct verb_cell fields[] = {
+    {OWN_CELL("messages_hour")},
+    {OWN_CELL("messages_day")},
+    {OWN_CELL("recipients_hour")},
+    {OWN_CELL("recipients_day")},
+    {OWN_CELL("failed_percent")},
     {"held", CELL_TEXT, "why the user's account is held; empty if it is not"},
     {"limits", CELL_LIST, "those of each user, then the totals", verb_limit_cells},
     {NULL},
@@ -28,12 +35,22 @@ static void limits_say(struct verb *v, const struct verb_limit_use *use)
     }
 }
 
+/* The members that `limit set` takes. The first rows are those of each user. */
+static void own_limits_give(struct verb *v, const char *name, const struct verb_limit_use *use)
+{
+    for (const struct verb_limit_row *r = use->rows; r < use->rows + LIMIT_KINDS; r++) {
+        const bool own = r->max != NULL && strcmp(r->set_by, name) == 0;
+        VERB_FIELDS(v, {verb_limit_names[r->kind].field, .number = own ? *r->max : 0, .none = !own});
+    }
+}
+
 static enum err limit_show_run(struct verb *v)
 {
     struct verb_limit_subject subject;
     struct verb_limit_use use;
     TRY(verb_limit_subject(v, &subject));
     TRY(verb_report(v, verb_limit_use_read(v, &subject, &use), subject.name));
+    own_limits_give(v, subject.name, &use);
     verb_limit_use_give(v, &use);
     if (verb_form(v) == FORM_LINES) {
         limits_say(v, &use);
