@@ -178,7 +178,8 @@ class Route:
         for content in operation.get("requestBody", {}).get("content", {}).values():
             body = description.resolved(content["schema"])
             for name, schema in body.get("properties", {}).items():
-                self.params[name] = ("body", schema, name in body.get("required", ()), schema.get("x-role"))
+                if not schema.get("readOnly"):
+                    self.params[name] = ("body", schema, name in body.get("required", ()), schema.get("x-role"))
 
     def is_open_to(self, role):
         return ROLES.index(role) <= ROLES.index(self.role)

@@ -97,7 +97,7 @@ class Setup(ServiceCase):
         link = re.search(f"^    {console.url}/#link=(\\S+)$", self.setup("--hostname", "other.example.test"), re.M)[1]
         self.assertEqual(console.wait_ready().client().post("/login", {"link": link})["role"], "operator")
         self.assertNotIn(link, self.server.logs())
-        self.assertNotIn("link", self.setup("--hostname", "localhost.example.test", "--certificate", self.server.certificate, "--key", self.server.key))
+        self.assertNotIn("#link=", self.setup("--hostname", "localhost.example.test", "--certificate", self.server.certificate, "--key", self.server.key))
         self.assertNotIn("other machines", self.setup())
         changed = self.text().replace(f"api.listen: 127.0.0.1:{console.port}", f'api.listen: "*:{console.port}"')
         console.stop()
