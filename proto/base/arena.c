@@ -54,7 +54,8 @@ static size_t block_size(const struct arena *a, size_t need)
     return size_max(need, size);
 }
 
-static struct arena_block *block_add(struct arena *a, size_t need)
+/* Not inlined, so that the usual allocation saves no registers. */
+__attribute__((noinline)) static void *alloc_in_new_block(struct arena *a, size_t need)
 {
     size_t cap = block_size(a, need);
     struct arena_block *b = mem_alloc(sizeof(*b) + cap);
@@ -62,7 +63,7 @@ static struct arena_block *block_add(struct arena *a, size_t need)
         return NULL;
     }
     b->cap = cap;
-    b->used = 0;
+    b->used = need;
     if (a->head != NULL && cap == need && a->head->cap - a->head->used > 0) {
         /* A block of its own is full at once, so allocations go on in the present one. */
         b->next = a->head->next;
@@ -71,7 +72,8 @@ static struct arena_block *block_add(struct arena *a, size_t need)
         b->next = a->head;
         a->head = b;
     }
-    return b;
+    a->used_bytes += need;
+    return b->data;
 }
 
 void *arena_alloc(struct arena *a, size_t size)
@@ -89,10 +91,7 @@ void *arena_alloc(struct arena *a, size_t size)
     }
     struct arena_block *b = a->head;
     if (b == NULL || b->cap - b->used < need) {
-        b = block_add(a, need);
-        if (b == NULL) {
-            return NULL;
-        }
+        return alloc_in_new_block(a, need);
     }
     void *p = b->data + b->used;
     b->used += need;

@@ -73,14 +73,9 @@ static void move_to_front(struct buf *b)
     }
 }
 
-static enum err make_room(struct buf *b, size_t n)
+/* Not inlined, so that a call that finds room saves no registers. */
+__attribute__((noinline)) static enum err make_room(struct buf *b, size_t n)
 {
-    if (b->limit_bytes < b->len || n > b->limit_bytes - b->len) {
-        return ERR_LIMIT;
-    }
-    if (n <= b->cap - b->off - b->len) {
-        return OK;
-    }
     size_t need = b->len + n;
     if (need <= b->cap && b->off >= b->len / 2) {
         move_to_front(b);
@@ -99,7 +94,12 @@ static enum err make_room(struct buf *b, size_t n)
 
 enum err buf_reserve(struct buf *b, size_t n, uint8_t **out_p)
 {
-    TRY(make_room(b, n));
+    if (b->limit_bytes < b->len || n > b->limit_bytes - b->len) {
+        return ERR_LIMIT;
+    }
+    if (n > b->cap - b->off - b->len) {
+        TRY(make_room(b, n));
+    }
     *out_p = b->base == NULL ? NULL : b->base + b->off + b->len;
     return OK;
 }
