@@ -10,6 +10,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "storage/kv/key_order.h"
 
 _Static_assert(sizeof(off_t) == 8 && sizeof(size_t) == 8, "a volume is larger than a 32-bit offset");
 
@@ -63,6 +64,11 @@ static enum err open_error(int rc)
     }
 }
 
+static int compare_keys(const MDB_val *a, const MDB_val *b)
+{
+    return key_order(slice_make(a->mv_data, a->mv_size), slice_make(b->mv_data, b->mv_size));
+}
+
 static int open_dbi(struct lmdb_kv *kv)
 {
     MDB_txn *txn;
@@ -71,6 +77,9 @@ static int open_dbi(struct lmdb_kv *kv)
         return rc;
     }
     rc = mdb_dbi_open(txn, NULL, 0, &kv->dbi);
+    if (rc == MDB_SUCCESS) {
+        rc = mdb_set_compare(txn, kv->dbi, compare_keys);
+    }
     if (rc != MDB_SUCCESS) {
         mdb_txn_abort(txn);
         return rc;

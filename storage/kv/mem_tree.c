@@ -2,6 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/mem.h"
+#include "storage/kv/key_order.h"
 
 struct mem_value {
     uint32_t refs;
@@ -116,7 +117,7 @@ static const struct mem_node *lower_bound(const struct mem_node *root, struct sl
 {
     const struct mem_node *best = NULL;
     for (const struct mem_node *n = root; n != NULL;) {
-        int c = slice_cmp(mem_node_key(n), key);
+        int c = key_order(mem_node_key(n), key);
         if (c > 0 || (c == 0 && at)) {
             best = n;
             n = n->left;
@@ -141,7 +142,7 @@ const struct mem_node *mem_tree_before(const struct mem_node *root, struct slice
 {
     const struct mem_node *best = NULL;
     for (const struct mem_node *n = root; n != NULL;) {
-        if (slice_cmp(mem_node_key(n), key) < 0) {
+        if (key_order(mem_node_key(n), key) < 0) {
             best = n;
             n = n->right;
         } else {
@@ -199,7 +200,7 @@ static bool insert(struct mem_node **link, struct mem_node *fresh)
         return false;
     }
     n = *link;
-    if (slice_cmp(mem_node_key(fresh), mem_node_key(n)) < 0) {
+    if (key_order(mem_node_key(fresh), mem_node_key(n)) < 0) {
         if (!insert(&n->left, fresh)) {
             return false;
         }
@@ -224,7 +225,7 @@ static struct mem_node **own_path(struct mem_node **link, struct slice key)
         if (!make_own(link)) {
             return NULL;
         }
-        int c = slice_cmp(key, mem_node_key(*link));
+        int c = key_order(key, mem_node_key(*link));
         if (c == 0) {
             return link;
         }

@@ -158,7 +158,6 @@ enum err wal_put_later(struct wal *w, struct slice key, size_t value_n)
 {
     uint8_t *p;
     TRY(change_add(w, WAL_PUT, key, value_n, &p));
-    memset(p, 0, value_n);
     w->later_to = w->record.len - value_n;
     w->later_n = value_n;
     return OK;
@@ -173,6 +172,8 @@ void wal_fetch(struct wal *w)
 {
     if (w->later_n > 0 && w->later != NULL) {
         memcpy(w->record.base + w->record.off + w->later_to, w->later, w->later_n);
+    } else if (w->later_n > 0) {
+        memset(w->record.base + w->record.off + w->later_to, 0, w->later_n);
     }
     w->later_n = 0;
     w->later = NULL;
