@@ -80,7 +80,7 @@ static enum err recipient_trace(struct op_context *ox, const struct delivery *d,
         event.reply = full;
     }
     TRY(delivery_trace_describe(ox, d, req->recipients[recipient], recipient, &event));
-    return trace_append(&ox->store, &event);
+    return trace_append(&ox->store, &ox->trace_end, &event);
 }
 
 enum err delivery_trace(struct op_context *ox, const struct delivery *d)

@@ -21,6 +21,8 @@ struct storage_fsm {
     struct arena arena;
     struct buf value; /* status and result message: the reply and the dedupe record */
     bool is_open;     /* no restore has closed the shard; false: its row has to be read */
+    /* For trace_append, from one delivery to the next of a transaction. Other entries may drop or restore rows. */
+    uint64_t trace_end;
 };
 
 enum err storage_fsm_new(const struct storage_fsm_config *cfg, struct storage_fsm **out)
@@ -56,6 +58,7 @@ void storage_fsm_set_prefix(struct storage_fsm *f, const uint8_t prefix[5])
 {
     memcpy(f->cfg.prefix, prefix, STORE_PREFIX_BYTES);
     f->is_open = false;
+    f->trace_end = 0;
 }
 
 const struct storage_event *storage_fsm_events(struct storage_fsm *f, size_t *out_n)
@@ -297,7 +300,9 @@ static enum err fsm_apply(void *ctx, struct kv_txn *txn, struct repl_position po
     ox.pos = pos;
     ox.body_bytes = body_bytes;
     ox.events = &f->events;
+    ox.trace_end = f->trace_end;
     enum err e = fsm_apply_entry(f, &ox, decoded, op_bytes, result);
+    f->trace_end = head.method == METHOD_DELIVER ? ox.trace_end : 0;
     fsm_notify_touched(f, &ox);
     op_context_fini(&ox);
     arena_reset(&f->arena);
@@ -308,12 +313,14 @@ static void fsm_committed(void *ctx)
 {
     struct storage_fsm *f = ctx;
     event_log_commit(&f->events);
+    f->trace_end = 0;
 }
 
 static void fsm_aborted(void *ctx)
 {
     struct storage_fsm *f = ctx;
     event_log_abort(&f->events);
+    f->trace_end = 0;
     f->is_open = false;
 }
 

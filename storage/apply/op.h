@@ -71,7 +71,8 @@ struct op_context {
     bool body_used;            /* something refers to the attachment now */
     /* The answer is not recorded for retries (dedupe.h): a late duplicate does no harm, whatever happens until then. */
     bool unrecorded;
-    uint64_t ids; /* given by op_new_id so far */
+    uint64_t ids;       /* given by op_new_id so far */
+    uint64_t trace_end; /* for trace_append */
     struct op_account *accounts;
     struct op_mailbox *mailboxes;
     struct op_mailbox *last_mailbox;

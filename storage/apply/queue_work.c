@@ -130,7 +130,7 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
     event.message = m->message;
     event.scoped = m->q->ox->head.level >= LEVEL_TRACE;
     event.accepted_ms = m->row.accepted_ms;
-    return trace_append(m->q->store, &event);
+    return trace_append(m->q->store, &m->q->ox->trace_end, &event);
 }
 
 /* --- parcels, unpacked --- */

@@ -11,11 +11,16 @@
 #define ROW_RECIPIENTS_MAX 128
 #define FIELD_HEAD_BYTES 3 /* tag and length of a packed string */
 
-/* With these an event without recipients takes under 3,650 bytes, so a row has room for one at least. */
 #define WORD_BYTES_MAX 128
 #define ADDRESS_BYTES_MAX 400
 #define NAME_BYTES 320 /* an event has two: of aliases, or of a user and a folder */
 #define MESSAGE_ID_BYTES_MAX 255
+#define HEADS_BYTES_MAX 128 /* an event's numbers, and the tags and lengths of its texts */
+
+_Static_assert(TIME_BYTES + HEADS_BYTES_MAX + 3 * WORD_BYTES_MAX + 4 * ADDRESS_BYTES_MAX + 2 * NAME_BYTES +
+                       2 * QUEUE_REPLY_BYTES_MAX + MESSAGE_ID_BYTES_MAX <=
+                   KV_CHUNK_BYTES,
+               "a row has room for an event with one recipient");
 
 /* --- rows --- */
 
@@ -158,6 +163,10 @@ static void draft_init(struct draft *d, const struct trace *t)
 /* Takes as many recipients from `first` on as the row has room for. */
 static void draft_recipients(struct draft *d, const struct trace *t, size_t first)
 {
+    if (first + 1 == t->n_recipients) {
+        d->recipients[d->event.n_recipients++] = draft_text(d, t->recipients[first], ADDRESS_BYTES_MAX);
+        return;
+    }
     size_t bytes = TIME_BYTES + pb__trace_event__get_packed_size(&d->event);
     for (size_t i = first; i < t->n_recipients && d->event.n_recipients < ROW_RECIPIENTS_MAX; i++) {
         char *address = draft_text(d, t->recipients[i], ADDRESS_BYTES_MAX);
@@ -169,17 +178,21 @@ static void draft_recipients(struct draft *d, const struct trace *t, size_t firs
     }
 }
 
-static enum err append_row(const struct store *s, uint64_t ms, const Pb__TraceEvent *event)
+static enum err append_row(const struct store *s, uint64_t *io_end, uint64_t ms, const Pb__TraceEvent *event)
 {
-    struct trace_row last = {.end = 0};
+    struct trace_row last = {.end = *io_end};
     struct key k;
     uint8_t value[KV_CHUNK_BYTES];
-    TRY(store_optional(history_last(s, &last)));
+    if (last.end == 0) {
+        TRY(store_optional(history_last(s, &last)));
+    }
     key_shard(&k, s, SHARD_TRACES);
     key_u64(&k, last.end);
     put_le64(value, ms);
-    size_t packed_bytes = pb__trace_event__pack(event, value + TIME_BYTES);
-    return store_put(s, &k, slice_make(value, TIME_BYTES + packed_bytes));
+    const size_t bytes = TIME_BYTES + pb__trace_event__pack(event, value + TIME_BYTES);
+    TRY(store_put(s, &k, slice_make(value, bytes)));
+    *io_end = last.end + bytes + ROW_OVERHEAD_BYTES;
+    return OK;
 }
 
 Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *message_id)
@@ -195,14 +208,14 @@ Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *
     return m;
 }
 
-enum err trace_append(const struct store *s, const struct trace *t)
+enum err trace_append(const struct store *s, uint64_t *io_end, const struct trace *t)
 {
     size_t done = 0;
     do {
         struct draft d;
         draft_init(&d, t);
         draft_recipients(&d, t, done);
-        TRY(append_row(s, t->ms, &d.event));
+        TRY(append_row(s, io_end, t->ms, &d.event));
         done += d.event.n_recipients;
     } while (done < t->n_recipients);
     return OK;

@@ -35,8 +35,10 @@ struct trace {
 /* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */
 Pb__QueueMessage trace_message(char *id, char *reverse_path, char *login, char *message_id);
 
-/* Appends one row, or as many as the recipients need. Texts that are too long are cut. Fails only as the store does. */
-MUST_CHECK enum err trace_append(const struct store *s, const struct trace *t);
+/* Appends one row, or as many as the recipients need. Texts that are too long are cut. Fails only as the store does.
+ * *io_end saves the search for the last row: it is what the previous call left there, or 0 if anything else may have
+ * changed the history since. */
+MUST_CHECK enum err trace_append(const struct store *s, uint64_t *io_end, const struct trace *t);
 
 struct trace_extent {
     uint64_t bytes;

@@ -34,7 +34,7 @@ static enum err trace_account(struct op_context *ox, const struct plan *p, Pb__T
     if (event.account_name == NULL) {
         return ERR_NOMEM;
     }
-    return trace_append(&ox->store, &event);
+    return trace_append(&ox->store, &ox->trace_end, &event);
 }
 
 static enum err switch_off(struct op_context *ox, const struct plan *p)

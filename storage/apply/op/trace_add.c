@@ -43,7 +43,7 @@ static enum err trace_add_commit(struct op_context *ox, const void *request, voi
                                     .reason = e->reason,
                                     .scoped = true,
                                     .local = true};
-        TRY(trace_append(&ox->store, &event));
+        TRY(trace_append(&ox->store, &ox->trace_end, &event));
     }
     return OK;
 }

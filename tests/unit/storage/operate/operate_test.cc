@@ -224,12 +224,13 @@ class Traces : public Operate
         write([&](const struct store *st) {
             Pb__QueueMessage message = PB__QUEUE_MESSAGE__INIT;
             struct trace t = {};
+            uint64_t end = 0;
             t.message = &message;
             t.reason = reason.c_str();
             for (t.ms = 1; t.ms <= n; t.ms++) {
                 std::string id = std::to_string(t.ms);
                 message.id = id.data();
-                ASSERT_EQ(OK, trace_append(st, &t));
+                ASSERT_EQ(OK, trace_append(st, &end, &t));
             }
         });
     }
@@ -294,13 +295,69 @@ TEST_F(Traces, the_longest_texts_are_cut_between_characters_and_no_recipient_is_
     t.reply = &reply;
     t.recipients = recipients.data();
     t.n_recipients = recipients.size();
-    write([&](const struct store *st) { EXPECT_EQ(OK, trace_append(st, &t)); });
+    uint64_t end = 0;
+    write([&](const struct store *st) { EXPECT_EQ(OK, trace_append(st, &end, &t)); });
     size_t n = 0;
     each_event("", [&](const Pb__TraceEvent *e) {
         n += e->n_recipients;
         EXPECT_EQ(huge.substr(0, 498), e->reply->text);
     });
     EXPECT_EQ(recipients.size(), n);
+}
+
+TEST_F(Traces, replicas_have_the_same_rows_however_they_batch_and_abort)
+{
+    const Mail mail = simple_mail(1);
+    Pb__OpDeliver op = PB__OP_DELIVER__INIT;
+    Pb__BodySource body = PB__BODY_SOURCE__INIT;
+    Pb__Recipient r = PB__RECIPIENT__INIT;
+    Pb__Recipient *twice[] = {&r, &r};
+    Pb__OpTraceDrop all = PB__OP_TRACE_DROP__INIT;
+    r.account = 11;
+    r.address = text("alias@example.test");
+    body.size = static_cast<uint32_t>(mail.raw.size());
+    op.recipients = twice;
+    op.n_recipients = 2;
+    op.body = &body;
+    op.record = bin(mail.record);
+    op.traced = true;
+    Shard batching(1);
+    for (Shard *replica : {&s, &batching}) {
+        replica->level = LEVEL_TRACE;
+        ASSERT_EQ(OK, replica->create_account(r.account));
+    }
+    const uint64_t first = s.index;
+    std::vector<std::tuple<struct entry_head, std::string, std::string>> log;
+    s.on_entry = [&](uint64_t, const auto &...entry) { log.emplace_back(entry...); };
+    for (int i = 0; i < 4; i++) {
+        ASSERT_EQ(OK, s.apply(METHOD_DELIVER, &op.base, r.account, mail.raw).status);
+        if (i == 1) {
+            ASSERT_EQ(OK, s.apply(METHOD_TRACE_DROP, &all.base, 0).status);
+        }
+    }
+    size_t events = 0;
+    each_event("", [&](const Pb__TraceEvent *) { events++; });
+    EXPECT_EQ(4u, events);
+    auto apply = [&](size_t from, size_t to, bool commit) {
+        struct kv_txn *t = nullptr;
+        ASSERT_EQ(OK, kv_begin(batching.kv, true, &t));
+        for (size_t i = from; i < to; i++) {
+            const auto &[head, bytes, attached] = log[i];
+            batching.index = first + i;
+            EXPECT_EQ(OK, batching.apply_in(t, head, bytes, attached, nullptr));
+        }
+        if (commit) {
+            EXPECT_EQ(OK, kv_commit(t));
+            batching.bound.committed(batching.bound.ctx);
+        } else {
+            kv_abort(t);
+            batching.bound.aborted(batching.bound.ctx);
+        }
+    };
+    apply(0, 4, true);
+    apply(4, 5, false);
+    apply(4, 5, true);
+    EXPECT_EQ(s.state(), batching.state());
 }
 
 TEST_F(Traces, the_check_finds_a_row_that_is_missing_or_damaged)
