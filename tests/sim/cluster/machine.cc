@@ -2,6 +2,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/scope.h"
+#include "tests/sim/body.hh"
 
 namespace cluster
 {
@@ -114,19 +115,6 @@ std::string entry(char kind, uint64_t id, uint64_t argument, size_t filler)
     put_be64(head + 1, id);
     put_be64(head + 9, argument);
     return std::string(reinterpret_cast<char *>(head), HEAD) + std::string(filler, static_cast<char>(id));
-}
-
-std::string body_of(uint64_t id, size_t n)
-{
-    std::string body(n, '\0');
-    uint64_t x = id * 0x9e3779b97f4a7c15u + 1;
-    for (char &c : body) {
-        x ^= x << 13;
-        x ^= x >> 7;
-        x ^= x << 17;
-        c = static_cast<char>(x >> 56);
-    }
-    return body;
 }
 
 enum err Machine::apply(void *ctx, struct kv_txn *t, struct repl_position pos, struct slice data, uint32_t body_bytes,

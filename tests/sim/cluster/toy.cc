@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/base/bytes.h"
+#include "tests/sim/body.hh"
 
 namespace cluster
 {

@@ -52,7 +52,6 @@ class Machine
 /* Reports the body of a row 'b' if it lacks bytes. */
 enum err scrub_body(struct kv_txn *t, const uint8_t prefix[5], struct slice key, struct slice row);
 std::string entry(char kind, uint64_t id, uint64_t argument, size_t filler);
-std::string body_of(uint64_t id, size_t n);
 
 /* One client operation, tried until it is answered or given up. */
 struct Op {

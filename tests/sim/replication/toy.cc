@@ -1,6 +1,7 @@
 #include "toy.h"
 
 #include "proto/base/bytes.h"
+#include "tests/sim/body.hh"
 
 /* Entry: kind(1) id(8) argument(8) filler.
  *   W  write; its body, if any, lives            X  refused: its body is dead at once
@@ -69,19 +70,6 @@ void committed(void *ctx)
 }
 
 } // namespace
-
-std::string Toy::body_of(uint64_t id, size_t n)
-{
-    std::string body(n, '\0');
-    uint64_t x = id * 0x9e3779b97f4a7c15u + 1;
-    for (char &c : body) {
-        x ^= x << 13;
-        x ^= x >> 7;
-        x ^= x << 17;
-        c = static_cast<char>(x >> 56);
-    }
-    return body;
-}
 
 enum err Toy::apply(void *ctx, struct kv_txn *t, struct repl_position pos, struct slice data, uint32_t body_bytes,
                     struct buf *result)

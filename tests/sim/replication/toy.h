@@ -46,7 +46,6 @@ class Toy : public sim::Workload
     uint64_t answers = 0;
     uint64_t acks = 0;
 
-    static std::string body_of(uint64_t id, size_t n);
     /* For other harnesses over the same state machine. */
     static enum err apply(void *ctx, struct kv_txn *t, struct repl_position pos, struct slice data, uint32_t body_bytes,
                           struct buf *result);

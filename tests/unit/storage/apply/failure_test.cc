@@ -145,6 +145,30 @@ Attempt attempt_of(Shard &s, const Case &entry)
     return a;
 }
 
+/* Shard::rows or Shard::state as one string. A map after each failure would take most of these tests' time. */
+std::string dump(Shard &s, size_t prefix_bytes)
+{
+    std::string all;
+    struct kv_txn *t = nullptr;
+    struct kv_cursor *c = nullptr;
+    struct slice row[2];
+    EXPECT_EQ(OK, kv_begin(s.kv, false, &t));
+    EXPECT_EQ(OK, kv_cursor_open(t, &c));
+    for (enum err e = kv_cursor_seek(c, slice_make(s.prefix, prefix_bytes), &row[0], &row[1]);
+         e == OK && memcmp(row[0].p, s.prefix, prefix_bytes) == 0; e = kv_cursor_next(c, &row[0], &row[1])) {
+        for (const struct slice &part : row) {
+            all.append(reinterpret_cast<const char *>(&part.n), sizeof(part.n));
+            all.append(reinterpret_cast<const char *>(part.p), part.n);
+        }
+    }
+    kv_cursor_close(c);
+    kv_abort(t);
+    return all;
+}
+
+constexpr size_t kRows = 4;
+constexpr size_t kState = 5;
+
 using Fault = std::function<void(Shard &, uint64_t)>;
 
 void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::function<bool()> &fired,
@@ -158,7 +182,7 @@ void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::f
     Result want = attempt(clean);
     ASSERT_EQ(OK, want.error);
     ASSERT_EQ(OK, want.status) << entry.method;
-    auto before = hurt.rows();
+    const std::string before = dump(hurt, kRows);
     hurt.events();
     bool done = false;
     for (uint64_t n = 1; n < 5000 && !done; n++) {
@@ -173,7 +197,7 @@ void fail_each(uint32_t shard, const Case &entry, const Fault &arm, const std::f
             done = true;
         } else {
             ASSERT_EQ(expected, got.error) << n << " of method " << entry.method;
-            ASSERT_EQ(before, hurt.rows());
+            ASSERT_TRUE(before == dump(hurt, kRows)) << "rows changed at " << n << " of method " << entry.method;
             ASSERT_EQ(0u, hurt.events().size()) << "what did not happen is announced, method " << entry.method;
         }
     }
@@ -204,7 +228,7 @@ void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const 
     Attempt attempt = attempt_of(s, entry);
     Result want = attempt(s);
     ASSERT_EQ(OK, want.status);
-    auto before = s.state();
+    const std::string before = dump(s, kState);
     bool done = false;
     for (uint64_t n = 1; n < 5000 && !done; n++) {
         arm(s, n);
@@ -212,7 +236,7 @@ void fail_each_retry(uint32_t shard, const Case &entry, const Fault &arm, const 
         done = !fired();
         arm(s, 0);
         ASSERT_EQ(done ? OK : expected, got.error) << n << " of a repeated method " << entry.method;
-        ASSERT_EQ(before, s.state()) << "done twice: method " << entry.method;
+        ASSERT_TRUE(before == dump(s, kState)) << "done twice: method " << entry.method;
         EXPECT_TRUE(!done || is_answered_alike(entry, want, got)) << entry.method;
     }
     EXPECT_TRUE(done);
