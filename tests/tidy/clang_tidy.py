@@ -2,7 +2,8 @@
 """Runs clang-tidy (the positive list of .clang-tidy) over the C of the product: `clang_tidy.py BUILD [FILE...]`.
 
 A file that was clean before with the same content, headers, flags and list is not looked at again, in no clone: the results are kept
-beside ccache's, by a hash of the preprocessed source. Exit 0 clean, 1 findings, 77 without clang-tidy.
+beside ccache's, by a hash of those files and by one of the preprocessed source.
+Exit 0 clean, 1 findings, 77 without clang-tidy.
 """
 
 import concurrent.futures
@@ -14,6 +15,8 @@ import shlex
 import shutil
 import subprocess
 import sys
+
+from clean import Clean, unless_clean
 
 JOBS = 2
 # The path analyzer costs a second a file, the list of .clang-tidy a fraction: it reads what everything stands on.
@@ -82,13 +85,16 @@ def main():
     wanted = [os.path.abspath(f) for f in sys.argv[2:]]
     if wanted:
         todo = {f: todo[f] for f in wanted}
-    cache = os.path.join(os.environ.get("CCACHE_DIR") or os.path.expanduser("~/.cache/ccache"), "clang-tidy-clean")
-    os.makedirs(cache, exist_ok=True)
     with open(os.path.join(ROOT, ".clang-tidy"), "rb") as f:
         salt = f.read() + ANALYZER.encode()
+    clean = Clean(name, ROOT, salt)
+
+    def check_once(source):
+        return unless_clean(clean.stamp([source], todo[source]), lambda: check(name, source, todo[source], clean.folder, salt))
+
     bad = 0
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        for found in pool.map(lambda item: check(name, item[0], item[1], cache, salt), sorted(todo.items())):
+        for found in pool.map(check_once, sorted(todo)):
             if found:
                 bad += 1
                 sys.stdout.write(found.replace(ROOT + "/", ""))

@@ -413,6 +413,14 @@ class Tools(Case):
         self.put("storage/x.h", "struct x {\n    int a;\n};\n")
         self.assertIn("redefinition", self.found(tools.headers, build)[0])
 
+    def test_a_header_that_was_clean_is_compiled_again_when_what_it_includes_changes(self):
+        self.put("build/compile_commands.json", '[{"command": "cc -I%s -c x.c"}]' % self.root)
+        self.put("storage/x.h", '#include "build/y.h"\nnumber f(void);\n')
+        self.put("build/y.h", '#include "z.h"\n')
+        for text, problems in ("typedef int number;\n", 0), ("\n", 2), ("\n", 2):
+            self.put("build/z.h", text)
+            self.assertEqual(len(self.found(tools.headers, os.path.join(self.root, "build"))), problems)
+
     def test_a_program_that_loads_openssl_is_found(self):
         program = os.path.join(self.root, "program.sh")
         self.assertIn("not built", self.found(tools.openssl, program)[0])

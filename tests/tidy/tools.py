@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 
+from clean import Clean, unless_clean
 from tree import PROGRAM
 
 JOBS = 2
@@ -38,11 +39,14 @@ def parallel(work, items):
 def layout(tree):
     """Every C and C++ file is as clang-format leaves it."""
     tool = formatter()
-    files = tree.all_code()
+    clean = Clean(tool, tree.root, [(p, tree.text(p)) for p in tree.paths if os.path.basename(p) == ".clang-format"])
+    files = [p for p in tree.all_code() if not os.path.exists(clean.stamp([p]))]
     chunks = [files[i:i + 20] for i in range(0, len(files), 20)]
 
     def check(chunk):
         r = run([tool, "--dry-run", "--ferror-limit=1"] + chunk, cwd=tree.root)
+        for path in chunk if r.returncode == 0 and not r.stdout else []:
+            open(clean.stamp([path]), "w").close()
         return [f"{m}: not formatted (clang-format -i)" for m in re.findall(r"^(\S+?:\d+):\d+: \w+: code should be", r.stdout, re.M)]
 
     yield from parallel(check, chunks)
@@ -75,11 +79,16 @@ def headers(tree, build):
     for folder in sorted({os.path.dirname(p) for p in paths}):
         work.append((folder, [p for p in paths if os.path.dirname(p) == folder], ["g++", "-xc++", "-std=gnu++17"]))
 
+    flags += ["-fsyntax-only", "-Wall", "-Wextra", "-Werror"]
+    clean = Clean("gcc", tree.root)
+
     def check(item):
-        name, included, language = item
+        _, included, language = item
+        return unless_clean(clean.stamp(included, language + flags), lambda: compile_alone(*item))
+
+    def compile_alone(name, included, language):
         source = "".join(f'#include "{p}"\n' for p in included * 2) + "extern int not_empty;\n"
-        argv = language + ["-fsyntax-only", "-Wall", "-Wextra", "-Werror"] + flags + ["-"]
-        r = subprocess.run(argv, input=source, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        r = subprocess.run(language + flags + ["-"], input=source, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                            errors="replace", timeout=120, cwd=tree.root)
         return [] if r.returncode == 0 else [f"{name}: does not compile alone with {language[2]}:\n{r.stdout[:1500]}"]
 
