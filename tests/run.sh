@@ -101,7 +101,10 @@ prepare_labels() {
   if want full; then helm_install; fi
   phase "build asan" build_asan
   lists=(build/asan)
-  if want full cluster long; then phase "build release" build_release pillarbox micro_count; fi
+  if want full cluster long; then
+    phase "build release" build_release pillarbox micro_count
+    export PB_ARRANGE_BIN="$PWD/build/release/program/pillarbox" # only here, where it cannot be stale
+  fi
   if want full cluster e2e long; then phase "build older" python3 tests/support/older.py; fi
   if want long; then
     phase "unpack Cyrus" python3 tests/support/cyrus.py

@@ -17,7 +17,7 @@ class ClusterServer(pillarbox.Server):
     """What the tests want of a server."""
 
     def __init__(self, cluster: Cluster):
-        self.cluster, self.passwords = cluster, {}
+        self.cluster, self.passwords, self.program = cluster, {}, pillarbox.binary()
         self.ports, self.guest_ports = (frontend.ports for frontend in cluster.frontends())
 
     def ctl(self, *argv, stdin="", check=True):

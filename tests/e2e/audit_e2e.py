@@ -241,7 +241,7 @@ class Audited:
     def mark(self):
         """Makes a change of its own; the number of lines up to its line."""
         name = f"mark-{os.urandom(4).hex()}.test"
-        self.server.ctl("domain", "add", name, "--no-dkim")
+        self.server.arrange("domain", "add", name, "--no-dkim")
         return eventually(lambda: [n for n, line in enumerate(self.log(), 1) if line.get("subject") == name], "the log")[0]
 
 

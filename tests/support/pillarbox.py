@@ -6,6 +6,7 @@ the log. Environment: PB_BIN the program, PB_IO_BACKEND io_uring or epoll, PB_SP
 folder.
 """
 
+import copy
 import ctypes
 import functools
 import os
@@ -262,12 +263,19 @@ class Server:
                            text=True, timeout=300)
         return r.returncode, r.stdout
 
+    def arrange(self, *argv, stdin=""):
+        """A command that only prepares a test. It runs PB_ARRANGE_BIN, if set: sanitizers take a tenth of a second to start."""
+        same = copy.copy(self)
+        if self.program == binary():
+            same.program = os.environ.get("PB_ARRANGE_BIN", self.program)
+        return same.ctl(*argv, stdin=stdin)
+
     def add_domain(self, name=DOMAIN):
-        self.ctl("domain", "add", name)
+        self.arrange("domain", "add", name)
 
     def add_user(self, name, *options):
         """The user's address; the password is in passwords[address]."""
         address = name if "@" in name else f"{name}@{DOMAIN}"
         self.passwords[address] = "pw-" + name.split("@")[0]
-        self.ctl("user", "add", address, *options, stdin=self.passwords[address] + "\n")
+        self.arrange("user", "add", address, *options, stdin=self.passwords[address] + "\n")
         return address
