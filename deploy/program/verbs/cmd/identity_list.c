@@ -1,6 +1,5 @@
 #include <stdio.h>
 
-#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/aliases_of.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
@@ -34,12 +33,8 @@ static void alias_identity_row(struct verb *v, const char *user, const char *ali
 static enum err grant_rows(struct verb *v, const Pb__Setting *setting, void *user)
 {
     struct verb_texts grants = {.n = 0};
-    bool own = false;
     (void)user;
     if (setting != NULL) {
-        TRY(verb_in_scope(v, setting->name, &own));
-    }
-    if (own) {
         const Pb__Identities *all = setting->identities;
         TRY(verb_names_in_view(v, (struct verb_texts){all->grants, all->n_grants}, &grants));
     }
@@ -67,7 +62,7 @@ static enum err identity_list_run(struct verb *v)
     if (verb_given(v, "user")) {
         return user_identity_rows(v, verb_text(v, "user"));
     }
-    return verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, grant_rows, NULL);
+    return verb_users_settings_visit(v, 0, PB__SETTING_KIND__SETTING_IDENTITIES, grant_rows, NULL);
 }
 
 VERB(identity_list) = {

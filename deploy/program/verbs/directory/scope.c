@@ -6,11 +6,13 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/name.h"
 
 #define NAME_BYTES 512
+#define USER_NAMES_BYTES_MAX ((size_t)1 << 30)
 #define DOMAINS_AT_ONCE 500
 #define PAGE_CALLS_MAX 10 /* for a page of the API */
 
@@ -157,6 +159,47 @@ enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryLis
                            void *user)
 {
     return walk_visit(v, &(struct name_walk){.what = what, .tenant = tenant, .ended = tenant == 0}, visit, user);
+}
+
+/* --- users' settings --- */
+
+struct user_names {
+    struct arena texts;
+    struct buf list; /* char * each */
+};
+
+static void user_names_fini(struct user_names *names)
+{
+    arena_fini(&names->texts);
+    buf_fini(&names->list);
+}
+
+static enum err user_name_add(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    struct user_names *names = user;
+    const char *name = arena_strdup(&names->texts, item->name);
+    (void)v;
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    return buf_append(&names->list, &name, sizeof(name));
+}
+
+enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, Pb__SettingKind kind, verb_setting_visit visit,
+                                   void *user)
+{
+    SCOPED(user_names_fini) struct user_names names = {.list.len = 0};
+    arena_init(&names.texts, USER_NAMES_BYTES_MAX);
+    buf_init(&names.list, USER_NAMES_BYTES_MAX);
+    if (tenant != 0) {
+        TRY(verb_tenant_visit(v, tenant, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_name_add, &names));
+    } else if (verb_is_scoped(v)) {
+        TRY(verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, user_name_add, &names));
+    } else {
+        return verb_setting_list(v, kind, visit, user);
+    }
+    const struct verb_texts all = {(char **)(void *)names.list.base, names.list.len / sizeof(char *)};
+    return verb_setting_list_named(v, kind, all, visit, user);
 }
 
 /* --- a verb's page --- */

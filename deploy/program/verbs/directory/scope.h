@@ -2,6 +2,7 @@
 #ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
 #define DEPLOY_PROGRAM_VERBS_DIRECTORY_SCOPE_H
 
+#include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/page.h"
 #include "deploy/program/verbs/verb.h"
 
@@ -17,6 +18,10 @@ MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What 
 /* The same for the domains of the tenant with this id. */
 MUST_CHECK enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryList__What what,
                                       verb_item_visit visit, void *user);
+
+/* Visits the settings of a tenant's users; with 0, of the users in view. Resets the arena. */
+MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, Pb__SettingKind kind,
+                                              verb_setting_visit visit, void *user);
 
 /* clang-format off */
 #define VERB_LIST_PARAMS \

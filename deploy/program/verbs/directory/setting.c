@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "storage/directory/settings.h"
 
@@ -35,35 +36,73 @@ enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name
     return OK;
 }
 
-static enum err visit_pages(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
+static int names_compare(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Drops the names up to `name`. True: that was one of them. */
+static bool names_pass(struct verb_texts *io, const char *name)
+{
+    bool found = false;
+    for (; io->n > 0 && strcmp(io->list[0], name) <= 0; io->list++, io->n--) {
+        found = strcmp(io->list[0], name) == 0;
+    }
+    return found;
+}
+
+/* wanted: sorted names; NULL: all. A page begins just before the next of them. */
+static enum err visit_pages(struct verb *v, Pb__SettingKind kind, struct verb_texts *wanted, verb_setting_visit visit,
+                            void *user)
 {
     char after[512] = "";
     Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
     req.kind = kind;
     req.after = after;
-    for (;;) {
+    while (wanted == NULL || wanted->n > 0) {
         const Pb__ReadSettingsResult *r;
+        if (wanted != NULL && strncmp(after, wanted->list[0], strlen(wanted->list[0]) - 1) < 0) {
+            snprintf(after, sizeof(after), "%.*s", (int)strlen(wanted->list[0]) - 1, wanted->list[0]);
+        }
         TRY(settings_read(v, &req, &r));
         for (size_t i = 0; i < r->n_settings; i++) {
-            TRY(visit(v, r->settings[i], user));
+            if (wanted == NULL || names_pass(wanted, r->settings[i]->name)) {
+                TRY(visit(v, r->settings[i], user));
+            }
         }
         if (!r->more || r->n_settings == 0) {
-            return OK;
+            break;
         }
         snprintf(after, sizeof(after), "%s", r->settings[r->n_settings - 1]->name);
         arena_reset(&v->arena);
     }
+    return OK;
 }
 
 /* The pages get an arena of their own, so that a long list needs the memory of one page. */
-enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
+static enum err list_visit(struct verb *v, Pb__SettingKind kind, struct verb_texts *wanted, verb_setting_visit visit,
+                           void *user)
 {
     struct arena callers = v->arena;
     arena_init(&v->arena, callers.limit_bytes);
-    enum err e = visit_pages(v, kind, visit, user);
+    enum err e = visit_pages(v, kind, wanted, visit, user);
     arena_fini(&v->arena);
     v->arena = callers;
     return e;
+}
+
+enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
+{
+    return list_visit(v, kind, NULL, visit, user);
+}
+
+enum err verb_setting_list_named(struct verb *v, Pb__SettingKind kind, struct verb_texts names,
+                                 verb_setting_visit visit, void *user)
+{
+    if (names.n > 0) {
+        qsort(names.list, names.n, sizeof(*names.list), names_compare);
+    }
+    return list_visit(v, kind, &names, visit, user);
 }
 
 enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *name, verb_setting_edit edit, void *user)

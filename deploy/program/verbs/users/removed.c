@@ -29,6 +29,10 @@ static enum err page_read(struct verb *v, struct shard_id shard, const Pb__ReadR
 static enum err kept_is_callers(struct verb *v, const Pb__RemovedAccount *a, bool *out)
 {
     const Pb__HostedDomain *domain;
+    if (verb_is_scoped(v) && a->tenant != verb_principal(v)->tenant_id) { /* spares a call for each of another's */
+        *out = false;
+        return OK;
+    }
     TRY(verb_in_scope(v, a->name, out));
     if (!*out || !verb_is_scoped(v)) {
         return OK;
