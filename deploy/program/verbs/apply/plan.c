@@ -48,6 +48,10 @@ static enum err wanted_step_add(struct verb_plan *p, enum state_kind kind, const
                              json_object(), false};
     TRY(differences_add(wanted, s->present, s->members));
     json_object_del(s->members, verb_state_kinds[kind].key);
+    if (json_object_get(s->present, "no_dkim") != NULL && json_object_get(wanted, "no_dkim") == NULL &&
+        json_object_set_new(s->members, "no_dkim", json_false()) != 0) {
+        return ERR_NOMEM;
+    }
     if (s->present != NULL && !verb_state_is_only_name(kind, s->present)) {
         s->action = STEP_CHANGE;
     } else if (kind == STATE_DOMAIN &&
@@ -182,7 +186,9 @@ static enum err step_check(struct verb *v, size_t i, void *user)
     if (!end.writes) {
         s->action = STEP_NONE;
     }
-    if (s->action == STEP_CHANGE && json_object_size(s->members) > 1) {
+    /* While the keys are due, a run with any member writes. */
+    if (s->action == STEP_CHANGE && json_object_size(s->members) > 1 &&
+        !json_is_false(json_object_get(s->members, "no_dkim"))) {
         same_members_drop(v, p, s);
     }
     verb_progress_add(&p->progress, 1);

@@ -3,7 +3,7 @@
 
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/scope.h"
-#include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/domains/state.h"
 #include "deploy/program/verbs/json/binding.h"
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/verbs/users/batch.h"
@@ -71,10 +71,20 @@ static enum err shown_add(struct verb *v, struct verb_state *s, enum state_kind 
     return present_add(v, s, kind, name, entry);
 }
 
-static enum err present_domain_add(struct verb *v, const Pb__HostedDomain *domain, void *state)
+/* A domain that awaits its keys has `no_dkim`, so the state does not ask for them, and a document without it does. */
+static enum err present_domain_add(struct verb *v, const Pb__HostedDomain *domain, void *user)
 {
+    struct verb_state *s = user;
+    const char *name;
+    bool keyless;
     arena_reset(&v->arena);
-    return shown_add(v, state, STATE_DOMAIN, &verbs_domain_show, domain->name);
+    TRY(shown_add(v, s, STATE_DOMAIN, &verbs_domain_show, domain->name));
+    TRY(verb_domain_awaits_keys(v, domain, &keyless));
+    TRY(verb_state_fold(v, STATE_DOMAIN, domain->name, &name));
+    if (keyless && json_object_set_new(json_object_get(s->entries[STATE_DOMAIN], name), "no_dkim", json_true()) != 0) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* --- users --- */
@@ -177,5 +187,5 @@ enum err verb_state_read(struct verb *v, const char *tenant, struct verb_state *
     TRY(verb_tenant_domains_visit(v, id, present_domain_add, io));
     TRY(present_users_read(v, id, io));
     TRY(verb_tenant_visit(v, id, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, present_alias_add, io));
-    return verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, present_identity_add, io);
+    return verb_users_settings_visit(v, id, PB__SETTING_KIND__SETTING_IDENTITIES, present_identity_add, io);
 }

@@ -3,6 +3,7 @@
 
 #include "deploy/program/verbs/domains/add.h"
 #include "deploy/program/verbs/domains/dkim.h"
+#include "deploy/program/verbs/domains/state.h"
 #include "deploy/program/verbs/domains/zone.h"
 #include "deploy/program/verbs/tenants/claims.h"
 #include "deploy/program/verbs/tenants/owner.h"
@@ -75,7 +76,7 @@ static enum err claim_grant(struct verb *v, struct claiming *c, struct verb_tran
     }
     TRY(verb_transfer_run(v, t));
     c->state.granted = true;
-    return verb_domain_first_keys(v, t->domain);
+    return OK;
 }
 
 /* A new claim is not looked up: resolvers would remember that its record is missing. */
@@ -97,6 +98,19 @@ static enum err claim_pursue(struct verb *v, struct claiming *c, struct verb_tra
     return claim_grant(v, c, t);
 }
 
+/* Also for an earlier run that has ended behind the transfer. */
+static enum err grant_finish(struct verb *v, const char *domain)
+{
+    struct verb_domain_state s;
+    bool due;
+    TRY(verb_domain_state_read(v, domain, &s));
+    TRY(verb_domain_awaits_keys(v, &s.hosted, &due));
+    if (!due) {
+        return OK;
+    }
+    return verb_domain_first_keys(v, domain);
+}
+
 static enum err claim_add_run(struct verb *v)
 {
     struct claiming c = {.tenant = PB__TENANT__INIT, .claim = PB__DOMAIN_CLAIM__INIT};
@@ -108,6 +122,7 @@ static enum err claim_add_run(struct verb *v)
         TRY(claim_pursue(v, &c, &t));
     }
     if (c.state.granted) {
+        TRY(grant_finish(v, t.domain));
         TRY(store_optional(verb_claim_drop(v, &c.tenant, c.domain)));
     }
     return verb_claim_give(v, &c.state, verb_fields);

@@ -158,6 +158,23 @@ static enum err settings_write(struct verb *v, const char *domain, const struct 
     return OK;
 }
 
+/* A request that could have added the domain finishes an earlier one that has. */
+static enum err first_keys_write(struct verb *v, const struct domain_change *c)
+{
+    const struct verb_transfer *t = &c->transfer;
+    bool due = !t->exists;
+    if (verb_given(v, "no_dkim")) {
+        return OK;
+    }
+    if (t->exists && t->from == t->to && verb_write_mode(v) != WRITE_PATCH) {
+        TRY(verb_domain_awaits_keys(v, &c->old.hosted, &due));
+    }
+    if (!due) {
+        return OK;
+    }
+    return verb_domain_first_keys(v, t->domain);
+}
+
 /* An alias domain that ends does so before the domain changes hands. */
 static enum err change_write(struct verb *v, const struct domain_change *c)
 {
@@ -169,9 +186,7 @@ static enum err change_write(struct verb *v, const struct domain_change *c)
     if (!t->exists) {
         verb_created(v);
     }
-    if (!t->exists && !verb_given(v, "no_dkim")) {
-        TRY(verb_domain_first_keys(v, t->domain));
-    }
+    TRY(first_keys_write(v, c));
     TRY(settings_write(v, t->domain, c));
     if (!verb_given(v, "tenant") || verb_is_scoped(v)) {
         return OK;

@@ -133,6 +133,20 @@ uint64_t verb_domain_version(const struct verb_domain_state *s)
     return hash_stable(members, sizeof(members));
 }
 
+enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain, bool *out)
+{
+    Pb__Setting *keys;
+    enum verb_relayed relayed;
+    *out = false;
+    if (domain->counts == NULL || domain->counts->users + domain->counts->aliases > 0) {
+        return OK;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, domain->name, &keys));
+    TRY(verb_relayed_get(v, domain->name, &relayed));
+    *out = keys == NULL && relayed == VERB_RELAYED_NO;
+    return OK;
+}
+
 const struct verb_cell verb_domain_cells[] = {
     {"domain", CELL_TEXT, "its name, as it is stored"},
     {"tenant", CELL_TEXT, "its owner"},

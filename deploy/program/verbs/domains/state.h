@@ -26,6 +26,10 @@ struct verb_domain_state {
 MUST_CHECK enum err verb_domain_state_read(struct verb *v, const char *domain, struct verb_domain_state *out);
 uint64_t verb_domain_version(const struct verb_domain_state *s);
 
+/* Whether the run that has added the domain may have ended before its DKIM keys: it has no keys, no users and no
+ * aliases, and is not relayed. The domain was read with its counts. */
+MUST_CHECK enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain, bool *out);
+
 extern const struct verb_cell verb_domain_cells[];
 /* Gives those fields, and the version. */
 void verb_domain_give(struct verb *v, const struct verb_domain_state *s);
