@@ -16,7 +16,7 @@
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/owner.h"
 #include "deploy/program/verbs/tenants/ties.h"
-#include "deploy/program/verbs/tokens/bearer.h"
+#include "deploy/program/verbs/users/remove.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/program/verbs/verb.h"
@@ -183,20 +183,12 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     return OK;
 }
 
-static enum err administrator_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
-{
-    (void)user;
-    return verb_administrator_guard(v, NULL, item->name);
-}
-
 static enum err names_check(struct verb *v, struct renaming *r)
 {
     const Pb__Tenant *owner;
     bool limited;
     TRY(arrival_plan(v, r, &limited));
-    if (verb_is_scoped(v)) {
-        TRY(verb_list_visit(v, USERS, r->old_domain, administrator_check, NULL));
-    }
+    TRY(verb_addresses_free_guard(v, r->old_domain));
     if (verb_is_scoped(v) && !r->names.keep_old) { /* a customer's rename changes no other owner's alias domain */
         TRY(verb_ties_check(v, r->old_domain, r->arrival.to));
     }

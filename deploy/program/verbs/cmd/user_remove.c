@@ -1,7 +1,6 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/resource.h"
-#include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/remove.h"
 
@@ -32,7 +31,7 @@ static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
-    TRY(verb_administrator_guard(v, "address", address));
+    TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
     enum err e = verb_user_remove(v, address, &r);
     if (r.dropped > 0) {

@@ -2,7 +2,7 @@
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/scope_change.h"
 #include "deploy/program/verbs/tenants/limits.h"
-#include "deploy/program/verbs/tokens/bearer.h"
+#include "deploy/program/verbs/users/remove.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"
 
@@ -101,7 +101,7 @@ static enum err user_rename_run(struct verb *v)
     if (verb_name_same(v, from, to)) {
         return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
     }
-    TRY(verb_administrator_guard(v, "address", from));
+    TRY(verb_address_free_guard(v, "address", from));
     enum err e = user_rename(v, &r);
     if (e != OK) {
         return rename_explain(v, &r, e);

@@ -2,8 +2,11 @@
 
 #include <stdio.h>
 
+#include "deploy/program/config.h"
 #include "deploy/program/verbs/access.h"
 #include "proto/base/clock.h"
+#include "proto/base/scope.h"
+#include "proto/message/mail_address.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define LAYERS_MAX 3
@@ -120,6 +123,42 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_limit_subject *su
         }
     }
     return OK;
+}
+
+/* The caller's configuration stands for that of the frontends. */
+static enum err own_limit_is_lower(struct verb *v, const struct layer *own, const char *domain, bool *out)
+{
+    struct layers above = {.n = 0};
+    SCOPED(config_fini) struct config config = {0};
+    TRY(verb_config(v, &config));
+    TRY(layers_load(v, &(struct verb_limit_subject){domain, domain, NULL}, &above));
+    const uint64_t configured[LIMIT_KINDS] = {[LIMIT_MESSAGES_HOUR] = config.limits_messages_hour,
+                                              [LIMIT_MESSAGES_DAY] = config.limits_messages_day,
+                                              [LIMIT_RECIPIENTS_HOUR] = config.limits_recipients_hour,
+                                              [LIMIT_RECIPIENTS_DAY] = config.limits_recipients_day,
+                                              [LIMIT_FAILED_PERCENT] = config.limits_failed_percent};
+    *out = false;
+    for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
+        const uint32_t *max = value_of(own->limits.each, kind);
+        const uint32_t *inherited = each_row(&above, kind).max;
+        uint64_t usual = configured[kind];
+        if (inherited != NULL) {
+            usual = *inherited;
+        }
+        *out = *out || (max != NULL && *max != 0 && (usual == 0 || *max < usual));
+    }
+    return OK;
+}
+
+enum err verb_limit_is_restricted(struct verb *v, const Pb__ResolvedTarget *user, bool *out)
+{
+    struct layer own = {.name = NULL};
+    TRY(layer_load(v, user->name, user, &own));
+    *out = own.counts->held[0] != '\0';
+    if (*out || own.limits.each == NULL) {
+        return OK;
+    }
+    return own_limit_is_lower(v, &own, mail_address_domain(user->name), out);
 }
 
 const char *verb_limit_used_text(const struct verb_limit_row *row, char out[16])

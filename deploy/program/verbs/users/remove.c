@@ -3,11 +3,49 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
+#include "deploy/program/verbs/sending/limit_use.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
+#include "storage/mailbox/key.h"
+
+enum err verb_address_free_guard(struct verb *v, const char *param, const char *address)
+{
+    const Pb__ResolvedTarget *user = NULL;
+    bool restricted = false;
+    TRY(verb_administrator_guard(v, param, address));
+    if (verb_is_scoped(v)) {
+        TRY(store_optional(verb_account_find(v, address, &user)));
+    }
+    if (user != NULL) {
+        TRY(store_optional(verb_limit_is_restricted(v, user, &restricted)));
+    }
+    if (!restricted) {
+        return OK;
+    }
+    verb_code(v, "sending_restricted");
+    return verb_fail(v, ERR_PERM, param,
+                     "%s is held or has a lowered sending limit, so only your provider can remove or rename it",
+                     verb_safe(&v->arena, user->name));
+}
+
+static enum err item_guard(struct verb *v, const Pb__DirectoryItem *item, void *user)
+{
+    (void)user;
+    return verb_address_free_guard(v, NULL, item->name);
+}
+
+enum err verb_addresses_free_guard(struct verb *v, const char *domain)
+{
+    if (!verb_is_scoped(v)) {
+        return OK;
+    }
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, item_guard, NULL);
+}
 
 static const char *account_words(struct verb *v, uint64_t account, uint64_t messages, uint64_t bytes)
 {

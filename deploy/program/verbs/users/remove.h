@@ -11,6 +11,12 @@ struct verb_removal {
     size_t erased;    /* accounts that were removed earlier */
 };
 
+/* Before a removal or a rename frees a user's address. It refuses a stronger administrator. To a customer it also
+ * refuses a user whose sending is restricted, since a new user with that address would not be. */
+MUST_CHECK enum err verb_address_free_guard(struct verb *v, const char *param, const char *address);
+/* The same for all users of a domain, if the caller is a customer. Resets the arena. */
+MUST_CHECK enum err verb_addresses_free_guard(struct verb *v, const char *domain);
+
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_user_remove(struct verb *v, const char *address, struct verb_removal *io);
 
