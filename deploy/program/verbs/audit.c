@@ -148,6 +148,19 @@ void verb_audit_scope(struct verb *v, const char *tenant, const char *name)
     }
 }
 
+enum err verb_audit_follower(struct verb *v, const Pb__Setting *setting, const char *before, const char *after)
+{
+    bool shown = false;
+    if (setting->route == NULL) {
+        TRY(verb_in_scope(v, setting->name, &shown));
+    }
+    verb_audit(v, setting->name, before, after);
+    if (!shown) {
+        verb_audit_scope(v, NULL, NULL);
+    }
+    return OK;
+}
+
 void verb_audit_with_read(struct verb_audit *a)
 {
     a->with_read = true;

@@ -11,6 +11,7 @@
 #define DEPLOY_PROGRAM_VERBS_AUDIT_H
 
 #include "deploy/program/verbs/call.h"
+#include "proto/schema/setting.pb-c.h"
 
 /* Describes a change that the next write makes; once for each, if it makes several. It may ask the directory whose the
  * subject is. The texts are copied, and cut at 1 KiB. That write fails instead of going without its line: with
@@ -26,6 +27,11 @@ void verb_audit(struct verb *v, const char *subject, const char *before, const c
  * belongs to the caller's scope. This names another owner for the change that was described last: a tenant, or a domain
  * or an address. With two NULLs no customer sees it. */
 void verb_audit_scope(struct verb *v, const char *tenant, const char *name);
+
+/* As verb_audit, for a user's grants or a route that a change of something else takes along. The line names the
+ * setting and its values, so no customer sees it if that is a route, or lies outside the caller's scope. */
+MUST_CHECK enum err verb_audit_follower(struct verb *v, const Pb__Setting *setting, const char *before,
+                                        const char *after);
 
 /* For writes that code of frontends makes: `describe` runs before each call, and may call verb_audit. NULL ends that.
  */

@@ -106,6 +106,13 @@ static enum err try_reader(struct verb *v, const char *local, const char *domain
     if (r->n_targets > 0 && (!r->targets[0]->relayed || r->n_aliases > 0 || strcmp(local, "postmaster") == 0)) {
         *io_address = address;
     }
+    for (size_t i = 0; i < r->n_nobody; i++) { /* a customer does not learn whether another's address exists */
+        bool own;
+        TRY(verb_in_scope(v, r->nobody[i], &own));
+        if (!own) {
+            *io_address = address;
+        }
+    }
     return OK;
 }
 

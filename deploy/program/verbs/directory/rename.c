@@ -332,7 +332,7 @@ static enum err senders_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     struct verb_targets old = senders_of(s);
     struct verb_targets made;
     TRY(senders_renamed(v, user, &old, &made));
-    verb_audit(v, s->name, verb_targets_text(v, &old), verb_targets_text(v, &made));
+    TRY(verb_audit_follower(v, s, verb_targets_text(v, &old), verb_targets_text(v, &made)));
     if (s->identities != NULL) {
         s->identities->grants = made.list;
         s->identities->n_grants = made.n;

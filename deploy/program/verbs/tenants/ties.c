@@ -130,8 +130,7 @@ static enum err grants_cut_edit(struct verb *v, Pb__OpSettingSet *op, void *user
     const char *before = grants_words(v, op->setting->identities);
     TRY(grants_filter(v, user, op->setting));
     op->remove = op->setting->identities->n_grants == 0;
-    verb_audit(v, op->setting->name, before, grants_words(v, op->setting->identities));
-    return OK;
+    return verb_audit_follower(v, op->setting, before, grants_words(v, op->setting->identities));
 }
 
 static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *user)
