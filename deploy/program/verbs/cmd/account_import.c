@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/users/import.h"
 #include "deploy/program/verbs/wording.h"
 #include "frontend/auth/credentials_hash.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define WHY_BYTES_MAX 8192
@@ -244,6 +245,23 @@ static enum err missing_check(struct verb *v, const struct verb_import_missing *
                      m->n_enabled, m->n_users, MISSING_PERCENT_MAX);
 }
 
+static enum err import_quotas_check(struct verb *v, const struct verb_import *job, const Pb__Tenant *tenant)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < job->set.n_entries && tenant->limits->quota_bytes != 0; i++) {
+        const struct import_entry *e = import_entry_at(&job->set, i);
+        if (job->found[i].account.v != 0 || (verb_import_changes(job, i) & CHANGE_USER_NEW) == 0) {
+            continue;
+        }
+        const uint64_t bytes = verb_import_new_quota(job, e).bytes;
+        if (bytes == 0) {
+            return verb_tenant_refusal(v, ERR_QUOTA, e->address, (struct verb_growth){.quota_bytes = &bytes});
+        }
+        sum += u64_min(bytes, UINT64_MAX - sum);
+    }
+    return verb_room_require(v, DIR_QUOTA_BYTES, tenant, sum);
+}
+
 /* Only for a customer, all of whose domains have one tenant. */
 static enum err import_room_check(struct verb *v, const struct verb_import *job)
 {
@@ -262,7 +280,8 @@ static enum err import_room_check(struct verb *v, const struct verb_import *job)
     }
     TRY(verb_tenant_by_id(v, verb_principal(v)->tenant_id, &tenant));
     TRY(verb_room_require(v, DIR_USERS, tenant, users));
-    return verb_room_require(v, DIR_ALIASES, tenant, aliases);
+    TRY(verb_room_require(v, DIR_ALIASES, tenant, aliases));
+    return import_quotas_check(v, job, tenant);
 }
 
 static enum err import_source_find(struct verb *v, struct verb_import *job)

@@ -79,6 +79,8 @@ MUST_CHECK enum err verb_import_plan_domains(struct verb *v, struct verb_import 
 unsigned verb_import_changes(const struct verb_import *job, size_t i);
 /* Threads for steps that call the node and may hash a password. */
 uint32_t verb_import_threads(const struct verb_import *job);
+/* What the entry's user gets if it is new. */
+struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e);
 /* Domains, then users, then aliases and lists. Each write is whole, so another run goes on where this one stopped. */
 MUST_CHECK enum err verb_import_apply(struct verb *v, struct verb_import *job);
 

@@ -94,7 +94,7 @@ static enum err clear_hash(struct verb *v, size_t i, void *user)
     return OK;
 }
 
-static struct verb_quota new_quota(const struct verb_import *job, const struct import_entry *e)
+struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e)
 {
     const struct verb_quota *usual = &job->domains[e->domain->index].quota;
     return (struct verb_quota){given_or(e->quota_bytes, usual->bytes), given_or(e->quota_messages, usual->messages)};
@@ -121,7 +121,7 @@ static enum err user_name(struct verb *v, size_t i, void *user, char **out)
 static struct verb_quota user_quota(size_t i, void *user)
 {
     const struct round *r = user;
-    return new_quota(r->job, r->users[i].entry);
+    return verb_import_new_quota(r->job, r->users[i].entry);
 }
 
 static enum err user_row(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row)
@@ -137,7 +137,7 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
     const struct round *r = user;
     const struct verb_import_found *found = &r->job->found[r->reserved[i].entry->index];
     Pb__OpAccountCreate row = PB__OP_ACCOUNT_CREATE__INIT;
-    const struct verb_quota quota = new_quota(r->job, r->reserved[i].entry);
+    const struct verb_quota quota = verb_import_new_quota(r->job, r->reserved[i].entry);
     row.account = found->account.v;
     row.quota_bytes = quota.bytes;
     row.quota_messages = quota.messages;
