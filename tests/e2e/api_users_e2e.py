@@ -244,6 +244,51 @@ class Users(TenantCase):
         self.provider.delete(path)
         self.provider.delete(path, 404)
 
+    def test_a_customer_cannot_free_an_address_whose_sending_is_restricted(self):
+        own, path = self.tenant("spam", "spam.test", "spare.test"), "/users/x@spam.test"
+        for name in "a", "x":
+            own.put(f"/users/{name}@spam.test", {})
+
+        def refused():
+            for answer in (own.delete(path, 403), own.post(path + "/rename", {"to": "y@spam.test"}, 403),
+                           own.delete("/domains/spam.test?recursive=true", 403), own.post("/domains/spam.test/rename", {"to": "spare.test"}, 403),
+                           own.post("/apply?prune=true", {"tenant": "spam", "users": []}, 403)):
+                self.assertEqual(answer["code"], "sending_restricted")
+            self.assertEqual([row["user"] for row in own.items("/users")], ["a@spam.test", "x@spam.test"])
+        self.provider.post("/queue/hold", {"account": "x@spam.test"})
+        refused()
+        self.provider.delete(path)
+        own.put(path, {})
+        self.provider.put(path + "/limits", {"recipients_hour": 499})
+        refused()
+        self.provider.put(path + "/limits", {"recipients_hour": 501, "messages_day": 0})
+        self.provider.put("/limits/spam.test", {"recipients_hour": 600})
+        refused()
+        self.provider.delete("/limits/spam.test")
+        own.delete(path)
+
+    def test_the_audit_log_does_not_name_what_follows_a_change_outside_the_scope(self):
+        own = self.tenant("mover", "mover.test", "ends.test")
+        self.b.put("/users/agent@b.test", {})
+        own.put("/users/x@mover.test", {})
+        self.provider.put("/users/agent@b.test/identities", {"grants": ["x@mover.test", "@ends.test"]})
+        self.server.ctl("route", "add", "secret", "--from", "x@mover.test,b.test", "--direct")
+        self.addCleanup(self.server.ctl, "route", "remove", "secret")
+        own.post("/users/x@mover.test/rename", {"to": "y@mover.test", "no_alias": True})
+        own.delete("/domains/ends.test")
+        self.assertEqual(self.provider.get("/users/agent@b.test/identities")["grants"], ["y@mover.test"])
+        self.assertNotRegex(json.dumps(own.items("/audit")), r"agent|secret|b\.test")
+        self.assertEqual([line["verb"] for line in self.provider.items("/audit?subject=agent@b.test")][:2], ["domain remove", "user rename"])
+
+    def test_dns_records_do_not_tell_whether_another_tenants_user_exists(self):
+        self.operator.patch("/public", {"hostname": "mx.provider.test"})
+        records = []
+        for target in "bob@b.test", "nobody@b.test":
+            self.a.put("/aliases/tls-reports@a.test", {"targets": [target]})
+            records.append(self.a.get("/domains/a.test/dns"))
+        self.a.delete("/aliases/tls-reports@a.test")
+        self.assertEqual(records[0], records[1])
+
     def test_shares_and_teams(self):
         self.a.put("/users/member@a.test", {})
         self.a.post("/teams/team@a.test/members", {"members": ["member"], "folders": ["Own"], "no_send": True}, 201)
@@ -279,6 +324,9 @@ class Users(TenantCase):
             self.assertEqual((problem["code"], words in problem["detail"]), ("quota_limit", True), problem)
         c.put("/users/gone@small.test", {"quota_bytes": 4})
         c.delete("/users/gone@small.test")
+        for quota, words in (7, "this needs 11 B more"), (0, "two@small.test: each user needs a quota"):
+            file = f"address,password,quota\none@small.test,*,4\ntwo@small.test,*,{quota}\n"
+            self.assertIn(words, c.post("/user-imports", {"file": file, "quota_unit": "B", "dry_run": True}, 409)["detail"])
         c.post("/user-imports", {"file": "address,password,quota\none@small.test,*,4\ntwo@small.test,*,4\n", "quota_unit": "B"})
         self.assertEqual(c.patch("/users/one@small.test", {"quota_bytes": 7, "disabled": True}, 409)["code"], "quota_limit")
         self.assertFalse(c.get("/users/one@small.test")["disabled"])
@@ -444,6 +492,33 @@ class Interrupted(TenantCase):
         self.assertEqual((killed, n > 8), (False, True))
         self.assertEqual(states, states[-2:] * n)
 
+    def test_a_domain_gets_its_keys_when_the_request_that_added_it_is_repeated(self):
+        def killed(name):
+            document = {"tenant": "keys", "domains": [{"domain": name}]}
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
+                self.server.ctl("domain", "set", name, "--tenant", "keys", check=False)
+            self.assertEqual(keys(name), 0)
+            return document
+
+        def keys(name):
+            return len(own.items(f"/domains/{name}/dkim"))
+        own = self.tenant("keys")
+        document = killed("applied.test")
+        self.assertEqual(own.post("/apply", own.get("/tenants/keys/state"))["changes"], [])
+        own.patch("/domains/applied.test", {})
+        own.put("/domains/applied.test", {"no_dkim": True})
+        self.assertEqual([(c["member"], c["after"]) for c in own.post("/apply", document)["changes"]], [("no_dkim", "false")])
+        self.assertEqual((keys("applied.test"), own.post("/apply", document)["changes"]), (2, []))
+        for name, repeat in (("put.test", lambda: self.provider.put("/domains/put.test", {"tenant": "keys"})),
+                             ("claimed.test", lambda: own.post("/domain-claims", {"domain": "claimed.test"}))):
+            killed(name)
+            repeat()
+            self.assertEqual(keys(name), 2)
+        killed("used.test")
+        own.put("/users/x@used.test", {})
+        own.put("/domains/used.test", {})
+        self.assertEqual(keys("used.test"), 0)
+
 
 class Many(TenantCase):
     """Prints its times. The bounds are for the release build, which PB_BIN must be then."""
@@ -469,6 +544,18 @@ class Many(TenantCase):
         self.assertEqual(self.timed(f"apply of {count} new users", 120, lambda: c.post("/apply", document))["added"], count)
         self.assertEqual(self.timed("the same again", 30, lambda: c.post("/apply", document))["changes"], [])
         self.assertEqual(c.get("/tenants/orders")["counts"]["users"], 2 * count)
+
+    def test_a_tenants_identities_are_found_among_those_of_others(self):
+        def fill(name, numbers):
+            users = [f"u{n:04}@{name}.test" for n in numbers]
+            self.tenant(name, f"{name}.test")
+            self.provider.post("/apply", {"tenant": name, "users": [{"user": user} for user in users + [f"a@{name}.test", f"z@{name}.test"]],
+                                          "identities": [{"user": user, "grants": [f"@{name}.test"]} for user in users]})
+            return name, users
+        for name, users in fill("crowd", range(1100)), fill("few", (0, 498, 499, 1099)), fill("none", ()):  # a page has 500
+            own = self.client("tenant", name)
+            for rows in own.items("/identities"), self.client("domain", f"{name}.test").items("/identities"), own.get(f"/tenants/{name}/state")["identities"]:
+                self.assertEqual([row["user"] for row in rows], users)
 
     def test_pages_and_searches_are_quick(self):
         count = 100000 if self.release else 21000  # more than one call searches

@@ -1,8 +1,10 @@
 /* A request of the API up to its verb's run: the route, the arguments, and the checks of their values. The input is
- * "METHOD TARGET", a line end, and the body. Each answer must be JSON. */
+ * "METHOD TARGET", a line end, and the body. Each answer must be JSON. The body of `apply` is also made into a plan,
+ * as far as that needs no storage. */
 extern "C" {
 #include "deploy/program/api/api_auth.h"
 #include "deploy/program/api/api_result.h"
+#include "deploy/program/verbs/apply/plan.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/http/http_json.h"
 #include "proto/base/assert.h"
@@ -20,6 +22,32 @@ static const struct api_routes *routes_get()
     return &all;
 }
 
+static const char present[] = R"({"tenant": "a", "limits": {"users": 2},
+    "domains": [{"domain": "a.test", "default_quota_bytes": 5}, {"domain": "b.test", "alias_of": "a.test"}],
+    "users": [{"user": "u@a.test", "quota_bytes": 5}, {"user": "v@a.test"}],
+    "aliases": [{"alias": "u@a.test", "targets": ["x@y.test"], "forward": true}, {"alias": "@a.test", "targets": ["u@a.test"]}],
+    "identities": [{"user": "u@a.test", "grants": ["@b.test"]}]})";
+static struct slice document;
+
+/* The plan ends at its first call to storage. Its limits are checked all the same. */
+static enum err document_plan(struct verb *v)
+{
+    SCOPED(verb_plan_fini) struct verb_plan plan = {};
+    plan.prune = verb_given(v, "prune");
+    TRY(verb_state_parse(v, document, &plan.wanted));
+    ASSERT(verb_state_parse(v, slice_str(present), &plan.present) == OK);
+    ASSERT(verb_plan_make(v, &plan) != OK);
+    for (size_t i = 0; i < plan.n_steps; i++) {
+        SCOPED_ARENA(arena, 1024 * 1024);
+        struct verb_binding b = {};
+        b.def = verb_state_kinds[plan.steps[i].kind].set;
+        b.arena = &arena;
+        ASSERT(verb_bind_json(&b, plan.steps[i].members) != ERR_INVAL || b.problem != nullptr);
+    }
+    plan.steps[0].present = nullptr; /* or its counts would be read */
+    return verb_plan_check_limits(v, &plan);
+}
+
 /* Some checks call storage, where there is no socket. */
 static void values_check(const struct api_route *route, const struct verb_binding *b, struct api_answer *out)
 {
@@ -31,6 +59,9 @@ static void values_check(const struct api_route *route, const struct verb_bindin
     caller.form = FORM_DATA;
     caller.user = &result;
     def.run = [](struct verb *) { return OK; };
+    if (strcmp(def.name, "apply") == 0) {
+        def.run = document_plan;
+    }
     def.media_type = nullptr;
     v.url = "ipc://";
     api_result_init(&result);
@@ -46,6 +77,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     r.query = piece_cut(&r.body, '\n');
     const struct slice method = piece_cut(&r.query, ' ');
     r.path = piece_cut(&r.query, '?');
+    document = r.body;
     r.content_type = slice_str(API_JSON_TYPE);
     r.route = api_routes_find(routes_get(), method, r.path);
     if (r.route == nullptr) {
