@@ -230,6 +230,16 @@ class Users(TenantCase):
         self.a.delete(path)
         self.assertEqual(self.provider.get(path)["grants"], ["@b.test"])
 
+    def test_a_grant_ends_with_the_user_that_it_names(self):
+        for name in "boss@a.test", "aide@z.test":
+            self.a.put(f"/users/{name}", {})
+        self.a.put("/users/aide@z.test/identities", {"grants": ["Boss@a.test", "desk@a.test"]})
+        admin = self.client("domain", "a.test")
+        admin.delete("/users/desk@a.test", 404)
+        admin.delete("/users/boss@a.test")
+        self.assertEqual(self.a.get("/users/aide@z.test/identities")["grants"], ["desk@a.test"])
+        self.a.delete("/users/aide@z.test")
+
     def test_limits_are_the_providers_and_totals_are_hidden(self):
         path = "/users/bob@b.test/limits"
         self.b.put(path, {"messages_day": 0}, 403)

@@ -64,7 +64,7 @@ STEPS = [
     Step("tenant set acme --users 2", [("acme", "", TERMS)]),
     Step("tenant set acme --users 2", []),
     Step("domain set acme.test --tenant acme --dmarc reject --no-dkim", [("acme.test", "", "hosted=yes tenant=acme"), ("acme.test", "mark", "reject")]),
-    Step("domain set acme.test --tenant acme --dmarc reject", []),
+    Step("domain set acme.test --tenant acme --dmarc reject --no-dkim", []),
     Step("claim add wish.test --tenant acme", [("acme", "", "claim=wish.test")]),
     Step("claim remove wish.test --tenant acme", [("acme", "claim=wish.test", "")]),
     Step("tenant remove acme --recursive", [("acme", TERMS, TERMS.replace("=no", "=yes")), ("acme", TERMS.replace("=no", "=yes"), ""),

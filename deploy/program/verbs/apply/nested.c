@@ -133,6 +133,11 @@ static struct verb_caller nested_caller(struct nested_call *c)
     return caller;
 }
 
+bool verb_is_nested(const struct verb *v)
+{
+    return v->caller->before_write == nested_before_write;
+}
+
 /* --- a run --- */
 
 static enum err nested_bind(struct nested_call *c)

@@ -25,6 +25,9 @@ struct verb_nested_end {
     char why[512];
 };
 
+/* Whether verb_nested_run runs this one. */
+bool verb_is_nested(const struct verb *v);
+
 /* Returns the verb's error, and leaves it to the caller to report it. Any of verb_parallel's threads may call it. */
 MUST_CHECK enum err verb_nested_run(struct verb *v, const struct verb_nested *n, struct verb_nested_end *out);
 

@@ -1,8 +1,12 @@
 #include <inttypes.h>
 
+#include "deploy/program/verbs/apply/nested.h"
+#include "deploy/program/verbs/directory/identity.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/remove.h"
+#include "storage/mailbox/key.h"
 
 /* The check of the address refuses "", which verb_removed_list takes for all. */
 static const struct verb_param params[] = {
@@ -27,12 +31,27 @@ static enum err removal_precondition(struct verb *v, const char *address)
     return verb_precondition(v, true, verb_user_version(user.row));
 }
 
+/* They would count for the address's next holder. They go first, so that a run can be repeated. The document of `apply`
+ * says itself who may send as whom. */
+static enum err others_grants_revoke(struct verb *v, const char *address)
+{
+    const Pb__ResolvedTarget *user = NULL;
+    if (!verb_is_nested(v)) {
+        TRY(store_optional(verb_account_find(v, address, &user)));
+    }
+    if (user == NULL) {
+        return OK;
+    }
+    return verb_identity_revoke_all(v, address);
+}
+
 static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
     TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
+    TRY(others_grants_revoke(v, address));
     enum err e = verb_user_remove(v, address, &r);
     if (r.dropped > 0) {
         verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);

@@ -5,9 +5,11 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/resource.h"
+#include "deploy/program/verbs/tenants/tenant.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
+#include "storage/mailbox/key.h"
 
 #define GRANTS_AT_ONCE_MAX 1000
 
@@ -190,6 +192,57 @@ enum err verb_identity_replace(struct verb *v, const char *address, const char *
         TRY(e);
     }
     return verb_identity_give(v, user->name);
+}
+
+/* --- all grants for an address --- */
+
+/* Takes them out of another user's list. ERR_NOTFOUND: it has none. */
+static enum err grants_strike(struct verb *v, const Pb__Setting *s, const char *address)
+{
+    const struct verb_texts old = grants_of(s);
+    size_t n = 0;
+    for (size_t i = 0; i < old.n; i++) {
+        if (!verb_name_same(v, old.list[i], address) || verb_name_same(v, s->name, address)) {
+            old.list[n++] = old.list[i];
+        }
+    }
+    if (n == old.n) {
+        return ERR_NOTFOUND;
+    }
+    s->identities->n_grants = n;
+    return OK;
+}
+
+static enum err grants_strike_edit(struct verb *v, Pb__OpSettingSet *op, void *address)
+{
+    struct verb_texts grants = grants_of(op->setting);
+    const char *before = verb_targets_text(v, &(struct verb_targets){grants.list, grants.n});
+    TRY(grants_strike(v, op->setting, address));
+    grants = grants_of(op->setting);
+    op->remove = grants.n == 0;
+    return verb_audit_follower(v, op->setting, before,
+                               verb_targets_text(v, &(struct verb_targets){grants.list, grants.n}));
+}
+
+static enum err grants_strike_visit(struct verb *v, const Pb__Setting *setting, void *address)
+{
+    enum err e = grants_strike(v, setting, address);
+    if (e == OK) {
+        e = verb_setting_change(v, setting->kind, setting->name, grants_strike_edit, address);
+    }
+    return store_optional(e);
+}
+
+enum err verb_identity_revoke_all(struct verb *v, const char *address)
+{
+    const Pb__HostedDomain *domain;
+    TRY(verb_domain_owner(v, address, &domain));
+    enum err e = verb_users_settings_visit(v, domain->tenant, PB__SETTING_KIND__SETTING_IDENTITIES, grants_strike_visit,
+                                           (void *)(uintptr_t)address);
+    if (e == ERR_UNSUPPORTED) { /* an older node has no settings */
+        return OK;
+    }
+    return e;
 }
 
 /* --- one grant, for other verbs --- */
