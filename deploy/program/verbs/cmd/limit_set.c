@@ -51,6 +51,10 @@ static enum err limit_set_run(struct verb *v)
     bool any = false;
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const char *name = verb_limit_names[kind].field;
+        uint64_t none;
+        if (verb_cleared(v, name) && verb_write_mode(v) == WRITE_MERGE) { /* for ctl that is `limit remove` */
+            return limit_check(v, verb_param_find(v->def, name), "", &none);
+        }
         pb__limit_value__init(&values[kind]);
         values[kind].value = (uint32_t)verb_number(v, name);
         if (verb_given(v, name)) {
