@@ -185,6 +185,7 @@ static enum err change_write(struct verb *v, const struct domain_change *c)
     TRY(verb_transfer_run(v, t));
     if (!t->exists) {
         verb_created(v);
+        verb_advise(v, "the domain %s is new", t->domain);
     }
     TRY(first_keys_write(v, c));
     TRY(settings_write(v, t->domain, c));

@@ -80,6 +80,7 @@ static enum err tenant_set_run(struct verb *v)
     TRY(verb_tenant_get(v, verb_text(v, "tenant"), &t));
     if (made) {
         verb_created(v);
+        verb_advise(v, "the tenant %s is new", t->name);
     }
     excess_warn(v, "domains", t->counts->domains, t->limits->domains);
     excess_warn(v, "users", t->counts->users, t->limits->users);
