@@ -8,9 +8,9 @@
 #include "storage/apply/event_log.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/restoring.h"
-#include "storage/apply/scope_check.h"
 #include "storage/apply/staging.h"
 #include "storage/apply/warning.h"
+#include "storage/directory/revocations.h"
 
 /* Old dedupe records that each entry drops from its account. */
 #define EXPIRE_PER_ENTRY 4
@@ -170,8 +170,8 @@ static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, con
                                const ProtobufCMessage *req, struct op_account *owner, const Pb__ScopeCheck *check)
 {
     enum err refused = fsm_gate(ox, op, owner);
-    if (refused == OK) {
-        refused = scope_check_verify(ox, check);
+    if (refused == OK && check != NULL) {
+        refused = revocations_verify(&ox->store, check, ox->head.entry_ms);
     }
     if (op_error_is_fatal(refused)) {
         return refused;
@@ -186,8 +186,13 @@ static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, con
 static enum err fsm_unpack(struct op_context *ox, const struct storage_op *op, struct slice bytes,
                            struct fsm_front *out_front, ProtobufCMessage **out)
 {
+    ProtobufCMessage *check = NULL;
+    struct slice packed;
     TRY(audit_stamp_take(ox, &bytes, &out_front->stamp));
-    TRY(scope_check_take(ox, &bytes, &out_front->check));
+    if (ox->head.level >= LEVEL_TENANTS && pb_front_split(&bytes, SCOPE_CHECK_FIELD, &packed)) {
+        TRY(pb_unpack(&pb__scope_check__descriptor, packed, ox->arena, &check));
+    }
+    out_front->check = (Pb__ScopeCheck *)(void *)check;
     return pb_unpack(method_info(op->method)->request, bytes, ox->arena, out);
 }
 

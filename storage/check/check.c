@@ -2,8 +2,8 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/restoring.h"
-#include "storage/apply/scope_check.h"
 #include "storage/check/check_internal.h"
+#include "storage/directory/revocations.h"
 
 /* --- the walk over a shard --- */
 
@@ -16,6 +16,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_CROSS_COPIES:
     case SHARD_DIRECTORY:
     case SHARD_REVOCATIONS:
+    case SHARD_DOMAIN_REMOVALS:
     case SHARD_ABUSE:
     case SHARD_HANDOFFS:
     case SHARD_PENDING:
@@ -101,7 +102,8 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
         check_problem_row(r, prefix, rest, "a row of no known table");
         return OK;
     }
-    if (rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct scope_revocation))) {
+    if ((rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct revocation))) ||
+        (rest.p[0] == SHARD_DOMAIN_REMOVALS && (rest.n != 3 || value.n != sizeof(struct domain_removal)))) {
         check_problem_row(r, prefix, rest, "a revocation of no known form");
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {

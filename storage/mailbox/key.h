@@ -26,29 +26,30 @@ struct store {
 /* Tables of the shard. */
 enum shard_table {
     SHARD_ACCOUNTS = 'a',
-    SHARD_AUDIT = 'A',         /* storage/audit/audit_rows.h */
-    SHARD_BODY_REFS = 'b',     /* index(8) ordinal(2) */
-    SHARD_COPIES = 'c',        /* account(8) copy id(16) */
-    SHARD_DIRECTORY = 'd',     /* directory table byte, ... */
-    SHARD_ABUSE = 'g',         /* storage/abuse/abuse_rows.h */
-    SHARD_HANDOFFS = 'h',      /* index(8) slot(4) piece(2) */
-    SHARD_HOLDS = 'H',         /* account(8): the account has a hold */
-    SHARD_ARRIVALS = 'i',      /* account(8) */
-    SHARD_KEPT = 'k',          /* ms(8) account(8): the account has kept rows of that time */
-    SHARD_KEPT_TOTAL = 'K',    /* one row */
-    SHARD_RESTORE = 'L',       /* one row */
-    SHARD_MOVES = 'o',         /* account(8) */
-    SHARD_PURGE = 'p',         /* account(8) mailbox(4) */
-    SHARD_PENDING = 'P',       /* index(8) shard(4) piece(2) */
-    SHARD_QUEUE_INDEX = 'q',   /* site(8) subqueue(1) due(8) account(8) email(8) parcel(4) */
-    SHARD_QUEUE_TOTAL = 'Q',   /* one row */
-    SHARD_REMOVED = 'r',       /* account(8) piece(2) */
-    SHARD_REMOVED_TIMES = 'R', /* ms(8) account(8) */
-    SHARD_STAGED = 's',        /* index(8) */
-    SHARD_STAGED_MAIL = 'S',   /* index(8) piece(2) */
-    SHARD_TRACES = 't',        /* storage/queue/trace.h */
-    SHARD_REVOCATIONS = 'v',   /* tenant(8) */
-    SHARD_CROSS_COPIES = 'x',  /* account(8): the account has rows in ACCOUNT_CROSS_COPIES */
+    SHARD_AUDIT = 'A',           /* storage/audit/audit_rows.h */
+    SHARD_BODY_REFS = 'b',       /* index(8) ordinal(2) */
+    SHARD_COPIES = 'c',          /* account(8) copy id(16) */
+    SHARD_DIRECTORY = 'd',       /* directory table byte, ... */
+    SHARD_ABUSE = 'g',           /* storage/abuse/abuse_rows.h */
+    SHARD_HANDOFFS = 'h',        /* index(8) slot(4) piece(2) */
+    SHARD_HOLDS = 'H',           /* account(8): the account has a hold */
+    SHARD_ARRIVALS = 'i',        /* account(8) */
+    SHARD_KEPT = 'k',            /* ms(8) account(8): the account has kept rows of that time */
+    SHARD_KEPT_TOTAL = 'K',      /* one row */
+    SHARD_RESTORE = 'L',         /* one row */
+    SHARD_MOVES = 'o',           /* account(8) */
+    SHARD_PURGE = 'p',           /* account(8) mailbox(4) */
+    SHARD_PENDING = 'P',         /* index(8) shard(4) piece(2) */
+    SHARD_QUEUE_INDEX = 'q',     /* site(8) subqueue(1) due(8) account(8) email(8) parcel(4) */
+    SHARD_QUEUE_TOTAL = 'Q',     /* one row */
+    SHARD_REMOVED = 'r',         /* account(8) piece(2) */
+    SHARD_REMOVED_TIMES = 'R',   /* ms(8) account(8) */
+    SHARD_STAGED = 's',          /* index(8) */
+    SHARD_STAGED_MAIL = 'S',     /* index(8) piece(2) */
+    SHARD_TRACES = 't',          /* storage/queue/trace.h */
+    SHARD_REVOCATIONS = 'v',     /* tenant(8) */
+    SHARD_DOMAIN_REMOVALS = 'V', /* slot(2) */
+    SHARD_CROSS_COPIES = 'x',    /* account(8): the account has rows in ACCOUNT_CROSS_COPIES */
 };
 
 /* Tables of an account, after 'a' account(8). Small hot rows are neighbours. */

@@ -3,19 +3,12 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/scope_noted.h"
 #include "deploy/program/verbs/note.h"
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "proto/message/mail_address.h"
 
 /* --- scopes --- */
 
-static bool is_get_route(const struct verb_def *def)
-{
-    return def != NULL && def->route != NULL && strncmp(def->route, "GET ", 4) == 0;
-}
-
-/* A GET asks after it has read, so it need not note what it only filters. */
 static enum err tenant_owns(struct verb *v, const char *domain, bool *out)
 {
     if (domain[0] == '\0' || strlen(domain) >= sizeof(v->looked_up)) {
@@ -27,11 +20,7 @@ static enum err tenant_owns(struct verb *v, const char *domain, bool *out)
         if (e != OK && e != ERR_NOTFOUND && e != ERR_INVAL) {
             return e;
         }
-        const bool own = e == OK && hosted->tenant != 0 && hosted->tenant == verb_principal(v)->tenant_id;
-        if (own && !is_get_route(v->def)) {
-            TRY(verb_scope_note(v, domain));
-        }
-        v->looked_up_in_scope = own;
+        v->looked_up_in_scope = e == OK && hosted->tenant != 0 && hosted->tenant == verb_principal(v)->tenant_id;
         snprintf(v->looked_up, sizeof(v->looked_up), "%s", domain);
     }
     *out = v->looked_up_in_scope;
@@ -79,7 +68,7 @@ enum err verb_scope_require(struct verb *v, const char *param, const char *name,
     bool inside;
     TRY(verb_in_scope(v, name, &inside));
     if (inside) {
-        return verb_scope_note(v, name);
+        return OK;
     }
     return outside_fail(v, param, owned);
 }
@@ -150,7 +139,7 @@ static bool is_named_subject(const struct verb_param *p)
 static enum err change_require(struct verb *v)
 {
     const struct verb_principal *who = verb_principal(v);
-    if ((v->def->traits & VERB_HARMLESS) != 0 || is_get_route(v->def)) {
+    if ((v->def->traits & VERB_HARMLESS) != 0 || (v->def->route != NULL && strncmp(v->def->route, "GET ", 4) == 0)) {
         return OK;
     }
     if (who->read_only) {
@@ -178,11 +167,7 @@ static enum err param_require(struct verb *v, const struct verb_param *p, const 
 enum err verb_access_check(struct verb *v)
 {
     const struct verb_param *params = v->def->params;
-    const struct verb_principal *who = verb_principal(v);
     v->looked_up[0] = '\0';
-    if (who->role == ROLE_DOMAIN || who->role == ROLE_USER) {
-        TRY(verb_scope_note(v, who->scope));
-    }
     for (size_t i = 0; params != NULL && params[i].name != NULL; i++) {
         if (is_named_subject(&params[i])) {
             TRY(names_require(v, &params[i], &v->given[i].texts));

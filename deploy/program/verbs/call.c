@@ -1,24 +1,55 @@
 #include "deploy/program/verbs/call.h"
 
+#include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit_words.h"
 #include "deploy/program/verbs/cluster/outage.h"
-#include "deploy/program/verbs/scope_noted.h"
 #include "deploy/program/verbs/note.h"
 #include "frontend/backend/gateway.h"
 #include "proto/base/fault.h"
 #include "proto/base/scope.h"
+#include "proto/schema/tenant.pb-c.h"
 #include "storage/directory/tables.h"
+#include "storage/mailbox/pb.h"
 
 #define CALL_MS 20000
 #define READ_LINES_MS 5000
 #define PAGES_MAX 1000
 #define WHY_BYTES_MAX 4096
 
+/* --- a customer's scope (storage/directory/revocations.h) --- */
+
+/* False: the caller has no scope. */
+static bool scope_check_make(const struct verb *v, Pb__ScopeCheck *out)
+{
+    const struct verb_principal *who = verb_principal(v);
+    pb__scope_check__init(out);
+    out->tenant = who->tenant_id;
+    out->serial = who->serial;
+    return who->scope != NULL;
+}
+
+enum err verb_scope_confirm(struct verb *v)
+{
+    Pb__ScopeCheck check;
+    Pb__ReadTenants read = PB__READ_TENANTS__INIT;
+    const struct backend_request req = {.method = METHOD_TENANTS, .message = &read.base, .caller = v};
+    SCOPED_ARENA(unwanted, v->arena.limit_bytes);
+    SCOPED_REPLY(reply);
+    if (!scope_check_make(v, &check) || v->backend == NULL) {
+        return OK;
+    }
+    read.check = &check;
+    return backend_call(v->backend, &req, &unwanted, &reply);
+}
+
 /* --- the client's hooks --- */
 
+/* An account's name may have been resolved after its domain has changed hands, which only the directory knows. */
 static enum err call_before(void *caller, const struct backend_request *req, struct buf *front)
 {
     struct verb *v = caller;
+    Pb__ScopeChecked checked = PB__SCOPE_CHECKED__INIT;
+    Pb__ScopeCheck check;
     if (!method_info(req->method)->write) {
         return verb_audit_pack(v->audit, req, front);
     }
@@ -26,8 +57,14 @@ static enum err call_before(void *caller, const struct backend_request *req, str
     if (v->caller->before_write != NULL) {
         TRY(v->caller->before_write(v));
     }
+    if (req->shard.v != 0) {
+        TRY(verb_scope_confirm(v));
+    }
     TRY(verb_audit_pack(v->audit, req, front));
-    return verb_scope_pack(v, req, front);
+    if (scope_check_make(v, &check)) {
+        checked.check = &check;
+    }
+    return pb_pack(&checked.base, front);
 }
 
 static bool call_gives_up(void *caller, const struct backend_request *req, struct shard_id shard, enum err e,

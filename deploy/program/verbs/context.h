@@ -74,7 +74,6 @@ struct verb {
     /* The last domain whose owner was looked up (access.c). */
     char looked_up[VERB_DOMAIN_BYTES];
     bool looked_up_in_scope;
-    struct buf noted_domains; /* the domains that must stay the caller's, each with its NUL (scope_noted.h) */
 
     /* The last error that the caller has been told of (note.h). */
     enum err reported;

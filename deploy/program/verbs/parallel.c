@@ -50,8 +50,6 @@ static void caller_begin(void *owner, void *memory)
     *v = *s->verb;
     v->audit = NULL;
     arena_init(&v->arena, s->verb->arena.limit_bytes);
-    buf_init(&v->noted_domains, s->verb->arena.limit_bytes);
-    steps_fail(s, v, buf_append_slice(&v->noted_domains, buf_slice(&s->verb->noted_domains)));
     steps_fail(s, v, verb_audit_new(v, &v->audit));
 }
 
@@ -60,7 +58,6 @@ static void caller_end(void *owner, void *memory)
     struct verb *v = memory;
     (void)owner;
     verb_audit_free(v->audit);
-    buf_fini(&v->noted_domains);
     arena_fini(&v->arena);
 }
 

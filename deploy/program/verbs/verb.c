@@ -1,7 +1,6 @@
 #include "deploy/program/verbs/verb.h"
 
 #include "deploy/program/verbs/audit.h"
-#include "deploy/program/verbs/scope_change.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/tls.h"
 
@@ -12,7 +11,6 @@ enum err verb_open(struct verb *v, const struct verb_caller *caller, const char 
     v->caller = caller;
     v->name = name;
     arena_init(&v->arena, ARENA_BYTES);
-    buf_init(&v->noted_domains, ARENA_BYTES);
     return verb_audit_new(v, &v->audit);
 }
 
@@ -23,20 +21,30 @@ void verb_close(struct verb *v)
     }
     rpc_tls_close(v->tls);
     verb_audit_free(v->audit);
-    buf_fini(&v->noted_domains);
     arena_fini(&v->arena);
 }
 
-static enum err checked_run(struct verb *v, struct arena *arena)
+static enum err checked_run(struct verb *v)
 {
-    TRY(verb_params_take(v, arena));
     TRY(verb_access_check(v));
     TRY(verb_params_check(v));
-    if ((v->def->traits & VERB_LONG) != 0) { /* a job may have waited for long */
-        TRY(verb_scope_confirm(v));
+    return v->def->run(v);
+}
+
+/* A failure's words may tell of what was read, too. */
+static enum err confirmed_run(struct verb *v, struct arena *arena)
+{
+    TRY(verb_params_take(v, arena));
+    const enum err e = checked_run(v);
+    if (e != OK && v->unanswered) {
+        return e;
     }
-    TRY(v->def->run(v));
-    TRY(verb_scope_confirm(v));
+    const enum err confirmed = verb_scope_confirm(v);
+    if (confirmed != OK && (e == OK || confirmed == ERR_EXPIRED)) {
+        verb_code(v, NULL);
+        return confirmed;
+    }
+    TRY(e);
     verb_end(v);
     return OK;
 }
@@ -49,7 +57,7 @@ enum verb_outcome verb_run(struct verb *v, const struct verb_def *def, const str
     v->args = args;
     v->n_args = n_args;
     v->given = given;
-    enum err e = checked_run(v, &arena);
+    enum err e = confirmed_run(v, &arena);
     verb_report(v, e, verb_subject(v));
     v->given = NULL;
     if (e == OK) {

@@ -2,6 +2,7 @@
  * A domain's first owner has its users and aliases counted, once. ERR_NOTFOUND, ERR_NONEMPTY (it still has accounts or
  * aliases), ERR_NOPARENT (the tenant), ERR_EXISTS, ERR_QUOTA, ERR_INVAL. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/revocations.h"
 #include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tokens.h"
@@ -111,11 +112,27 @@ static enum err domain_set_prepare(struct op_context *ox, const void *request, v
     }
     p->ledger = dir_op_ledger(ox);
     TRY(dir_domain_parse(ox->arena, slice_str(req->name), &name));
+    TRY(dir_serials_get(&ox->store, &p->serials));
     if (req->remove) {
         return removal_plan(ox, name, owner, p);
     }
-    TRY(dir_serials_get(&ox->store, &p->serials));
     return addition_plan(ox, name, owner, p);
+}
+
+/* It needs the domains' old rows. */
+static enum err serials_commit(struct op_context *ox, bool remove, struct plan *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        const struct spelling *d = &p->written[i];
+        if (remove) {
+            TRY(revocations_domain_removed(&ox->store, d->name,
+                                           (struct domain_removal){++p->serials.last, d->row.tenant}));
+        } else {
+            TRY(revocations_domain_given(&ox->store, d->name, d->row.generation));
+        }
+    }
+    p->serials.suspensions += p->suspends;
+    return dir_serials_put(&ox->store, &p->serials);
 }
 
 static enum err domain_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -128,6 +145,9 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     }
     ox->changed = true;
     TRY(dir_ledger_store(&p->ledger));
+    if (ox->head.level >= LEVEL_TENANTS) {
+        TRY(serials_commit(ox, req->remove, p));
+    }
     if (req->remove) {
         TRY(dir_settings_del_domain(&ox->store, p->written[0].name));
         TRY(dir_send_total_del(&ox->store, p->written[0].name));
@@ -137,11 +157,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     for (size_t i = 0; i < p->n; i++) {
         TRY(dir_domain_put(&ox->store, p->written[i].name, &p->written[i].row));
     }
-    if (ox->head.level < LEVEL_TENANTS) {
-        return OK;
-    }
-    p->serials.suspensions += p->suspends;
-    return dir_serials_put(&ox->store, &p->serials);
+    return OK;
 }
 
 STORAGE_OP(domain_set) = {

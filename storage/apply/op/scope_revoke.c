@@ -1,20 +1,24 @@
-/* OpScopeRevoke: the directory gives a new serial, and an account shard refuses the tenant's checks from before it. */
-#include "storage/apply/scope_check.h"
+/* OpScopeRevoke: refuses a tenant's requests that are under way. The directory gives the serial for the others. */
+#include "storage/apply/op.h"
+#include "storage/directory/revocations.h"
 #include "storage/directory/tenants.h"
 
 static enum err scope_revoke_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpScopeRevoke *req = request;
+    const uint64_t now_ms = ox->head.entry_ms;
     Pb__OpScopeRevokeResult answer = PB__OP_SCOPE_REVOKE_RESULT__INIT;
     struct dir_serials serials;
     (void)plan;
     ox->changed = true;
     if (ox->head.shard.v != 0) {
-        return scope_revocation_put(ox, req->tenant, req->serial);
+        return revocation_put(&ox->store, req->tenant, (struct revocation){req->serial, now_ms + REVOCATION_MS},
+                              now_ms);
     }
     TRY(dir_serials_get(&ox->store, &serials));
     answer.serial = ++serials.last;
     TRY(dir_serials_put(&ox->store, &serials));
+    TRY(revocation_put(&ox->store, req->tenant, (struct revocation){answer.serial, REVOCATION_NO_END}, now_ms));
     return pb_pack(&answer.base, result);
 }
 

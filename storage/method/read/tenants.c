@@ -1,4 +1,5 @@
-/* ReadTenants: one tenant, or a page of them. ERR_INVAL. */
+/* ReadTenants: one tenant, or a page of them. ERR_INVAL, ERR_EXPIRED. */
+#include "storage/directory/revocations.h"
 #include "storage/directory/tenants.h"
 #include "storage/method/name_page.h"
 
@@ -54,6 +55,9 @@ static enum err tenants_list(struct read_context *rc, const Pb__ReadTenants *req
     struct dir_tenant t;
     struct name_page page = {
         .after = req->after, .limit = req->limit, .n_taken = &l->answer.n_tenants, .visit = tenant_visit, .ctx = l};
+    if (req->check != NULL) {
+        return revocations_verify(&l->store, req->check, rc->wall_ms);
+    }
     if (req->id != 0) {
         TRY(dir_tenant_get(&l->store, req->id, &t));
         return tenant_add(l, &t);

@@ -9,6 +9,8 @@
 #include "storage/apply/fsm.h"
 #include "storage/apply/packed_check.h"
 #include "storage/apply/precheck.h"
+#include "storage/directory/revocations.h"
+#include "storage/mailbox/pb.h"
 #include "storage/mailbox/row.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
@@ -73,9 +75,12 @@ static bool level_allows(const struct proposer *p, unsigned method, struct slice
 static enum err check_bytes(const struct proposer *p, const struct rpc_request *r)
 {
     struct slice op = r->meta;
-    struct slice stamp;
-    if (audit_stamp_split(&op, &stamp) && node_table_level(p->cluster->table) < LEVEL_AUDIT) {
+    struct slice front;
+    if (audit_stamp_split(&op, &front) && node_table_level(p->cluster->table) < LEVEL_AUDIT) {
         return ERR_UNAVAILABLE; /* the node that has stamped it has heard of the level first */
+    }
+    if (pb_front_split(&op, SCOPE_CHECK_FIELD, &front) && node_table_level(p->cluster->table) < LEVEL_TENANTS) {
+        return ERR_UNAVAILABLE; /* so has the directory */
     }
     if (!level_allows(p, r->head.method, op)) {
         return ERR_UNSUPPORTED;

@@ -84,7 +84,7 @@ class Customers : public cluster::World
         case 2:
             return quota_reserve(name, accounts_[name], below(10));
         case 3:
-            return checked(alias_set(name), 1 + below(2), below(20), name.substr(2));
+            return checked(alias_set(name), 1 + below(2), below(40));
         case 4:
             return alias_set(name, true);
         case 5:

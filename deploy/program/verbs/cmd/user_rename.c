@@ -1,7 +1,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
-#include "deploy/program/verbs/scope_change.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/users/remove.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/verbs/users/account.h"

@@ -12,6 +12,9 @@ static enum err user_step(struct verb *v, size_t i, void *items)
 {
     struct verb_removal removal = {.erase = false};
     const char *name = ((Pb__DirectoryItem **)items)[i]->name;
+    if (verb_is_scoped(v)) { /* it may have got a role or a hold since all were checked */
+        TRY(verb_address_free_guard(v, NULL, name));
+    }
     return store_optional(verb_user_remove(v, name, &removal));
 }
 
@@ -21,7 +24,8 @@ static enum err alias_step(struct verb *v, size_t i, void *items)
     return store_optional(verb_alias_replace(v, name, &(struct verb_targets){.n = 0}, NULL));
 }
 
-/* The owner is read for each page, so a domain that moves to another tenant loses no more than that page. */
+/* The owner is read for each page, so a provider's removal takes no more than that page from a domain that has moved.
+ */
 static enum err first_page_read(struct verb *v, const Pb__HostedDomain *domain, Pb__ReadDirectoryList__What what,
                                 const Pb__ReadDirectoryListResult **out)
 {

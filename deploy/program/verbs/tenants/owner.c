@@ -5,9 +5,9 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
-#include "deploy/program/verbs/scope_change.h"
 #include "deploy/program/verbs/tenants/accounts.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/tenants/ties.h"
 
 enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out)

@@ -159,15 +159,12 @@ inline Request scope_revoke(uint64_t tenant = 0, uint64_t serial = 0)
 }
 
 /* The request as a customer sends it whose rights were read at this serial. */
-inline Request checked(const Request &r, uint64_t tenant, uint64_t serial, std::string domain = "")
+inline Request checked(const Request &r, uint64_t tenant, uint64_t serial)
 {
-    char *domains = domain.data();
     Pb__ScopeCheck check = PB__SCOPE_CHECK__INIT;
     Pb__ScopeChecked front = PB__SCOPE_CHECKED__INIT;
     check.tenant = tenant;
     check.serial = serial;
-    check.domains = &domains;
-    check.n_domains = !domain.empty();
     front.check = &check;
     return {r.method, request(r.method, front).op + r.op};
 }
@@ -210,7 +207,7 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             domain_give("example.test", two.id),
             domain_give("new.test", two.id, false, "empty.test"),
             scope_revoke(),
-            checked(quota_reserve("alice@example.test", 1, 2000), one.id, 0, "example.test")};
+            checked(quota_reserve("alice@example.test", 1, 2000), one.id, 0)};
 }
 
 } // namespace tenant_requests

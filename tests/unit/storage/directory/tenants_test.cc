@@ -1,7 +1,7 @@
 /* Tenants' counts and limits, for every operation that makes or takes a name. Each test ends with a check of the rows.
  */
 #include "proto/rpc/level.h"
-#include "storage/apply/scope_check.h"
+#include "storage/directory/revocations.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
 
@@ -275,20 +275,44 @@ TEST_F(Tenants, TheCheckFindsWrongCounts)
 TEST_F(Tenants, ACustomersWriteIsRefusedOnceItsDomainIsAnothers)
 {
     const uint64_t serial = owner("b.test").second;
-    const Request alias = checked(alias_set("x@a.test"), a, serial, "a.test");
-    ASSERT_EQ(OK, run(s, domain_set("a.test", true)));
-    EXPECT_EQ(OK, run(s, checked(alias_set("x@b.test"), b, serial, "a.test")));
-    ASSERT_EQ(OK, run(s, domain_give("a.test", b)));
-    EXPECT_EQ(ERR_EXPIRED, run(s, alias));
-    EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("x@a.test"), 0, serial, "a.test")));
-    EXPECT_EQ(ERR_INVAL, run(s, checked(alias_set("x@a.test"), a, serial, std::string(600, 'd'))));
-    EXPECT_EQ(1u, counts("b")[DIR_ALIASES]);
-    ASSERT_EQ(OK, run(s, domain_give("a.test", a)));
+    const Request alias = checked(alias_set("x@a.test"), a, serial);
     const struct entry_head head = s.head_of(alias.method, 0, {});
     EXPECT_EQ(OK, s.apply_head(head, alias.op).status);
-    ASSERT_EQ(OK, run(s, domain_give("a.test", 0)));
+    ASSERT_EQ(OK, run(s, domain_give("a.test", b)));
     EXPECT_EQ(OK, s.apply_head(head, alias.op).status) << "a retry learns that it was done";
-    EXPECT_EQ(ERR_EXPIRED, run(s, alias));
+    EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("y@a.test"), a, serial)));
+    EXPECT_EQ(1u, counts("b")[DIR_ALIASES]);
+    EXPECT_EQ(OK, run(s, checked(alias_set("y@a.test"), b, serial)));
+}
+
+TEST_F(Tenants, ARemovalRefusesItsOwnersRequestsOnlyWhenTheNameIsAddedAgain)
+{
+    const std::pair<std::string, std::string> names[] = {{"gone.test", "gone.test"},
+                                                         {"b\xc3\xbc"
+                                                          "cher.test",
+                                                          "xn--bcher-kva.test"}};
+    for (const auto &[removed, added] : names) {
+        ASSERT_EQ(OK, run(s, domain_give(removed, a)));
+        const Request early = checked(alias_set("x@a.test"), a, owner(removed).second);
+        ASSERT_EQ(OK, run(s, domain_set(removed, true)));
+        const std::string other = std::to_string(removed.size()) + ".test";
+        ASSERT_EQ(OK, run(s, domain_give(other, b)));
+        EXPECT_EQ(OK, run(s, early));
+        ASSERT_EQ(OK, run(s, domain_give(added, b)));
+        EXPECT_EQ(ERR_EXPIRED, run(s, early));
+        EXPECT_EQ(OK, run(s, checked(alias_set("x@a.test"), a, owner(other).second)));
+    }
+}
+
+TEST_F(Tenants, ARemovalThatLosesItsSlotRefusesAtOnce)
+{
+    ASSERT_EQ(OK, run(s, domain_give("xn--bcher-kva.test", a)));
+    ASSERT_EQ(OK, run(s, domain_give("xn--kln-sna.test", b)));
+    const uint64_t serial = owner("xn--kln-sna.test").second;
+    ASSERT_EQ(OK, run(s, domain_set("xn--bcher-kva.test", true)));
+    ASSERT_EQ(OK, run(s, domain_set("xn--kln-sna.test", true)));
+    EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("x@a.test"), a, serial)));
+    EXPECT_EQ(OK, run(s, checked(alias_set("x@b.test"), b, serial)));
 }
 
 TEST_F(Tenants, AnAccountShardRefusesWhatATenantBeganBeforeARevocation)
@@ -312,7 +336,7 @@ TEST_F(Tenants, AnAccountShardRefusesWhatATenantBeganBeforeARevocation)
     EXPECT_EQ(ERR_EXPIRED, write(a, before));
     EXPECT_EQ(OK, write(a, serial));
     EXPECT_EQ(OK, write(b, before));
-    EXPECT_EQ(OK, write(a, before, SCOPE_REVOCATION_MS));
+    EXPECT_EQ(OK, write(a, before, REVOCATION_MS));
     EXPECT_EQ("", accounts.check());
 }
 

@@ -1,32 +1,15 @@
-#include "deploy/program/verbs/scope_change.h"
+#include "deploy/program/verbs/tenants/revoke.h"
 
 #include "deploy/program/verbs/parallel.h"
-#include "deploy/program/verbs/scope_noted.h"
 #include "deploy/program/verbs/tenants/tenant.h"
-#include "storage/apply/scope_check.h"
-
-enum err verb_scope_confirm(struct verb *v)
-{
-    Pb__ScopeCheck check;
-    TRY(verb_scope_check(v, true, &v->arena, &check));
-    for (size_t i = 0; i < check.n_domains; i++) {
-        const Pb__HostedDomain *domain = NULL;
-        TRY(store_optional(verb_domain_owner(v, check.domains[i], &domain)));
-        if (domain != NULL && !scope_check_admits(&check, domain->tenant, domain->generation)) {
-            return ERR_EXPIRED;
-        }
-    }
-    return OK;
-}
-
-/* --- revocations --- */
+#include "storage/mailbox/key.h"
 
 static enum err revocation_make(struct verb *v, uint64_t tenant, Pb__OpScopeRevoke *out)
 {
     ProtobufCMessage *reply = NULL;
     pb__op_scope_revoke__init(out);
-    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &out->base, &reply));
     out->tenant = tenant;
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &out->base, &reply));
     out->serial = ((const Pb__OpScopeRevokeResult *)(const void *)reply)->serial;
     return OK;
 }
