@@ -77,6 +77,8 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     case METHOD_MOVE_START: /* only so many accounts leave at a time */
     case METHOD_QUEUE_CHANGE:
         return shared_if(named);
+    case METHOD_SCOPE_REVOKE: /* later writes were refused for it */
+        return BACKUP_RELEVANCE_OWN;
     default:
         break;
     }

@@ -7,6 +7,7 @@
 #include "storage/directory/cluster.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/ahead.h"
+#include "tests/unit/storage/directory/tenant_requests.h"
 
 using namespace backup_test;
 
@@ -629,6 +630,18 @@ TEST_F(MovedMail, OneAccountHasWhatItGotBeforeTheDirectoryHeardOfItsMove)
     append(1);
     take(true);
     EXPECT_EQ(2, messages_alone(1, BACKUP_NOW));
+}
+
+TEST_F(MovedMail, OneAccountDoesNotGetAWriteThatARevocationHasRefused)
+{
+    using namespace tenant_requests;
+    Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
+    op.account = 1;
+    ASSERT_EQ(OK, send(1, METHOD_SCOPE_REVOKE, 0, scope_revoke(7, 2).op).status);
+    ASSERT_EQ(ERR_EXPIRED,
+              send(1, METHOD_ACCOUNT_REMOVE, 1, checked(request(METHOD_ACCOUNT_REMOVE, op), 7, 1).op).status);
+    take(true);
+    EXPECT_EQ(1, messages_alone(1, BACKUP_NOW));
 }
 
 /* The start of a cross copy changes no MODSEQ, and the older copy is in the shard whose files end later. */
