@@ -169,9 +169,12 @@ struct fsm_front {
 static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, const struct storage_op *op,
                                const ProtobufCMessage *req, struct op_account *owner, const Pb__ScopeCheck *check)
 {
-    enum err refused = fsm_gate(ox, op, owner);
-    if (refused == OK && check != NULL) {
+    enum err refused = OK;
+    if (check != NULL) { /* first, since the account's next shard may have no revocation */
         refused = revocations_verify(&ox->store, check, ox->head.entry_ms);
+    }
+    if (refused == OK) {
+        refused = fsm_gate(ox, op, owner);
     }
     if (op_error_is_fatal(refused)) {
         return refused;

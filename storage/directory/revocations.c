@@ -80,9 +80,13 @@ static enum err removal_settle(const struct store *s, const struct key *slot)
 
 enum err revocations_domain_removed(const struct store *s, struct slice domain, struct domain_removal r)
 {
+    struct domain_removal before = r;
     struct key slot;
     removal_key(&slot, s, domain);
-    TRY(store_optional(removal_settle(s, &slot)));
+    TRY(store_optional(store_get_row(s, &slot, &before, sizeof(before))));
+    if (before.tenant != r.tenant) {
+        TRY(removal_settle(s, &slot));
+    }
     return store_put_row(s, &slot, &r, sizeof(r));
 }
 

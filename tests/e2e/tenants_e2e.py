@@ -190,7 +190,7 @@ class Owners(Tenants):
 class UnderWay(Tenants):
     """The old owner's request is held up between the API and storage, after its rights were checked."""
 
-    ALIAS_SET, SCRIPT_PUT, RESOLVE, DIRECTORY_LIST = 4, 25, 128, 129  # proto/rpc/method.h
+    ALIAS_SET, SCRIPT_PUT, APP_PASSWORD_SET, RESOLVE, DIRECTORY_LIST = 4, 25, 45, 128, 129  # proto/rpc/method.h
     SCRIPT = {"text": 'redirect "old@elsewhere.test";'}
 
     @classmethod
@@ -214,18 +214,21 @@ class UnderWay(Tenants):
     def test_it_changes_nothing_of_the_new_owner_and_reads_nothing(self):
         old = self.order("old", "moved.test", "readded.test", "read.test", "again.test")
         new = self.order("new")
-        for address in ("ann@moved.test", "bob@old.test", "cat@old.test"):
+        for address in ("ann@moved.test", "bob@old.test", "cat@old.test", "eve@old.test"):
             self.user(old, address)
+        eve = self.json("user", "show", "eve@old.test")["account"]
         moved = self.api.token("domain", "moved.test")
         for method, octets, request, *changes in (
             (self.ALIAS_SET, b"all@", lambda: moved.call("PUT", "/aliases/all@moved.test", {"targets": ["old@elsewhere.test"]}),
              "domain set moved.test --tenant new"),
             (self.ALIAS_SET, b"all@", lambda: old.call("PUT", "/aliases/all@readded.test", {"targets": ["old@elsewhere.test"]}),
              "domain remove readded.test", "domain set readded.test --tenant new --no-dkim"),
-            (self.RESOLVE, b"dan@", lambda: old.call("PUT", "/users/dan@again.test/scripts/late", self.SCRIPT),
+            (self.RESOLVE, b"dan@", lambda: old.call("POST", "/users/dan@again.test/app-passwords", {"name": "late"}),
              "domain remove again.test", "domain set again.test --tenant new --no-dkim", "user import dan@again.test"),
             (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/bob@old.test/scripts/late", self.SCRIPT),
              "user rename bob@old.test bob@new.test"),
+            (self.APP_PASSWORD_SET, b"late", lambda: old.call("POST", "/users/eve@old.test/app-passwords", {"name": "late"}),
+             "user remove eve@old.test", f"user restore eve@old.test --as eve@new.test --account {eve}"),
             (self.DIRECTORY_LIST, b"read.test", lambda: old.call("GET", "/aliases"),
              "domain set read.test --tenant new", "alias add secret@read.test new@elsewhere.test"),
             (self.SCRIPT_PUT, b"late", lambda: old.call("PUT", "/users/cat@old.test/scripts/late", self.SCRIPT),
@@ -234,7 +237,8 @@ class UnderWay(Tenants):
             with self.subTest(changes[0]):
                 self.assertEqual(self.overtaken(method, octets, request, *changes), 503)
         self.assertEqual([a["alias"] for a in new.items("/aliases")], ["bob@old.test", "secret@read.test"])
-        self.assertEqual([new.items(f"/users/{address}/scripts") for address in ("bob@new.test", "cat@old.test", "dan@again.test")], [[]] * 3)
+        self.assertEqual([new.items(f"/users/{address}/scripts") for address in ("bob@new.test", "cat@old.test")], [[], []])
+        self.assertEqual([new.items(f"/users/{address}/app-passwords") for address in ("dan@again.test", "eve@new.test")], [[], []])
 
     def test_other_tenants_and_later_requests_are_not_hindered(self):
         first, second = self.order("first", "leaves.test"), self.order("second")

@@ -44,12 +44,16 @@ enum err verb_scope_confirm(struct verb *v)
 
 /* --- the client's hooks --- */
 
-/* An account's name may have been resolved after its domain has changed hands, which only the directory knows. */
+/* An account's name may have been resolved after its domain has changed hands, which only the directory knows. The line
+ * of a kick that was made is stored in any case. */
 static enum err call_before(void *caller, const struct backend_request *req, struct buf *front)
 {
     struct verb *v = caller;
     Pb__ScopeChecked checked = PB__SCOPE_CHECKED__INIT;
     Pb__ScopeCheck check;
+    if (req->method == METHOD_SESSION_KICK) {
+        TRY(verb_scope_confirm(v));
+    }
     if (!method_info(req->method)->write) {
         return verb_audit_pack(v->audit, req, front);
     }
@@ -61,7 +65,7 @@ static enum err call_before(void *caller, const struct backend_request *req, str
         TRY(verb_scope_confirm(v));
     }
     TRY(verb_audit_pack(v->audit, req, front));
-    if (scope_check_make(v, &check)) {
+    if (scope_check_make(v, &check) && req->method != METHOD_AUDIT_ADD) {
         checked.check = &check;
     }
     return pb_pack(&checked.base, front);

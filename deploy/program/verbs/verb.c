@@ -40,7 +40,7 @@ static enum err confirmed_run(struct verb *v, struct arena *arena)
         return e;
     }
     const enum err confirmed = verb_scope_confirm(v);
-    if (confirmed != OK && (e == OK || confirmed == ERR_EXPIRED)) {
+    if (confirmed != OK) {
         verb_code(v, NULL);
         return confirmed;
     }

@@ -6,9 +6,11 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "deploy/program/verbs/users/share.h"
+#include "proto/message/mail_address.h"
 #include "storage/directory/directory.h"
 
 #define LOCKED_TRIES 600
@@ -161,6 +163,15 @@ static enum err kept_owner_check(struct verb *v, const struct restoring *r)
     return OK;
 }
 
+static enum err former_owner_revoke(struct verb *v, const struct restoring *r)
+{
+    Pb__HostedDomain left = PB__HOSTED_DOMAIN__INIT;
+    left.name = (char *)(uintptr_t)mail_address_domain(r->found->name);
+    left.tenant = r->found->tenant;
+    left.generation = r->found->generation;
+    return verb_scope_revoke_unless_kept(v, &left, r->name, r->shard, (struct account_id){r->found->account});
+}
+
 static enum err user_restore(struct verb *v, const char *address, const char *as, struct restoring *r)
 {
     char *old_name;
@@ -171,6 +182,9 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
         return ERR_NOTFOUND;
     }
     TRY(kept_owner_check(v, r));
+    if (!verb_is_scoped(v)) { /* a customer restores only its own */
+        TRY(former_owner_revoke(v, r));
+    }
     TRY(name_give(v, r));
     enum err e = account_revive(v, r);
     if (e == ERR_NOTFOUND) {

@@ -29,22 +29,20 @@ enum err verb_scope_revoke(struct verb *v, uint64_t tenant)
     return verb_parallel(v, VERB_CALLERS, shards, revocation_send, &revocation);
 }
 
-/* Domains without a tenant are customers by themselves. A cluster without tenants has no tokens. */
-enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char *to, struct shard_id shard,
-                                   struct account_id account)
+/* Domains without a tenant are customers by themselves. */
+enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *left, const char *to,
+                                       struct shard_id shard, struct account_id account)
 {
-    const Pb__HostedDomain *left = NULL;
     const Pb__HostedDomain *joined;
     Pb__OpScopeRevoke revocation;
     enum err e = verb_require(v, FEATURE_TENANTS);
-    if (e == ERR_UNSUPPORTED) {
+    if (e == ERR_UNSUPPORTED) { /* such a cluster has no tokens */
         return OK;
     }
     TRY(e);
-    TRY(store_optional(verb_domain_owner(v, from, &left))); /* a repeated rename may find it gone */
     TRY(verb_domain_owner(v, to, &joined));
-    if (left == NULL ||
-        (left->tenant == joined->tenant && (left->tenant != 0 || strcmp(left->name, joined->name) == 0))) {
+    if (verb_domain_inherits(joined, left->tenant, left->generation) &&
+        (left->tenant != 0 || strcmp(left->name, joined->name) == 0)) {
         return OK;
     }
     if (account.v == 0) {
@@ -52,4 +50,15 @@ enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char 
     }
     TRY(revocation_make(v, left->tenant, &revocation));
     return verb_call(v, shard, account, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
+}
+
+enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char *to, struct shard_id shard,
+                                   struct account_id account)
+{
+    const Pb__HostedDomain *left;
+    enum err e = verb_domain_owner(v, from, &left);
+    if (e != OK) {
+        return store_optional(e); /* a repeated rename may find it gone */
+    }
+    return verb_scope_revoke_unless_kept(v, left, to, shard, account);
 }

@@ -307,9 +307,12 @@ TEST_F(Tenants, ARemovalRefusesItsOwnersRequestsOnlyWhenTheNameIsAddedAgain)
 TEST_F(Tenants, ARemovalThatLosesItsSlotRefusesAtOnce)
 {
     ASSERT_EQ(OK, run(s, domain_give("xn--bcher-kva.test", a)));
+    ASSERT_EQ(OK, run(s, domain_give("xn--mnchen-3ya.test", a)));
     ASSERT_EQ(OK, run(s, domain_give("xn--kln-sna.test", b)));
     const uint64_t serial = owner("xn--kln-sna.test").second;
     ASSERT_EQ(OK, run(s, domain_set("xn--bcher-kva.test", true)));
+    ASSERT_EQ(OK, run(s, domain_set("xn--mnchen-3ya.test", true)));
+    EXPECT_EQ(OK, run(s, checked(alias_set("x@a.test"), a, serial)));
     ASSERT_EQ(OK, run(s, domain_set("xn--kln-sna.test", true)));
     EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("x@a.test"), a, serial)));
     EXPECT_EQ(OK, run(s, checked(alias_set("x@b.test"), b, serial)));
