@@ -67,7 +67,7 @@ class Audit(Tenants):
         self.assertEqual({line["domain"] for line in self.a.items("/audit")}, {"", "a.test", "a2.test"})
         self.assertEqual(self.b.items("/audit?subject=one@a2.test"), [])
         self.b.get("/audit?domain=a2.test", want=404)
-        self.assertIn('"claimed_client":"127.0.0.1"', self.server.processes[0].log())
+        self.server.await_log('"claimed_client":"127.0.0.1"')
 
     def test_a_link_does_not_tell_a_customer_who_made_it(self):
         link = self.provider.post("/login-links", {"role": "tenant", "scope": "b"})["link"]
@@ -250,7 +250,7 @@ class ApiCa(unittest.TestCase):
                       ["mail", "export", "v@t.test", os.path.join(server.folder, "maildir")]):
             r = server.ctl_over_tcp("api-1", *words)
             self.assertEqual((r.returncode, "permi" in r.stdout or "operator" in r.stdout), (1, True), (words, r.stdout))
-        self.assertIn("the API asked for what only operators may", server.logs())
+        server.await_log("the API asked for what only operators may")
 
     @staticmethod
     def others(path):

@@ -137,7 +137,7 @@ class ClusterTls(case.ServerCase):
         self.until(lambda: "rpc.tls_failed" in p.log())
         time.sleep(2)
         self.assertFalse(self.ready(p))
-        self.assertIn("rpc.refused", self.server.processes[0].log())
+        self.server.await_log("rpc.refused")
         self.assertEqual(self.server.get("/readyz")[0], 200)
 
     def test_a_frontend_without_tls_gets_nothing(self):
@@ -179,7 +179,7 @@ class ClusterTls(case.ServerCase):
             r = self.ctl_over_tcp("frontend-1", *words, stdin="taken over\n")
             self.assertEqual(r.returncode, 1, (words, r.stdout))
             self.assertNotIn("no answer", r.stdout, words)
-        self.assertIn("rpc.forbidden", self.server.processes[0].log())
+        self.server.await_log("rpc.forbidden")
         self.wire_imap("alice").must("NOOP")
 
     def test_a_frontend_replaces_an_imported_hash_at_the_first_login(self):
@@ -247,7 +247,7 @@ class WithoutOperators(case.unittest.TestCase):
         server.start()
         r = server.ctl_over_tcp("frontend-1", "domain", "add", "example.test")
         self.assertEqual(r.returncode, 0, r.stdout)
-        self.assertIn('"event":"cluster.operators"', server.processes[0].log())
+        server.await_log('"event":"cluster.operators"')
         server.stop()
 
 

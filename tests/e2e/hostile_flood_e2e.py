@@ -110,7 +110,7 @@ class FewFiles(case.ServerCase):
             socks.append(s)
         self.assertEqual(greeted, room)
         self.assertEqual(self.server.get("/readyz")[0], 200)
-        self.assertIn("frontend.files", self.server.logs())
+        self.server.await_log("frontend.files")
         for s in socks:
             s.close()
 

@@ -126,7 +126,7 @@ class Events(Scripted):
         for mailbox in "Sent", "Drafts":
             self.c.append(mailbox, message("one"))
             self.assertEqual(self.flags(mailbox), [set()])
-        self.assertIn("imap.sieve", self.server.logs())
+        self.server.await_log("imap.sieve")
 
     def test_a_message_that_ends_within_its_header(self):
         self.watch("INBOX", 'if header :is "subject" "cut" { addflag "found"; }')

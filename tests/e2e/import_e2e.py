@@ -96,7 +96,7 @@ class Runs(Import):
         self.deliver("postmaster", b"Subject: hello\r\n\r\n")
         self.assertEqual(self.session("alice@example.test", "pass word").select()[1], [b"1"])
         self.assertTrue(self.session("bob@example.test", "correct horse"))
-        self.assertRegex(self.server.logs(), r'"verb":"account import","subject":"alice@example.test".*scheme=SSHA256')
+        self.server.await_log(r'"verb":"account import","subject":"alice@example.test".*scheme=SSHA256')
         self.assertNotRegex(self.server.logs(), "correct horse|wUSagoTZ")
         with open(os.path.join(self.server.data, "volume.mdb"), "rb") as f:
             self.assertNotIn(b"correct horse", f.read())

@@ -286,7 +286,7 @@ class NoSpoolFolder(case.ServerCase):
     def test_large_mail_waits_in_memory_and_the_log_says_so(self):
         self.smtp().sendmail("a@nowhere.test", [self.address("alice")], Spool.LARGE)
         self.assertTrue(self.body_of(self.imap("alice", "INBOX"), 1).endswith(Spool.LARGE))
-        self.assertIn('"event":"smtp.spool"', self.server.logs())
+        self.server.await_log('"event":"smtp.spool"')
 
 
 class Off(case.ServerCase):

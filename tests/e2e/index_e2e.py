@@ -249,7 +249,7 @@ class OlderMail(Index):
         shutil.copytree(self.server.data, copy, ignore=shutil.ignore_patterns("text.mdb", "ctl.sock"))
         self.server.start()
         self.go_back(lambda: self.restore(backup, self.server.data))
-        self.assertIn("it is of another store", self.server.logs())
+        self.server.await_log("it is of another store")
         self.stop()
         shutil.rmtree(self.server.data)
         shutil.copytree(copy, self.server.data)

@@ -64,7 +64,7 @@ class Generated(Tools, api.ApiCase):
         (self.folder / "tsconfig.json").write_text(json.dumps({"compilerOptions": options, "files": ["openapi_client.mts"]}))
         self.node("node_modules/typescript/bin/tsc")
         self.assertIn("all done", self.node("openapi_client.mjs", self.api.url, self.provider.token))
-        self.assertIn('"subject":"ann@acme.test"', self.server.logs())
+        self.server.await_log('"subject":"ann@acme.test"')
         self.assertEqual(self.provider.items("/tenants"), [])
 
 

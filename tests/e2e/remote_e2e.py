@@ -310,7 +310,7 @@ class Tls(ProxyCase):
         self.imap(*user).must("LOGOUT")
         self.server.ctl("source", "add", "other", *options, "--ca-file", self.server.ca, "--replace")
         eventually(lambda: self.imap_answer(*user) == "NO UNAVAILABLE", "the new setting")
-        self.assertIn("TLS has failed", self.server.logs())
+        self.server.await_log("TLS has failed")
 
 
 if __name__ == "__main__":

@@ -73,7 +73,7 @@ class Filing(SieveCase):
             client.sendmail(sender, [user], note(user, "List-Id: Our garden <Garden.lists.example.org>\r\n", sender))
         self.deliver(user, note(user))
         self.assertEqual(self.where(user), {"Lists/garden": 3, "INBOX": 1})
-        self.assertRegex(self.server.logs(), rf"sieve\.run.*{user}.*fileinto Lists/garden")
+        self.server.await_log(rf"sieve\.run.*{user}.*fileinto Lists/garden")
         self.assertGreaterEqual(self.metric('pillarbox_sieve_actions_total{action="fileinto"}'), 3)
 
     def test_a_first_script_and_each_change_hold_for_the_next_message(self):
@@ -150,7 +150,7 @@ class Filing(SieveCase):
             for octets in [note(user) for _ in range(5)]:
                 list(pool.map(lambda client: client.sendmail(STRANGER, [user], octets), clients))
         self.assertEqual(self.where(user), {"INBOX": 5})
-        self.assertIn("message not stored, as a script asks", self.server.logs())
+        self.server.await_log("message not stored, as a script asks")
 
     def test_a_full_mailbox_does_none_of_the_actions_so_the_next_try_does_all(self):
         target, sender = fresh(), fresh()
@@ -387,7 +387,7 @@ class Sending(SieveCase):
         for _ in range(5):
             self.deliver(user, note(user))
         self.assertEqual((self.queued(), self.where(user)), ([target] * 3, {"INBOX": 5}))
-        self.assertRegex(self.server.logs(), rf"sieve\.unsent.*{target}.*replies_hour")
+        self.server.await_log(rf"sieve\.unsent.*{target}.*replies_hour")
         self.server.ctl("queue", "release", "--from", user)
         self.assertEqual(len(self.left(target)), 3)
 

@@ -237,6 +237,14 @@ class Server:
                 out.append(f"[{name}]\n{f.read()}")
         return "\n".join(out)
 
+    def await_log(self, pattern):
+        """A thread of its own writes the log, so a reply can overtake its line."""
+        deadline = time.monotonic() + START_S
+        while not re.search(pattern, self.logs()):
+            if time.monotonic() > deadline:
+                raise ServerError(f"the log has no {pattern}\n{self.logs()[-8000:]}")
+            time.sleep(0.05)
+
     # --- what an operator does ---
 
     def get(self, path):
