@@ -459,8 +459,8 @@ void World::check_empty()
             bool body = key[0] == 'B' || key[0] == 'Q';
             bool shard_account = key == std::string("Sa\0\0\0\0\0\0\0\0A", 11);
             bool directory = s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("cCOdG", key[2]) != nullptr;
-            bool noted = key.compare(0, 2, "Sg") == 0 || /* only later notes, counts, lines and tokens drop these */
-                         (s == 0 && key.compare(0, 2, "SA") == 0) ||
+            bool noted = key.compare(0, 2, "Sg") == 0 || /* only later rows of their kind drop or replace these */
+                         (s == 0 && key[0] == 'S' && strchr("AvV", key[1]) != nullptr) ||
                          (s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("wWxk", key[2]) != nullptr);
             noted =
                 noted || key == "SQ" || key.compare(0, 2, "St") == 0; /* the queue's totals and traces of warnings */
