@@ -158,14 +158,14 @@ export const long = {
   },
 
   async aLateAnswerLeavesTheNextScreenAlone(tab, world) {
-    await world.customer('late', ['office', 'sales']);
-    await tab.go(await world.link('tenant', 'late'));
-    const changes = [['Change space', 'Save', {}, 'is changed'], ['Rename', 'Rename', { 'New address': 'desk@late.example' }, 'is renamed']];
+    await world.customer('tardy', ['office', 'sales']);
+    await tab.go(await world.link('tenant', 'tardy'));
+    const changes = [['Change space', 'Save', {}, 'is changed'], ['Rename', 'Rename', { 'New address': 'desk@tardy.example' }, 'is renamed']];
     for (const [opener, submit, values, message] of changes) {
-      await tab.go('#/users/office@late.example');
+      await tab.go('#/users/office@tardy.example');
       const held = new Promise((resolve) => { tab.page.route('**/v1/users/office@**', resolve, { times: 1 }); });
       await tab.ask(opener, submit, values);
-      await tab.go('#/users/sales@late.example/away');
+      await tab.go('#/users/sales@tardy.example/away');
       await tab.field('Message').fill('Half written');
       await (await held).continue();
       await tab.sees(message);
