@@ -9,6 +9,7 @@ import os
 import signal
 import socket
 import time
+import timeit
 
 import api
 import case
@@ -327,9 +328,8 @@ class Jobs(Customers):
 
     def test_a_job_tells_its_progress_and_a_repeat_finishes_it_after_a_restart(self):
         own = self.order("c")
-        began = time.monotonic()
-        own.patch("/users/first@c.test", {"password": PASSWORD})
-        n = max(30, int(12 / (time.monotonic() - began)))  # some seconds of hashing, on any machine
+        fastest_s = min(timeit.repeat(lambda: own.patch("/users/first@c.test", {"password": PASSWORD}), number=1, repeat=5))
+        n = max(100, int(12 / fastest_s))  # some seconds of hashing, on any machine
         body = {"file": "".join(f"u{i}@c.test:{{PLAIN}}{PASSWORD}{i}\n" for i in range(n)), "format": "passwd"}
         job = own.post("/user-imports", body, 202)
         progress = eventually(lambda: (p := own.get("/jobs/" + job["id"]).get("progress")) and p["done"] and p, "progress")
