@@ -4,6 +4,7 @@
 The cluster reports its state correctly within seconds. Healthy nodes accept mail for every account all the time. The last node that
 is left becomes a cluster with all acknowledged mail. libfaketime gives a process another clock."""
 
+import errno
 import os
 import re
 import subprocess
@@ -110,9 +111,18 @@ class Health:
     def a_disk_is_full(self):
         wait_for("node 2 leads something", lambda: self.leads(2) > 0, BACK_S)
         room = os.path.join(self.c.dir, "node-2", "ballast")
-        with open(room, "wb") as f:
-            st = os.statvfs(os.path.dirname(room))
-            os.posix_fallocate(f.fileno(), 0, st.f_bavail * st.f_frsize - 4096 * 64)
+
+        def filled():
+            """The node writes meanwhile, so what was free may no longer be."""
+            with open(room, "wb") as f:
+                st = os.statvfs(os.path.dirname(room))
+                try:
+                    os.posix_fallocate(f.fileno(), 0, st.f_bavail * st.f_frsize - 4096 * 64)
+                except OSError as e:
+                    assert e.errno == errno.ENOSPC, e
+                    return False
+            return True
+        wait_for("the disk is filled", filled, TOLD_S)
         wait_for("the disk is told of", lambda: "disk=full" in self.state("node", "list")[1], TOLD_S, lambda: self.state("node", "list"))
         wait_for("the others lead", lambda: self.leads(2) == 0, TOLD_S, self.c.logs)
         assert "disk is full" in self.ready_text(2), self.ready_text(2)
