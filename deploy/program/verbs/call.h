@@ -25,7 +25,7 @@ struct verb_exchange {
 MUST_CHECK enum err verb_exchange(struct verb *v, const struct verb_exchange *x);
 /* Each call checks the features that it needs. This is for a verb whose first writes need less than its later ones. */
 MUST_CHECK enum err verb_require(struct verb *v, enum feature feature);
-/* ERR_EXPIRED: what has been read may no longer be the customer's. Each write makes sure of that by itself. */
+/* Confirms a customer's reads. ERR_EXPIRED: its tenant has lost a domain or a user since its rights were read. */
 MUST_CHECK enum err verb_scope_confirm(struct verb *v);
 /* The client itself, for code that was written for frontends. It knows the cluster's features and time of now. */
 MUST_CHECK enum err verb_backend(struct verb *v, struct backend **out);
