@@ -234,11 +234,16 @@ class Users(TenantCase):
         for name in "boss@a.test", "aide@z.test":
             self.a.put(f"/users/{name}", {})
         self.a.put("/users/aide@z.test/identities", {"grants": ["Boss@a.test", "desk@a.test"]})
+        self.provider.put("/users/guest@b.test", {})
+        self.provider.put("/users/guest@b.test/identities", {"grants": ["boss@a.test", "desk@a.test"]})
         admin = self.client("domain", "a.test")
         admin.delete("/users/desk@a.test", 404)
         admin.delete("/users/boss@a.test")
         self.assertEqual(self.a.get("/users/aide@z.test/identities")["grants"], ["desk@a.test"])
+        self.assertEqual(self.provider.get("/users/guest@b.test/identities")["grants"], ["desk@a.test"])
+        self.assertNotIn("guest@", str(self.a.items("/audit")))
         self.a.delete("/users/aide@z.test")
+        self.provider.delete("/users/guest@b.test")
 
     def test_limits_are_the_providers_and_totals_are_hidden(self):
         path = "/users/bob@b.test/limits"
@@ -430,10 +435,14 @@ class Apply(TenantCase):
         less = {"tenant": "acme", "domains": [{"domain": "acme.test"}], "users": [{"user": "ann@acme.test"}, {"user": "info@acme.test"}],
                 "aliases": [{"alias": "bob@acme.test", "targets": ["info@acme.test"]}]}
         own.post("/apply", less, 422)
+        self.provider.put("/domains/guests.test", {"no_dkim": True})
+        self.provider.put("/users/guest@guests.test", {})
+        self.provider.put("/users/guest@guests.test/identities", {"grants": ["bob@acme.test"]})
         self.assertEqual(self.changes(own.post("/apply?prune=true", less)),
                          [("remove", "domain", "alt.test"), ("add", "user", "info@acme.test"), ("remove", "user", "bob@acme.test"),
                           ("add", "alias", "bob@acme.test"), ("remove", "alias", "info@acme.test")])
         self.assertEqual([a["alias"] for a in own.items("/aliases")], ["ann@acme.test", "bob@acme.test"])
+        self.assertEqual(self.provider.get("/users/guest@guests.test/identities")["grants"], [])
         self.assertEqual(own.post("/apply?prune=true", b"\xef\xbb\xbf" + json.dumps(less).encode())["changes"], [])
         verbs = {"apply user add", "apply user change", "apply user remove", "apply alias add"}
         eventually(lambda: {line["verb"] for line in own.items("/audit?subject=bob@acme.test")} >= verbs, "lines that say what was done")

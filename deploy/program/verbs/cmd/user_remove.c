@@ -32,17 +32,15 @@ static enum err removal_precondition(struct verb *v, const char *address)
 }
 
 /* They would count for the address's next holder. They go first, so that a run can be repeated. The document of `apply`
- * says itself who may send as whom. */
+ * says itself what the tenant's own users may. */
 static enum err others_grants_revoke(struct verb *v, const char *address)
 {
     const Pb__ResolvedTarget *user = NULL;
-    if (!verb_is_nested(v)) {
-        TRY(store_optional(verb_account_find(v, address, &user)));
-    }
+    TRY(store_optional(verb_account_find(v, address, &user)));
     if (user == NULL) {
         return OK;
     }
-    return verb_identity_revoke_all(v, address);
+    return verb_identity_revoke_all(v, address, verb_is_nested(v));
 }
 
 static enum err user_remove_run(struct verb *v)

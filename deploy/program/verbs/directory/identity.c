@@ -224,21 +224,37 @@ static enum err grants_strike_edit(struct verb *v, Pb__OpSettingSet *op, void *a
                                verb_targets_text(v, &(struct verb_targets){grants.list, grants.n}));
 }
 
-static enum err grants_strike_visit(struct verb *v, const Pb__Setting *setting, void *address)
+struct grants_striking {
+    const char *address;
+    uint64_t spared; /* a tenant; 0: none */
+};
+
+static enum err grants_strike_one(struct verb *v, const Pb__Setting *setting, const struct grants_striking *s)
 {
-    enum err e = grants_strike(v, setting, address);
-    if (e == OK) {
-        e = verb_setting_change(v, setting->kind, setting->name, grants_strike_edit, address);
+    const Pb__HostedDomain *holder;
+    TRY(grants_strike(v, setting, s->address));
+    TRY(verb_domain_owner(v, setting->name, &holder));
+    if (s->spared != 0 && holder->tenant == s->spared) {
+        return OK;
     }
-    return store_optional(e);
+    return verb_setting_change(v, setting->kind, setting->name, grants_strike_edit, (void *)(uintptr_t)s->address);
 }
 
-enum err verb_identity_revoke_all(struct verb *v, const char *address)
+static enum err grants_strike_visit(struct verb *v, const Pb__Setting *setting, void *striking)
 {
+    return store_optional(grants_strike_one(v, setting, striking));
+}
+
+/* A provider may have given one to any user of the cluster. */
+enum err verb_identity_revoke_all(struct verb *v, const char *address, bool spare_tenant)
+{
+    struct grants_striking s = {.address = address};
     const Pb__HostedDomain *domain;
-    TRY(verb_domain_owner(v, address, &domain));
-    enum err e = verb_users_settings_visit(v, domain->tenant, PB__SETTING_KIND__SETTING_IDENTITIES, grants_strike_visit,
-                                           (void *)(uintptr_t)address);
+    if (spare_tenant) {
+        TRY(verb_domain_owner(v, address, &domain));
+        s.spared = domain->tenant;
+    }
+    enum err e = verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, grants_strike_visit, &s);
     if (e == ERR_UNSUPPORTED) { /* an older node has no settings */
         return OK;
     }
