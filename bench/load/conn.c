@@ -141,6 +141,14 @@ static uint64_t store_sequence(const struct conn *c)
     return (c->ops / 2 * sharing + c->index / o->users) % o->messages + 1;
 }
 
+static const char *flip(const struct conn *c)
+{
+    const struct options *o = c->run->o;
+    bool *flagged = &c->run->flagged[(c->user - o->user_first) * o->messages + c->sequence - 1];
+    *flagged = !*flagged;
+    return *flagged ? "+FLAGS" : "-FLAGS";
+}
+
 static const char *value_of(const struct conn *c, char which, char *room, size_t cap)
 {
     const struct options *o = c->run->o;
@@ -154,6 +162,8 @@ static const char *value_of(const struct conn *c, char which, char *room, size_t
         return o->mailbox;
     case 'f':
         return c->ops % 2 == 0 ? "+FLAGS" : "-FLAGS";
+    case 't':
+        return flip(c);
     case 'u':
     case 'r':
         number = which == 'u' ? c->user : c->recipient;
@@ -301,8 +311,20 @@ void conn_enter_busy(struct conn *c, uint64_t now_us)
     step_begin(c);
 }
 
+void conn_enter_poll(struct conn *c)
+{
+    ASSERT(c->state == CONN_WATCH);
+    c->state = CONN_POLL;
+    c->step = steps_imap_noop;
+    step_begin(c);
+}
+
 static void steps_end(struct conn *c, uint64_t now_us)
 {
+    if (c->state == CONN_POLL) {
+        c->state = CONN_WATCH;
+        return;
+    }
     if (c->state == CONN_SETUP) {
         run_setup_done(c->run, c, now_us);
         return;

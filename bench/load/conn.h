@@ -21,7 +21,8 @@ enum conn_state {
     CONN_SETUP, /* runs the work's setup */
     CONN_READY, /* waits for its next operation */
     CONN_BUSY,  /* runs an operation */
-    CONN_WATCH, /* in IDLE; what arrives are untagged responses */
+    CONN_WATCH, /* in IDLE, or between two NOOPs; what arrives are untagged responses */
+    CONN_POLL,  /* a watcher that waits for the answer to its NOOP */
 };
 
 enum { CONN_HEAD_BYTES = 512 };
@@ -42,7 +43,7 @@ struct conn {
     uint64_t ops;
     uint64_t number; /* of the operation among all */
     uint64_t op_start_us;
-    uint64_t due_us;   /* CONN_READY: not before */
+    uint64_t due_us;   /* CONN_READY, CONN_WATCH: not before */
     uint64_t op_bytes; /* of this operation's answers */
     uint64_t reply_bytes_last;
     size_t head_n;
@@ -57,6 +58,7 @@ void conn_fini(struct conn *c);
 /* Connects and runs the setup, if there is one; else the connection is ready. */
 void conn_enter_setup(struct conn *c);
 void conn_enter_busy(struct conn *c, uint64_t now_us);
+void conn_enter_poll(struct conn *c);
 void conn_on_event(struct conn *c, uint32_t events, uint64_t now_us);
 
 #ifdef __cplusplus

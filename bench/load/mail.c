@@ -8,7 +8,9 @@
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 
-/* @N is a place for N digits of the number, @2 the number modulo 100 (senders). */
+enum { LATE_ONE_IN = 251 }; /* dated 24 May, the others 14 May */
+
+/* @N is a place for N digits of the number, @2 the number modulo 100 (senders), @1 a digit of the day. */
 static const char headers[] = "Return-Path: <bounce-@9@lists.sender@2.example>\r\n"
                               "Received: from relay7.sender@2.example (relay7.sender@2.example [192.0.2.17])\r\n"
                               "\tby mx1.example.test (Postfix) with ESMTPS id 4Zq@9\r\n"
@@ -21,7 +23,7 @@ static const char headers[] = "Return-Path: <bounce-@9@lists.sender@2.example>\r
                               "From: \"Sender Number @2\" <news@sender@2.example>\r\n"
                               "To: \"A. Recipient\" <user@example.test>, second.reader@example.test\r\n"
                               "Subject: =?utf-8?Q?Gr=C3=BC=C3=9Fe?= and the report number @9 of the week\r\n"
-                              "Date: Tue, 14 May 2024 09:41:20 +0200\r\n"
+                              "Date: @14 May 2024 09:41:20 +0200\r\n"
                               "Message-ID: <20240514.@9.load@sender@2.example>\r\n"
                               "In-Reply-To: <20240513.1@example.test>\r\n"
                               "References: <20240512.1@example.test> <20240513.1@example.test>\r\n"
@@ -144,6 +146,9 @@ void mail_vary(struct mail *m, uint64_t number)
 {
     for (size_t i = 0; i < m->patches_n; i++) {
         uint64_t v = number % m->patches[i].modulus;
+        if (m->patches[i].digits == 1) {
+            v = number % LATE_ONE_IN == 0 ? 2 : 1;
+        }
         for (unsigned d = m->patches[i].digits; d > 0; d--) {
             m->bytes[m->patches[i].at + d - 1] = (char)('0' + v % 10);
             v /= 10;

@@ -1,6 +1,6 @@
 /* A message as people get them: trace and signature headers, multipart/alternative with a text and an HTML part, and an
- * attachment when there is room. Made once; before each use its counters (Message-ID, Subject, sender, a line of each
- * part) are overwritten in place. No line starts with a dot, so that SMTP and IMAP send the same bytes. */
+ * attachment when there is room. Made once; before each use its counters (Message-ID, Subject, Date, sender, a line of
+ * each part) are overwritten in place. No line starts with a dot, so that SMTP and IMAP send the same bytes. */
 #ifndef BENCH_LOAD_MAIL_H
 #define BENCH_LOAD_MAIL_H
 

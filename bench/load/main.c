@@ -11,6 +11,9 @@ static void print_watchers(const struct run *r)
     if (r->o->watchers == 0) {
         return;
     }
+    if (r->o->poll_ms > 0) {
+        printf(", \"polls\": %llu", (unsigned long long)r->polls);
+    }
     double kib = (double)r->pss_watchers_kib - (double)r->pss_before_kib;
     printf(", \"watchers\": %llu, \"pss_per_watcher_kib\": %.1f, \"notices\": %llu, \"notice_p50_ms\": %.3f, "
            "\"notice_p99_ms\": %.3f, \"notice_max_ms\": %.3f",

@@ -46,6 +46,7 @@ static const struct option_row rows[] = {
     NUM("interval-ms", interval_ms, 0, "pause of a connection after each operation"),
     NUM("watchers", watchers, 0, "further connections that IDLE in the users' mailbox; times from delivery to notice"),
     NUM("watch-port", watch_port, 0, "IMAP port of the watchers"),
+    NUM("poll-ms", poll_ms, 0, "the watchers send a NOOP at this interval instead of IDLE"),
     NUM("delivered-port", delivered_port, 0,
         "port of IMAP (at most 64 users) or of the sink: the work ends when all that was accepted has arrived there"),
     NUM("deadline", deadline_seconds, 300, "seconds after which the whole run has failed"),

@@ -34,6 +34,7 @@ struct options {
     uint64_t interval_ms;
     uint64_t watchers;
     uint64_t watch_port;
+    uint64_t poll_ms;
     uint64_t delivered_port;
     uint64_t deadline_seconds;
     uint64_t seed;

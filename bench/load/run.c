@@ -49,15 +49,17 @@ void run_init(struct run *r, const struct options *o)
     r->conns_n = o->connections + o->watchers;
     r->conns = mem_calloc((size_t)r->conns_n, sizeof(*r->conns));
     r->sent_us = mem_calloc((size_t)o->users, sizeof(*r->sent_us));
+    r->flagged = mem_calloc((size_t)(o->users * o->messages), sizeof(*r->flagged));
     r->epoll = epoll_create1(EPOLL_CLOEXEC);
-    if (r->conns == NULL || r->sent_us == NULL || r->epoll < 0) {
+    if (r->conns == NULL || r->sent_us == NULL || r->flagged == NULL || r->epoll < 0) {
         die("no memory for %llu connections", (unsigned long long)r->conns_n);
     }
     rng_seeded_init(&r->rng, o->seed);
+    const struct step *watch = o->poll_ms > 0 ? steps_imap_select : steps_imap_idle;
     for (uint64_t i = 0; i < r->conns_n; i++) {
         bool watcher = i >= o->connections;
         conn_init(&r->conns[i], r, watcher ? i - o->connections : i, (uint16_t)(watcher ? o->watch_port : o->port),
-                  watcher ? steps_imap_idle : o->work->setup);
+                  watcher ? watch : o->work->setup);
         if (!watcher && sends_mail(o->work) && o->mail[0] != '\0') {
             mail_load(&r->conns[i].mail, o->mail);
         } else if (!watcher && sends_mail(o->work)) {
@@ -73,6 +75,7 @@ void run_fini(struct run *r)
     }
     mem_free(r->conns);
     mem_free(r->sent_us);
+    mem_free(r->flagged);
     close(r->epoll);
 }
 
@@ -191,13 +194,27 @@ static void wake_paused(struct run *r, uint64_t now_us)
     }
 }
 
+/* The watchers' turns are spread over the interval. A watcher that is still waiting for its answer misses turns. */
+static void poll_watchers(struct run *r, uint64_t now_us)
+{
+    uint64_t interval_us = r->o->poll_ms * 1000;
+    for (uint64_t i = r->o->connections; interval_us > 0 && r->phase >= RUN_WARM && i < r->conns_n; i++) {
+        struct conn *c = &r->conns[i];
+        if (c->state == CONN_WATCH && c->due_us <= now_us) {
+            c->due_us = now_us + interval_us - (now_us + c->index * interval_us / r->o->watchers) % interval_us;
+            r->polls += r->phase == RUN_MEASURE;
+            conn_enter_poll(c);
+        }
+    }
+}
+
 void run_all(struct run *r)
 {
     struct epoll_event events[EVENTS_MAX];
     uint64_t start_us = clock_perf_us();
     r->pss_before_kib = r->o->watchers > 0 ? server_stat_pss_kib(&r->stat) : 0;
     while (r->phase != RUN_DONE) {
-        int n = epoll_wait(r->epoll, events, EVENTS_MAX, r->o->interval_ms > 0 ? 1 : 50);
+        int n = epoll_wait(r->epoll, events, EVENTS_MAX, r->o->interval_ms > 0 || r->o->poll_ms > 0 ? 1 : 50);
         if (n < 0 && errno != EINTR) {
             die("epoll_wait: %s", strerror(errno));
         }
@@ -209,6 +226,7 @@ void run_all(struct run *r)
         }
         uint64_t now_us = clock_perf_us();
         wake_paused(r, now_us);
+        poll_watchers(r, now_us);
         advance(r, now_us);
         if (now_us - start_us > r->o->deadline_seconds * SECOND_US) {
             die("%s: not done after %llu s", r->o->work->name, (unsigned long long)r->o->deadline_seconds);

@@ -45,6 +45,8 @@ struct run {
     uint64_t delivered_before;
     uint64_t *sent_us; /* for each user: when the last message was sent; NULL without watchers */
     uint64_t notices;
+    uint64_t polls;      /* NOOPs of the watchers in the measurement */
+    bool *flagged;       /* for each user and message */
     struct gap gap;      /* between two completed operations of any connections */
     uint64_t longest_us; /* the longest operation; one that is unanswered at the end counts with its age */
     struct hist latency;

@@ -39,6 +39,11 @@ const struct step steps_imap_idle[] = {
     {0},
 };
 
+const struct step steps_imap_noop[] = {
+    {REPLY_TAG "NOOP\r\n", REPLY_TAGGED},
+    {0},
+};
+
 /* The INBOX, whatever --mailbox says. */
 const struct step steps_imap_inbox[] = {
     {"", REPLY_LINE},

@@ -6,6 +6,7 @@
  *   $s  a sequence number at random, $w and $e the first and last of 50 at random
  *   $i  the repetition of a repeated step (from 1)
  *   $q  the sequence number of this connection's STORE, $f what it does: sets the flag, then clears it again
+ *   $t  what flips the flag of message $s, if all flags were cleared before the run
  *   $l  bytes of the message, $d a date, $k a number below 100
  *   $$  a dollar
  * and the message follows it when `message` says how it ends. */
@@ -55,6 +56,7 @@ extern const struct step steps_imap_login[];
 extern const struct step steps_imap_select[];
 extern const struct step steps_imap_inbox[];
 extern const struct step steps_imap_idle[];
+extern const struct step steps_imap_noop[];
 /* One message to another domain. */
 extern const struct step steps_mail_out[];
 

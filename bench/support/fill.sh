@@ -40,6 +40,12 @@ fill_many() {
   fill "$1" append --port "$(imap "$1")" --user-first 401 --connections 8 --ops "$many" --seed 9
 }
 
+# u0411..u0414: INBOX of $many messages each.
+fill_four() {
+  say "$1: 4 mailboxes of $many messages"
+  fill "$1" append --port "$(imap "$1")" --user-first 411 --users 4 --connections 8 --ops-each $((many / 2)) --seed 11
+}
+
 # u0402: INBOX of 500 messages of 64 KiB.
 fill_bodies() {
   say "$1: 500 messages of 64 KiB"

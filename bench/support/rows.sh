@@ -34,9 +34,12 @@ fetch_body|fetch_body|bodies|$all dovecot_zstd|--connections 4 --user-first 402 
 store_1|store|small|$sync|--connections 1 --user-first 301 --messages 100 --watchers 1
 store_16|store|small|$sync|--connections 16 --user-first 301 --users 16 --messages 100 --watchers 16
 store_shared|store|small|$sync|--connections 4 --user-first 301 --messages 100 --watchers 2
+store_4_mailboxes|store_flip|four|$sync|--connections 4 --user-first 411 --users 4 --messages $many --watchers 8 --poll-ms 25
+store_1_mailbox|store_flip|four|$sync|--connections 4 --user-first 411 --messages $many --watchers 2 --poll-ms 25
 store_fetch|store_fetch|small|$sync|--connections 1 --user-first 301 --messages 100
 search_header|search_header|many|$all|--connections 4 --user-first 401 --messages $many
 search_date|search_date|many|$all|--connections 4 --user-first 401 --messages $many
+search_sent|search_sent|four|$all|--connections 4 --user-first 411 --users 4 --messages $many
 login|login|users|$all|--connections 16 --users 200
 pop3|pop3|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
 pop3_poll|pop3_poll|small|$all|--connections 8 --user-first 301 --users 16 --messages 100
