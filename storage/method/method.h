@@ -20,6 +20,7 @@ struct guest;
 struct node_info;
 struct pop3_locks;
 struct proxy_table;
+struct search_cache;
 struct verified_table;
 struct session_table;
 struct text_use;
@@ -44,6 +45,7 @@ struct read_context {
     struct arena *arena;            /* the call's */
     const struct guest *guest;      /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
     struct text_use *text;          /* the call's; storage/text/text_index.h */
+    struct search_cache *searched;  /* storage/search/search_cache.h */
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */
