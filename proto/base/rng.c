@@ -1,16 +1,25 @@
 #include "proto/base/rng.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <sys/random.h>
 
 #include "proto/base/assert.h"
 #include "proto/base/bytes.h"
 #include "proto/base/minmax.h"
 
-static void system_fill(struct rng *r, void *p, size_t n)
+#define AHEAD_BYTES 512
+#define DRAW_BYTES_MAX 16 /* of what was read ahead: ids. Keys come straight from the kernel */
+
+/* Each request draws an id or two, so a thread reads many with one system call. */
+static _Thread_local struct {
+    uint8_t bytes[AHEAD_BYTES];
+    size_t left;
+} ahead;
+
+static void kernel_fill(void *p, size_t n)
 {
     uint8_t *at = p;
-    (void)r;
     while (n > 0) {
         ssize_t got = getrandom(at, n, 0);
         if (got < 0) {
@@ -20,6 +29,36 @@ static void system_fill(struct rng *r, void *p, size_t n)
         at += got;
         n -= (size_t)got;
     }
+}
+
+static void ahead_drop(void)
+{
+    explicit_bzero(&ahead, sizeof(ahead));
+}
+
+/* A child must not draw the same bytes as its parent. */
+static void fork_handler_add(void)
+{
+    int rc = pthread_atfork(NULL, NULL, ahead_drop);
+    ASSERT(rc == 0);
+}
+
+static void system_fill(struct rng *r, void *p, size_t n)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)r;
+    if (n == 0 || n > DRAW_BYTES_MAX) {
+        kernel_fill(p, n);
+        return;
+    }
+    if (ahead.left < n) {
+        (void)pthread_once(&once, fork_handler_add);
+        kernel_fill(ahead.bytes, AHEAD_BYTES);
+        ahead.left = AHEAD_BYTES;
+    }
+    ahead.left -= n;
+    memcpy(p, ahead.bytes + ahead.left, n);
+    explicit_bzero(ahead.bytes + ahead.left, n);
 }
 
 struct rng *rng_system(void)

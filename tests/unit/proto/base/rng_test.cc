@@ -1,6 +1,7 @@
 #include "proto/base/rng.h"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <set>
 #include <vector>
@@ -90,4 +91,24 @@ TEST(Rng, TheKernelDoesNotRepeatItself)
 TEST(RngDeathTest, ABoundOfZeroAborts)
 {
     EXPECT_DEATH((void)rng_below(rng_system(), 0), "bound > 0");
+}
+
+TEST(RngDeathTest, AForkedChildDrawsOtherBytesThanItsParent)
+{
+    GTEST_FLAG_SET(death_test_style, "fast");
+    for (int round = 0; round < 2; round++) { /* in one of them the parent has bytes left */
+        int fds[2];
+        uint64_t of_child = 0;
+        ASSERT_EQ(pipe(fds), 0);
+        EXPECT_EXIT(
+            {
+                of_child = rng_u64(rng_system());
+                _exit(write(fds[1], &of_child, 8) == 8 ? 0 : 1);
+            },
+            testing::ExitedWithCode(0), "");
+        close(fds[1]);
+        EXPECT_EQ(read(fds[0], &of_child, 8), 8);
+        close(fds[0]);
+        EXPECT_NE(rng_u64(rng_system()), of_child);
+    }
 }
