@@ -7,7 +7,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define SPARSE_HEAD_BYTES 64 /* before the array: the size of the mapping */
+#define CACHED_BYTES_MAX 1024 /* of a block that glibc keeps for the thread that freed it */
+#define SPARSE_HEAD_BYTES 64  /* before the array: the size of the mapping */
 
 static _Thread_local uint64_t fail_countdown; /* 0 = off */
 static _Thread_local bool fail_fired;
@@ -44,7 +45,15 @@ void *mem_zalloc(size_t size)
     if (refused(size)) {
         return NULL;
     }
-    return calloc(1, size_max(size, 1));
+    if (size > CACHED_BYTES_MAX) {
+        return calloc(1, size);
+    }
+    /* calloc passes the thread's cache by and takes a lock. The compiler would turn malloc and memset into calloc. */
+    void *p = malloc(size_max(size, 1));
+    if (p != NULL) {
+        explicit_bzero(p, size);
+    }
+    return p;
 }
 
 void *mem_calloc(size_t count, size_t size)
