@@ -101,6 +101,12 @@ static uint64_t wait_ms(struct loop *l)
     return u64_min(ms, LIVENESS_MS_MAX);
 }
 
+/* Every access is an exchange. So either a poster finds the loop asleep, or wait_ms finds the poster's task. */
+static bool asleep_exchange(struct loop *l, bool asleep)
+{
+    return __atomic_exchange_n(&l->asleep, asleep, __ATOMIC_ACQ_REL);
+}
+
 /* Deferred work comes last, as it deals with what tasks, timers and fibers have done to a connection (conn_turn). */
 static void round_run(struct loop *l)
 {
@@ -121,7 +127,9 @@ void loop_run(struct loop *l)
     l->now_ms = clock_mono_ms(clock_system());
     while (!loop_stopping(l)) {
         round_run(l);
+        (void)asleep_exchange(l, true);
         io_wait(l->io, wait_ms(l));
+        (void)asleep_exchange(l, false);
         l->now_ms = clock_mono_ms(clock_system());
         io_dispatch(l->io);
         liveness_beat(&liveness);
@@ -141,7 +149,7 @@ void loop_stop(struct loop *l)
 void loop_post(struct loop *l, struct loop_task *t)
 {
     __atomic_add_fetch(&l->posting, 1, __ATOMIC_RELAXED);
-    if (queue_push(&l->posted, &t->node) && current != l) {
+    if (queue_push(&l->posted, &t->node) && asleep_exchange(l, false)) {
         io_wake(l->io);
     }
     __atomic_sub_fetch(&l->posting, 1, __ATOMIC_RELEASE);

@@ -70,6 +70,7 @@ struct loop {
     uint64_t now_ms;
     unsigned index;
     unsigned posting; /* atomic: threads that are in loop_post */
+    bool asleep;      /* atomic: it waits for the kernel, and no poster has woken it yet */
     bool stop;        /* atomic */
 };
 
