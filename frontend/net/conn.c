@@ -1,6 +1,5 @@
 #include "frontend/net/conn.h"
 
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include "frontend/net/conn_internal.h"
@@ -51,19 +50,6 @@ static void on_timer(struct loop *l, struct loop_timer *t)
         conn_abort(c);
     }
     conn_turn_soon(c); /* the idle timer: the turn looks at the clock */
-}
-
-static void set_socket_options(int fd)
-{
-    const int on = 1;
-    const int keep_idle_s = 300;
-    const int unsent_bytes = 128 * 1024;
-    /* Advice to the kernel; a socket that refuses it (not TCP) works without. */
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keep_idle_s, sizeof(keep_idle_s));
-    /* Output for a slow client waits in our accounted buffers, not in megabytes of the kernel's. */
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
 }
 
 static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int fd, const struct sockaddr_storage *peer)
@@ -141,7 +127,6 @@ enum err conn_new(struct loop *l, const struct conn_env *env, int fd, const stru
         mem_free(c);
         return e;
     }
-    set_socket_options(fd);
     list_push_back(all, &c->node);
     metric_add(&net_metric_connections, 1);
     conn_in_pace(c);

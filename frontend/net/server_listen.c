@@ -1,6 +1,7 @@
 /* Listener addresses as text, and their sockets. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -196,6 +197,18 @@ static bool set_option(int fd, int level, int name)
     return setsockopt(fd, level, name, &on, sizeof(on)) == 0;
 }
 
+/* Accepted sockets inherit these. They are advice to the kernel: a connection works without. */
+static void set_connection_options(int fd)
+{
+    const int keep_idle_s = 300;
+    const int unsent_bytes = 128 * 1024;
+    (void)set_option(fd, IPPROTO_TCP, TCP_NODELAY);
+    (void)set_option(fd, SOL_SOCKET, SO_KEEPALIVE);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &keep_idle_s, sizeof(keep_idle_s));
+    /* Output for a slow client waits in our accounted buffers, not in megabytes of the kernel's. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof(unsent_bytes));
+}
+
 static int make_socket(struct server_address *a, bool shared, const char **out_what)
 {
     int fd = socket(a->addr.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -203,6 +216,7 @@ static int make_socket(struct server_address *a, bool shared, const char **out_w
     if (fd < 0) {
         return -1;
     }
+    set_connection_options(fd);
     bool ok = set_option(fd, SOL_SOCKET, SO_REUSEADDR) && (!shared || set_option(fd, SOL_SOCKET, SO_REUSEPORT)) &&
               (a->addr.ss_family != AF_INET6 || set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY));
     *out_what = "setsockopt";

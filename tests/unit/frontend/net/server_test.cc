@@ -96,6 +96,32 @@ TEST_P(ServerTest, the_operators_listener_answers_when_all_places_are_taken)
     server_stop(s);
 }
 
+TEST_P(ServerTest, an_accepted_socket_has_the_options_of_a_connection)
+{
+    Server s(GetParam(), Server::Options());
+    Client c(s.port());
+    ASSERT_EQ(c.line(), "HELLO");
+    auto option = [](int fd, int level, int name) {
+        int value = -1;
+        socklen_t n = sizeof(value);
+        return getsockopt(fd, level, name, &value, &n) == 0 ? value : -1;
+    };
+    int accepted = 0;
+    for (int fd = 0; fd < 1024; fd++) {
+        struct sockaddr_in own = {};
+        socklen_t n = sizeof(own);
+        if (getsockname(fd, (struct sockaddr *)&own, &n) == 0 && own.sin_family == AF_INET &&
+            ntohs(own.sin_port) == s.port() && option(fd, SOL_SOCKET, SO_ACCEPTCONN) == 0) {
+            accepted++;
+            EXPECT_EQ(option(fd, IPPROTO_TCP, TCP_NODELAY), 1);
+            EXPECT_EQ(option(fd, SOL_SOCKET, SO_KEEPALIVE), 1);
+            EXPECT_EQ(option(fd, IPPROTO_TCP, TCP_KEEPIDLE), 300);
+            EXPECT_EQ(option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT), 128 * 1024);
+        }
+    }
+    EXPECT_EQ(accepted, 1);
+}
+
 TEST_P(ServerTest, several_threads_share_the_listener)
 {
     Server::Options o;
