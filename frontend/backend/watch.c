@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "frontend/backend/watch_internal.h"
+#include "frontend/backend/watch_mute.h"
 #include "frontend/net/conn.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
@@ -44,7 +45,10 @@ static struct watched *watched_find(struct stripe *s, struct account_id a)
 static void watched_wake(struct watched *w)
 {
     LIST_FOREACH (it, &w->watches) {
-        conn_notify(LIST_ENTRY(it, struct backend_watch, node)->conn);
+        const struct backend_watch *watch = LIST_ENTRY(it, struct backend_watch, node);
+        if (!watch->muted) {
+            conn_notify(watch->conn);
+        }
     }
 }
 
@@ -300,6 +304,16 @@ enum err backend_watch_add(struct backend *b, const struct account_ref *a, struc
     metric_add(&metric_watches, 1);
     *out = watch;
     return OK;
+}
+
+void backend_watch_mute(struct backend_watch *w, bool muted)
+{
+    if (w == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&w->stripe->lock);
+    w->muted = muted;
+    pthread_mutex_unlock(&w->stripe->lock);
 }
 
 uint64_t backend_watch_modseq(const struct backend_watch *w)

@@ -39,6 +39,7 @@ struct backend_watch {
     struct conn_handle *conn;
     struct stripe *stripe;
     struct watch_registry *registry;
+    bool muted; /* under the stripe's lock */
 };
 
 struct stripe {

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_updates.h"
 
+#include "frontend/backend/watch_mute.h"
 #include "frontend/imap/imap_resync.h"
 #include "frontend/imap/imap_sync.h"
 #include "frontend/imap/notify/imap_notify.h"
@@ -49,6 +50,7 @@ void imap_updates_after(struct imap_session *s, struct imap_command *cmd)
 
 enum err imap_updates_idle(struct imap_session *s)
 {
+    backend_watch_mute(s->watch, false);
     imap_notify_report(s, IMAP_NOTIFY_ASK);
     if (s->view == NULL || s->counts_muted) {
         return OK;
@@ -90,7 +92,11 @@ static void wake_selected(struct imap_session *s)
 
 void imap_updates_wake(struct imap_session *s)
 {
-    if ((s->notify == NULL && !s->idling) || imap_notify_postpone(s)) {
+    if (s->notify == NULL && !s->idling) {
+        backend_watch_mute(s->watch, true); /* until IDLE or NOTIFY */
+        return;
+    }
+    if (imap_notify_postpone(s)) {
         return;
     }
     /* Folders first: the client should hear that its mailbox was deleted before its session ends for that. */

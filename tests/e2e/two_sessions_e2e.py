@@ -52,6 +52,21 @@ class TwoSessions(case.ServerCase):
         self.until(self.b, rb"^\* 2 FETCH .*\\Flagged")
         self.done(self.b, tag)
 
+    def test_a_session_that_did_not_wait_for_one_change_is_woken_by_the_next(self):
+        def unheard(flag):
+            self.a.must(f"STORE 1 +FLAGS ({flag})")
+            time.sleep(0.1)  # the hint finds the other session neither in IDLE nor under NOTIFY
+            self.b.must("NOOP")
+        unheard(r"\Seen")
+        tag = self.idle(self.b)
+        self.a.must(r"STORE 2 +FLAGS (\Flagged)")
+        self.until(self.b, rb"^\* 2 FETCH .*\\Flagged")
+        self.done(self.b, tag)
+        unheard(r"\Draft")
+        self.b.must("NOTIFY SET (SELECTED (MessageNew MessageExpunge FlagChange))")
+        self.a.must(r"STORE 3 +FLAGS (\Flagged)")
+        self.until(self.b, rb"^\* 3 FETCH .*\\Flagged")
+
     def test_an_expunge_wakes_the_other_and_renumbers_it(self):
         tag = self.idle(self.b)
         self.a.must(r"STORE 1 +FLAGS.SILENT (\Deleted)")

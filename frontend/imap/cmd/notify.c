@@ -1,3 +1,4 @@
+#include "frontend/backend/watch_mute.h"
 #include "frontend/imap/notify/imap_notify_report.h"
 
 #define COST_MAX 2000 /* names and groups: each change is matched with all of them */
@@ -32,6 +33,7 @@ static enum err notify_run(struct imap_session *s, struct imap_command *cmd)
     if (s->view != NULL && s->watch == NULL) {
         return ERR_UNAVAILABLE; /* it would never learn of a change */
     }
+    backend_watch_mute(s->watch, false);
     enum err e = imap_notify_set(s, spec);
     if (e == ERR_STALE) {
         return imap_no(cmd, "NOTIFICATIONOVERFLOW", "Too many changes of folders");

@@ -1,5 +1,6 @@
 #include "tests/unit/frontend/backend/backend_fixture.hh"
 
+#include "frontend/backend/watch_mute.h"
 #include "proto/base/mem.h"
 #include "proto/rpc/level.h"
 
@@ -200,6 +201,26 @@ TEST_F(SessionTest, EverySessionOfAnAccountIsWokenByItsChangesAndNoOther)
     uint64_t modseq = inbox(a).modseq;
     EXPECT_TRUE(eventually([&] { return backend_watch_modseq(one.w) == modseq; }));
     EXPECT_EQ(before_other, other.s.notified);
+}
+
+TEST_F(SessionTest, AMutedWatchKeepsTrackButWakesNobody)
+{
+    Account a = make_account("a", 1);
+    Watching heard(port(), backend, ref_of(a));
+    ASSERT_TRUE(eventually([&] { return heard.s.notified > 0; }));
+    Watching muted(port(), backend, ref_of(a));
+    backend_watch_mute(muted.w, true);
+    muted.s.run([](struct conn *) {});
+    const int before = muted.s.notified;
+    ASSERT_EQ(OK, deliver(message("unheard"), a).e());
+    const uint64_t modseq = inbox(a).modseq;
+    EXPECT_TRUE(eventually([&] { return backend_watch_modseq(muted.w) == modseq; }));
+    backend_watch_mute(muted.w, false); /* waits for the lock under which the hint wakes */
+    muted.s.run([](struct conn *) {});
+    muted.s.run([](struct conn *) {});
+    EXPECT_EQ(before, muted.s.notified);
+    ASSERT_EQ(OK, deliver(message("heard"), a).e());
+    EXPECT_TRUE(eventually([&] { return muted.s.notified > before; }));
 }
 
 TEST_F(SessionTest, AWatchWithoutMemoryIsRefusedWholly)
