@@ -155,6 +155,9 @@ static enum err walk_list(const struct walk *w, const char *words, bool (*capabl
     if (words == NULL || (w->s != NULL && capable != NULL && !capable(w->s))) {
         return OK;
     }
+    if (w->text != NULL && !w->asks_rules && strchr(words, '=') == NULL) { /* they are written as they stand */
+        return w->visit(w, slice_str(words));
+    }
     for (struct slice list = list_of(words); word_next(&list, &word);) {
         if (!w->asks_rules || is_allowed(w->s->cfg, word)) {
             TRY(w->visit(w, word));
