@@ -74,6 +74,39 @@ static size_t copy_to_line_end(struct writer *w, struct slice in)
     return n;
 }
 
+typedef uint8_t bytes16 __attribute__((vector_size(16)));
+
+/* Looks at 16 bytes, each with the byte behind it: CR and LF come only as a pair, and no dot follows them. */
+static bool is_plain(const uint8_t *p)
+{
+    bytes16 here;
+    bytes16 next;
+    uint64_t halves[2];
+    memcpy(&here, p, sizeof(here));
+    memcpy(&next, p + 1, sizeof(next));
+    const bytes16 faults = (bytes16)(((here == '\r') ^ (next == '\n')) | ((here == '\n') & (next == '.')));
+    memcpy(halves, &faults, sizeof(halves));
+    return (halves[0] | halves[1]) == 0;
+}
+
+/* From inside a line to the inside of a later one, over all that dot_step would leave as it is. */
+static size_t copy_plain_lines(struct writer *w, struct slice in)
+{
+    size_t n = 0;
+    if (in.p[0] == '\n') {
+        return 0;
+    }
+    while (in.n - n > sizeof(bytes16) && is_plain(in.p + n)) {
+        n += sizeof(bytes16);
+    }
+    while (n > 0 && (in.p[n - 1] == '\r' || in.p[n - 1] == '\n')) {
+        n--;
+    }
+    memcpy(w->p + w->n, in.p, n);
+    w->n += n;
+    return n;
+}
+
 static void dot_step(struct smtp_dot *d, struct writer *w, uint8_t c)
 {
     switch (d->state) {
@@ -122,6 +155,9 @@ enum err smtp_dot_feed(struct smtp_dot *d, struct slice in, struct buf *out, siz
             w.n += in.n - at;
             at = in.n;
             break;
+        }
+        if (d->state == SMTP_DOT_TEXT && !d->binary) { /* which has to see the header's end */
+            at += copy_plain_lines(&w, slice_sub(in, at, in.n));
         }
         if (d->state == SMTP_DOT_TEXT) {
             at += copy_to_line_end(&w, slice_sub(in, at, in.n));

@@ -111,3 +111,35 @@ TEST(SmtpDot, DotsBehindABareLineEndAreContent)
     expect_at_every_split("a\n.\r\nb\r\n.\r\n", SMTP_BARE_NORMALIZE, {"a\r\n.\r\nb\r\n", "", true, true});
     expect_at_every_split(".\ra\r\n.\r\n", SMTP_BARE_KEEP, {"\ra\r\n", "", true, true});
 }
+
+/* Long input is passed over 16 bytes at a time. Single bytes never are. */
+TEST(SmtpDot, LongInputGivesWhatSingleBytesGive)
+{
+    auto run = [](smtp_dot d, const std::string &in, size_t piece) {
+        buf out;
+        size_t at = 0;
+        buf_init(&out, 1 << 20);
+        for (size_t used = 0; at < in.size() && !smtp_dot_ended(&d); at += used) {
+            EXPECT_EQ(smtp_dot_feed(&d, slice_sub(slice_make(in.data(), in.size()), at, at + piece), &out, &used), OK);
+        }
+        Result r = {std::string((const char *)buf_slice(&out).p, out.len), in.substr(at), smtp_dot_ended(&d), d.bare};
+        buf_fini(&out);
+        return r;
+    };
+    const smtp_dot machines[] = {{SMTP_DOT_LINE_START, SMTP_BARE_REJECT, false, false, false, false},
+                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, false, false, false, false},
+                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, true, false, false, false},
+                                 {SMTP_DOT_LINE_START, SMTP_BARE_NORMALIZE, true, true, false, false}};
+    for (unsigned code = 0; code < 1024; code++) { /* all words of five of these bytes */
+        std::string word;
+        for (unsigned i = 0; i < 5; i++) {
+            word += "\r\n.x"[code >> 2 * i & 3];
+        }
+        for (size_t before : {1u, 12u, 13u, 14u, 15u, 16u, 17u, 18u}) {
+            const std::string in = std::string(before, 'a') + word + "and some more text\nz";
+            for (const smtp_dot &d : machines) {
+                ASSERT_EQ(run(d, in, in.size()), run(d, in, 1)) << testing::PrintToString(in);
+            }
+        }
+    }
+}
