@@ -216,15 +216,18 @@ static enum err store_commit(struct op_context *ox, const void *request, void *p
 static enum err store_finish(struct op_context *ox, const void *request, struct buf *result)
 {
     const Pb__OpStore *req = request;
-    struct account_id a = {req->account};
-    struct mailbox_row row;
+    struct op_account *a;
+    struct op_mailbox *m;
     struct keyword_table table;
     Pb__OpStoreResult answer = PB__OP_STORE_RESULT__INIT;
-    enum err e = mailbox_get_live(&ox->store, a, req->mailbox, &row);
+    enum err e = op_account_any(ox, req->account, &a);
+    if (e == OK) {
+        e = op_mailbox(ox, a, req->mailbox, &m); /* only a retry has to read them */
+    }
     if (e != OK) {
         return store_optional(e);
     }
-    TRY(keyword_table_get(&ox->store, a, (uint32_t)req->mailbox, row.keywords, ox->arena, &table));
+    TRY(keyword_table_get(&ox->store, a->id, m->id, m->row.keywords, ox->arena, &table));
     answer.keywords = table.names;
     answer.n_keywords = table.n;
     return pb_pack(&answer.base, result);
