@@ -15,6 +15,7 @@ struct purge_walk {
     struct housekeeping at;
     uint32_t walk_ticks;
     uint32_t rest_ticks;
+    uint64_t began_wall_ms; /* of the last walk; 0 once a step has been due */
 };
 
 /* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
