@@ -1,10 +1,9 @@
 #include "frontend/pop3/pop3_drop.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/hex.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -324,7 +323,11 @@ enum err pop3_drop_set_seen(const struct pop3_drop *d, struct backend *b, struct
 
 void pop3_uidl_own(uint32_t uidvalidity, uint32_t uid, char out[POP3_OWN_UIDL_BYTES + 1])
 {
-    (void)snprintf(out, POP3_OWN_UIDL_BYTES + 1, "%08" PRIx32 "%08" PRIx32, uidvalidity, uid);
+    uint8_t both[POP3_OWN_UIDL_BYTES / 2];
+    put_be32(both, uidvalidity);
+    put_be32(both + 4, uid);
+    hex_encode(slice_make(both, sizeof(both)), out);
+    out[POP3_OWN_UIDL_BYTES] = '\0';
 }
 
 struct slice pop3_drop_uidl(const struct pop3_drop *d, uint32_t index, char space[POP3_OWN_UIDL_BYTES + 1])

@@ -1,6 +1,9 @@
 #include "frontend/pop3/pop3_reply.h"
 
 #include "frontend/pop3/pop3_session.h"
+#include "proto/base/scope.h"
+
+#define LISTING_BYTES 4096 /* are gathered for one write */
 
 struct pop3_status pop3_status_of(enum err e)
 {
@@ -63,6 +66,30 @@ enum err pop3_reply_err(struct pop3_session *s, enum err e)
 {
     struct pop3_status st = pop3_status_of(e);
     return conn_printf(s->conn, "-ERR %s%s\r\n", st.code, st.text);
+}
+
+static enum err listing_line(const struct pop3_drop *d, uint32_t index, pop3_column_fn column, struct buf *out)
+{
+    TRY(buf_append_u64_dec(out, index + 1));
+    TRY(buf_append_u8(out, ' '));
+    TRY(column(d, index, out));
+    return buf_append_str(out, "\r\n");
+}
+
+enum err pop3_reply_listing(struct pop3_session *s, pop3_column_fn column)
+{
+    SCOPED_BUF(lines, SIZE_MAX / 2);
+    for (uint32_t i = 0; i < s->drop.n; i++) {
+        if (s->drop.deleted[i] == 0) {
+            TRY(listing_line(&s->drop, i, column, &lines));
+        }
+        if (lines.len >= LISTING_BYTES) {
+            TRY(conn_write_slice(s->conn, buf_slice(&lines)));
+            buf_reset(&lines);
+        }
+    }
+    TRY(buf_append_str(&lines, ".\r\n"));
+    return conn_write_slice(s->conn, buf_slice(&lines));
 }
 
 enum err pop3_reply_bad(struct pop3_session *s, const char *text)

@@ -13,6 +13,11 @@ static enum err list_one(struct pop3_session *s, struct slice number)
     return conn_printf(s->conn, "+OK %" PRIu32 " %" PRIu32 "\r\n", i + 1, s->drop.sizes[i]);
 }
 
+static enum err size_column(const struct pop3_drop *d, uint32_t index, struct buf *out)
+{
+    return buf_append_u64_dec(out, d->sizes[index]);
+}
+
 static enum err list_run(struct pop3_session *s, struct slice args)
 {
     if (slice_trim(args).n > 0) {
@@ -20,12 +25,7 @@ static enum err list_run(struct pop3_session *s, struct slice args)
     }
     TRY(conn_printf(s->conn, "+OK %" PRIu32 " messages (%" PRIu64 " octets)\r\n", s->drop.n - s->drop.n_deleted,
                     s->drop.octets));
-    for (uint32_t i = 0; i < s->drop.n; i++) {
-        if (s->drop.deleted[i] == 0) {
-            TRY(conn_printf(s->conn, "%" PRIu32 " %" PRIu32 "\r\n", i + 1, s->drop.sizes[i]));
-        }
-    }
-    return conn_write_str(s->conn, ".\r\n");
+    return pop3_reply_listing(s, size_column);
 }
 
 POP3_CMD(list) = {

@@ -2,13 +2,6 @@
 
 #include "frontend/pop3/pop3_session.h"
 
-static enum err uidl_line(struct pop3_session *s, const char *before, uint32_t i)
-{
-    char space[POP3_OWN_UIDL_BYTES + 1];
-    const struct slice id = pop3_drop_uidl(&s->drop, i, space);
-    return conn_printf(s->conn, "%s%" PRIu32 " %.*s\r\n", before, i + 1, (int)id.n, (const char *)id.p);
-}
-
 static enum err uidl_one(struct pop3_session *s, struct slice number)
 {
     uint32_t i = 0;
@@ -17,7 +10,15 @@ static enum err uidl_one(struct pop3_session *s, struct slice number)
     if (!found) {
         return err;
     }
-    return uidl_line(s, "+OK ", i);
+    char space[POP3_OWN_UIDL_BYTES + 1];
+    const struct slice id = pop3_drop_uidl(&s->drop, i, space);
+    return conn_printf(s->conn, "+OK %" PRIu32 " %.*s\r\n", i + 1, (int)id.n, (const char *)id.p);
+}
+
+static enum err uidl_column(const struct pop3_drop *d, uint32_t index, struct buf *out)
+{
+    char space[POP3_OWN_UIDL_BYTES + 1];
+    return buf_append_slice(out, pop3_drop_uidl(d, index, space));
 }
 
 static enum err uidl_run(struct pop3_session *s, struct slice args)
@@ -26,12 +27,7 @@ static enum err uidl_run(struct pop3_session *s, struct slice args)
         return uidl_one(s, args);
     }
     TRY(pop3_reply_ok(s, "unique-ids follow"));
-    for (uint32_t i = 0; i < s->drop.n; i++) {
-        if (s->drop.deleted[i] == 0) {
-            TRY(uidl_line(s, "", i));
-        }
-    }
-    return conn_write_str(s->conn, ".\r\n");
+    return pop3_reply_listing(s, uidl_column);
 }
 
 POP3_CMD(uidl) = {

@@ -369,6 +369,20 @@ TEST_F(Pop3Session, ManyDeletionsAreSeveralOperations)
     EXPECT_EQ(expunges, 3);
 }
 
+TEST_F(Pop3Session, AListingOfSeveralWritesHasEachLineOnce)
+{
+    std::string want = "+OK 1500 messages (4500 octets)\r\n";
+    inbox.clear();
+    for (uint32_t i = 1; i <= 1500; i++) {
+        inbox[i] = "x\r\n";
+        want += std::to_string(i) + " 3\r\n";
+    }
+    page_rows = 1000;
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    EXPECT_EQ(s.send("LIST\r\n"), want + ".\r\n");
+}
+
 TEST_F(Pop3Session, TheLockIsExclusive)
 {
     Session a(pop3_proto, &cfg);
