@@ -67,3 +67,8 @@ bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now
 {
     return unreported == 0 || (unreported < QUEUE_UNREPORTED_MAX && now_ms <= oldest_ms + QUEUE_UNREPORTED_MS_MAX);
 }
+
+uint64_t queue_lease_account_bit(uint64_t account)
+{
+    return UINT64_C(1) << (account * UINT64_C(0x9e3779b97f4a7c15) >> 58);
+}

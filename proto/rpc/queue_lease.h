@@ -20,6 +20,8 @@ extern "C" {
 #define QUEUE_LEASE_RENEW_MS_MAX 3600000 /* a relay that is stuck stops renewing after this time */
 #define QUEUE_UNREPORTED_MAX 64          /* results of one shard that wait for their receipt */
 #define QUEUE_UNREPORTED_MS_MAX 1000
+#define QUEUE_DEAD_RELAYS_MAX 256 /* in one ReadQueueTake */
+#define QUEUE_DEAD_GRACE_MS 2000  /* a dead relay's last results may still be on their way */
 
 struct queue_lease {
     uint64_t taken_ms; /* when the call that brought the parcel was sent */
@@ -54,6 +56,9 @@ bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms);
 /* Whether a final dot may be written for a shard of which `unreported` results have no receipt, the oldest of them
  * since oldest_ms. This bounds what is sent twice when the relay dies or cannot reach storage. */
 bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now_ms);
+
+/* The account's bit in QueueDeadRelay.in_doubt. Many accounts share one. */
+uint64_t queue_lease_account_bit(uint64_t account);
 
 #ifdef __cplusplus
 }

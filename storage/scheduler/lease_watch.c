@@ -50,37 +50,36 @@ void lease_watch_expect(const struct scheduler *sched, struct scheduler_shard *s
 
 /* A message that kills its relay must not kill one relay after the other. The delay is random, so that the other
  * parcels of the same relay do not meet it again. */
-static enum err suspect_delay(const struct round *r, const struct parcel *p, uint32_t *out_ms)
+static enum err suspect_delay(struct scheduler *sched, struct shard_id shard, const struct store *s,
+                              const struct parcel *p, uint32_t *out_ms)
 {
-    const struct scheduler_host *host = &r->sched->host;
+    const struct scheduler_host *host = &sched->host;
     struct queued_row row;
     Pb__QueueMessage *message;
     Pb__QueueParcel *content;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    TRY(store_required(queued_get(r->store, p->id.account, p->id.email, &arena, &row, &message)));
+    TRY(store_required(queued_get(s, p->id.account, p->id.email, &arena, &row, &message)));
     TRY(parcel_unpack(p, &arena, &content));
     uint64_t least_ms = (uint64_t)p->row.lease_ms
                         << u32_min(p->row.silent - (uint32_t)SUSPECT_SILENT, SUSPECT_DOUBLINGS_MAX);
-    *out_ms = (uint32_t)u64_min(least_ms + rng_below(&r->sched->rng, least_ms + 1), UINT32_MAX);
-    const struct scheduler_suspect suspect = {.shard = r->shard->id,
-                                              .id = message->id,
-                                              .domain = content->domain,
-                                              .silent = p->row.silent,
-                                              .wait_ms = *out_ms};
+    *out_ms = (uint32_t)u64_min(least_ms + rng_below(&sched->rng, least_ms + 1), UINT32_MAX);
+    const struct scheduler_suspect suspect = {
+        .shard = shard, .id = message->id, .domain = content->domain, .silent = p->row.silent, .wait_ms = *out_ms};
     if (host->suspect != NULL) {
         host->suspect(host->ctx, &suspect);
     }
     return OK;
 }
 
-static enum err lease_lapse(struct round *r, const struct parcel *p)
+enum err lease_lapse(struct scheduler *sched, const struct scheduler_shard *sh, const struct store *s,
+                     const struct parcel *p, struct result_list *results)
 {
-    Pb__QueueResult *result = result_list_add(&r->results, PB__QUEUE_RESULT__WHAT__LAPSED, rows_ref(p));
+    Pb__QueueResult *result = result_list_add(results, PB__QUEUE_RESULT__WHAT__LAPSED, rows_ref(p));
     result->due_ms = p->row.due_ms;
     if (p->row.silent < SUSPECT_SILENT) {
         return OK;
     }
-    return suspect_delay(r, p, &result->retry_ms);
+    return suspect_delay(sched, sh->id, s, p, &result->retry_ms);
 }
 
 /* How long this very lease has been watched. Leases come in the order of the index. */
@@ -116,7 +115,7 @@ static enum err lease_check(struct round *r, const struct queue_index_entry *e)
     }
     r->lease_ms = u32_min(r->lease_ms, u32_max(p.row.lease_ms, SCHEDULER_LEASE_MS_MIN));
     if (lease.silent_ms >= p.row.lease_ms && r->results.op.n_results < QUEUE_BATCH_MAX) {
-        return lease_lapse(r, &p);
+        return lease_lapse(r->sched, r->shard, r->store, &p, &r->results);
     }
     return buf_append(r->seen, &lease, sizeof(lease));
 }

@@ -336,6 +336,9 @@ void leasing_done(struct scheduler *sched, struct scheduler_shard *sh, enum err 
     }
     items_settle(sched, sh, taken);
     items_hand_over(sched, l);
+    if (dead_relay_find(sched, l->holder->id) != NULL) { /* the scan may have come before this entry */
+        dead_scan_expect(sh, 0);
+    }
     l->holder->proposals--;
     l->holder->used_is_current = false;
     l->holder = NULL;

@@ -73,14 +73,40 @@ static void relay_called(struct scheduler *sched, struct relay_state *relay, con
     }
 }
 
+/* A dead relay loses its sites at once, and its last call gets no work. */
+static enum err relays_died(struct scheduler *sched, const Pb__ReadQueueTake *take)
+{
+    for (size_t i = 0; i < take->n_dead; i++) {
+        uint64_t id = take->dead[i]->relay;
+        if (dead_relay_find(sched, id) != NULL) {
+            continue;
+        }
+        TRY(dead_relay_add(sched, take->dead[i]));
+        struct relay_state *relay = relay_find(sched, id);
+        if (relay == NULL) {
+            continue;
+        }
+        relay->leaving = true;
+        work_item_free_all(&relay->sent);
+        if (relay->call != NULL) {
+            batch_answer_empty(sched, relay);
+        }
+    }
+    return OK;
+}
+
 enum err relay_table_call(struct scheduler *sched, void *call, struct slice request)
 {
     ProtobufCMessage *message;
     SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
     TRY(pb_unpack(&pb__read_queue_take__descriptor, request, &arena, &message));
     const Pb__ReadQueueTake *take = (const Pb__ReadQueueTake *)message;
-    if (take->relay == 0 || take->lease_ms < SCHEDULER_LEASE_MS_MIN) {
+    if (take->relay == 0 || take->lease_ms < SCHEDULER_LEASE_MS_MIN || take->n_dead > QUEUE_DEAD_RELAYS_MAX) {
         return ERR_INVAL;
+    }
+    TRY(relays_died(sched, take));
+    if (dead_relay_find(sched, take->relay) != NULL) { /* the call was long on its way */
+        return ERR_STALE;
     }
     struct relay_state *relay = relay_find(sched, take->relay);
     if (relay == NULL && take->local_only &&

@@ -8,7 +8,8 @@
 #define LEASE_MS_DEFAULT 300000
 #define BACKLOGS_MAX_DEFAULT 65536
 
-static const struct scheduler_job *const jobs[] = {&due_scan_job, &lease_watch_job, &expiry_scan_job, &queue_stats_job};
+static const struct scheduler_job *const jobs[] = {&due_scan_job, &lease_watch_job, &dead_scan_job, &expiry_scan_job,
+                                                   &queue_stats_job};
 
 enum err scheduler_new(const struct scheduler_host *host, uint32_t n_shards, struct scheduler **out)
 {
@@ -26,6 +27,7 @@ enum err scheduler_new(const struct scheduler_host *host, uint32_t n_shards, str
     sched->order = order;
     sched->lease_ms = LEASE_MS_DEFAULT;
     rng_seeded_init(&sched->rng, 1);
+    hmap_init(&sched->dead.by_id);
     buf_init(&sched->packed, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES);
     scheduler_grow(sched, n_shards);
     *out = sched;
@@ -55,6 +57,7 @@ void scheduler_free(struct scheduler *sched)
         work_item_free_all(&sched->shards[i].leasing.items);
     }
     relay_table_free(sched);
+    hmap_fini(&sched->dead.by_id);
     buf_fini(&sched->packed);
     mem_sparse_free(sched->order);
     mem_sparse_free(sched);
@@ -71,6 +74,7 @@ void scheduler_lead(struct scheduler *sched, struct shard_id shard, uint64_t ter
     sh->term = term;
     backlog_free_all(sched, sh);
     lease_watch_restart(sh);
+    sh->dead_scan = (struct dead_scan){.due_ms = 0};
     sh->due_scan = (struct due_scan){.due_wall_ms = 0};
     sh->expiry_scan = (struct expiry_scan){.last.oldest_wall_ms = SCHEDULER_NEVER};
     sh->totals_changed = true;
@@ -91,6 +95,7 @@ void scheduler_event(struct scheduler *sched, struct shard_id shard, const struc
         due_scan_expect(sh, 0);
         sh->due_scan.not_before_ms = 0;
         lease_watch_restart(sh); /* an account may have been fenced since the last round, refusing results */
+        dead_scan_expect(sh, 0);
     } else if (ev->site == QUEUE_INDEX_SITE_LEASES) {
         lease_watch_expect(sched, sh);
     } else if (ev->due_ms > now.wall_ms) {

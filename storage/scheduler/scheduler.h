@@ -1,5 +1,5 @@
 /* The scheduler: hands the parcels of the shards that a node leads to the relays that ask for them, ends the leases of
- * relays that fell silent, and has old parcels warned of or expired (deploy/docs/QUEUE.md).
+ * relays that died or fell silent, and has old parcels warned of or expired (deploy/docs/QUEUE.md).
  *
  * It has no thread, clock or socket. Its host, a node or the simulator, tells it what happened and then calls
  * dispatch_run. All that it knows may be lost at any time, at the cost of a delay. One thread at a time. */
@@ -74,8 +74,8 @@ void scheduler_lead(struct scheduler *sched, struct shard_id shard, uint64_t ter
 void scheduler_event(struct scheduler *sched, struct shard_id shard, const struct queue_event *ev,
                      struct scheduler_time now);
 /* A packed ReadQueueTake has arrived. `call`, not NULL, is answered exactly once, perhaps before this returns: with
- * ERR_INVAL for a bad request, ERR_LIMIT when there are too many relays. An earlier call of the same relay that still
- * waits is answered without work. */
+ * ERR_INVAL for a bad request, ERR_LIMIT when there are too many relays, ERR_STALE if the relay is known to be dead. An
+ * earlier call of the same relay that still waits is answered without work. */
 void scheduler_take(struct scheduler *sched, void *call, struct slice request, struct scheduler_time now);
 /* A proposal has ended. status: replication's or the operation's. result: the operation's result message. */
 void scheduler_done(struct scheduler *sched, uint32_t ticket, enum err status, struct slice result,

@@ -18,6 +18,7 @@
 #include "storage/scheduler/pick.h"
 
 #define RELAYS_MAX 1024
+#define DEAD_RELAYS_MAX 4096
 #define RECENT_MAX 64 /* backlogs of a shard */
 #define EXPIRY_SCAN_ACCOUNTS 64
 
@@ -96,6 +97,26 @@ struct lease_watch {
     uint32_t pause_ms;    /* from the commit of the last round's entry to the next round */
 };
 
+/* A relay that another one has proven dead. */
+struct dead_relay {
+    struct hmap_node node; /* its hash is the id */
+    uint64_t in_doubt;     /* as in QueueDeadRelay */
+    uint64_t lapse_ms;     /* from then on its leases are ended */
+};
+
+struct dead_relays {
+    struct hmap by_id;
+    uint32_t next; /* in the ring; the oldest entry once that is full */
+    struct dead_relay ring[DEAD_RELAYS_MAX];
+};
+
+/* Scans the leases for those of dead relays. */
+struct dead_scan {
+    bool scanning;
+    uint64_t due_ms; /* of the next scan */
+    struct queue_index_entry next;
+};
+
 /* What an expiry scan has counted. */
 struct expiry_scan_stats {
     uint64_t oldest_wall_ms;
@@ -120,8 +141,8 @@ struct expiry_scan {
 };
 
 /* A shard has at most one proposal of each kind under way, except for releases. */
-enum proposal_kind { PROPOSAL_LEASE, PROPOSAL_WATCH, PROPOSAL_EXPIRY, PROPOSAL_RELEASE };
-#define PROPOSAL_KINDS 4
+enum proposal_kind { PROPOSAL_LEASE, PROPOSAL_WATCH, PROPOSAL_EXPIRY, PROPOSAL_RELEASE, PROPOSAL_DEAD };
+#define PROPOSAL_KINDS 5
 
 struct scheduler_shard {
     struct shard_id id;
@@ -137,6 +158,7 @@ struct scheduler_shard {
     struct leasing leasing;
     struct due_scan due_scan;
     struct lease_watch watch;
+    struct dead_scan dead_scan;
     struct expiry_scan expiry_scan;
     bool totals_changed;
     uint64_t totals_not_before_ms;
@@ -158,6 +180,7 @@ struct scheduler {
     uint64_t owners[RELAYS_MAX]; /* the ids of the relays among which sites are divided */
     uint32_t n_owners_local;
     uint64_t owners_local[RELAYS_MAX]; /* the same for relays that are local_only */
+    struct dead_relays dead;
     size_t n_backlogs;
     uint64_t filled_ms; /* when their number last reached host.backlogs_max */
     uint64_t lease_not_before_ms;
@@ -257,6 +280,21 @@ void backlog_free_all(struct scheduler *sched, struct scheduler_shard *sh);
 uint64_t leasing_run(struct scheduler *sched);
 void leasing_done(struct scheduler *sched, struct scheduler_shard *sh, enum err status, struct slice result);
 
+/* --- dead_relays.c --- */
+
+extern const struct scheduler_job dead_scan_job;
+
+/* NULL: the relay is not known to be dead. */
+const struct dead_relay *dead_relay_find(const struct scheduler *sched, uint64_t id);
+/* The relay must not be known to be dead yet. */
+MUST_CHECK enum err dead_relay_add(struct scheduler *sched, const Pb__QueueDeadRelay *told);
+
+/* The shard may have a lease of a dead relay that can be ended then. */
+static inline void dead_scan_expect(struct scheduler_shard *sh, uint64_t mono_ms)
+{
+    sh->dead_scan.due_ms = u64_min(sh->dead_scan.due_ms, mono_ms);
+}
+
 /* --- due_scan.c, lease_watch.c, expiry_scan.c, queue_stats.c --- */
 
 extern const struct scheduler_job due_scan_job;
@@ -270,6 +308,9 @@ static inline void due_scan_expect(struct scheduler_shard *sh, uint64_t wall_ms)
     sh->due_scan.due_wall_ms = u64_min(sh->due_scan.due_wall_ms, wall_ms);
 }
 
+/* Adds the result that ends the parcel's lease. */
+MUST_CHECK enum err lease_lapse(struct scheduler *sched, const struct scheduler_shard *sh, const struct store *s,
+                                const struct parcel *p, struct result_list *results);
 /* Forgets how long leases have been watched. */
 void lease_watch_restart(struct scheduler_shard *sh);
 /* The shard may have a new lease. */

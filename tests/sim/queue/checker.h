@@ -50,6 +50,8 @@ struct RecipientStatus {
     bool held = false;          /* as undeliverable, when the faults were over */
     std::vector<std::shared_ptr<const AttemptFaults>> copies;
     uint64_t first_copy_at = 0;
+    uint64_t relay_died_at = 0;               /* the last time, before the final dot; 0: never */
+    uint32_t last_attempt = 0;                /* that ended so */
     std::map<Pb__QueueAction, unsigned> dsns; /* in the sender's INBOX */
 };
 

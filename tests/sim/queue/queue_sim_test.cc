@@ -94,6 +94,33 @@ TEST(QueueSim, LeadersThatDieAndClocksThatStepDoubleNothing)
     });
 }
 
+TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
+{
+    size_t taken_over = 0;
+    uint64_t longest_ms = 0;
+    for (uint64_t seed = 1; seed <= env("PB_SIM_SEEDS", STORY_SEEDS) && !HasFailure(); seed++) {
+        Options o = sending::calm(seed);
+        o.ms = 20000;
+        o.lease_ms = 60000;
+        o.accounts = 1;
+        o.pause_ms = 200;
+        o.relay_death_per_min = 15;
+        o.proof_percent = 100;
+        o.transfer_per_min = o.move_per_min = 20;
+        Sending w(seed, o);
+        w.run();
+        for (const auto &[address, f] : w.checker.recipients) {
+            if (f.relay_died_at != 0 && f.first_copy_at > f.relay_died_at && f.last_attempt < 3) { /* else a suspect */
+                ASSERT_LT(f.first_copy_at - f.relay_died_at, 10000u) << address << ", seed " << seed;
+                longest_ms = std::max(longest_ms, f.first_copy_at - f.relay_died_at);
+                taken_over++;
+            }
+        }
+    }
+    printf("%zu recipients were taken over, within %llu ms\n", taken_over, static_cast<unsigned long long>(longest_ms));
+    EXPECT_GT(taken_over, 0u);
+}
+
 TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
 {
     Happened happened = run(STORY_SEEDS, [](uint64_t seed) {

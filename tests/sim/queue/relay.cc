@@ -12,8 +12,8 @@ constexpr uint64_t PAUSE_MS = 100; /* after a call that did not get through */
 constexpr uint64_t REMOTE_MS = 40;
 constexpr uint64_t RETRY_MS = 3000;
 
-Relay::Relay(Sending *world, post::Device *caller)
-    : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), polls_(world->nodes.size()),
+Relay::Relay(Sending *world, post::Device *caller, std::vector<uint64_t> dead)
+    : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), dead_(std::move(dead)), polls_(world->nodes.size()),
       report_at_(world->options.shards)
 {
 }
@@ -58,14 +58,23 @@ void Relay::start(const post::CallRef &c, const Sending::Reply &then)
 
 /* --- faults --- */
 
-void Relay::die()
+std::vector<uint64_t> Relay::die()
 {
     for (const AttemptRef &a : attempts_) {
         a->faults->relay_died = true;
+        for (size_t i = 0; i < a->work->parcel->n_rcpts && a->verdicts.empty(); i++) {
+            RecipientStatus &f = w_->checker.recipients.at(a->work->parcel->rcpts[i]->address);
+            f.relay_died_at = w_->now();
+            f.last_attempt = a->work->ref->attempt;
+        }
     }
     for (const post::CallRef &c : w_->calls_) {
         c->finished |= c->device == device->number;
     }
+    if (static_cast<int>(id_ / 2 % 100) < w_->queue.proof_percent && dead_.size() < QUEUE_DEAD_RELAYS_MAX) {
+        dead_.push_back(id_);
+    }
+    return dead_;
 }
 
 void Relay::stall(uint64_t until)
@@ -130,6 +139,11 @@ std::string Relay::take_request(const Poll &poll) const
         credits.back()->site = site;
         credits.back()->credit = SITE_CREDIT - std::min(n, SITE_CREDIT);
     }
+    std::vector<Pb__QueueDeadRelay *> dead;
+    for (uint64_t id : dead_) {
+        dead.push_back(parts.keep<Pb__QueueDeadRelay>(PB__QUEUE_DEAD_RELAY__INIT));
+        dead.back()->relay = id;
+    }
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     take.relay = id_;
     take.last_batch = poll.last_batch;
@@ -138,6 +152,7 @@ std::string Relay::take_request(const Poll &poll) const
     take.lease_ms = w_->queue.lease_ms;
     take.wait_ms = queue_lease_wait_ms(take.lease_ms);
     parts.list(&take.sites, &take.n_sites, credits);
+    parts.list(&take.dead, &take.n_dead, dead);
     return mail::pack(&take.base);
 }
 

@@ -14,10 +14,11 @@ constexpr uint64_t RELAY_TICK_MS = 5;
 class Relay
 {
   public:
-    Relay(Sending *world, post::Device *caller);
+    /* dead: the relays whose lock files it finds. */
+    Relay(Sending *world, post::Device *caller, std::vector<uint64_t> dead = {});
     void tick();
-    /* kill -9. Requests that are on their way still arrive. */
-    void die();
+    /* kill -9. Requests that are on their way still arrive. Returns the lock files that it leaves. */
+    std::vector<uint64_t> die();
     /* SIGSTOP: answers that are on their way are read afterwards. */
     void stall(uint64_t until);
     void cut(uint64_t node, uint64_t until);
@@ -72,6 +73,7 @@ class Relay
 
     Sending *w_;
     uint64_t id_;
+    std::vector<uint64_t> dead_;
     uint64_t stalled_until_ = 0;
     std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
     std::vector<Poll> polls_;         /* by node */

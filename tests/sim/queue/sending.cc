@@ -157,8 +157,7 @@ void Sending::relay_faults(std::unique_ptr<Relay> *relay)
 {
     if (per_min(queue.relay_death_per_min)) {
         happened["relays killed"]++;
-        (*relay)->die();
-        *relay = std::make_unique<Relay>(this, (*relay)->device);
+        *relay = std::make_unique<Relay>(this, (*relay)->device, (*relay)->die());
     }
     if (per_min(queue.relay_stall_per_min)) {
         (*relay)->stall(now() + below(2 * queue.lease_ms));

@@ -37,6 +37,7 @@ struct Options : post::PostOptions {
     int relay_death_per_min = 0; /* these three: of each relay */
     int relay_stall_per_min = 0;
     int relay_cut_per_min = 0;
+    int proof_percent = 0; /* of dead relays: the next one finds the lock file */
     int hang_per_min = 0;  /* all disks stand still for longer than a lease */
     int drain_per_min = 0; /* a node stops in order */
     int command_per_min = 0;

@@ -64,6 +64,7 @@ inline Options swarm(uint64_t seed)
     o.fence_loss_percent = some({0, 30});
     o.unproven_percent = some({0, 50, 50});
     o.delivery_percent = some({0, 20, 20});
+    o.proof_percent = some({0, 70, 100});
     return o;
 }
 

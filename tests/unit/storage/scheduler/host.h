@@ -49,6 +49,7 @@ struct Relay {
     uint64_t id = 1;
     uint32_t credit = QUEUE_BATCH_MAX;
     std::map<uint64_t, uint32_t> credit_by_site;
+    std::map<uint64_t, uint64_t> dead; /* in_doubt, by relay */
     uint32_t known_flags = 0;
     bool leaving = false;
     bool local_only = false;
@@ -211,6 +212,15 @@ class Host : public ::testing::Test
             pointers.back()->site = site;
             pointers.back()->credit = credit;
         }
+        std::vector<Pb__QueueDeadRelay> dead(r.dead.size(), PB__QUEUE_DEAD_RELAY__INIT);
+        std::vector<Pb__QueueDeadRelay *> named;
+        for (auto [id, in_doubt] : r.dead) {
+            named.push_back(&dead[named.size()]);
+            named.back()->relay = id;
+            named.back()->in_doubt = in_doubt;
+        }
+        q.dead = named.data();
+        q.n_dead = named.size();
         q.relay = r.id;
         q.last_batch = r.last_batch;
         q.credit = r.credit;

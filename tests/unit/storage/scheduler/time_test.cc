@@ -1,4 +1,5 @@
 /* What the scheduler does as time passes: leases lapse, parcels age, the queue is counted. */
+#include "proto/rpc/queue_lease.h"
 #include "tests/unit/storage/scheduler/host.h"
 
 using namespace scheduler_test;
@@ -169,6 +170,53 @@ TEST_F(ExpiryScan, notices_of_a_message_come_in_one_batch_with_one_body_even_for
         EXPECT_EQ(uint64_t{QUEUE_SITE_NOTICES}, w.site);
         EXPECT_EQ(&w != &relay.work[0], w.body.empty());
     }
+}
+
+TEST_F(LeaseWatch, a_dead_relay_loses_its_sites_at_once_and_its_leases_after_its_last_results)
+{
+    send({kCarol, "taken", 600, kSite, 1});
+    ASSERT_EQ(601u, serve(100));
+    other.id = 2;
+    other.dead[relay.id] = 0;
+    pass(10, {&other});
+    send({kBob, "new", 20, kSite, 1});
+    pass(QUEUE_DEAD_GRACE_MS - 100, {&other});
+    EXPECT_EQ(20u, other.work.size());
+    report(relay.work[0], PB__QUEUE_RESULT__WHAT__TRIED, kLease);
+    pass(200, {&other});
+    EXPECT_EQ(600u, other.count("taken"));
+    EXPECT_EQ(0u, other.count("message"));
+    call(relay);
+    EXPECT_EQ(ERR_STALE, relay.status);
+    EXPECT_EQ(601u, relay.work.size());
+}
+
+TEST_F(LeaseWatch, the_deaths_of_other_relays_do_not_shorten_a_lease)
+{
+    other.id = 2;
+    for (uint64_t round = 0; round < 20; round++) {
+        other.dead.clear();
+        for (uint64_t i = 0; i < QUEUE_DEAD_RELAYS_MAX; i++) {
+            other.dead[1000 * (round + 1) + i] = 0;
+        }
+        call(other);
+        pass(kLease / 21, {&other});
+    }
+    EXPECT_EQ(0u, other.work.size());
+    other.dead[3] = 0;
+    call(other);
+    EXPECT_EQ(ERR_INVAL, other.status);
+}
+
+TEST_F(LeaseWatch, a_new_leader_ends_the_leases_of_a_relay_that_died_before)
+{
+    scheduler_lead(d, {1}, 0);
+    other.id = 2;
+    other.dead[relay.id] = UINT64_MAX; /* that is about mail for remote accounts only */
+    pass(10000, {&other});
+    scheduler_lead(d, {1}, 2);
+    pass(100, {&other});
+    EXPECT_EQ(1u, other.work.size());
 }
 
 TEST_F(ExpiryScan, a_stopped_shard_neither_sends_nor_ages_nor_is_read)
