@@ -41,7 +41,9 @@ static void end_notice(struct relay_parcel *p, enum err e)
     } else {
         log_info("relay.notice_waits", "a notice cannot be delivered now", LOG_STR("id", p->work->message->id),
                  LOG_ERR(e));
-        relay_status_set_all(&p->statuses, "4.3.0", err_text(e), "", false);
+        const char *status =
+            e == ERR_UNAVAILABLE || e == ERR_TIMEOUT ? "4.3.0" : "4.2.0"; /* the first is retried soon */
+        relay_status_set_all(&p->statuses, status, err_text(e), "", false);
         relay_scheduler_finish(p);
     }
 }

@@ -83,10 +83,12 @@ static void defer_failures(struct relay_parcel *p)
     }
 }
 
-/* Local delivery mostly fails for a few seconds only, as during an election. */
+/* Local delivery mostly fails for a few seconds only, as during an election. So does an attempt that we gave up with
+ * 4.3.0 ourselves, as when storage restarts. */
 static uint64_t first_retry_ms(const struct relay_parcel *p)
 {
-    if (relay_is_local(p->work)) {
+    const Pb__QueueReply *reply = p->statuses.rcpts[0].reply;
+    if (relay_is_local(p->work) || (reply != NULL && !reply->remote && strcmp(reply->status, "4.3.0") == 0)) {
         return u64_min(p->relay->config.retry_first_ms, RELAY_TROUBLE_RETRY_MS);
     }
     return p->relay->config.retry_first_ms;
