@@ -483,7 +483,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     enum io_backend io;
     TRY(listeners_io_backend(f->config, &io, why));
     TRY(incoming_rspamd_learn_open(f->config, &f->incoming, &f->imap, why));
-    TRY(sending_start(f->config, &f->scripts, f->sources, io, &f->sending, why));
+    TRY(sending_start(f->config, &f->scripts, f->sources, io, f->node != NULL, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, why));
     TRY(server_up(f, io, why));

@@ -1,4 +1,9 @@
 /* Sending, inside a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
 #include "frontend/relay/relay.h"
@@ -34,14 +39,31 @@ static enum err warning_text_read(const char *key, const char *path, struct buf 
     return OK;
 }
 
+/* A place that the next process on this machine finds again. systemd gives each start an empty /var/tmp. The path ends
+ * with a NUL. */
+static enum err lock_dir_choose(const struct config *c, bool has_store, struct buf *out)
+{
+    const char *state = getenv("STATE_DIRECTORY");
+    buf_init(out, PATH_MAX);
+    if (has_store) {
+        TRY(buf_printf(out, "%s/relays", c->data_dir));
+    } else if (state != NULL && state[0] == '/') {
+        TRY(buf_printf(out, "%.*s/relays", (int)strcspn(state, ":"), state));
+    } else {
+        TRY(buf_printf(out, "%s/pillarbox-relays-%u", c->smtp_spool_dir, (unsigned)geteuid()));
+    }
+    return buf_append(out, "", 1);
+}
+
 enum err sending_start(const struct config *c, const struct script_config *scripts, struct sources *sources,
-                       enum io_backend io, struct sending *s, struct buf *why)
+                       enum io_backend io, bool has_store, struct sending *s, struct buf *why)
 {
     if (c->relay_enabled) {
         TRY(routing_open(c, scripts->backend, &s->router, why));
     }
     TRY(warning_text_read("quota.warn_file", c->quota_warn_file, &s->warn_text, why));
     TRY(warning_text_read("quota.full_file", c->quota_full_file, &s->full_text, why));
+    TRY(lock_dir_choose(c, has_store, &s->lock_dir));
     struct relay_config config = {.backend = scripts->backend,
                                   .router = s->router,
                                   .sources = sources,
@@ -51,6 +73,8 @@ enum err sending_start(const struct config *c, const struct script_config *scrip
                                   .warn_text = buf_slice(&s->warn_text),
                                   .full_text = buf_slice(&s->full_text),
                                   .io = io,
+                                  .lock_dir = (const char *)buf_slice(&s->lock_dir).p,
+                                  .lock_dir_in_store = has_store,
                                   .threads = c->relay_enabled ? (unsigned)c->relay_threads : 1,
                                   .connections_max = sending_connections_max(c),
                                   .site_connections_max = (uint32_t)c->relay_site_connections_max,
@@ -69,4 +93,5 @@ void sending_stop(struct sending *s)
     router_free(s->router);
     buf_fini(&s->warn_text);
     buf_fini(&s->full_text);
+    buf_fini(&s->lock_dir);
 }

@@ -16,10 +16,13 @@
 #include "frontend/sieve_host/script_config.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/scope.h"
 #include "proto/base/thread.h"
 
 #define DRAIN_TICK_MS 10
 #define LAST_COMMITS_MS 2000 /* after transactions were cancelled */
+#define SCAN_MS 1000         /* for dead relays */
+#define WHY_BYTES 1024
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
 #define PASSING_FIBERS 32 /* each may have a connection to a source */
@@ -28,6 +31,7 @@
 
 struct relays {
     struct router *router;
+    struct relay_lock_dir lock_dir;
     bool draining;
     unsigned n; /* that have a thread */
     struct relay each[];
@@ -58,10 +62,24 @@ static void relay_drain(struct relay *r)
     }
 }
 
+static void relay_find_dead(struct relay *r)
+{
+    if (r->lock_dir == NULL || relay_mono_ms(r) < r->scan_ms) {
+        return;
+    }
+    r->scan_ms = relay_mono_ms(r) + SCAN_MS;
+    if (relay_lock_dir_scan(r->lock_dir, relay_mono_ms(r))) {
+        log_info("relay.dead_found", "relays have died and left their lock files", LOG_STR("dir", r->config.lock_dir),
+                 LOG_U64("relays", r->lock_dir->n_dead));
+        relay_pollers_wake(r);
+    }
+}
+
 static void relay_main(void *arg)
 {
     struct relay *r = arg;
     while (!r->draining) {
+        relay_find_dead(r);
         relay_pollers_start(r);
         relay_tick(r);
         relay_wait(&r->sleepers, relay_tick_ms(r));
@@ -128,8 +146,16 @@ static void relay_init(struct relay *r)
     relay_pool_init(&r->counting, r->loop, COUNTING_FIBERS, relay_commit_count_failed);
 }
 
-static enum err relay_start(struct relay *r, const struct relay_config *config, unsigned index)
+static void warn_no_lock(const struct relay_config *config, const struct buf *why)
 {
+    log_warn("relay.no_lock", "after a crash, the mail that this relay has taken will wait for relay.lease",
+             LOG_STR("dir", config->lock_dir), LOG_SLICE("why", buf_slice(why)));
+}
+
+static enum err relay_start(struct relays *all, const struct relay_config *config, unsigned index)
+{
+    struct relay *r = &all->each[index];
+    SCOPED_BUF(why, WHY_BYTES);
     r->config = *config;
     r->config.connections_max = u32_max(config->connections_max / config->threads, 1);
     r->session_config = (struct relay_session_config){.hostname = config->hostname,
@@ -141,7 +167,14 @@ static enum err relay_start(struct relay *r, const struct relay_config *config, 
         .backend = config->io, .fibers_max = r->config.connections_max + FIBERS_BESIDE_CONNECTIONS, .index = index};
     TRY(loop_new(&loop, &r->loop));
     relay_init(r);
+    r->lock_dir = index == 0 ? &all->lock_dir : NULL;
+    if (relay_lock_take(&r->lock, &all->lock_dir, r->id, &why) != OK) {
+        warn_no_lock(config, &why);
+    } else if (config->lock_dir_in_store) {
+        relay_lock_flush(&r->lock);
+    }
     if (thread_create("pb-relay", relay_thread, r, &r->thread) != OK) {
+        relay_lock_release(&r->lock, false);
         loop_free(r->loop);
         return ERR_LIMIT;
     }
@@ -155,9 +188,13 @@ enum err relays_start(const struct relay_config *config, struct relays **out)
         return ERR_NOMEM;
     }
     all->router = config->router;
+    SCOPED_BUF(why, WHY_BYTES);
+    if (relay_lock_dir_open(&all->lock_dir, config->lock_dir, &why) != OK) {
+        warn_no_lock(config, &why);
+    }
     relay_metrics_register();
     for (; all->n < config->threads; all->n++) {
-        enum err e = relay_start(&all->each[all->n], config, all->n);
+        enum err e = relay_start(all, config, all->n);
         if (e != OK) {
             relays_stop(all);
             return e;
@@ -190,6 +227,8 @@ void relays_stop(struct relays *all)
     for (unsigned i = 0; i < all->n; i++) {
         (void)pthread_join(all->each[i].thread, NULL);
         loop_free(all->each[i].loop);
+        relay_lock_release(&all->each[i].lock, all->each[i].abandoned);
     }
+    relay_lock_dir_close(&all->lock_dir);
     mem_free(all);
 }

@@ -130,6 +130,9 @@ static void result_received(struct relay_parcel *p, const Pb__QueueReceipt *rece
 {
     uncommitted_remove(p);
     p->shard = NULL;
+    if (p->in_doubt) {
+        relay_lock_doubt_end(&p->relay->lock, p->work->ref->account);
+    }
     if (receipt->held[0] != '\0') {
         send_limits_log_held(p->work->message, receipt->held);
     }

@@ -30,6 +30,8 @@ struct relay_config {
     const struct submit_config *submit;  /* for DSNs that leave */
     struct slice warn_text, full_text;   /* of the files quota.*_file; empty: our own */
     enum io_backend io;                  /* decided: not AUTO */
+    const char *lock_dir;                /* see relay_lock.h */
+    bool lock_dir_in_store;              /* it lies in the data directory of this process's storage node */
     unsigned threads;
     uint32_t connections_max; /* of all threads */
     uint32_t site_connections_max;

@@ -104,7 +104,12 @@ static void lmtp_after_transaction(void *user, const struct route_hop *hop)
 static bool lmtp_await_dot(void *user)
 {
     struct lmtp_delivery *d = user;
-    d->dot_sent = relay_commit_await_dot(d->parcel, d->session);
+    struct relay_parcel *p = d->parcel;
+    if (!p->in_doubt) { /* first, since nothing may block between the wait and the dot */
+        p->in_doubt = true;
+        relay_lock_doubt_begin(&p->relay->lock, p->work->ref->account);
+    }
+    d->dot_sent = relay_commit_await_dot(p, d->session);
     return d->dot_sent;
 }
 

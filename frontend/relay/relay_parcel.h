@@ -25,6 +25,7 @@ struct relay_parcel {
 
     /* Mail that has waited for a remote or held account */
     struct relay_session *source_session; /* while relay_source.c works on it */
+    bool in_doubt;                        /* noted in the relay's lock file */
     const char *account_name;
     const char *detail; /* what followed the "+"; "": nothing */
 

@@ -26,7 +26,8 @@ struct relay_poller {
     struct relay *relay;
     struct fiber *fiber;
     bool running;
-    bool answers; /* the last call succeeded */
+    bool interrupted; /* the open call is outdated */
+    bool answers;     /* the last call succeeded */
     uint64_t node;
     uint64_t last_batch;
     uint64_t worked_ms; /* when a batch last had parcels */
@@ -108,6 +109,30 @@ static bool limit_grant(const struct relay_poller *p, Pb__ReadQueueTake *take)
 
 /* --- calls --- */
 
+/* The file of another boot may have come with the copy of a disk, whose relay runs on. That does no harm if the only
+ * store is on the same disk: the copy then has a queue of its own. */
+static enum err name_dead(const struct relay *r, struct arena *arena, Pb__ReadQueueTake *take)
+{
+    const struct relay_lock_dir *dir = r->lock_dir;
+    if (dir == NULL || dir->n_dead == 0) {
+        return OK;
+    }
+    Pb__QueueDeadRelay *named = arena_alloc(arena, dir->n_dead * sizeof(*named));
+    take->dead = arena_alloc(arena, dir->n_dead * sizeof(Pb__QueueDeadRelay *));
+    if (named == NULL || take->dead == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < dir->n_dead; i++) {
+        if (!dir->dead[i].other_boot || (r->config.lock_dir_in_store && r->n_nodes == 1)) {
+            pb__queue_dead_relay__init(named);
+            named->relay = dir->dead[i].id;
+            named->in_doubt = dir->dead[i].in_doubt;
+            take->dead[take->n_dead++] = named++;
+        }
+    }
+    return OK;
+}
+
 static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t asked_ms)
 {
     buf_reset(&p->owners);
@@ -144,6 +169,7 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     take.known_flags = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING |
                        QUEUE_FLAG_FOR_OWNER | QUEUE_FLAG_REMOTE;
     take.lease_ms = r->config.lease_ms;
+    TRY(name_dead(r, &arena, &take));
     bool large = false;
     if (!leaving) {
         TRY(grant_credit(r, &arena, &take));
@@ -152,7 +178,8 @@ static enum err take_once(struct relay_poller *p, bool leaving)
             take.wait_ms = 0;
         }
         request.timeout_ms = take.wait_ms + ANSWER_MS;
-        request.cancel = &r->draining;
+        p->interrupted = false;
+        request.cancel = &p->interrupted;
     }
     uint64_t asked_ms = relay_mono_ms(r);
     r->n_large_grants += large;
@@ -173,6 +200,10 @@ static void poll_once(struct relay_poller *p)
     struct relay *r = p->relay;
     bool withdrawn = relay_ownership_is_withdrawn(r, &p->owners);
     enum err e = take_once(p, withdrawn);
+    if (e != OK && p->interrupted && !withdrawn) {
+        p->interrupted = false;
+        return;
+    }
     set_answers(p, e == OK);
     /* Nodes come and go, which the map logs. */
     bool usual = p->answers || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND;
@@ -234,8 +265,9 @@ void relay_pollers_wake(struct relay *r)
 {
     struct hmap_iter it = hmap_iter_make(&r->pollers);
     for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
-        const struct relay_poller *p = HMAP_ENTRY(h, struct relay_poller, by_node);
+        struct relay_poller *p = HMAP_ENTRY(h, struct relay_poller, by_node);
         if (p->fiber != NULL) {
+            p->interrupted = true;
             fiber_wake(p->fiber);
         }
     }
@@ -259,8 +291,8 @@ void relay_pollers_start(struct relay *r)
     if (!backend_has(r->config.backend, r->config.router == NULL ? FEATURE_LOCAL_RELAYS : FEATURE_QUEUE)) {
         return;
     }
-    size_t n = backend_node_ids(r->config.backend, nodes);
-    for (size_t i = 0; i < n; i++) {
+    r->n_nodes = backend_node_ids(r->config.backend, nodes);
+    for (size_t i = 0; i < r->n_nodes; i++) {
         struct relay_poller *p = poller_for(r, nodes[i]);
         if (p != NULL && !p->running) {
             p->running = fiber_spawn(r->loop, poller_main, p) == OK;

@@ -11,7 +11,7 @@ extern "C" {
 
 /* Starts a poller for each node that has none. */
 void relay_pollers_start(struct relay *r);
-/* Makes them notice a drain. */
+/* Ends their open calls, so that they notice a drain or a dead relay. */
 void relay_pollers_wake(struct relay *r);
 /* Their fibers have ended, and the relay has no parcels. */
 void relay_pollers_free(struct relay *r);

@@ -8,6 +8,7 @@
 #include "frontend/relay/client/relay_session.h"
 #include "frontend/relay/relay_config.h"
 #include "frontend/relay/relay_fibers.h"
+#include "frontend/relay/relay_lock.h"
 #include "frontend/relay/relay_sender.h"
 #include "frontend/relay/relay_throttle.h"
 #include "proto/base/clock.h"
@@ -39,6 +40,9 @@ struct relay {
     struct relay_config config; /* with this thread's share of connections_max */
     struct relay_session_config session_config;
     uint64_t id;
+    struct relay_lock lock;
+    struct relay_lock_dir *lock_dir; /* NULL but in the process's first relay, which scans it and tells the nodes */
+    uint64_t scan_ms;                /* of the next scan */
     struct loop *loop;
     pthread_t thread;
     struct loop_task start_task, drain_task;
@@ -51,6 +55,7 @@ struct relay {
 
     /* relay_poller.c */
     struct hmap pollers; /* for all nodes that were ever seen, since parcels point into them */
+    size_t n_nodes;      /* of the cluster */
     unsigned n_polling;
     unsigned n_large_grants; /* open calls that grant the full credit */
 

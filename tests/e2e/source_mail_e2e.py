@@ -8,6 +8,7 @@ import imaplib
 import os
 import socket
 import threading
+import time
 
 import case
 import dovecot
@@ -20,7 +21,7 @@ FILING = 'require ["fileinto", "mailbox", "envelope", "subaddress"];\nif header 
 
 
 class Tap:
-    """Passes LMTP on to a port. It can swallow the next final dot ("dot") or the reply to it ("reply"), and then sets `swallowed`."""
+    """Passes LMTP on to a port. It can swallow the next DATA ("DATA"), the next final dot ("dot") or the reply to it ("reply"), and then sets `swallowed`."""
 
     def __init__(self, port: int) -> None:
         self.to = port
@@ -55,6 +56,8 @@ class Tap:
     def commands(self, client: socket.socket, server: socket.socket, dot_sent: threading.Event) -> None:
         with contextlib.suppress(OSError), client.makefile("rb") as lines:
             for line in lines:
+                if line == b"DATA\r\n" and self.loses("DATA"):
+                    return
                 if line == b".\r\n":
                     dot_sent.set()
                     if self.loses("dot"):
@@ -307,6 +310,30 @@ class InDoubt(SourceCase):
         self.wait_queued([user])
         self.server.ctl("account", "switch", user)
         self.assertEqual(self.subjects_here(user), ["file second", "file first"])
+
+
+class DeadRelay(SourceCase):
+    """With leases of a minute."""
+    settings = {**SourceCase.settings, "relay.lease": "5 min"}
+
+    def test_only_a_message_that_the_source_may_be_storing_waits_for_its_lease(self) -> None:
+        tap = Tap(self.old.ports["lmtp"])
+        self.addCleanup(tap.close)
+        self.server.ctl("source", "add", "tapped", "--lmtp", f"127.0.0.1:{tap.port}", *self.old.source_options("imap"))
+        before_dot, after_dot = self.remote_user("lena", "tapped"), self.remote_user("mona", "tapped")
+        for what, user in ("DATA", before_dot), ("dot", after_dot):
+            tap.swallow(what)
+            self.write(user, "first")
+            self.assertTrue(tap.swallowed.wait(WAIT_S))
+        self.server.kill9()
+        tap.hang_up()
+        self.server.restart()
+        began = time.monotonic()
+        self.wait_queued([after_dot])
+        self.assertLess(time.monotonic() - began, 10)
+        self.assertEqual([mail["Subject"] for mail in self.at_source(before_dot)], ["first"])
+        self.assertEqual(self.queued("--state", "sending"), [after_dot])
+        self.assertNotIn("deferred", self.events(after_dot))
 
 
 if __name__ == "__main__":

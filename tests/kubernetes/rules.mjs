@@ -133,11 +133,11 @@ function balancers(set) {
   return lines;
 }
 
-// The root file system is read-only, and mail from other servers waits in files while it is checked.
+// The root file system is read-only, and mail from other servers waits in files while it is checked. Relays keep their lock files there.
 function spool(set) {
   const lines = [];
   const { folder, gib } = set.program.spool;
-  for (const doc of servers(set).filter((d) => ports(d).some((p) => p.name === 'smtp'))) {
+  for (const doc of servers(set).filter((d) => ports(d).some((p) => p.name === 'smtp') || ours(d)[0].args[0] === 'relay')) {
     const mount = ours(doc)[0].volumeMounts.find((m) => m.mountPath === folder && !m.readOnly);
     const limit = pod(doc).volumes.find((v) => v.name === mount?.name)?.emptyDir?.sizeLimit;
     want(lines, /^\d+Gi$/.test(limit) && parseInt(limit, 10) > gib, `${name(doc)}: an emptyDir at ${folder} for more than ${gib} GiB`);

@@ -49,9 +49,9 @@ def refusing_resolver() -> socket.socket:
 # say so. By the environment, since older programs refuse an option that they do not know.
 NO_DNS = refusing_resolver()
 os.environ.update(PILLARBOX_RELAY_ENABLED="false", PILLARBOX_DNS_SERVERS=f"127.0.0.1:{NO_DNS.getsockname()[1]}")
-# `ctl account import` keeps a key there.
+# `ctl account import` keeps a key there, and frontends the lock files of their relays.
 STATE_HOME = tempfile.TemporaryDirectory(prefix="pb-state-")
-os.environ["XDG_STATE_HOME"] = STATE_HOME.name
+os.environ["XDG_STATE_HOME"] = os.environ["STATE_DIRECTORY"] = STATE_HOME.name
 
 
 def binary():

@@ -122,6 +122,8 @@ spec:
             - name: cluster
               mountPath: /etc/pillarbox/cluster
               readOnly: true
+            - name: spool
+              mountPath: /var/tmp
       volumes:
         - name: config
           configMap:
@@ -130,3 +132,7 @@ spec:
           secret:
             secretName: pillarbox-frontend
             defaultMode: 288 # 0440: the group is fsGroup
+        # A restarted container finds the lock files of its predecessor here, and sends that one's mail at once.
+        - name: spool
+          emptyDir:
+            sizeLimit: 5Gi

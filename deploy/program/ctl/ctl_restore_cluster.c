@@ -177,7 +177,7 @@ static enum err others_check(struct verb *v, struct buf *why)
 static enum err restore_cluster_make(struct verb *v, const struct backup_set *set, const struct restore_asked *a,
                                      struct node_identity *id, struct backup_restored *totals, struct buf *why)
 {
-    static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "removed-*", NULL};
+    static const char *const ignored[] = {UNFINISHED, "node.id.[0-9]*", "running.yaml", "relays", "removed-*", NULL};
     TRY(backup_dir_check_empty(ctl_of(v)->data_dir, ignored, why));
     TRY(others_check(v, why));
     TRY(unfinished_write(ctl_of(v)->data_dir, id, why));

@@ -59,8 +59,14 @@ spec:
           resources:
             {{- toYaml .Values.relay.resources | nindent 12 }}
           {{- include "pillarbox.frontendContainer" . | nindent 10 }}
+            - name: spool
+              mountPath: /var/tmp
       volumes:
         {{- include "pillarbox.frontendVolumes" (list . "frontend" "frontend") | nindent 8 }}
+        # A restarted container finds the lock files of its predecessor here, and sends that one's mail at once.
+        - name: spool
+          emptyDir:
+            sizeLimit: 5Gi
         {{- if $resolver }}
         - name: resolver
           configMap:

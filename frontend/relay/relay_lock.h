@@ -1,0 +1,68 @@
+/* Lock files, which prove that a relay is dead (deploy/docs/QUEUE.md).
+ *
+ * Each relay locks a file named after its id, from before its first call until it has stopped. The kernel keeps that
+ * lock while the process exists, also when it is stopped, and drops it when the process ends. So whoever can lock the
+ * same file in the same kernel knows that the relay sends nothing more. The file names its own inode and the kernel's
+ * boot id, so a copy proves nothing, and neither does a file of another machine.
+ *
+ * A missing file costs only time: the leases then run out. All functions block on the file system. */
+#ifndef FRONTEND_RELAY_RELAY_LOCK_H
+#define FRONTEND_RELAY_RELAY_LOCK_H
+
+#include "proto/base/buf.h"
+#include "proto/rpc/queue_lease.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define RELAY_BOOT_ID_BYTES 40
+#define RELAY_DEAD_KEPT_MS (UINT64_C(24) * 3600 * 1000) /* storage may be down for long */
+
+struct relay_dead {
+    uint64_t id;
+    uint64_t in_doubt;   /* as in QueueDeadRelay */
+    bool other_boot;     /* it ran before this kernel, or still runs on the machine whose disk was copied */
+    uint64_t written_ns; /* the file's last change */
+    uint64_t found_ms;
+};
+
+/* A directory of lock files, which processes may share. `dead` belongs to the one thread that scans. */
+struct relay_lock_dir {
+    int fd; /* -1: there is none, and the functions below do nothing */
+    char boot_id[RELAY_BOOT_ID_BYTES];
+    size_t n_dead;
+    struct relay_dead dead[QUEUE_DEAD_RELAYS_MAX + 1];
+};
+
+struct relay_lock {
+    int fd; /* -1: there is none */
+    const struct relay_lock_dir *dir;
+    uint64_t id;
+    uint64_t in_doubt;
+    uint32_t n_in_doubt[64]; /* messages, for each bit */
+};
+
+/* Makes the directory if it is missing. ERR_IO, also if another user could write to it. Close it in any case. */
+MUST_CHECK enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struct buf *why);
+void relay_lock_dir_close(struct relay_lock_dir *dir);
+/* Adds the relays that have died to `dead`, and returns true if there are new ones. The newest QUEUE_DEAD_RELAYS_MAX
+ * are kept for RELAY_DEAD_KEPT_MS, and so are their files, since this process may die before storage has acted. */
+bool relay_lock_dir_scan(struct relay_lock_dir *dir, uint64_t mono_ms);
+
+/* ERR_IO. Release it in any case. */
+MUST_CHECK enum err relay_lock_take(struct relay_lock *lock, const struct relay_lock_dir *dir, uint64_t id,
+                                    struct buf *why);
+/* Makes the file outlast a power cut, if the disk allows. */
+void relay_lock_flush(const struct relay_lock *lock);
+/* The relay sends nothing more. If it leaves leases behind, the file stays for the next process to find. */
+void relay_lock_release(struct relay_lock *lock, bool leases_left);
+/* From before the final dot of a message for this remote account, until storage has the result. */
+void relay_lock_doubt_begin(struct relay_lock *lock, uint64_t account);
+void relay_lock_doubt_end(struct relay_lock *lock, uint64_t account);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_LOCK_H */

@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+"""Mail that a relay has taken, with the default lease of five minutes: it leaves within seconds if that relay is proven dead, and else waits."""
+
+import os
+import shutil
+import signal
+import time
+import unittest.mock
+
+import case
+import pillarbox
+import ports
+from queue_case import QueueCase, eventually, send
+from remote import DROP, STALL, Rule, Stall
+
+SOON_S = 10
+TIMEOUT_S = 5  # after which a dead relay's mail would have left
+
+
+class RequeueCase(QueueCase):
+    def tearDown(self) -> None:
+        self.remote.rules = []
+        self.remote.hang_up()
+        self.remote.release()
+        self.remote.wait(lambda: self.remote.stalled == 0, "the stalls to end")
+
+    def stall(self, name: str, stage: str = "RCPT") -> str:
+        """Returns the recipient of a message whose attempt stands at this stage. Further attempts pass."""
+        self.remote.rules = [Rule(stage, STALL, nth=1)]
+        send(self.sender(name), f"{name}@far.test")
+        self.remote.wait(lambda: self.remote.stalled == 1, f"a stall at {stage}")
+        return f"{name}@far.test"
+
+    def must_leave_soon(self, *recipients: str) -> None:
+        began = time.monotonic()
+        for address in recipients:
+            self.remote.wait_messages(1, address, SOON_S)
+        took_s = time.monotonic() - began
+        print(f"left after {took_s:.1f} s", end=" ", flush=True)
+        self.assertLess(took_s, SOON_S)
+        self.wait_queued([])
+        self.assertEqual([len(self.remote.messages_to(address)) for address in recipients], [1] * len(recipients))
+
+    def must_wait(self, recipient: str) -> None:
+        time.sleep(TIMEOUT_S)
+        self.assertEqual(self.remote.messages_to(recipient), [])
+        self.assertEqual(self.queued("--state", "sending"), [recipient])
+
+
+class OneProcess(RequeueCase):
+    def test_mail_leaves_whatever_stage_it_had_reached(self) -> None:
+        stages = ["connect", "RCPT", "body", "dot"]
+        client = self.sender("anna")
+        for n, stage in enumerate(stages, 1):
+            self.remote.rules = [Rule(stage, Stall(then=DROP))]
+            send(client, f"{stage}@far.test")
+            self.remote.wait(lambda n=n: self.remote.stalled == n, f"a stall at {stage}")
+        self.remote.rules = [Rule("MAIL", STALL)]
+        waiting = [f"r{n}@far.test" for n in range(8)]  # most of them for a connection
+        for address in waiting:
+            send(client, address)
+        eventually(lambda: len(self.queued("--state", "sending")) > 5, "more leases than connections")
+        self.server.kill9()
+        self.tearDown()
+        self.server.restart()
+        self.must_leave_soon(*(f"{stage}@far.test" for stage in stages), *waiting)
+
+
+class Reboots(RequeueCase):
+    def test_the_proof_outlasts_a_second_crash_and_a_reboot(self) -> None:
+        recipient = self.stall("bert")
+        self.server.kill9()
+        change_boot_id(os.path.join(self.server.data, "relays"))
+        self.server.restart()
+        self.server.kill9()
+        self.server.restart()
+        self.must_leave_soon(recipient)
+
+
+def change_boot_id(folder: str) -> None:
+    with open("/proc/sys/kernel/random/boot_id", "rb") as f:
+        boot_id = f.read()
+    for entry in os.scandir(folder):
+        with open(entry.path, "r+b") as f:
+            f.seek(f.read().index(boot_id))
+            f.write(b"x")
+
+
+class TwoProcesses(RequeueCase):
+    """The frontend sends nothing, and each test starts relays."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        with unittest.mock.patch.dict(os.environ, PB_SPLIT="1"):
+            cls.settings = {"relay.enabled": "false"}
+            super().setUpClass()
+
+    def state(self, name: str = "") -> str:
+        folder = os.path.join(self.server.folder, self._testMethodName + name)
+        os.makedirs(folder, exist_ok=True)
+        return folder
+
+    def relay(self, state: str) -> pillarbox.Process:
+        """As systemd starts it."""
+        admin = ports.block()[0]
+        process = pillarbox.Process("relay", [self.server.program, "relay", *self.server.options(), "--set", f"admin.listen=127.0.0.1:{admin}"],
+                                    self.server.folder, dict(os.environ, STATE_DIRECTORY=state))
+        self.addCleanup(lambda: process.alive() and self.assertEqual(process.terminate(), 0))
+        eventually(lambda: "frontend.ready" in process.log()[process.log_start:], "the relay to start")
+        return process
+
+    def restart_storage(self) -> None:
+        self.server.processes[0].kill()
+        self.server.processes[0] = pillarbox.Process("storage", [self.server.program, "storage", *self.server.options()], self.server.folder)
+        eventually(lambda: self.server.ctl("queue", "list", check=False).returncode == 0, "storage to start")
+
+    def test_a_relay_is_restarted(self) -> None:
+        first = self.relay(self.state())
+        recipient = self.stall("carl")
+        first.kill()
+        self.relay(self.state())
+        self.must_leave_soon(recipient)
+
+    def test_storage_is_restarted_after_the_relay(self) -> None:
+        first = self.relay(self.state())
+        recipient = self.stall("dora")
+        first.kill()
+        self.server.processes[0].kill()
+        self.relay(self.state())
+        self.restart_storage()
+        self.must_leave_soon(recipient)
+
+    def test_a_stopped_relay_keeps_its_mail_until_it_is_killed(self) -> None:
+        first = self.relay(self.state())
+        recipient = self.stall("emil")
+        os.kill(first.pid, signal.SIGSTOP)
+        self.addCleanup(first.kill)
+        shutil.copytree(self.state(), self.state("-copy"), dirs_exist_ok=True)
+        shutil.copytree(self.state(), self.state("-clone"), dirs_exist_ok=True)
+        change_boot_id(os.path.join(self.state("-clone"), "relays"))
+        for name in ("", "-copy", "-clone"):
+            self.relay(self.state(name))
+        self.must_wait(recipient)
+        first.kill()
+        self.must_leave_soon(recipient)
+
+    def test_an_attempt_that_failed_for_lack_of_storage_is_repeated_soon(self) -> None:
+        self.relay(self.state())
+        self.remote.rules = [Rule("DATA", STALL, nth=1)]
+        client = self.sender("fred")
+        client.sendmail(client.user, ["fred@far.test"], f"From: {client.user}\r\n\r\n" + "A body that is read from storage.\r\n" * 1000)
+        self.remote.wait(lambda: self.remote.stalled == 1, "a stall at DATA")
+        self.server.processes[0].kill()
+        self.remote.release()
+        self.server.await_log("cannot be read from the queue")
+        self.restart_storage()
+        self.must_leave_soon("fred@far.test")
+
+
+if __name__ == "__main__":
+    case.main()

@@ -1,0 +1,100 @@
+#include "frontend/relay/relay_lock.h"
+
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <fstream>
+
+namespace
+{
+
+namespace fs = std::filesystem;
+
+class RelayLock : public ::testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        path = ::testing::TempDir() + "relay-lock-XXXXXX";
+        ASSERT_NE(nullptr, mkdtemp(path.data()));
+        buf_init(&why, 1024);
+        ASSERT_EQ(OK, relay_lock_dir_open(&dir, path.c_str(), &why));
+        ASSERT_EQ(OK, relay_lock_take(&lock, &dir, 0xab, &why));
+    }
+
+    void TearDown() override
+    {
+        relay_lock_release(&lock, false);
+        relay_lock_dir_close(&dir);
+        buf_fini(&why);
+        fs::remove_all(path);
+    }
+
+    std::string path;
+    struct buf why = {};
+    struct relay_lock_dir dir = {};
+    struct relay_lock lock = {};
+};
+
+TEST_F(RelayLock, a_relay_is_dead_once_its_lock_is_gone_and_forgotten_a_day_later)
+{
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, 0));
+    relay_lock_doubt_begin(&lock, 7);
+    relay_lock_doubt_begin(&lock, 7);
+    relay_lock_doubt_begin(&lock, 8);
+    relay_lock_doubt_end(&lock, 7);
+    relay_lock_doubt_end(&lock, 8);
+    relay_lock_release(&lock, true);
+    ASSERT_TRUE(relay_lock_dir_scan(&dir, 0));
+    EXPECT_EQ(0xabu, dir.dead[0].id);
+    EXPECT_EQ(queue_lease_account_bit(7), dir.dead[0].in_doubt);
+    EXPECT_FALSE(dir.dead[0].other_boot);
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, RELAY_DEAD_KEPT_MS - 1));
+    EXPECT_EQ(1u, dir.n_dead);
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, RELAY_DEAD_KEPT_MS));
+    EXPECT_EQ(0u, dir.n_dead);
+    EXPECT_TRUE(fs::is_empty(path));
+}
+
+TEST_F(RelayLock, copies_links_and_garbage_prove_nothing)
+{
+    const std::string file = path + "/00000000000000ab";
+    fs::copy_file(file, path + "/copy");
+    fs::copy_file(file, path + "/00000000000000AB");
+    fs::rename(path + "/copy", file);
+    fs::create_symlink(file, path + "/0000000000000001");
+    std::ofstream(path + "/0000000000000002") << "short";
+    std::ofstream(path + "/0000000000000003") << "";
+    ASSERT_EQ(0, mkfifo((path + "/0000000000000004").c_str(), 0600));
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, 0));
+    EXPECT_FALSE(fs::exists(path + "/0000000000000002"));
+    EXPECT_TRUE(fs::exists(path + "/0000000000000003")); /* its relay may be starting */
+}
+
+TEST_F(RelayLock, the_newest_dead_relays_are_kept)
+{
+    for (uint64_t id = 1000; id < 1010 + QUEUE_DEAD_RELAYS_MAX; id++) {
+        struct relay_lock other;
+        ASSERT_EQ(OK, relay_lock_take(&other, &dir, id, &why));
+        const struct timespec times[] = {{0, UTIME_OMIT}, {static_cast<time_t>(id), 0}};
+        ASSERT_EQ(0, futimens(other.fd, times));
+        relay_lock_release(&other, true);
+    }
+    ASSERT_TRUE(relay_lock_dir_scan(&dir, 0));
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, 0));
+    ASSERT_EQ(size_t{QUEUE_DEAD_RELAYS_MAX}, dir.n_dead);
+    for (size_t i = 0; i < dir.n_dead; i++) {
+        EXPECT_GE(dir.dead[i].id, 1010u);
+    }
+}
+
+TEST_F(RelayLock, a_directory_that_others_can_write_is_refused)
+{
+    struct relay_lock_dir open_to_all;
+    fs::permissions(path, fs::perms::all);
+    EXPECT_EQ(ERR_IO, relay_lock_dir_open(&open_to_all, path.c_str(), &why));
+    EXPECT_FALSE(relay_lock_dir_scan(&open_to_all, 0));
+}
+
+} // namespace
