@@ -10,28 +10,56 @@ struct pool_thread {
     struct pool *pool;
     void *memory;
     pthread_t id;
+    pthread_cond_t wake;
+    /* Under the pool's lock. */
+    struct pool_thread *next_idle;
+    bool idle;
 };
 
+/* Idle threads cost nothing, however many there are. The one that has worked last is woken first, so the others leave
+ * their memory untouched. And only one is being woken at a time: while it waits for a CPU, those that run take the
+ * work. Once it runs, it wakes the next one if work is left. */
 struct pool {
     struct pool_config cfg;
     pthread_mutex_t lock;
-    pthread_cond_t wake;
-    uint32_t n_idle;
-    uint32_t n_to_wake; /* when the lock is given up */
+    struct pool_thread *idle; /* a stack */
+    uint32_t n_to_wake;
+    bool waking; /* a thread was woken and has not run yet */
     bool stop;
     uint32_t n_threads;
     struct pool_thread threads[];
 };
 
-/* NULL: the pool is closed, and nothing is left. */
-static void *next_work(struct pool *p)
+/* With the lock held, after a look that has found no work. */
+static void thread_wait(struct pool_thread *t)
 {
+    struct pool *p = t->pool;
+    p->n_to_wake = 0;
+    t->idle = true;
+    t->next_idle = p->idle;
+    p->idle = t;
+    while (t->idle) {
+        pthread_cond_wait(&t->wake, &p->lock);
+    }
+    p->waking = false;
+}
+
+static struct pool_thread *idle_pop(struct pool *p)
+{
+    struct pool_thread *t = p->idle;
+    p->idle = t->next_idle;
+    t->idle = false;
+    return t;
+}
+
+/* NULL: the pool is closed, and nothing is left. */
+static void *next_work(struct pool_thread *t)
+{
+    struct pool *p = t->pool;
     pool_lock(p);
     void *work = p->cfg.take(p->cfg.owner);
     while (work == NULL && !p->stop) {
-        p->n_idle++;
-        pthread_cond_wait(&p->wake, &p->lock);
-        p->n_idle--;
+        thread_wait(t);
         work = p->cfg.take(p->cfg.owner);
     }
     pool_unlock(p);
@@ -40,13 +68,13 @@ static void *next_work(struct pool *p)
 
 static void *thread_run(void *arg)
 {
-    const struct pool_thread *t = arg;
+    struct pool_thread *t = arg;
     const struct pool_config *cfg = &t->pool->cfg;
     (void)!nice(cfg->niceness); /* of this thread only, on Linux */
     if (cfg->begin != NULL) {
         cfg->begin(cfg->owner, t->memory);
     }
-    for (void *work = next_work(t->pool); work != NULL; work = next_work(t->pool)) {
+    for (void *work = next_work(t); work != NULL; work = next_work(t)) {
         cfg->run(cfg->owner, t->memory, work);
     }
     if (cfg->end != NULL) {
@@ -59,9 +87,11 @@ static enum err thread_start(struct pool *p)
 {
     struct pool_thread *t = &p->threads[p->n_threads];
     t->pool = p;
+    pthread_cond_init(&t->wake, NULL);
     t->memory = mem_zalloc(p->cfg.memory_bytes + 1);
     if (t->memory == NULL || thread_create(p->cfg.name, thread_run, t, &t->id) != OK) {
         mem_free(t->memory);
+        pthread_cond_destroy(&t->wake);
         return ERR_NOMEM;
     }
     p->n_threads++;
@@ -76,7 +106,6 @@ enum err pool_open(const struct pool_config *cfg, struct pool **out)
     }
     p->cfg = *cfg;
     pthread_mutex_init(&p->lock, NULL);
-    pthread_cond_init(&p->wake, NULL);
     for (uint32_t i = 0; i < cfg->threads; i++) {
         enum err e = thread_start(p);
         if (e != OK) {
@@ -95,13 +124,17 @@ void pool_close(struct pool *p)
     }
     pool_lock(p);
     p->stop = true;
-    pthread_cond_broadcast(&p->wake);
+    while (p->idle != NULL) {
+        pthread_cond_signal(&idle_pop(p)->wake);
+    }
     pool_unlock(p);
     for (uint32_t i = 0; i < p->n_threads; i++) {
         pthread_join(p->threads[i].id, NULL);
+    }
+    for (uint32_t i = 0; i < p->n_threads; i++) { /* threads signal each other until they end */
+        pthread_cond_destroy(&p->threads[i].wake);
         mem_free(p->threads[i].memory);
     }
-    pthread_cond_destroy(&p->wake);
     pthread_mutex_destroy(&p->lock);
     mem_free(p);
 }
@@ -114,17 +147,21 @@ void pool_lock(struct pool *p)
 /* A thread that was signalled under the lock would wake only to wait for it. */
 void pool_unlock(struct pool *p)
 {
-    uint32_t n = p->n_to_wake;
-    p->n_to_wake = 0;
+    struct pool_thread *t = NULL;
+    if (p->n_to_wake > 0 && p->idle != NULL && !p->waking) {
+        t = idle_pop(p);
+        p->n_to_wake--;
+        p->waking = true;
+    }
     pthread_mutex_unlock(&p->lock);
-    for (; n > 0; n--) {
-        pthread_cond_signal(&p->wake);
+    if (t != NULL) {
+        pthread_cond_signal(&t->wake);
     }
 }
 
 void pool_wake(struct pool *p)
 {
-    if (p->n_to_wake < p->n_idle) {
+    if (p->idle != NULL && p->n_to_wake < p->cfg.threads) {
         p->n_to_wake++;
     }
 }

@@ -6,6 +6,8 @@
 #include <condition_variable>
 #include <deque>
 #include <mutex>
+#include <set>
+#include <thread>
 
 namespace
 {
@@ -83,6 +85,88 @@ TEST(Pool, runs_all_work_in_its_owners_order_before_it_is_closed)
     EXPECT_EQ(1, w.most);
     EXPECT_EQ(4, w.begun);
     EXPECT_EQ(4 * 1000 + 2000, w.ended) << "each piece was counted in the memory of a thread";
+}
+
+/* Pieces of work that wait until the gate is open. */
+struct Gated {
+    static constexpr int kThreads = 8;
+    struct pool *pool = nullptr;
+    int waiting = 0;
+    std::atomic<int> in_vain{0}, begun{0};
+    std::atomic<bool> open{false};
+    std::mutex lock;
+    std::set<void *> threads;
+
+    Gated()
+    {
+        struct pool_config cfg = {};
+        cfg.name = "pb-test";
+        cfg.threads = kThreads;
+        cfg.owner = this;
+        cfg.take = [](void *owner) -> void * {
+            auto *g = static_cast<Gated *>(owner);
+            if (g->waiting == 0) {
+                g->in_vain++;
+                return nullptr;
+            }
+            g->waiting--;
+            return g;
+        };
+        cfg.run = [](void *owner, void *memory, void *) {
+            auto *g = static_cast<Gated *>(owner);
+            g->lock.lock();
+            g->threads.insert(memory);
+            g->lock.unlock();
+            g->begun++;
+            EXPECT_TRUE(eventually([g] { return g->open.load(); }));
+        };
+        EXPECT_EQ(OK, pool_open(&cfg, &pool));
+        EXPECT_TRUE(eventually([this] { return in_vain >= kThreads; }));
+    }
+
+    ~Gated()
+    {
+        open = true;
+        pool_close(pool);
+    }
+
+    template <class F> static bool eventually(F holds)
+    {
+        for (int i = 0; i < 20000 && !holds(); i++) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        }
+        return holds();
+    }
+
+    void add(int n)
+    {
+        pool_lock(pool);
+        for (; n > 0; n--) {
+            waiting++;
+            pool_wake(pool);
+        }
+        pool_unlock(pool);
+    }
+};
+
+TEST(Pool, no_work_waits_for_a_blocked_thread_while_another_is_idle)
+{
+    Gated g;
+    g.add(Gated::kThreads - 2);
+    g.add(1);
+    g.add(1);
+    EXPECT_TRUE(Gated::eventually([&] { return g.begun == Gated::kThreads; }));
+}
+
+TEST(Pool, one_piece_after_the_other_is_left_to_one_thread)
+{
+    Gated g;
+    g.open = true;
+    for (int n = 1; n <= 20; n++) {
+        g.add(1);
+        ASSERT_TRUE(Gated::eventually([&] { return g.in_vain >= Gated::kThreads + n && g.begun == n; }));
+    }
+    EXPECT_EQ(1u, g.threads.size());
 }
 
 } // namespace
