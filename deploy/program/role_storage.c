@@ -1,4 +1,5 @@
 #include <string.h>
+#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include "frontend/admin/admin.h"
@@ -12,6 +13,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/socket.h"
 #include "storage/directory/nodes.h"
@@ -19,6 +21,9 @@
 
 #define FULL_POLL_MS 1000
 #define MAP_BYTES_MIN ((uint64_t)64 << 20)
+#define READERS_A_CPU 4
+#define READERS_MIN 16
+#define READERS_MAX 256
 #define ADMIN_CONNECTIONS_MAX 64
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
@@ -94,6 +99,15 @@ static enum err node_start_when_space(const struct node_config *cfg, struct node
     return e;
 }
 
+/* A reader waits for each page that is not in memory, so there are many more than CPUs. */
+static uint32_t readers_of(const struct config *c)
+{
+    if (c->storage_readers != 0) {
+        return (uint32_t)c->storage_readers;
+    }
+    return u32_min(u32_max(READERS_A_CPU * (uint32_t)get_nprocs(), READERS_MIN), READERS_MAX);
+}
+
 enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why)
 {
     char rpc_copy[1024];
@@ -116,7 +130,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .n_rpc_urls = n_rpc,
         .pub_urls = pub,
         .n_pub_urls = n_pub,
-        .readers = (uint32_t)c->storage_readers,
+        .readers = readers_of(c),
         .map_bytes = c->storage_map_bytes,
         .reserve_bytes = c->storage_reserve_bytes,
         .undelete_retention_ms = c->storage_undelete_ms,

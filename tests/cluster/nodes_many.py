@@ -158,7 +158,7 @@ def grows(count=18):
         print(f"skipped: {why}")
         sys.exit(77)
     with site(nodes=count, seeds=3) as s:
-        s.settings.update({"storage.shards": 6, "storage.text_index": "false", "cluster.replace_after": "20 s"})
+        s.settings.update({"storage.shards": 6, "storage.readers": 2, "storage.text_index": "false", "cluster.replace_after": "20 s"})
         a, b, c = s.nodes[:3]
         found(s, program=old)
         for n in b, c:
