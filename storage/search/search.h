@@ -4,7 +4,7 @@
  * keys are not evaluated again, and all text keys share one pass over the body. Text compares as substring under
  * i;unicode-casemap (RFC 5051), as a reader sees it (proto/message/view.h and canon.h). The full-text index
  * (storage/text) says along with the row which texts a message cannot have; whether it has one is always decided by
- * reading it.
+ * reading it. Keys about the sent date or a field of the record need only the row if the cache has the value.
  *
  * Searched are the header, the body's texts, HTML also as its source, and the headers of messages in it, and for TEXT
  * also the MIME headers of parts, with the decoded names of attachments. Of a message with more parts than the parser
@@ -20,6 +20,7 @@
 #include "proto/message/message.h"
 #include "proto/schema/read.pb-c.h"
 #include "storage/mailbox/keyword.h"
+#include "storage/search/search_cache.h"
 #include "storage/text/text_query.h"
 
 #ifdef __cplusplus
@@ -59,8 +60,10 @@ struct search {
     struct account_id account;
     uint32_t mailbox;
     struct arena *arena;
-    struct text_use *text; /* may be NULL */
-    uint32_t messages;     /* in the mailbox; only needed with `text` */
+    struct text_use *text;             /* may be NULL */
+    uint32_t messages;                 /* in the mailbox; only needed with `text` */
+    struct search_cache *cache;        /* may be NULL */
+    struct search_cache_key cache_key; /* with `cache`: all but the column */
     /* After ERR_CORRUPT: whether the search goes on, and that message does not match. NULL: it ends. */
     bool (*skips_damaged)(const void *ctx);
     const void *ctx;
@@ -76,6 +79,7 @@ struct search {
     size_t n_texts;
     struct text_needle needles[TEXT_NEEDLES_MAX]; /* that the index is asked about */
     size_t n_needles;
+    struct search_cache_cursor **cursors; /* by column; NULL where no key uses it */
     /* search_run's, kept from message to message */
     struct search_budget budget;
     unsigned spent;     /* since the last look at the clock */
@@ -83,6 +87,8 @@ struct search {
     struct text_query *query;
     bool progress; /* a message has been finished */
     uint64_t serial;
+    struct buf sections;      /* of a packed record, */
+    struct msg_record record; /* decoded */
     struct buf header;
     struct buf raw;
     struct buf decoded;

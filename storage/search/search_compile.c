@@ -1,6 +1,7 @@
 #include "storage/search/search_internal.h"
 
 #include "storage/mailbox/pb.h"
+#include "storage/search/search_text.h"
 
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -113,6 +114,33 @@ static void query_index(struct search *s, struct search_key *k)
     }
 }
 
+/* Keys of one column share its cursor. */
+static enum err query_cache(struct search *s, struct search_key *k, uint32_t column)
+{
+    if (s->cache == NULL) {
+        return OK;
+    }
+    if (s->cursors == NULL) {
+        s->cursors = arena_calloc(s->arena, SEARCH_COLUMNS, sizeof(struct search_cache_cursor *));
+    }
+    if (s->cursors == NULL) {
+        return ERR_NOMEM;
+    }
+    k->cursor = s->cursors[column];
+    if (k->cursor != NULL) {
+        return OK;
+    }
+    k->cursor = arena_zalloc(s->arena, sizeof(*k->cursor));
+    if (k->cursor == NULL) {
+        return ERR_NOMEM;
+    }
+    k->cursor->cache = s->cache;
+    k->cursor->key = s->cache_key;
+    k->cursor->key.column = column;
+    s->cursors[column] = k->cursor;
+    return OK;
+}
+
 static enum err compile_field(struct search *s, struct search_key *k)
 {
     k->name = slice_str(k->pb->name);
@@ -132,7 +160,10 @@ static enum err compile_field(struct search *s, struct search_key *k)
     if (k->op == PB__SEARCH_KEY__OP__ADDRESS ? search_is_address(k->name) : k->name.p[0] > ' ') {
         query_index(s, k);
     }
-    return OK;
+    if (k->field == MSG_FIELD_OTHER || slice_find(k->needle, SEARCH_TEXT_END) < k->needle.n) {
+        return OK;
+    }
+    return query_cache(s, k, (uint32_t)k->field + (k->op == PB__SEARCH_KEY__OP__ADDRESS ? SEARCH_COLUMN_ADDRESS : 0));
 }
 
 static enum err compile_body(struct search *s, struct search_key *k)
@@ -189,12 +220,13 @@ static enum err compile_op(struct search *s, const struct keyword_table *keyword
     case PB__SEARCH_KEY__OP__BODY:
     case PB__SEARCH_KEY__OP__TEXT:
         return compile_body(s, k);
+    case PB__SEARCH_KEY__OP__SENT:
+        return query_cache(s, k, SEARCH_COLUMN_SENT);
     case PB__SEARCH_KEY__OP__ALL:
     case PB__SEARCH_KEY__OP__FLAGS:
     case PB__SEARCH_KEY__OP__LARGER:
     case PB__SEARCH_KEY__OP__SMALLER:
     case PB__SEARCH_KEY__OP__INTERNAL:
-    case PB__SEARCH_KEY__OP__SENT:
     case PB__SEARCH_KEY__OP__SAVED:
     case PB__SEARCH_KEY__OP__MODSEQ:
     case PB__SEARCH_KEY__OP__NEW_SINCE_UID:
@@ -280,7 +312,7 @@ static enum err order_keys(struct search *s, struct search_key *k)
     if (k->n_children == 0) {
         k->cost = leaf_cost(k);
         k->reads = leaf_level(k->cost);
-        k->level = k->indexed ? SEARCH_ROW : k->reads;
+        k->level = k->indexed || k->cursor != NULL ? SEARCH_ROW : k->reads;
         return OK;
     }
     k->level = SEARCH_BODY;
@@ -349,10 +381,12 @@ void search_init(struct search *s)
     s->uid_min = 1;
     s->n_texts = 0;
     s->n_needles = 0;
+    s->cursors = NULL;
     s->query = NULL;
     s->spent = 0;
     s->progress = false;
     s->serial = 0;
+    buf_init(&s->sections, PACK_RECORD_RAW_MAX);
     buf_init(&s->header, SEARCH_HEADER_BYTES_MAX);
     buf_init(&s->raw, SIZE_MAX / 2);
     buf_init(&s->decoded, SIZE_MAX / 2);
@@ -392,6 +426,7 @@ void search_fini(struct search *s)
     text_query_free(s->query);
     s->query = NULL;
     uidset_fini(&s->narrow);
+    buf_fini(&s->sections);
     buf_fini(&s->header);
     buf_fini(&s->raw);
     buf_fini(&s->decoded);

@@ -30,14 +30,35 @@ static enum err eval_keyword(const struct search *s, const struct search_key *k,
     return OK;
 }
 
-/* RFC 3501: SENTON, SENTBEFORE and SENTSINCE disregard time and zone. They compare the day in the Date: field. */
-static enum search_answer eval_sent(const struct search_key *k, const struct msg_record *r)
+/* A value as the cache has it: the seconds of the sent date, or the texts of a field. Empty: the message has none. */
+static enum search_answer eval_value(const struct search_key *k, struct slice value)
 {
-    int64_t local_s;
-    if (r->sent_s == INT64_MIN || __builtin_add_overflow(r->sent_s, (int64_t)r->sent_zone_min * ZONE_S, &local_s)) {
+    if (value.n == 0) {
         return SEARCH_NO;
     }
-    return yes_if(in_range(k, local_s));
+    if (k->op == PB__SEARCH_KEY__OP__SENT) {
+        return yes_if(in_range(k, (int64_t)get_le64(value.p)));
+    }
+    return yes_if(search_contains(value, k->needle));
+}
+
+/* RFC 3501: SENTON, SENTBEFORE and SENTSINCE disregard time and zone. They compare the day in the Date: field. */
+static enum err eval_sent(struct search *s, const struct search_key *k, struct search_message *m,
+                          enum search_answer *out)
+{
+    TRY(search_unpack(s, m, PACK_NEED_NUMBERS));
+    const struct msg_record *r = m->record;
+    int64_t local_s = 0;
+    uint8_t bytes[sizeof(local_s)];
+    bool has =
+        r->sent_s != INT64_MIN && !__builtin_add_overflow(r->sent_s, (int64_t)r->sent_zone_min * ZONE_S, &local_s);
+    put_le64(bytes, (uint64_t)local_s);
+    struct slice value = slice_make(bytes, has ? sizeof(bytes) : 0);
+    if (k->cursor != NULL) {
+        search_cache_put(k->cursor, m->row->email, value);
+    }
+    *out = eval_value(k, value);
+    return OK;
 }
 
 static enum search_answer eval_objectid(const struct search_key *k, const uint8_t id[16])
@@ -52,6 +73,24 @@ static enum err field_in(struct search *s, const struct search_key *k, struct sl
     TRY(search_spend(s, COST_FIELD + (unsigned)(block.n / BYTES_A_ROW)));
     *out = yes_if(found);
     return OK;
+}
+
+static enum err field_in_record(struct search *s, const struct search_key *k, const struct search_message *m,
+                                enum search_answer *out)
+{
+    struct slice block = m->record->headers;
+    if (k->cursor == NULL) {
+        return field_in(s, k, block, out);
+    }
+    buf_reset(&s->mapped);
+    enum err e = search_field_texts(s, k, block);
+    if (e == ERR_LIMIT) {
+        return field_in(s, k, block, out);
+    }
+    TRY(e);
+    search_cache_put(k->cursor, m->row->email, buf_slice(&s->mapped));
+    *out = eval_value(k, buf_slice(&s->mapped));
+    return search_spend(s, COST_FIELD + (unsigned)(block.n / BYTES_A_ROW));
 }
 
 struct field_key {
@@ -71,8 +110,9 @@ static enum err field_in_block(void *ctx, struct slice block, bool *out_done)
 static enum err eval_header(struct search *s, const struct search_key *k, struct search_message *m,
                             enum search_level level, enum search_answer *out)
 {
+    TRY(search_unpack(s, m, k->field == MSG_FIELD_OTHER ? PACK_NEED_NUMBERS : PACK_NEED_HEADERS));
     if (k->field != MSG_FIELD_OTHER && (m->record->headers_cut >> k->field & 1) == 0) {
-        return field_in(s, k, m->record->headers, out);
+        return field_in_record(s, k, m, out);
     }
     if (level == SEARCH_RECORD) {
         return OK;
@@ -167,8 +207,7 @@ static enum err eval_key(struct search *s, const struct search_key *k, struct se
         *out = yes_if(m->uid >= pb->number);
         return OK;
     case PB__SEARCH_KEY__OP__SENT:
-        *out = eval_sent(k, m->record);
-        return OK;
+        return eval_sent(s, k, m, out);
     case PB__SEARCH_KEY__OP__EMAILID:
         *out = eval_objectid(k, m->email->emailid);
         return OK;
@@ -204,6 +243,7 @@ static enum err eval(struct search *s, struct search_key *k, struct search_messa
                      enum search_answer *out)
 {
     enum search_answer answer = SEARCH_UNKNOWN;
+    struct slice cached;
     if (k->level > level) {
         *out = SEARCH_UNKNOWN;
         return OK;
@@ -212,7 +252,10 @@ static enum err eval(struct search *s, struct search_key *k, struct search_messa
         *out = (enum search_answer)k->answer;
         return OK;
     }
-    if (k->indexed) {
+    if (k->cursor != NULL && search_cache_get(k->cursor, m->row->email, &cached)) {
+        answer = eval_value(k, cached);
+        s->spent += (unsigned)(cached.n / BYTES_A_ROW);
+    } else if (k->indexed) {
         TRY(eval_index(s, k, m, &answer));
     }
     if (answer == SEARCH_UNKNOWN && k->reads <= level) {

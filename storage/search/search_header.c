@@ -1,6 +1,7 @@
 #include "proto/message/utf8.h"
 #include "storage/mailbox/content.h"
 #include "storage/search/search_internal.h"
+#include "storage/search/search_text.h"
 
 /* A longer value is decoded in pieces that end at white space, so that hostile headers cost no memory. */
 #define PIECE_BYTES ((size_t)16 * 1024)
@@ -81,6 +82,11 @@ static bool plain_text(struct slice value, uint8_t *upper)
     return true;
 }
 
+static bool is_special(uint8_t c)
+{
+    return c == '(' || c == ')' || c == '<' || c == '>' || c == ':' || c == ';' || c == '[' || c == ']' || c == '\t';
+}
+
 /* The same as msg_addresses_text for plain text with addresses of the usual forms only: a@b, <a@b>, name <a@b> and
  * "name" <a@b>. False for other text. */
 static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
@@ -115,7 +121,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
         } else if (c != '>') {
             spaced = spaced || c == ' ';
             at = at || c == '@';
-            if (strchr("()<>:;[]\t", c) != NULL || (spaced && (at || angle)) || (c == ' ' && s[n - 1] == ' ')) {
+            if (is_special(c) || (spaced && (at || angle)) || (c == ' ' && s[n - 1] == ' ')) {
                 return false;
             }
             s[n++] = c;
@@ -262,5 +268,25 @@ enum err search_field(struct search *s, const struct search_key *k, struct slice
         TRY(value_contains(s, k, value, &found));
     }
     *out = found;
+    return OK;
+}
+
+static enum err keep_piece(void *ctx)
+{
+    (void)ctx;
+    return OK;
+}
+
+enum err search_field_texts(struct search *s, const struct search_key *k, struct slice block)
+{
+    const uint8_t end = SEARCH_TEXT_END;
+    struct slice value;
+    while (search_field_next(&block, k->name, &value)) {
+        if (s->mapped.len + value.n > SEARCH_CACHE_VALUE_BYTES_MAX) {
+            return ERR_LIMIT;
+        }
+        TRY(search_field_text(s, value, k->op == PB__SEARCH_KEY__OP__ADDRESS, keep_piece, NULL));
+        TRY(buf_append(&s->mapped, &end, 1));
+    }
     return OK;
 }

@@ -17,10 +17,13 @@ extern "C" {
 enum search_level { SEARCH_ROW, SEARCH_RECORD, SEARCH_HEADER, SEARCH_BODY, SEARCH_END };
 enum search_answer { SEARCH_UNKNOWN, SEARCH_NO, SEARCH_YES };
 
+/* The cache's columns: each field of the record as HEADER compares it, each as ADDRESS does, and the sent date. */
+enum { SEARCH_COLUMN_ADDRESS = MSG_FIELD_COUNT, SEARCH_COLUMN_SENT = 2 * MSG_FIELD_COUNT, SEARCH_COLUMNS };
+
 struct search_key {
     Pb__SearchKey__Op op;
     uint8_t level;  /* enum search_level: the lowest that can decide the key */
-    uint8_t reads;  /* the same without the index, of a key without children */
+    uint8_t reads;  /* the same without the index and the cache, of a key without children */
     uint8_t zones;  /* TEXT_IN_*: where its text is looked for */
     bool indexed;   /* the index is asked about its text, */
     uint8_t asked;  /* as this of search.needles */
@@ -29,10 +32,11 @@ struct search_key {
     int keyword;    /* KEYWORD: its number; -1: no message has it */
     uint64_t serial;
     const Pb__SearchKey *pb;
-    size_t set;           /* UIDS: which of search.sets */
-    struct slice name;    /* HEADER, ADDRESS */
-    enum msg_field field; /* the same, MSG_FIELD_OTHER when the record does not keep it */
-    struct slice needle;  /* canonical and casemapped text */
+    size_t set;                         /* UIDS: which of search.sets */
+    struct slice name;                  /* HEADER, ADDRESS */
+    enum msg_field field;               /* the same, MSG_FIELD_OTHER when the record does not keep it */
+    struct slice needle;                /* canonical and casemapped text */
+    struct search_cache_cursor *cursor; /* NULL: the cache is not asked */
     struct search_key *children;
     size_t n_children;
 };
@@ -45,7 +49,9 @@ struct search_message {
     uint64_t answer; /* and this is what it said */
     /* from SEARCH_RECORD on */
     const struct email_row *email;
-    const struct msg_record *record;
+    struct slice stored;             /* its record */
+    const struct msg_record *record; /* NULL until search_unpack */
+    enum pack_need unpacked;
     bool header_loaded; /* search.header holds all of it */
 };
 
@@ -99,6 +105,9 @@ MUST_CHECK enum err search_eval(struct search *s, struct search_message *m, enum
                                 enum search_answer *out);
 
 /* --- search_header.c --- */
+/* Appends to search.mapped the texts that the key is compared with, one for each of its fields in the block, and
+ * SEARCH_TEXT_END behind each. ERR_LIMIT: they are too long for the cache. */
+MUST_CHECK enum err search_field_texts(struct search *s, const struct search_key *k, struct slice block);
 /* Whether the header block has the key's field with its text in the value. An empty text asks for the field only. */
 MUST_CHECK enum err search_field(struct search *s, const struct search_key *k, struct slice block, bool *out);
 /* Takes the next field with this name from a header block. False: there is none. */
@@ -128,6 +137,8 @@ MUST_CHECK enum err search_blocks(struct search *s, struct search_message *m, ui
                                   search_block_fn fn, void *ctx);
 
 /* --- search_parts.c --- */
+/* Decodes m->record as far as needed. */
+MUST_CHECK enum err search_unpack(struct search *s, struct search_message *m, enum pack_need need);
 /* Parses the message again if its record lacks parts. Then m->record has all parts that the parser tells apart. */
 MUST_CHECK enum err search_load_parts(struct search *s, struct search_message *m);
 

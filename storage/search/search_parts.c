@@ -1,4 +1,5 @@
-/* The parts of a message whose record lacks some of them (proto/message/message.h): the message is parsed again. */
+/* The record of a message, as far as a search needs it. If it lacks some of the parts (proto/message/message.h), the
+ * message is parsed again. */
 #include "storage/search/search_internal.h"
 
 #include "proto/base/scope.h"
@@ -13,6 +14,22 @@ static const struct msg_limits limits = {
     .string_bytes_max = 4 * 1024,
     .record_bytes_max = 1024 * 1024,
 };
+
+enum err search_unpack(struct search *s, struct search_message *m, enum pack_need need)
+{
+    if (m->record != NULL && m->unpacked >= need) {
+        return OK;
+    }
+    if ((m->email->packed & PACKED_RECORD) != 0) {
+        TRY(pack_record_unpack(m->stored, need, &s->sections, &s->record));
+        m->unpacked = need;
+    } else {
+        TRY(msg_record_decode(m->stored, &s->record));
+        m->unpacked = PACK_NEED_ALL;
+    }
+    m->record = &s->record;
+    return OK;
+}
 
 static void free_parser(struct msg_parser **p)
 {

@@ -12,11 +12,8 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
                            enum search_answer *out)
 {
     struct email_row email;
-    struct msg_record record;
-    enum pack_need need = s->n_texts > 0 ? PACK_NEED_ALL : PACK_NEED_HEADERS; /* only BODY and TEXT look at parts */
-    TRY(email_reader_record(emails, m->row->email, need, &email, &record));
+    TRY(email_reader_stored(emails, m->row->email, &email, &m->stored));
     m->email = &email;
-    m->record = &record;
     TRY(search_eval(s, m, SEARCH_RECORD, out));
     if (*out == SEARCH_UNKNOWN) {
         TRY(search_eval(s, m, SEARCH_HEADER, out));
@@ -25,6 +22,7 @@ static enum err match_deep(struct search *s, struct email_reader *emails, struct
         if (!s->progress) {
             s->budget.hard_ms += (HARD_MS_PER_MIB * m->row->size) >> 20;
         }
+        TRY(search_unpack(s, m, PACK_NEED_ALL));
         TRY(search_scan(s, m));
         TRY(search_eval(s, m, SEARCH_END, out));
     }
@@ -84,6 +82,15 @@ static enum err search_walk(struct search *s, struct message_walk *w, struct ema
     }
 }
 
+static void cursors_release(const struct search *s)
+{
+    for (size_t i = 0; s->cursors != NULL && i < SEARCH_COLUMNS; i++) {
+        if (s->cursors[i] != NULL) {
+            search_cache_release(s->cursors[i]);
+        }
+    }
+}
+
 enum err search_run(struct search *s, uint32_t from_uid, const struct search_budget *budget, struct search_result *out)
 {
     SCOPED(email_reader_close) struct email_reader emails = {.at = 0};
@@ -102,5 +109,7 @@ enum err search_run(struct search *s, uint32_t from_uid, const struct search_bud
     TRY(email_reader_open(&emails, s->store, s->account));
     TRY(message_walk_open(&w, s->store, s->account, s->mailbox, uids, from_uid));
     out->next_uid = 0;
-    return search_walk(s, &w, &emails, out);
+    enum err e = search_walk(s, &w, &emails, out);
+    cursors_release(s);
+    return e;
 }

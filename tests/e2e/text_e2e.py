@@ -2,6 +2,7 @@
 """SEARCH and Sieve find a text as its reader sees it, in mail of any charset and size."""
 
 import base64
+import re
 import subprocess
 
 import case
@@ -20,6 +21,9 @@ class Text(case.ServerCase):
         user = self.new_user(name)
         self.server.ctl("sieve", "put", self.address(user), "--activate", "--no-wait", stdin='require ["body", "imap4flags"];' + rules)
         return user
+
+    def cache_bytes(self) -> int:
+        return int(re.findall(r"(?m)^pillarbox_storage_search_cache_bytes (\d+)", self.server.get("/metrics")[1])[0])
 
     def flagged(self, client: Imap, number: int) -> list[int]:
         return search(client, f"KEYWORD k{number} TEXT", "")
@@ -48,6 +52,23 @@ class Text(case.ServerCase):
         client = self.wire_imap(user, "INBOX")
         for i, (label, _, text) in enumerate(rows):
             self.assertEqual([search(client, "BODY", text), search(client, "SUBJECT", text), self.flagged(client, i)], [[i + 1]] * 3, label)
+
+    def test_searches_of_cached_dates_and_fields_follow_the_mailbox(self) -> None:
+        user = self.new_user("cached")
+        for day, subject in ((1, "old"), (20, "new")):
+            self.deliver(user, f"Date: {day} May 2024 10:00 +0000\r\n".encode() + mail("text/plain", b"x", subject))
+        client = self.wire_imap(user, "INBOX")
+        before = self.cache_bytes()
+
+        def found() -> list[list[int]]:
+            client.must("NOOP")
+            return [search(client, "SENTSINCE 10-May-2024 FROM", "sender"), search(client, "SUBJECT", "old")]
+
+        self.assertEqual([found(), found()], [[[2], [1]]] * 2)
+        self.assertGreater(self.cache_bytes(), before)
+        client.must("MOVE 1 INBOX")
+        self.deliver(user, b"Date: 21 May 2024 10:00 +0000\r\n" + mail("text/plain", b"x", "older"))
+        self.assertEqual(found(), [[1, 3], [2, 3]])
 
     def test_every_label_of_iconv_but_one_is_known(self) -> None:
         labels = [name.rstrip("/") for name in subprocess.run(["iconv", "-l"], check=True, capture_output=True, text=True).stdout.split()]

@@ -4,6 +4,7 @@
 #include "storage/search/search.h"
 
 #include "proto/base/scope.h"
+#include "storage/apply/restoring.h"
 #include "storage/method/read.h"
 #include "storage/search/search_flags.h"
 
@@ -38,6 +39,16 @@ static enum err compile_request(struct read_context *rc, struct search *s, const
     return search_compile(s, req->key, &table);
 }
 
+static enum err use_cache(const struct read_context *rc, struct search *s)
+{
+    struct restoring_row restoring;
+    TRY(restoring_get(s->store, &restoring));
+    s->cache = rc->searched;
+    s->cache_key = (struct search_cache_key){
+        .term = rc->term, .restore = restoring.attempt, .account = s->account.v, .replica = get_be32(rc->prefix)};
+    return OK;
+}
+
 static bool skips_damaged(const void *rc)
 {
     return method_damage_lasts(rc);
@@ -68,6 +79,7 @@ static enum err method_search_run(struct read_context *rc, const ProtobufCMessag
     s.skips_damaged = skips_damaged;
     s.ctx = rc;
     s.messages = row.messages;
+    TRY(use_cache(rc, &s));
     TRY(compile_request(rc, &s, req, &row));
     TRY(search_narrow_by_flags(&s, req->key, &row, req->from_uid, &rest_uid));
     TRY(search_run(&s, req->from_uid, &b, &found));

@@ -1,5 +1,7 @@
 #include "storage/node/requests/readers.h"
 
+#include <sys/sysinfo.h>
+
 #include "proto/base/arena.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
@@ -21,11 +23,14 @@
 #include "storage/node/requests/log_holds.h"
 #include "storage/node/requests/node_calls.h"
 #include "storage/node/requests/searches.h"
+#include "storage/search/search_cache.h"
 
 #define QUEUE_MAX 8192
 #define LOGINS_MAX 1000000                         /* passwords and addresses: 120 MB */
 #define LOGINS_MS (UINT64_C(7) * 24 * 3600 * 1000) /* the most of auth.cache_lifetime; frontends look at the age */
 #define SUMS_ROWS 8192                             /* 16 MiB */
+#define SEARCH_CACHE_BYTES ((size_t)32 * 1024 * 1024)
+#define SEARCHES_A_CPU 2 /* one may wait for the disk */
 #define ARENA_BYTES (64 * 1024 * 1024)
 #define META_BYTES_MAX (RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES)
 
@@ -51,13 +56,14 @@ struct readers {
     struct verified_table *logins;
     struct session_table *sessions;
     struct abuse_sums *sums;
+    struct search_cache *search_cache;
     struct pool *threads;
     /* Under its lock. */
     struct queue_node *head; /* oldest first; searches wait apart */
     struct queue_node *tail;
     struct searches searches;
     uint32_t n_searching;
-    uint32_t searching_max; /* one reader is always left to others */
+    uint32_t searching_max; /* some readers are always left to others */
     bool searched;          /* the last request taken was a search: a read is next, if any waits */
     uint32_t n_queued;
 };
@@ -70,7 +76,7 @@ struct reader_thread {
     struct buf attach;
 };
 
-/* Reads of many messages, which take turns by account and leave a reader to the others. */
+/* Reads of many messages, which take turns by account and leave readers to the others. */
 static bool is_search(const struct rpc_request *r)
 {
     return r->head.method == METHOD_SEARCH || r->head.method == METHOD_SORT_KEYS;
@@ -110,6 +116,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .activity = n->activity,
         .node = &all->info,
         .arena = &rd->arena,
+        .searched = all->search_cache,
     };
     uint64_t now;
     if (volume_state_prefix(n->volume, r->head.shard, rc.prefix) != OK) {
@@ -253,7 +260,9 @@ static void search_done(struct readers *p, struct account_id a)
     pool_lock(p->threads);
     searches_done(&p->searches, a);
     p->n_searching--;
-    pool_wake(p->threads);
+    if (p->n_queued > 1) {
+        pool_wake(p->threads);
+    }
     pool_unlock(p->threads);
 }
 
@@ -297,6 +306,7 @@ static enum err shared_open(struct readers *p)
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
     TRY(abuse_sums_new(SUMS_ROWS, &p->sums));
+    TRY(search_cache_new(SEARCH_CACHE_BYTES, &p->search_cache));
     return session_table_new(&p->sessions);
 }
 
@@ -329,7 +339,7 @@ enum err readers_open(const struct facts *own, struct proposer *proposer, uint32
     p->facts = *own;
     p->facts.holds = &p->holds;
     p->info = facts_info(&p->facts);
-    p->searching_max = u32_max(threads, 2) - 1;
+    p->searching_max = u32_min(u32_max(threads * 3 / 4, 1), SEARCHES_A_CPU * (uint32_t)get_nprocs());
     searches_init(&p->searches);
     enum err e = readers_start(p, threads);
     if (e != OK) {
@@ -352,6 +362,7 @@ void readers_close(struct readers *p)
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
     abuse_sums_free(p->sums);
+    search_cache_free(p->search_cache);
     mem_free(p);
 }
 

@@ -205,7 +205,8 @@ class Box : public ::testing::Test
         op.account = kAccount;
         op.mailbox = const_cast<char *>("INBOX");
         op.body = &body;
-        op.record = bin(m.record);
+        const packed_mail::Form form("", m.record, s.packs);
+        form.fill(&op);
         op.flags = f;
         op.keywords = k.data();
         op.n_keywords = k.size();
@@ -315,6 +316,7 @@ class RunBox : public Box
         se.account = {kAccount};
         se.mailbox = static_cast<uint32_t>(inbox);
         se.arena = &arena;
+        se.cache = cache.get();
         struct search_budget b = {&clock.base, clock.now + l.ms, clock.now + l.hard_ms, clock.now + l.deadline_ms};
         mem_fail_nth(l.fail_nth);
         f.status = search_compile(&se, p.root, &table);
@@ -359,6 +361,15 @@ class RunBox : public Box
         return sum;
     }
 
+    /* For run, and empty. */
+    void use_cache(size_t bytes_max)
+    {
+        struct search_cache *c = nullptr;
+        ASSERT_EQ(OK, search_cache_new(bytes_max, &c));
+        cache.reset(c, search_cache_free);
+    }
+
+    std::shared_ptr<struct search_cache> cache;
     TickClock clock;
     struct arena arena;
     bool fired = false;

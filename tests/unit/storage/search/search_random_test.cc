@@ -282,12 +282,20 @@ class SearchRandom : public RunBox
             bytes << in.rdbuf();
             fill(bytes.str());
         }
+        ASSERT_GT(n_packed, 5u);
         read_rows();
     }
 
     uint64_t pick(uint64_t n)
     {
         return rnd() % n;
+    }
+
+    /* As levels that have packed records want it. */
+    static bool has_only_crlf(const std::string &raw)
+    {
+        auto bare = [](char a, char b) { return (a == '\r') != (b == '\n'); };
+        return raw[0] != '\n' && raw.back() == '\n' && std::adjacent_find(raw.begin(), raw.end(), bare) == raw.end();
     }
 
     void fill(const std::string &raw)
@@ -304,6 +312,10 @@ class SearchRandom : public RunBox
             }
         }
         f.internal_s = 1 + static_cast<int64_t>(pick(1000));
+        const bool packs = facts.size() % 2 == 0 && has_only_crlf(raw);
+        s.level = packs ? LEVEL_PACKED : 0;
+        s.packs = packs ? PACKED_RECORD : 0;
+        n_packed += packs;
         f.uid = add(f.mail, f.flags, std::vector<std::string>(f.keywords.begin(), f.keywords.end()), f.internal_s);
         read_texts(&f);
         facts.push_back(f);
@@ -412,6 +424,7 @@ class SearchRandom : public RunBox
 
     std::mt19937_64 rnd{20251103};
     std::vector<Fact> facts;
+    size_t n_packed = 0;
 };
 
 TEST_F(SearchRandom, programs_over_sample_mails_find_what_a_naive_reference_finds)
@@ -428,16 +441,35 @@ TEST_F(SearchRandom, programs_over_sample_mails_find_what_a_naive_reference_find
 
 TEST_F(SearchRandom, every_key_alone_agrees_with_the_reference)
 {
+    use_cache(1 << 20);
     for (int i = 0; i < 500; i++) {
         Key k = leaf();
         ASSERT_EQ(expected(k), hits(k)) << "op " << k.op << " name " << k.name << " text '" << k.text << "'";
-        ASSERT_EQ(expected(none_of(k)), hits(none_of(k))) << "op " << k.op;
+        ASSERT_EQ(expected(none_of(k)), run(none_of(k)).uids) << "with the cache: op " << k.op;
     }
+}
+
+TEST_F(SearchRandom, cached_fields_give_what_the_reference_finds)
+{
+    size_t some = 0;
+    use_cache(1 << 20);
+    for (int i = 0; i < 400; i++) {
+        static const char *const kNames[] = {"from", "to", "cc", "subject", "message-id"};
+        Key k = named(pick(2) == 0 ? OP(HEADER) : OP(ADDRESS), kNames[pick(5)], needle().substr(0, 3));
+        if (std::any_of(k.text.begin(), k.text.end(), [](char c) { return (c & 0x80) != 0; })) {
+            continue;
+        }
+        Uids want = expected(k);
+        some += !want.empty() && want.size() < facts.size();
+        ASSERT_EQ(want, run(k).uids) << "op " << k.op << " name " << k.name << " text '" << k.text << "'";
+    }
+    EXPECT_GT(some, 50u);
 }
 
 TEST_F(SearchRandom, a_budget_that_ends_anywhere_changes_nothing)
 {
     int most = 0;
+    use_cache(8192); /* too small for all columns */
     clock.step = 1;
     for (int i = 0; i < 300; i++) {
         Key k = program(3);
