@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/restoring.h"
 #include "storage/check/check_internal.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/revocations.h"
 
 /* --- the walk over a shard --- */
@@ -103,7 +104,8 @@ static enum err known_table(void *ctx, const struct key *prefix, struct slice re
         return OK;
     }
     if ((rest.p[0] == SHARD_REVOCATIONS && (rest.n != 9 || value.n != sizeof(struct revocation))) ||
-        (rest.p[0] == SHARD_DOMAIN_REMOVALS && (rest.n != 3 || value.n != sizeof(struct domain_removal)))) {
+        (rest.p[0] == SHARD_DOMAIN_REMOVALS && (rest.n != 3 || value.n != sizeof(struct domain_removal)) &&
+         !departures_row_valid(slice_sub(rest, 1, rest.n), value))) {
         check_problem_row(r, prefix, rest, "a revocation of no known form");
     }
     if (rest.p[0] == SHARD_ACCOUNTS && (rest.n < 10 || !is_account_table(rest.p[9]))) {

@@ -2,7 +2,6 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
-#include "storage/directory/tenants.h"
 
 #define REMOVAL_SLOTS 4096
 
@@ -90,15 +89,9 @@ enum err revocations_domain_removed(const struct store *s, struct slice domain, 
     return store_put_row(s, &slot, &r, sizeof(r));
 }
 
-enum err revocations_domain_given(const struct store *s, struct slice domain, uint64_t generation)
+enum err revocations_domain_added(const struct store *s, struct slice domain)
 {
-    struct dir_domain old;
     struct key slot;
-    enum err e = dir_domain_get(s, domain, &old);
-    if (e == ERR_NOTFOUND) {
-        removal_key(&slot, s, domain);
-        return store_optional(removal_settle(s, &slot));
-    }
-    TRY(e);
-    return revocation_put(s, old.tenant, (struct revocation){generation, REVOCATION_NO_END}, 0);
+    removal_key(&slot, s, domain);
+    return store_optional(removal_settle(s, &slot));
 }

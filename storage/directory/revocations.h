@@ -2,7 +2,7 @@
  *
  * The request has the directory's serial from that time (ScopeCheck in proto/schema/tenant.proto). A revocation refuses
  * all of one tenant's requests with a lower serial. The directory stores one in the entry that changes an owner, and
- * account shards get theirs by OpScopeRevoke. Tenant 0 stands for all domains without one. */
+ * account shards get theirs by OpScopeRevoke (departures.h). Tenant 0 stands for all domains without one. */
 #ifndef STORAGE_DIRECTORY_REVOCATIONS_H
 #define STORAGE_DIRECTORY_REVOCATIONS_H
 
@@ -38,8 +38,7 @@ MUST_CHECK enum err revocation_put(const struct store *s, uint64_t tenant, struc
 
 /* A removed domain is nobody's, so its owner's requests go on. They are refused when the name is added again. */
 MUST_CHECK enum err revocations_domain_removed(const struct store *s, struct slice domain, struct domain_removal r);
-/* Before the row of a domain is written that is new, or gets another owner. */
-MUST_CHECK enum err revocations_domain_given(const struct store *s, struct slice domain, uint64_t generation);
+MUST_CHECK enum err revocations_domain_added(const struct store *s, struct slice domain);
 
 #ifdef __cplusplus
 }

@@ -5,9 +5,11 @@ import concurrent.futures
 import http.server
 import json
 import os
+import signal
 import smtplib
 import threading
 import time
+from unittest import mock
 
 import api
 import case
@@ -190,7 +192,7 @@ class Owners(Tenants):
 class UnderWay(Tenants):
     """The old owner's request is held up between the API and storage, after its rights were checked."""
 
-    ALIAS_SET, SCRIPT_PUT, APP_PASSWORD_SET, RESOLVE, DIRECTORY_LIST = 4, 25, 45, 128, 129  # proto/rpc/method.h
+    ALIAS_SET, SCRIPT_PUT, APP_PASSWORD_SET, RESOLVE, DIRECTORY_LIST, ACCOUNT = 4, 25, 45, 128, 129, 144  # proto/rpc/method.h
     SCRIPT = {"text": 'redirect "old@elsewhere.test";'}
 
     @classmethod
@@ -208,8 +210,16 @@ class UnderWay(Tenants):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             with self.proxy.holding(method, octets, lambda: sent.append(pool.submit(request))):
                 for change in changes:
-                    self.ctl(*change.split(), stdin=HASH)
+                    self.change(*change.split())
             return sent[0].result().status
+
+    def change(self, *words):
+        """A command. Behind "killed N" it dies before its N-th write."""
+        if words[0] != "killed":
+            self.ctl(*words, stdin=HASH)
+            return
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{words[1]}"):
+            self.assertEqual(self.server.ctl(*words[2:], check=False).returncode, -signal.SIGKILL)
 
     def test_it_changes_nothing_of_the_new_owner_and_reads_nothing(self):
         old = self.order("old", "moved.test", "readded.test", "read.test", "again.test")
@@ -239,6 +249,35 @@ class UnderWay(Tenants):
         self.assertEqual([a["alias"] for a in new.items("/aliases")], ["bob@old.test", "secret@read.test"])
         self.assertEqual([new.items(f"/users/{address}/scripts") for address in ("bob@new.test", "cat@old.test")], [[], []])
         self.assertEqual([new.items(f"/users/{address}/app-passwords") for address in ("dan@again.test", "eve@new.test")], [[], []])
+
+    def test_a_command_that_succeeds_finishes_the_interrupted_ones_before_it(self):
+        a, b, c = self.order("a", "again.a.test", "twice.a.test", "renamed.a.test", "kept.a.test"), self.order("b"), self.order("c")
+
+        def late(client, address):
+            return lambda: client.call("POST", f"/users/{address}/app-passwords", {"name": "late"})
+        for address in ("ann@again.a.test", "bob@twice.a.test", "cat@a.test", "dan@renamed.a.test", "eve@kept.a.test", "fay@a.test"):
+            self.user(a, address)
+        eve, fay = (self.provider.get(f"/users/{address}")["account"] for address in ("eve@kept.a.test", "fay@a.test"))
+        a.delete("/users/fay@a.test")
+        self.change(*f"killed 4 user restore fay@a.test --as fay@b.test --account {fay}".split())
+        with self.subTest("fay@c.test"):  # it has the name that the killed restore gave, and has yet to read the account
+            self.assertEqual(self.overtaken(self.ACCOUNT, b"", late(b, "fay@b.test"), f"user restore fay@a.test --as fay@c.test --account {fay}"), 503)
+            self.assertEqual(c.items("/users/fay@c.test/app-passwords"), [])
+        for request, owner, address, *changes in (
+            (late(a, "ann@again.a.test"), b, "ann@again.a.test", "killed 2 domain set again.a.test --tenant b",
+             "identity add cat@a.test @again.a.test", "domain set again.a.test --tenant b"),
+            (late(a, "bob@twice.a.test"), c, "bob@twice.a.test", "killed 2 domain set twice.a.test --tenant b",
+             "killed 2 domain set twice.a.test --tenant c", "domain set twice.a.test --tenant c"),
+            (late(a, "dan@renamed.a.test"), c, "dan@c.test", "killed 3 domain rename renamed.a.test b.test", "user rename dan@b.test dan@c.test"),
+            (late(a, "eve@kept.a.test"), c, "eve@c.test", "killed 2 domain set kept.a.test --tenant b", "user remove eve@kept.a.test",
+             f"user restore eve@kept.a.test --as eve@c.test --account {eve}"),
+        ):
+            with self.subTest(address):
+                self.assertEqual(self.overtaken(self.APP_PASSWORD_SET, b"late", request, *changes), 503)
+                self.assertEqual(owner.items(f"/users/{address}/app-passwords"), [])
+        self.assertNotIn("again.a.test", self.ctl("identity", "list", "cat@a.test"))  # added as if just before the owner changed
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:1"):  # nothing is left to write
+            self.ctl("domain", "set", "twice.a.test", "--tenant", "c", "--no-dkim")
 
     def test_other_tenants_and_later_requests_are_not_hindered(self):
         first, second = self.order("first", "leaves.test"), self.order("second")

@@ -2,6 +2,7 @@
  * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only.
  * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/token_state.h"
@@ -105,6 +106,9 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     TRY(dir_quota_del(&ox->store, &p->from));
     TRY(dir_ledger_reserve(&p->ledger, &p->to, p->quota_bytes));
     TRY(dir_tokens_rename(&ox->store, ox->arena, p->from_text, p->to_text));
+    if (ox->head.level >= LEVEL_TENANTS) {
+        TRY(departures_add_user(&ox->store, p->from.domain, p->to.domain));
+    }
     return move_settings(ox, p);
 }
 

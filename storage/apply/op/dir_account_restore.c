@@ -2,6 +2,7 @@
  * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
  * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
 
 struct plan {
@@ -50,6 +51,9 @@ static enum err earlier_name_del(struct op_context *ox, struct plan *p)
         return OK;
     }
     TRY(store_required(dir_account_get(&ox->store, &p->earlier, &named)));
+    if (ox->head.level >= LEVEL_TENANTS) {
+        TRY(departures_add_user(&ox->store, p->earlier.domain, p->name.domain));
+    }
     return dir_op_name_del(ox, &p->earlier, &named, &p->counts);
 }
 

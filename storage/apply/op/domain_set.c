@@ -2,6 +2,7 @@
  * A domain's first owner has its users and aliases counted, once. ERR_NOTFOUND, ERR_NONEMPTY (it still has accounts or
  * aliases), ERR_NOPARENT (the tenant), ERR_EXISTS, ERR_QUOTA, ERR_INVAL. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/revocations.h"
 #include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
@@ -128,7 +129,7 @@ static enum err serials_commit(struct op_context *ox, bool remove, struct plan *
             TRY(revocations_domain_removed(&ox->store, d->name,
                                            (struct domain_removal){++p->serials.last, d->row.tenant}));
         } else {
-            TRY(revocations_domain_given(&ox->store, d->name, d->row.generation));
+            TRY(departures_domain_given(&ox->store, d->name, d->row.generation));
         }
     }
     p->serials.suspensions += p->suspends;

@@ -1,5 +1,7 @@
-/* OpScopeRevoke: refuses a tenant's requests that are under way. The directory gives the serial for the others. */
+/* OpScopeRevoke: refuses a tenant's requests that are under way. The directory gives the serial for the others.
+ * If it is sent a serial, all shards have that one, and its departure ends. */
 #include "storage/apply/op.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/revocations.h"
 #include "storage/directory/tenants.h"
 
@@ -14,6 +16,9 @@ static enum err scope_revoke_commit(struct op_context *ox, const void *request, 
     if (ox->head.shard.v != 0) {
         return revocation_put(&ox->store, req->tenant, (struct revocation){req->serial, now_ms + REVOCATION_MS},
                               now_ms);
+    }
+    if (req->serial != 0) {
+        return departures_end(&ox->store, req->tenant, req->serial);
     }
     TRY(dir_serials_get(&ox->store, &serials));
     answer.serial = ++serials.last;

@@ -1,10 +1,13 @@
-/* ReadDomains: one domain with its owner, or a page of them. ERR_INVAL. */
+/* ReadDomains: one domain with its owner, a page of them, or departures. ERR_INVAL. */
 #include "proto/base/scope.h"
+#include "storage/directory/departures.h"
 #include "storage/directory/tenants.h"
 #include "storage/method/name_page.h"
 
 #define COUNTED_ROWS_MAX 20000
 #define SPELLINGS_ARENA_BYTES (64 * 1024)
+
+_Static_assert(DEPARTURES_PAGE_MAX <= NAME_PAGE_MAX, "an answer has room for NAME_PAGE_MAX");
 
 struct domain_listing {
     struct arena *arena;
@@ -138,6 +141,24 @@ static enum err hosted_list(struct read_context *rc, struct domain_listing *l)
     return name_page_walk(rc, &page, &l->answer.next);
 }
 
+static enum err departure_visit(void *ctx, const struct departure *d)
+{
+    struct domain_listing *l = ctx;
+    Pb__HostedDomain *m = arena_alloc(l->arena, sizeof(*m));
+    if (m == NULL) {
+        return ERR_NOMEM;
+    }
+    pb__hosted_domain__init(m);
+    m->name = arena_slice_str(l->arena, d->domain);
+    m->tenant = d->tenant;
+    m->generation = d->serial;
+    if (m->name == NULL) {
+        return ERR_NOMEM;
+    }
+    l->answer.domains[l->answer.n_domains++] = m;
+    return OK;
+}
+
 static enum err domains_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                             struct buf *attach)
 {
@@ -152,6 +173,8 @@ static enum err domains_run(struct read_context *rc, const ProtobufCMessage *req
         TRY(store_optional(reservation_find(&l)));
     } else if (req->name[0] != '\0') {
         TRY(hosted_find(&l, slice_str(req->name)));
+    } else if (req->tenant == DEPARTURES_LISTED) {
+        TRY(departures_list(&l.store, departure_visit, &l));
     } else {
         TRY(hosted_list(rc, &l));
     }

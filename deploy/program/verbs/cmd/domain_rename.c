@@ -447,7 +447,7 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
     TRY(settings_copy(v, r));
     TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_move, r));
     TRY(batches_run(v, r, USERS, user_choose, user_move));
-    TRY(verb_scope_revoke_renamed(v, r->old_domain, r->new_domain, (struct shard_id){0}, (struct account_id){0}));
+    TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
     TRY(verb_share_follow(v, r->old_domain, r->new_domain));
     TRY(verb_masters_follow(v, r->old_domain, r->new_domain, !r->keeps_anyone));

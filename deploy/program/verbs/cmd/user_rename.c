@@ -67,7 +67,7 @@ static enum err user_rename(struct verb *v, struct renaming *r)
     TRY(verb_rename_init(v, from, to, &r->names));
     TRY(directory_step(v, r));
     r->begun = true;
-    TRY(verb_scope_revoke_renamed(v, r->names.from, r->names.to, r->shard, r->account));
+    TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
     if (!r->names.keep_old) {
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));

@@ -186,6 +186,7 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
         TRY(former_owner_revoke(v, r));
     }
     TRY(name_give(v, r));
+    TRY(verb_departures_finish(v));
     enum err e = account_revive(v, r);
     if (e == ERR_NOTFOUND) {
         return revival_missed(v, r);

@@ -89,6 +89,7 @@ static enum err new_owner_find(struct verb *v, const char *name, const Pb__Tenan
 enum err verb_transfer_plan(struct verb *v, const char *tenant, struct verb_transfer *io)
 {
     const Pb__Tenant *to = NULL;
+    io->planned = true;
     io->to = 0;
     io->to_name[0] = '\0';
     if (tenant != NULL) {
@@ -168,25 +169,20 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
     return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, "a limit of the tenant is reached");
 }
 
-/* Identities are cut before the write, so that a run that ends early is finished by the next one. They are cut again
- * behind it, since the old owner could add one until then. A domain's first owner leaves them alone: an operator has
- * made them, and the customer's other domains may follow. */
+/* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
+ * A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
 {
-    if (t->exists && t->from == t->to) {
+    if (!t->exists || t->from != t->to) {
+        if (t->from != 0 || (!t->exists && t->to != 0)) {
+            TRY(verb_ties_cut(v, t->domain, t->to));
+        }
+        TRY(owner_refusal(v, t, owner_write(v, t)));
+    }
+    if (!t->exists || !t->planned) {
         return OK;
     }
-    if (t->from != 0 || (!t->exists && t->to != 0)) {
-        TRY(verb_ties_cut(v, t->domain, t->to));
-    }
-    TRY(owner_refusal(v, t, owner_write(v, t)));
-    if (t->from != 0) {
-        TRY(verb_ties_cut(v, t->domain, t->to));
-    }
-    if (!t->exists) {
-        return OK;
-    }
-    return verb_scope_revoke(v, t->from);
+    return verb_departures_finish(v);
 }
 
 /* --- the quotas from before the first owner --- */

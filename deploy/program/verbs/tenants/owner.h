@@ -9,6 +9,7 @@
 struct verb_transfer {
     char domain[DIR_DOMAIN_BYTES_MAX + 1]; /* as it is, or will be, stored */
     bool exists;
+    bool planned;  /* by verb_transfer_plan */
     uint64_t from; /* tenants' ids; 0: none */
     uint64_t to;
     char from_name[DIR_TENANT_NAME_BYTES_MAX + 1];

@@ -2,7 +2,10 @@
 
 #include "deploy/program/verbs/parallel.h"
 #include "deploy/program/verbs/tenants/tenant.h"
-#include "storage/mailbox/key.h"
+#include "deploy/program/verbs/tenants/ties.h"
+#include "storage/directory/departures.h"
+
+#define PAGES_MAX 100
 
 static enum err revocation_make(struct verb *v, uint64_t tenant, Pb__OpScopeRevoke *out)
 {
@@ -20,13 +23,54 @@ static enum err revocation_send(struct verb *v, size_t i, void *revocation)
                      NULL);
 }
 
-enum err verb_scope_revoke(struct verb *v, uint64_t tenant)
+/* The former owner of a domain could add an identity until it lost the domain. A domain's first owner leaves them
+ * alone: an operator has made them, and the customer's other domains may follow. */
+static enum err departure_ties_cut(struct verb *v, const Pb__HostedDomain *left)
 {
-    Pb__OpScopeRevoke revocation;
+    const Pb__HostedDomain *now = NULL;
+    if (left->tenant != 0) {
+        TRY(store_optional(verb_domain_owner(v, left->name, &now)));
+    }
+    if (now == NULL || now->tenant == left->tenant) {
+        return OK;
+    }
+    return verb_ties_cut(v, left->name, now->tenant);
+}
+
+static enum err departure_finish(struct verb *v, const Pb__HostedDomain *left)
+{
+    Pb__OpScopeRevoke revocation = PB__OP_SCOPE_REVOKE__INIT;
     uint32_t shards;
-    TRY(revocation_make(v, tenant, &revocation));
+    revocation.tenant = left->tenant;
+    revocation.serial = left->generation;
     TRY(verb_shards(v, &shards));
-    return verb_parallel(v, VERB_CALLERS, shards, revocation_send, &revocation);
+    TRY(departure_ties_cut(v, left));
+    TRY(verb_parallel(v, VERB_CALLERS, shards, revocation_send, &revocation));
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
+}
+
+enum err verb_departures_finish(struct verb *v)
+{
+    Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
+    if (verb_is_scoped(v)) {
+        return OK;
+    }
+    req.tenant = DEPARTURES_LISTED;
+    for (int page = 0; page < PAGES_MAX; page++) {
+        const Pb__ReadDomainsResult *r;
+        enum err e = verb_domains_read(v, &req, &r);
+        if (e == ERR_UNSUPPORTED) { /* such a cluster has no tokens */
+            return OK;
+        }
+        TRY(e);
+        for (size_t i = 0; i < r->n_domains; i++) {
+            TRY(departure_finish(v, r->domains[i]));
+        }
+        if (r->n_domains < DEPARTURES_PAGE_MAX) {
+            return OK;
+        }
+    }
+    return ERR_UNAVAILABLE;
 }
 
 /* Domains without a tenant are customers by themselves. */
@@ -45,20 +89,6 @@ enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *l
         (left->tenant != 0 || strcmp(left->name, joined->name) == 0)) {
         return OK;
     }
-    if (account.v == 0) {
-        return verb_scope_revoke(v, left->tenant);
-    }
     TRY(revocation_make(v, left->tenant, &revocation));
     return verb_call(v, shard, account, METHOD_SCOPE_REVOKE, &revocation.base, NULL);
-}
-
-enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char *to, struct shard_id shard,
-                                   struct account_id account)
-{
-    const Pb__HostedDomain *left;
-    enum err e = verb_domain_owner(v, from, &left);
-    if (e != OK) {
-        return store_optional(e); /* a repeated rename may find it gone */
-    }
-    return verb_scope_revoke_unless_kept(v, left, to, shard, account);
 }

@@ -6,14 +6,13 @@
 #include "proto/base/id.h"
 #include "proto/schema/tenant.pb-c.h"
 
-/* From now on no request that the owner has begun changes an account. */
-MUST_CHECK enum err verb_scope_revoke(struct verb *v, uint64_t tenant);
-/* The same for the owner of `left`, unless the name `to` is that customer's too. With an account, only its shard is
- * told. */
+/* Finishes all departures (storage/directory/departures.h), also those of other commands. From then on no request of a
+ * former owner changes an account. Without a departure this is one read. A customer's command gives nothing to
+ * another owner, and does nothing here. */
+MUST_CHECK enum err verb_departures_finish(struct verb *v);
+/* For a removed account, which has no departure: ends the requests of the owner of `left` in the account's shard,
+ * unless the name `to` is that customer's too. */
 MUST_CHECK enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *left, const char *to,
                                                   struct shard_id shard, struct account_id account);
-/* That for the domain of `from`. */
-MUST_CHECK enum err verb_scope_revoke_renamed(struct verb *v, const char *from, const char *to, struct shard_id shard,
-                                              struct account_id account);
 
 #endif /* DEPLOY_PROGRAM_VERBS_TENANTS_REVOKE_H */

@@ -207,6 +207,8 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             domain_give("example.test", two.id),
             domain_give("new.test", two.id, false, "empty.test"),
             scope_revoke(),
+            scope_revoke(0, two.id + 1), /* ends the story's departure */
+            user_rename("alice@example.test", "alice@empty.test", 1),
             checked(quota_reserve("alice@example.test", 1, 2000), one.id, 0)};
 }
 
