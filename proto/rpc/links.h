@@ -67,6 +67,9 @@ struct rpc_links_config {
     /* The control connection that we dialed came up or went down. A peer that turns us away is up for a moment. One
      * that is closed as unused does not count as down. May be NULL. */
     void (*on_peer)(void *user, struct node_id peer, bool up);
+    /* In order with on_frame. Not resumed: the control connection that the peer dialed has ended, or a new one is the
+     * first of its process. Resumed: the process that dialed the last one has dialed again. May be NULL. */
+    void (*on_sender)(void *user, struct node_id peer, bool resumed);
 };
 
 /* ERR_INVAL (an address), ERR_EXISTS (the port is taken), ERR_IO, ERR_NOMEM; why has the reason. The strings are

@@ -26,8 +26,17 @@ struct links_accepted {
     enum rpc_lane lane;
     struct rpc_ip ip;
     uint64_t hello_until_ms;
+    bool resumes; /* the process that dialed it had dialed the one before */
     bool closed;
 };
+
+static void sender_notify(const struct links_accepted *a, bool resumed)
+{
+    const struct rpc_links *l = a->links;
+    if (a->lane == RPC_LANE_CONTROL && l->cfg.on_sender != NULL && !__atomic_load_n(&l->stopping, __ATOMIC_ACQUIRE)) {
+        l->cfg.on_sender(l->cfg.user, (struct node_id){__atomic_load_n(&a->peer->id, __ATOMIC_ACQUIRE)}, resumed);
+    }
+}
 
 /* Nothing of it is delivered any more. */
 static void accepted_close(struct links_accepted *a)
@@ -45,12 +54,16 @@ static void accepted_close(struct links_accepted *a)
     }
     struct rpc_links_in *in = &a->peer->in[a->lane];
     (void)pthread_mutex_lock(&l->mutex);
-    if (in->conn == a) {
+    const bool is_newest = in->conn == a;
+    if (is_newest) {
         in->conn = NULL;
         in->paused = false;
         in->forget_ms = clock_mono_ms(clock_system()) + EPOCH_KEEP_MS;
     }
     (void)pthread_mutex_unlock(&l->mutex);
+    if (is_newest) {
+        sender_notify(a, false);
+    }
 }
 
 static void accepted_refuse(struct links_accepted *a, const char *why)
@@ -114,6 +127,7 @@ static const char *hello_accept(struct links_accepted *a, const struct rpc_hello
         rpc_dial_use(n->out[RPC_LANE_CONTROL].dial, 0); /* what comes will need answers */
     }
     *out_old = in->conn;
+    a->resumes = h->epoch >> LINKS_EPOCH_SHIFT == in->epoch >> LINKS_EPOCH_SHIFT;
     in->conn = a;
     in->epoch = h->epoch;
     in->paused = in->unreleased + RPC_LINKS_FRAME_BYTES_MAX + FRAME_COST > LINKS_WINDOW_BYTES;
@@ -164,6 +178,7 @@ static void hello_run(struct links_accepted *a, struct slice bytes)
     if (old != NULL) {
         accepted_close(old);
     }
+    sender_notify(a, a->resumes);
 }
 
 /* --- frames --- */

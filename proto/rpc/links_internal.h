@@ -15,6 +15,8 @@
 extern "C" {
 #endif
 
+/* Room for 65,536 connections a millisecond before an epoch could meet that of a restart. */
+#define LINKS_EPOCH_SHIFT 16
 #define LINKS_PLACE_HINTS 4096
 #define LINKS_WINDOW_BYTES ((size_t)4 * 1024 * 1024)
 

@@ -6,8 +6,6 @@
 #include "proto/base/mem.h"
 #include "proto/rpc/links_internal.h"
 
-/* Room for 65,536 connections a millisecond before an epoch could meet that of a restart. */
-#define EPOCH_SHIFT 16
 #define SILENCE_MS_DEFAULT 5000
 
 static enum err config_copy(struct rpc_links *l, const struct rpc_links_config *cfg)
@@ -60,7 +58,7 @@ enum err rpc_links_open(const struct rpc_links_config *cfg, struct rpc_links **o
     (void)pthread_mutex_init(&l->mutex, NULL);
     l->listen_fd = -1;
     l->poller = (struct rpc_poller){-1, -1};
-    l->epoch = (cfg->started_ms != 0 ? cfg->started_ms : clock_wall_ms(clock_system())) << EPOCH_SHIFT;
+    l->epoch = (cfg->started_ms != 0 ? cfg->started_ms : clock_wall_ms(clock_system())) << LINKS_EPOCH_SHIFT;
     list_init(&l->accepted);
     enum err e = links_start(l, cfg, why);
     if (e != OK) {

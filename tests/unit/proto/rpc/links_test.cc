@@ -29,6 +29,7 @@ struct Node {
     std::mutex mutex;
     std::vector<Frame> got;
     std::vector<std::pair<uint64_t, bool>> peers;
+    std::string story; /* of all senders: f a frame, c closed, r resumed */
     bool hold = false; /* frames are kept, not released */
     std::vector<struct rpc_links_frame *> held;
     size_t spooled_bytes = 0;
@@ -50,6 +51,7 @@ struct Node {
         cfg.user = this;
         cfg.on_frame = on_frame;
         cfg.on_peer = on_peer;
+        cfg.on_sender = on_sender;
         EXPECT_EQ(OK, rpc_links_open(&cfg, &l, nullptr));
     }
 
@@ -73,6 +75,7 @@ struct Node {
         Node *n = (Node *)user;
         std::lock_guard<std::mutex> g(n->mutex);
         n->got.push_back({f->from.v, f->lane, std::string((const char *)f->bytes.p, f->bytes.n)});
+        n->story += 'f';
         if (n->hold) {
             n->held.push_back(f);
             n->spooled_bytes += f->bytes.n;
@@ -86,6 +89,23 @@ struct Node {
         Node *n = (Node *)user;
         std::lock_guard<std::mutex> g(n->mutex);
         n->peers.emplace_back(peer.v, up);
+    }
+
+    static void on_sender(void *user, struct node_id, bool resumed)
+    {
+        Node *n = (Node *)user;
+        std::lock_guard<std::mutex> g(n->mutex);
+        n->story += resumed ? 'r' : 'c';
+    }
+
+    std::string story_of_length(size_t n)
+    {
+        std::string now;
+        (void)eventually([&] {
+            std::lock_guard<std::mutex> g(mutex);
+            return (now = story).size() >= n;
+        });
+        return now;
     }
 
     void holding(bool yes)
@@ -600,6 +620,30 @@ TEST_P(Links, ANodeThatStartsAgainIsHeardAtOnce)
         ASSERT_TRUE(a.sends(2, RPC_LANE_CONTROL, numbered(i)));
         ASSERT_TRUE(eventually([&] { return b.count() == (size_t)i + 1; }));
     }
+}
+
+TEST(LinksPlain, TheReceiverHearsBehindTheFramesThatAConnectionEndedAndWhetherItsProcessCameBack)
+{
+    const uint64_t start = UINT64_C(1000) << 16;
+    const uint64_t restart = UINT64_C(1001) << 16;
+    Node b(2);
+    {
+        RawPeer bulk(b);
+        ASSERT_TRUE(bulk.hello(1, 2, start + 1, "", RPC_LANE_BULK) && bulk.frame("bulk"));
+        ASSERT_EQ("f", b.story_of_length(1));
+    }
+    {
+        RawPeer first(b);
+        ASSERT_TRUE(first.hello(1, 2, start + 2) && first.frame("one") && first.frame("two"));
+        ASSERT_EQ("fcff", b.story_of_length(4));
+    }
+    ASSERT_EQ("fcffc", b.story_of_length(5));
+    RawPeer again(b), newer(b), restarted(b);
+    ASSERT_TRUE(again.hello(1, 2, start + 3) && again.frame("three"));
+    ASSERT_EQ("fcffcrf", b.story_of_length(7));
+    ASSERT_TRUE(newer.hello(1, 2, start + 9) && again.ended());
+    ASSERT_TRUE(restarted.hello(1, 2, restart + 1) && restarted.frame("four"));
+    ASSERT_EQ("fcffcrfrcf", b.story_of_length(10));
 }
 
 TEST(LinksPlain, ANewerConnectionEndsTheOlderOneAndAnOlderOneIsRefused)
