@@ -15,6 +15,8 @@
 
 #define RETRY_FIRST_MS UINT64_C(10)
 #define RETRY_MAX_MS 200
+#define RETRY_SOON_MS 20 /* between the tries of a call that looks for a leader, */
+#define RETRY_SHARE 8    /* or this share of the time that it has paused so far */
 #define INSIST_TIMES UINT64_C(4)
 #define INSIST_MS_MAX 240000 /* storage refuses requests that were issued five minutes ago */
 #define MOVED_HOPS 3         /* followed without a pause */
@@ -38,6 +40,7 @@ struct call {
     uint32_t timeout_ms;
     uint64_t began_ms;
     uint64_t deadline_ms;
+    uint64_t paused_ms;
     unsigned pauses;
     unsigned hops; /* to other shards */
     bool out_of_time;
@@ -131,13 +134,20 @@ static bool call_is_hopeless(const struct call *c, enum err e, bool again)
                                       clock_mono_ms(clock_system()) - c->began_ms);
 }
 
-static uint64_t backoff_ms(struct call *c)
+/* An overloaded node is left alone for longer and longer. A new leader may serve at any moment, and may take two or
+ * three tries to find. */
+static uint64_t backoff_ms(struct call *c, enum err e)
 {
     if (has_gateway(c->backend)) {
         return RETRY_MAX_MS;
     }
     uint64_t ms = u64_min(RETRY_FIRST_MS << size_min(c->pauses++, 6), RETRY_MAX_MS);
-    return ms / 2 + rng_below(rng_system(), ms / 2 + 1);
+    if (e != ERR_OVERLOAD) {
+        ms = u64_min(ms, u64_max(RETRY_SOON_MS, c->paused_ms / RETRY_SHARE));
+    }
+    ms = ms / 2 + rng_below(rng_system(), ms / 2 + 1);
+    c->paused_ms += ms;
+    return ms;
 }
 
 /* The caller's error when the deadline ends the retries. */
@@ -170,7 +180,7 @@ static enum err call_until_deadline(struct call *c)
             return ERR_UNAVAILABLE;
         }
         rpc_reply_fini(&c->attempt.call.reply);
-        const uint64_t pause_ms = again ? 0 : backoff_ms(c);
+        const uint64_t pause_ms = again ? 0 : backoff_ms(c, e);
         if (clock_mono_ms(clock_system()) + pause_ms >= c->deadline_ms) {
             return call_expire(c, e);
         }
