@@ -13,7 +13,7 @@
 #   delay     128 connections while each flush takes 2 ms longer: at least 4,000 deliveries/s
 #   reads     a list of 50 alone, then while 16 LMTP connections write
 #   failover  kill -9 of the node that leads most under 16 LMTP connections, --rounds times (12): the longest delivery of any
-#             connection p50 at most 3 s, p99 at most 5 s
+#             connection p50 at most 0.5 s, p99 at most 3 s
 #   catchup   a node that was away for --away seconds (60) of writes has caught up in less time than that
 #   copy      a node that lost its disk is copied to while 16 LMTP connections write and 4 read: no election, no node sends faster
 #             than storage.copy_rate (--copy-rate, 64)

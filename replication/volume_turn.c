@@ -1,6 +1,7 @@
 #include "proto/base/bytes.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "replication/volume_link.h"
 #include "replication/volume_run.h"
 
 #define CLEANUP_IDLE_MS 50   /* cleanup waits this long for a turn that commits anyway */
@@ -86,16 +87,51 @@ static void take_message(struct volume *v, struct repl_received *r, struct slice
     volume_step_received(v, g, &m, r, now_ms);
 }
 
+/* The slots of a failover's candidates are shorter than the grid of the timers. */
+static void wake_for_failover(struct volume *v, const struct group *g)
+{
+    if (g->state == GROUP_RUNNING) {
+        v->grid_ms = u64_min(v->grid_ms, raft_driver_failover_ms(g->raft));
+    }
+}
+
+/* Each shard has another order of candidates, so that the nodes share the dead one's shards. A volume that abstains
+ * cannot win, and others must not make way for it. */
+static void take_link_event(struct volume *v, struct node_id peer, uint8_t event, uint64_t now_ms)
+{
+    for (size_t i = 0; i < v->n_groups; i++) {
+        struct group *g = v->groups[i];
+        if (g->state != GROUP_RUNNING) {
+            continue;
+        }
+        if (event == REPL_LINK_RESUMED) {
+            raft_driver_link_resumed(g->raft, peer);
+        } else if (event == REPL_LINK_CLOSED && !volume_abstains(v)) {
+            raft_driver_link_closed(g->raft, now_ms, peer, g->shard.v);
+            wake_for_failover(v, g);
+        }
+    }
+}
+
+static void take_bundle(struct volume *v, struct repl_received *r, uint64_t now_ms)
+{
+    struct reader rest = reader_make(r->bytes);
+    while (reader_left(&rest) > 0) {
+        struct slice bytes = reader_bytes(&rest, reader_le32(&rest));
+        take_message(v, r, bytes, now_ms);
+    }
+}
+
 static void take_received(struct volume *v, struct repl_received *list, uint64_t now_ms)
 {
     while (list != NULL) {
         struct repl_received *r = list;
-        struct reader rest = reader_make(r->bytes);
         list = (struct repl_received *)(void *)r->node.next; /* node is the first member */
         r->refs = 1;
-        while (reader_left(&rest) > 0) {
-            struct slice bytes = reader_bytes(&rest, reader_le32(&rest));
-            take_message(v, r, bytes, now_ms);
+        if (r->bytes.n == REPL_LINK_EVENT_BYTES) {
+            take_link_event(v, r->from, r->bytes.p[0], now_ms);
+        } else {
+            take_bundle(v, r, now_ms);
         }
         group_received_unref(r);
     }
@@ -122,10 +158,11 @@ static void check_timers(struct volume *v, uint64_t now_ms)
         struct group *g = v->groups[i];
         if (g->state == GROUP_RUNNING && (!group_is_alone(g) || g->health.n_held > 0)) {
             volume_digest_tick(v, g, now_ms);
-            v->grid_ms = now_ms - now_ms % VOLUME_GRID_MS + VOLUME_GRID_MS;
+            v->grid_ms = u64_min(v->grid_ms, now_ms - now_ms % VOLUME_GRID_MS + VOLUME_GRID_MS);
         }
         if (g->state == GROUP_RUNNING && !group_is_alone(g)) {
             volume_step_timeout(v, g, now_ms);
+            wake_for_failover(v, g);
         }
     }
 }

@@ -250,8 +250,8 @@ part_failover() {
   settle 120
   bar "rounds in which a delivery failed" $failed '==' 0 ''
   if [ ${#longest[@]} -eq 0 ]; then return; fi
-  bar "longest delivery of $rounds rounds, p50" "$(printf '%s\n' "${longest[@]}" | share 500)" '<=' 3000 ' ms'
-  bar "longest delivery of $rounds rounds, p99" "$(printf '%s\n' "${longest[@]}" | share 990)" '<=' 5000 ' ms'
+  bar "longest delivery of $rounds rounds, p50" "$(printf '%s\n' "${longest[@]}" | share 500)" '<=' 500 ' ms'
+  bar "longest delivery of $rounds rounds, p99" "$(printf '%s\n' "${longest[@]}" | share 990)" '<=' 3000 ' ms'
 }
 
 part_catchup() {

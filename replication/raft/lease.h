@@ -19,6 +19,8 @@
  *  - not when asked without permission to disrupt: C raft denies that, pre-vote or not, to a server that knows a leader
  *    (recvRequestVote), and a server forgets its leader only after an election timeout: when it stands itself, or by
  *    raft_forget_silent_leader, which a standby needs to lend its vote;
+ *  - not because the leader's connection has closed: a server that has heard such a time waits for the election timeout
+ *    then too, before it forgets the leader or stands (raft_lease_promised_ms);
  *  - not after a start, which makes it forget: it drops every vote request for an election timeout after that
  *    (raft_lease_defers), and the start came after it heard. So does a replica that a copy replaced, or that raft
  *    failed under. Only one that starts with a term of 0 need not: an answer leaves when its term is durable;

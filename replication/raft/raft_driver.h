@@ -85,6 +85,12 @@ MUST_CHECK enum err raft_driver_receive(struct raft_driver *d, uint64_t now_ms, 
 /* When raft_driver_timeout wants to be called, on the clock of now_ms. */
 uint64_t raft_driver_deadline_ms(const struct raft_driver *d);
 MUST_CHECK enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft_driver_update *out);
+/* The peer's connection has closed. If the peer leads, an election begins soon, unless it is heard or its link is
+ * resumed before. The voters stand in the order of their ids, rotated by `rotation`, which is the same on all. */
+void raft_driver_link_closed(struct raft_driver *d, uint64_t now_ms, struct node_id peer, uint32_t rotation);
+void raft_driver_link_resumed(struct raft_driver *d, struct node_id peer);
+/* The deadline of such an election's next step, which has to be kept exactly. UINT64_MAX: none is under way. */
+uint64_t raft_driver_failover_ms(const struct raft_driver *d);
 /* n entries of the current term (commands and chunks) at last + 1. ERR_NOT_LEADER, also while leadership is being
  * transferred. */
 MUST_CHECK enum err raft_driver_submit(struct raft_driver *d, uint64_t now_ms, size_t n,

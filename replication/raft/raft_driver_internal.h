@@ -13,6 +13,17 @@
 #define RAFT_ADDRESS_BYTES_MAX (U64_DEC_BYTES_MAX + 1)
 #define RAFT_SUBMIT_ENTRIES_MAX 256 /* entries handed over in one event; more are several events */
 
+/* An election that the end of the leader's connection has begun. */
+struct raft_failover {
+    uint64_t leader; /* whose connection has closed; 0 = none has */
+    uint64_t term;
+    uint64_t forget_ms; /* when this server forgets the leader; UINT64_MAX: it has */
+    uint64_t stand_ms;  /* when it asks for pre-votes next */
+    uint64_t until_ms;  /* from then on only the library's timeouts count */
+    uint32_t rotation;  /* of the candidates' order */
+    bool yields;        /* to an earlier candidate, until stand_ms */
+};
+
 struct raft_driver {
     struct raft raft;
     uint64_t node;
@@ -37,6 +48,7 @@ struct raft_driver {
     uint64_t transfer_term;        /* in which this leader began to hand leadership over */
     struct repl_message *messages; /* of the last step */
     size_t messages_capacity;
+    struct raft_failover failover;
 };
 
 /* --- raft_lease.c --- */
@@ -48,8 +60,21 @@ bool raft_lease_defers(const struct raft_driver *d, const struct repl_message *m
 void raft_lease_heard(struct raft_driver *d, const struct repl_message *m);
 /* What an answer to `to` says that this server has heard. */
 uint64_t raft_lease_echo(const struct raft_driver *d, uint64_t to, uint64_t term);
+/* Before then this server must neither vote nor stand, since a leader's lease may rest on its answers. */
+uint64_t raft_lease_promised_ms(const struct raft_driver *d);
 /* It leads now: what was answered before was another leadership. */
 void raft_lease_led(struct raft_driver *d);
+
+/* --- raft_failover.c --- */
+/* Does nothing unless the server is a follower. */
+void raft_forget_leader(struct raft_driver *d);
+/* Before the library's step for a timeout: forgets the leader, and lets the election timer expire, when that is due. */
+void raft_failover_timeout(struct raft_driver *d, uint64_t now_ms);
+/* After the library's step for a message. */
+void raft_failover_received(struct raft_driver *d, const struct repl_message *m, const struct raft_driver_update *u,
+                            uint64_t now_ms);
+/* Whether a pre-vote that was granted to this server is dropped, because it makes way for another candidate. */
+bool raft_failover_yields(const struct raft_driver *d, const struct repl_message *m);
 
 /* Before any other call of the library's. */
 void raft_heap_use(void);

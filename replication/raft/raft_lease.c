@@ -41,6 +41,12 @@ uint64_t raft_lease_echo(const struct raft_driver *d, uint64_t to, uint64_t term
     return d->heard_sent_ms;
 }
 
+/* The leader's messages say whether it takes leases, whatever this node's own setting is. */
+uint64_t raft_lease_promised_ms(const struct raft_driver *d)
+{
+    return u64_max(d->votes_from_ms, d->heard_sent_ms == 0 ? 0 : d->heard_ms + d->raft.election_timeout);
+}
+
 /* --- a leader --- */
 
 void raft_lease_led(struct raft_driver *d)

@@ -208,7 +208,7 @@ static void record_answer(struct raft_driver *d, const struct repl_message *m, u
 static bool is_dropped(const struct raft_driver *d, const struct repl_message *m, uint64_t now_ms)
 {
     return is_second_leader(d, m) || is_late_vote(d, m) || raft_lease_defers(d, m, now_ms) ||
-           (is_below_floor(d, m) && !planted(PLANT_NO_FLOOR));
+           raft_failover_yields(d, m) || (is_below_floor(d, m) && !planted(PLANT_NO_FLOOR));
 }
 
 /* The library's step, with what it is lent for it: a vote, and bytes that it may "free". Both are taken back, whatever
@@ -290,5 +290,6 @@ enum err raft_driver_receive(struct raft_driver *d, uint64_t now_ms, const struc
     if (m->type == REPL_MESSAGE_APPEND && m->term == d->raft.current_term) {
         d->heard_ms = now_ms;
     }
+    raft_failover_received(d, m, out, now_ms);
     return OK;
 }

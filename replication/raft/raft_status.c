@@ -4,7 +4,7 @@
 
 uint64_t raft_driver_deadline_ms(const struct raft_driver *d)
 {
-    return raft_timeout(&d->raft);
+    return u64_min(raft_timeout(&d->raft), raft_driver_failover_ms(d));
 }
 
 void raft_driver_inflight_max(struct raft_driver *d, unsigned entries)

@@ -155,8 +155,8 @@ static void end_permission(struct raft_driver *d)
 
 void raft_forget_silent_leader(struct raft_driver *d, uint64_t now_ms)
 {
-    if (d->raft.state == RAFT_FOLLOWER && now_ms - d->heard_ms >= d->raft.election_timeout) {
-        d->raft.follower_state.current_leader.id = 0;
+    if (now_ms - d->heard_ms >= d->raft.election_timeout) {
+        raft_forget_leader(d);
     }
 }
 
@@ -165,6 +165,7 @@ enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft
     struct raft_event event = {.type = RAFT_TIMEOUT, .time = now_ms};
     bool led = d->raft.state == RAFT_LEADER;
     end_permission(d);
+    raft_failover_timeout(d, now_ms);
     TRY(raft_driver_step(d, &event, out));
     if (led) {
         check_further_back(d, now_ms);

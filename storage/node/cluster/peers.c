@@ -9,6 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/links.h"
+#include "replication/volume_link.h"
 #include "replication/reads/reads_frame.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/rollback.h"
@@ -66,9 +67,9 @@ static void inbound_release(struct repl_received *r)
 
 static void bundle_arrived(const struct peers *p, struct rpc_links_frame *f, size_t head_bytes)
 {
-    struct inbound *in = mem_zalloc(sizeof(*in));
+    struct inbound *in = f->bytes.n > head_bytes + REPL_LINK_EVENT_BYTES ? mem_zalloc(sizeof(*in)) : NULL;
     if (in == NULL) {
-        rpc_links_release(f); /* as if it had been lost */
+        rpc_links_release(f); /* it holds no message, or counts as lost */
         return;
     }
     in->frame = f;
@@ -90,11 +91,8 @@ static void frame_arrived(void *user, struct rpc_links_frame *f)
         if (f->bytes.n >= STAMPED_HEAD_BYTES) {
             rollback_head_take(p->rollback, f->from, f->bytes.p + 1);
         }
-        if (f->bytes.n > STAMPED_HEAD_BYTES) {
-            bundle_arrived(p, f, STAMPED_HEAD_BYTES);
-            return;
-        }
-        break;
+        bundle_arrived(p, f, STAMPED_HEAD_BYTES);
+        return;
     case READS_FRAME_PING:
     case READS_FRAME_PONG:
         p->to.read_frame(p->to.ctx, f->from, f->bytes);
@@ -103,6 +101,25 @@ static void frame_arrived(void *user, struct rpc_links_frame *f)
         break;
     }
     rpc_links_release(f);
+}
+
+static void event_release(struct repl_received *r)
+{
+    mem_free(r);
+}
+
+static void sender_changed(void *user, struct node_id id, bool resumed)
+{
+    static const uint8_t events[] = {REPL_LINK_CLOSED, REPL_LINK_RESUMED};
+    const struct peers *p = user;
+    struct repl_received *r = mem_zalloc(sizeof(*r));
+    if (r == NULL) {
+        return; /* heartbeats and timeouts tell the same, later */
+    }
+    r->from = id;
+    r->bytes = slice_make(&events[resumed], REPL_LINK_EVENT_BYTES);
+    r->release = event_release;
+    p->to.message(p->to.ctx, r);
 }
 
 /* --- out --- */
@@ -327,7 +344,8 @@ enum err peers_open(struct peers *p, const struct node_config *cfg, struct node_
                                   .started_ms = node_dir_start(n->data_dir, clock_wall_ms(n->clock)),
                                   .user = p,
                                   .on_frame = frame_arrived,
-                                  .on_peer = peer_changed};
+                                  .on_peer = peer_changed,
+                                  .on_sender = sender_changed};
     TRY(rpc_links_open(&lc, &links, why));
     __atomic_store_n(&p->links, links, __ATOMIC_RELEASE); /* frames may have come since they were opened */
     peers_follow_table(p);

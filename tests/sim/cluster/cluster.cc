@@ -6,6 +6,7 @@
 #include "disks.h"
 #include "node.h"
 #include "proto/base/bytes.h"
+#include "replication/volume_link.h"
 #include "replication/raft/message.h"
 
 namespace cluster
@@ -120,6 +121,14 @@ void World::send(Node *from, uint64_t to, std::string message)
     messages_[l.last_at].push_back({from->id, to, l.cuts, std::move(message)});
 }
 
+/* It keeps its place among the link's messages, and is never lost. */
+void World::send_event(uint64_t from, uint64_t to, uint64_t after_ms, char event)
+{
+    Link &l = links_[from - 1][to - 1];
+    l.last_at = std::max(l.last_at, now_ + after_ms + 1 + below(options.delay_ms + 1));
+    messages_[l.last_at].push_back({from, to, l.cuts, std::string(REPL_LINK_EVENT_BYTES, event)});
+}
+
 void World::deliver()
 {
     auto due = messages_.extract(now_);
@@ -128,7 +137,8 @@ void World::deliver()
     }
     for (const Message &m : due.mapped()) {
         const Link &l = links_[m.from - 1][m.to - 1];
-        if (nodes[m.to - 1]->alive() && l.cuts == m.cuts && l.blocked_until <= now_) {
+        const bool arrives = m.bytes.size() == REPL_LINK_EVENT_BYTES || (l.cuts == m.cuts && l.blocked_until <= now_);
+        if (nodes[m.to - 1]->alive() && arrives) {
             nodes[m.to - 1]->receive(m.from, m.bytes);
         }
     }
@@ -169,6 +179,51 @@ void World::isolate(size_t i, uint64_t until)
     for (size_t j = 0; j < nodes.size(); j++) {
         links_[i][j].blocked_until = until;
         links_[j][i].blocked_until = until;
+    }
+}
+
+void World::flap(uint64_t a, uint64_t b, uint64_t ms)
+{
+    for (const auto &[from, to] : {std::pair(a, b), std::pair(b, a)}) {
+        Link &l = links_[from - 1][to - 1];
+        if (a != b && nodes[from - 1]->alive()) {
+            l.cuts++;
+            l.blocked_until = std::max(l.blocked_until, now_ + ms);
+            send_event(from, to, 0, REPL_LINK_CLOSED);
+            send_event(from, to, ms, REPL_LINK_RESUMED);
+        }
+    }
+}
+
+/* A leader that stays cut off for long is replaced while it lives, and believes in its lease. */
+void World::flap_something()
+{
+    const Node *leader = leader_of(static_cast<uint32_t>(below(options.shards)));
+    const uint64_t ms = 20 + below(chance(70) ? 300 : 2000);
+    if (leader == nullptr || chance(50)) {
+        const uint64_t a = 1 + below(nodes.size());
+        flap(a, 1 + below(nodes.size()), ms);
+        return;
+    }
+    for (const auto &n : nodes) {
+        flap(leader->id, n->id, ms);
+    }
+}
+
+void World::die(Node *n)
+{
+    n->stop();
+    bool long_dead = n->stays_away || chance(options.long_dead_percent);
+    n->dead_until = now_ + 50 + below(options.dead_ms) + (long_dead ? 4 * options.dead_ms : 0);
+    n->stays_away = false;
+    counts.crashes++;
+    if (options.closing_percent == 0 || !chance(options.closing_percent)) {
+        return;
+    }
+    for (const auto &other : nodes) {
+        if (other->alive()) {
+            send_event(n->id, other->id, 0, REPL_LINK_CLOSED);
+        }
     }
 }
 
@@ -215,6 +270,9 @@ void World::network_faults()
         Node *leader = leader_of(static_cast<uint32_t>(below(options.shards)));
         size_t i = leader != nullptr && chance(60) ? leader->id - 1 : below(nodes.size());
         isolate(i, now_ + 100 + below(10000));
+    }
+    if (options.flap_per_min > 0 && per_min(options.flap_per_min)) {
+        flap_something();
     }
     if (options.lag_per_min > 0 && per_min(options.lag_per_min)) {
         Node *n = leader_of(static_cast<uint32_t>(below(options.shards)));
@@ -330,11 +388,7 @@ void World::step_ms(uint64_t ms)
         for (auto &n : nodes) {
             n->clock.pass(1000 + (now_ < n->slow_until ? options.slow_permille : n->drift_permille));
             if (n->alive() && kv_mem_crashed(n->disk)) {
-                n->stop();
-                bool long_dead = n->stays_away || chance(options.long_dead_percent);
-                n->dead_until = now_ + 50 + below(options.dead_ms) + (long_dead ? 4 * options.dead_ms : 0);
-                n->stays_away = false;
-                counts.crashes++;
+                die(n.get());
             } else if (!n->alive() && now_ >= n->dead_until) {
                 n->power_on();
             } else if (n->alive() && now_ >= n->busy_until && now_ >= n->wake_at) {

@@ -70,6 +70,8 @@ struct Options {
     uint64_t stall_ms = 9000;
     int crash_per_min = 6;     /* of each node */
     int cut_per_min = 10;      /* for each pair of nodes; messages under way are lost */
+    int closing_percent = 0;   /* of the deaths: only the process dies, so its connections close */
+    int flap_per_min = 0;      /* the connections of two nodes, or all of a leader's, are reset, mostly for a moment */
     int partition_per_min = 3; /* a node cannot send to another one, for a while */
     int blackout_per_min = 0;  /* all nodes die at their next commits */
     int full_per_min = 4;      /* a write fails */
@@ -154,6 +156,8 @@ class World
     void begin();
     void step_ms(uint64_t ms);
     void end();
+    /* The connections between two nodes are reset, and made again after `ms`. */
+    void flap(uint64_t a, uint64_t b, uint64_t ms);
 
     /* Remembers the entry at each index of a shard, and complains when a replica applies another one there. */
     void see(const Node *n, uint32_t shard, uint64_t index, const Applied &what);
@@ -254,6 +258,9 @@ class World
     };
     void send(Node *from, uint64_t to, std::string message);
     void send_frame(Node *from, uint64_t to, const std::string &frame);
+    void send_event(uint64_t from, uint64_t to, uint64_t after_ms, char event);
+    void flap_something();
+    void die(Node *n);
     void deliver();
     void deliver_frames();
     void isolate(size_t i, uint64_t until);

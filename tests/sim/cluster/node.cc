@@ -4,6 +4,7 @@
 
 #include "disks.h"
 #include "proto/base/bytes.h"
+#include "replication/volume_link.h"
 #include "replication/log/kv_checked.h"
 #include "replication/offline/check.h"
 #include "replication/reads/reads_frame.h"
@@ -243,7 +244,8 @@ void Node::release(struct repl_received *r)
 
 void Node::receive(uint64_t from, const std::string &message)
 {
-    const uint32_t shard = get_le32(reinterpret_cast<const uint8_t *>(message.data()) + 4);
+    const bool is_event = message.size() == REPL_LINK_EVENT_BYTES;
+    const uint32_t shard = is_event ? UINT32_MAX : get_le32(reinterpret_cast<const uint8_t *>(message.data()) + 4);
     if (shard < world_->options.shards && volume_term(volume, shard_id{shard}) == 0 && shards.count(shard) == 0 &&
         !kv_mem_crashed(disk)) {
         open_replica(shard);
@@ -252,7 +254,7 @@ void Node::receive(uint64_t from, const std::string &message)
     uint8_t n[4];
     put_le32(n, static_cast<uint32_t>(message.size()));
     m->node = this;
-    m->bytes = std::string(reinterpret_cast<char *>(n), 4) + message;
+    m->bytes = is_event ? message : std::string(reinterpret_cast<char *>(n), 4) + message;
     m->r.bytes = slice_make(m->bytes.data(), m->bytes.size());
     m->r.from.v = from;
     m->r.release = release;

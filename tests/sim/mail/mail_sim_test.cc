@@ -17,6 +17,8 @@ constexpr uint64_t SEEDS = 30;
 post::PostOptions options_of(uint64_t seed)
 {
     post::PostOptions o = post::swarm(seed);
+    o.closing_percent = 70;
+    o.flap_per_min = static_cast<int>(seed % 3) * 10;
     if (seed == 5) {
         o.ms /= 5;
         o.packed_from_ms = 0;

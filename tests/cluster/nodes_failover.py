@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""How long deliveries wait when a node's process dies, and that resets of its connections depose nobody: nodes_failover.py.
+
+The time counts only with PB_RELEASE_BIN."""
+
+import os
+import re
+import signal
+import smtplib
+import statistics
+import subprocess
+import sys
+import time
+
+import pillarbox
+from nodes_rig import STEP_S, Cluster, metrics
+from queue_case import eventually
+
+USERS = 16
+ROUNDS = 3
+FAILOVER_S = 0.5
+RESETS = 8
+NODES = (1, 2, 3)
+
+
+def main() -> None:
+    release = os.environ.get("PB_RELEASE_BIN")
+    c = Cluster(release or pillarbox.binary(), frontends=1)
+
+    def lmtp() -> smtplib.LMTP:
+        return smtplib.LMTP("127.0.0.1", c.frontends()[0].ports["lmtp"], local_hostname="client.example.test", timeout=STEP_S)
+
+    def deliver_to_all(client: smtplib.LMTP) -> None:
+        for i in range(1, USERS + 1):
+            client.sendmail("stranger@outside.test", f"u{i:04}@{pillarbox.DOMAIN}", b"Subject: failover\r\n\r\nText\r\n")
+
+    def elections() -> int:
+        return sum(int(re.findall(r"(?m)^pillarbox_elections (\d+)", metrics(c.host(n), c.base + 81))[0]) for n in NODES)
+
+    def reset_peer_links(node: int) -> bool:
+        """Those that it has dialed, and those that it has accepted. False: the kernel has ended none."""
+        port = c.base + 102
+        ours = f"src {c.host(node)} and ( sport = :{port} or dport = :{port} )"
+        return bool(subprocess.run(["ss", "-HtK", "state", "established", ours], capture_output=True, timeout=STEP_S).stdout)
+
+    def a_dead_process_is_replaced_at_once() -> None:
+        took = []
+        for _ in range(ROUNDS):
+            with lmtp() as client:
+                deliver_to_all(client)
+                node = c.leader()
+                begun = time.monotonic()
+                os.kill(c.pid(f"node-{node}"), signal.SIGKILL)
+                deliver_to_all(client)
+                took.append(time.monotonic() - begun)
+            eventually(lambda: not os.path.exists(f"/proc/{c.pid(f'node-{node}')}"), "the end of the process")
+            c.run("start-node", str(node))
+            c.wait_settled()
+            time.sleep(1)  # a node that has just started does not vote
+        print("all shards took mail again after", ", ".join(f"{t:.2f} s" for t in took))
+        assert not release or statistics.median(took) <= FAILOVER_S, took
+
+    def resets_of_a_leaders_links_begin_no_election() -> None:
+        node, before = c.leader(), elections()
+        with lmtp() as client:
+            for _ in range(RESETS):
+                if not reset_peer_links(node):
+                    print("ss cannot end connections here")
+                    sys.exit(77)
+                time.sleep(0.5)
+                deliver_to_all(client)
+        time.sleep(1)  # the metric is set once a second
+        assert not release or elections() == before
+
+    c.tell(USERS, a_dead_process_is_replaced_at_once, resets_of_a_leaders_links_begin_no_election)
+
+
+if __name__ == "__main__":
+    main()
