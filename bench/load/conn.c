@@ -1,9 +1,6 @@
 #include "bench/load/conn.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -14,6 +11,7 @@
 
 #include "bench/load/die.h"
 #include "bench/load/run.h"
+#include "bench/load/socket.h"
 #include "proto/base/assert.h"
 #include "proto/base/b64.h"
 #include "proto/base/clock.h"
@@ -55,44 +53,17 @@ __attribute__((noreturn, cold)) static void refused(const struct conn *c, const 
 
 /* --- sockets --- */
 
-/* Uses several source addresses, so that the client does not run out of ports or into limits by address. */
-static void bind_source(int fd, uint64_t n)
-{
-    int one = 1;
-    struct sockaddr_in source = {.sin_family = AF_INET};
-    source.sin_addr.s_addr = htonl((uint32_t)(INADDR_LOOPBACK + ((n / SOURCE_PORTS) << 8)));
-    (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof(one));
-    if (bind(fd, (struct sockaddr *)&source, sizeof(source)) != 0) {
-        die("bind: %s", strerror(errno));
-    }
-}
-
 static void conn_connect(struct conn *c)
 {
-    int one = 1;
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(c->port)};
-    to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    c->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (c->fd < 0) {
-        die("socket: %s", strerror(errno));
-    }
-    bind_source(c->fd, c->index + (c->run->o->work->reconnects ? c->ops % 16 * SOURCE_PORTS : 0));
-    (void)setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-    if (connect(c->fd, (struct sockaddr *)&to, sizeof(to)) != 0 && errno != EINPROGRESS) {
-        die("connect to port %u: %s", c->port, strerror(errno));
-    }
-    struct epoll_event ev = {.events = EPOLLIN, .data.ptr = c};
-    if (epoll_ctl(c->run->epoll, EPOLL_CTL_ADD, c->fd, &ev) != 0) {
-        die("epoll_ctl: %s", strerror(errno));
-    }
+    uint64_t source = c->index / SOURCE_PORTS + (c->run->o->work->reconnects ? c->ops % 16 : 0);
+    c->fd = socket_connect(c->run->epoll, c->port, source, c);
     c->wants_out = false;
 }
 
 static void want_out(struct conn *c, bool on)
 {
-    struct epoll_event ev = {.events = EPOLLIN | (on ? (uint32_t)EPOLLOUT : 0), .data.ptr = c};
-    if (c->wants_out != on && epoll_ctl(c->run->epoll, EPOLL_CTL_MOD, c->fd, &ev) != 0) {
-        die("epoll_ctl: %s", strerror(errno));
+    if (c->wants_out != on) {
+        socket_want_out(c->run->epoll, c->fd, on, c);
     }
     c->wants_out = on;
 }

@@ -46,6 +46,10 @@ int main(int argc, char **argv)
 {
     struct options o;
     options_parse(&o, argc, argv);
+    if (o.work->run != NULL) {
+        o.work->run(&o);
+        return 0;
+    }
     run_init(&run, &o);
     run_all(&run);
     print_result(&run);

@@ -51,6 +51,13 @@ static const struct option_row rows[] = {
         "port of IMAP (at most 64 users) or of the sink: the work ends when all that was accepted has arrived there"),
     NUM("deadline", deadline_seconds, 300, "seconds after which the whole run has failed"),
     NUM("seed", seed, 1, "of the messages and of the order"),
+    STR("day", day, NULL, "day: folder with its accounts and messages; --port is that of IMAP over TLS"),
+    NUM("smtp-port", smtp_port, 0, "day: port of SMTP with STARTTLS"),
+    NUM("submit-port", submit_port, 0, "day: port of submission over TLS"),
+    NUM("pop3-port", pop3_port, 0, "day: port of POP3 over TLS"),
+    STR("memory-cgroup", memory_cgroup, NULL, "day: folder of the control group that limits the server's memory"),
+    NUM("rate", rate, 50, "day: arrivals a second in the first step"),
+    NUM("steps", steps, 16, "day: most steps"),
 };
 
 static void usage(FILE *out)

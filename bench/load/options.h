@@ -20,7 +20,14 @@ struct options {
     const char *password;
     const char *mailbox;
     const char *mail;
+    const char *day;
+    const char *memory_cgroup;
     uint64_t port;
+    uint64_t smtp_port;
+    uint64_t submit_port;
+    uint64_t pop3_port;
+    uint64_t rate;
+    uint64_t steps;
     uint64_t pid;
     uint64_t connections;
     uint64_t seconds;

@@ -3,32 +3,15 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "bench/load/delivered.h"
 #include "bench/load/die.h"
+#include "bench/load/socket.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 enum { EVENTS_MAX = 256, SECOND_US = 1000000 };
-
-static uint64_t own_cpu_us(void)
-{
-    struct rusage u;
-    (void)getrusage(RUSAGE_SELF, &u);
-    return (uint64_t)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) * SECOND_US +
-           (uint64_t)(u.ru_utime.tv_usec + u.ru_stime.tv_usec);
-}
-
-static void raise_fd_limit(void)
-{
-    struct rlimit l;
-    if (getrlimit(RLIMIT_NOFILE, &l) == 0) {
-        l.rlim_cur = l.rlim_max;
-        (void)setrlimit(RLIMIT_NOFILE, &l);
-    }
-}
 
 static bool sends_mail(const struct work *w)
 {
@@ -43,7 +26,7 @@ static bool sends_mail(const struct work *w)
 void run_init(struct run *r, const struct options *o)
 {
     memset(r, 0, sizeof(*r));
-    raise_fd_limit();
+    socket_raise_limit();
     r->o = o;
     r->stat = (struct server_stat){.cgroup = o->cgroup, .pid = (int)o->pid};
     r->conns_n = o->connections + o->watchers;
@@ -90,7 +73,7 @@ static void enter_measure(struct run *r, uint64_t now_us)
 {
     r->phase = RUN_MEASURE;
     r->cpu_us = server_stat_cpu_us(&r->stat);
-    r->own_cpu_us = own_cpu_us();
+    r->own_cpu_us = server_stat_own_cpu_us();
     r->measure_us = now_us;
     gap_begin(&r->gap, now_us);
 }
@@ -118,7 +101,7 @@ static void enter_done(struct run *r, uint64_t now_us)
     r->phase = RUN_DONE;
     r->end_us = now_us;
     r->cpu_us = server_stat_cpu_us(&r->stat) - r->cpu_us;
-    r->own_cpu_us = own_cpu_us() - r->own_cpu_us;
+    r->own_cpu_us = server_stat_own_cpu_us() - r->own_cpu_us;
     r->pss_kib = server_stat_pss_kib(&r->stat);
 }
 

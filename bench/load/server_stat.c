@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 enum { PIDS_MAX = 65536 };
@@ -103,20 +104,22 @@ static size_t select_tree(int root)
     return kept;
 }
 
-static uint64_t cgroup_cpu_us(const char *cgroup)
+/* The number behind `key` at the start of a line; with "" that of the first line. 0 if there is none. */
+static uint64_t file_number(const char *folder, const char *name, const char *key)
 {
     char path[512];
-    char text[1024];
-    (void)snprintf(path, sizeof(path), "%s/cpuacct.usage", cgroup);
-    if (read_file(text, sizeof(text), path)) {
-        return strtoull(text, NULL, 10) / 1000;
-    }
-    (void)snprintf(path, sizeof(path), "%s/cpu.stat", cgroup);
-    if (read_file(text, sizeof(text), path)) {
-        const char *p = strstr(text, "usage_usec ");
-        return p == NULL ? 0 : strtoull(p + strlen("usage_usec "), NULL, 10);
-    }
-    return 0;
+    char text[4096] = "\n";
+    char line_start[64];
+    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+    (void)snprintf(line_start, sizeof(line_start), "\n%s", key);
+    const char *p = read_file(text + 1, sizeof(text) - 1, path) ? strstr(text, line_start) : NULL;
+    return p == NULL ? 0 : strtoull(p + strlen(line_start), NULL, 10);
+}
+
+static uint64_t cgroup_cpu_us(const char *cgroup)
+{
+    uint64_t ns = file_number(cgroup, "cpuacct.usage", "");
+    return ns > 0 ? ns / 1000 : file_number(cgroup, "cpu.stat", "usage_usec ");
 }
 
 uint64_t server_stat_cpu_us(const struct server_stat *s)
@@ -132,19 +135,15 @@ uint64_t server_stat_cpu_us(const struct server_stat *s)
     return ticks * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
 }
 
-static uint64_t pss_kib(int pid)
+static uint64_t process_number(int pid, const char *name, const char *key)
 {
-    char path[64];
-    char text[2048];
-    (void)snprintf(path, sizeof(path), "/proc/%d/smaps_rollup", pid);
-    if (!read_file(text, sizeof(text), path)) {
-        return 0;
-    }
-    const char *p = strstr(text, "\nPss:");
-    return p == NULL ? 0 : strtoull(p + strlen("\nPss:"), NULL, 10);
+    char folder[32];
+    (void)snprintf(folder, sizeof(folder), "/proc/%d", pid);
+    return file_number(folder, name, key);
 }
 
-static uint64_t cgroup_pss_kib(const char *cgroup)
+/* The sum of that number over a control group's processes. */
+static uint64_t cgroup_sum(const char *cgroup, const char *name, const char *key)
 {
     char path[512];
     uint64_t sum = 0;
@@ -152,7 +151,7 @@ static uint64_t cgroup_pss_kib(const char *cgroup)
     (void)snprintf(path, sizeof(path), "%s/cgroup.procs", cgroup);
     FILE *f = fopen(path, "re");
     while (f != NULL && fscanf(f, "%d", &pid) == 1) {
-        sum += pss_kib(pid);
+        sum += process_number(pid, name, key);
     }
     if (f != NULL) {
         (void)fclose(f);
@@ -164,11 +163,36 @@ uint64_t server_stat_pss_kib(const struct server_stat *s)
 {
     uint64_t sum = 0;
     if (s->cgroup != NULL) {
-        return cgroup_pss_kib(s->cgroup);
+        return cgroup_sum(s->cgroup, "smaps_rollup", "Pss:");
     }
     size_t n = s->pid > 0 ? select_tree(s->pid) : 0;
     for (size_t i = 0; i < n; i++) {
-        sum += pss_kib(tree.all[i].pid);
+        sum += process_number(tree.all[i].pid, "smaps_rollup", "Pss:");
     }
     return sum;
+}
+
+uint64_t server_stat_own_cpu_us(void)
+{
+    struct rusage u;
+    (void)getrusage(RUSAGE_SELF, &u);
+    return (uint64_t)(u.ru_utime.tv_sec + u.ru_stime.tv_sec) * 1000000 +
+           (uint64_t)(u.ru_utime.tv_usec + u.ru_stime.tv_usec);
+}
+
+struct server_io server_stat_io(const struct server_stat *s)
+{
+    return (struct server_io){cgroup_sum(s->cgroup, "io", "read_bytes:"), cgroup_sum(s->cgroup, "io", "write_bytes:")};
+}
+
+struct server_memory server_stat_memory(const char *cgroup)
+{
+    uint64_t bytes = file_number(cgroup, "memory.usage_in_bytes", "");
+    if (bytes > 0) {
+        return (struct server_memory){bytes, file_number(cgroup, "memory.stat", "rss "),
+                                      file_number(cgroup, "memory.oom_control", "oom_kill ")};
+    }
+    return (struct server_memory){file_number(cgroup, "memory.current", ""),
+                                  file_number(cgroup, "memory.stat", "anon "),
+                                  file_number(cgroup, "memory.events", "oom_kill ")};
 }

@@ -24,6 +24,25 @@ bool server_stat_known(const struct server_stat *s);
 uint64_t server_stat_cpu_us(const struct server_stat *s);
 /* KiB: proportional set size over all processes (smaps_rollup), so that shared pages count once. */
 uint64_t server_stat_pss_kib(const struct server_stat *s);
+/* The load program's own microseconds of CPU. */
+uint64_t server_stat_own_cpu_us(void);
+
+struct server_io {
+    uint64_t read_bytes;
+    uint64_t written_bytes;
+};
+
+/* What went from and to the disk, for a control group's processes and the children that they have waited for. */
+struct server_io server_stat_io(const struct server_stat *s);
+
+struct server_memory {
+    uint64_t bytes; /* with page cache and the kernel's memory */
+    uint64_t anonymous_bytes;
+    uint64_t oom_kills;
+};
+
+/* Of a control group with the memory controller, of version 1 or 2. */
+struct server_memory server_stat_memory(const char *cgroup);
 
 #ifdef __cplusplus
 }

@@ -35,6 +35,8 @@ struct step {
     enum step_message message;
 };
 
+struct options;
+
 struct work {
     const char *name;
     const char *doc;
@@ -43,6 +45,8 @@ struct work {
     bool reconnects;          /* each operation has a connection of its own */
     bool stays;               /* with reconnects: a connection has one operation and is open until the run ends */
     bool to_sink;             /* its mail arrives at pb_bench_sink, not in mailboxes */
+    /* In place of `setup` and `op`: the work has a loop of its own, and prints its own result. */
+    void (*run)(const struct options *o);
 };
 
 /* work/x.c defines WORK(x) = {...}; ends with NULL. */

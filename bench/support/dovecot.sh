@@ -26,6 +26,7 @@ service indexer-worker {
     dovecot_sieve) more='protocol lmtp {
   mail_plugins = sieve
 }' ;;
+    dovecot_day) more=$(day_dovecot_settings) ;;
     dovecot_tuned) more='service imap-login {
   service_count = 0
   process_min_avail = 2
@@ -38,6 +39,7 @@ service pop3-login {
   awk -v d="$d" -v domain="$domain" -v kept="$kept/$name" 'BEGIN {
     for (i = 1; i <= 500; i++) printf "u%04d@%s:{PLAIN}pw:65534:65534::%s::\n", i, domain, i == 403 ? kept : sprintf("%s/mail/u%04d", d, i)
   }' >"$d/users"
+  if [ "$name" = dovecot_day ]; then day_dovecot_users >"$d/users"; fi
   cat >"$d/dovecot.conf" <<EOT
 base_dir = $d/run
 state_dir = $d/run

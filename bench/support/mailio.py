@@ -39,18 +39,18 @@ def deliver(port: int, user: str, files: list[Path]) -> int:
 class Imap:
     """A session that is logged in. It has no parser, so that a long answer costs the client next to nothing."""
 
-    def __init__(self, port: int, user: str) -> None:
+    def __init__(self, port: int, user: str, password: str = "pw") -> None:
         self.socket = socket.create_connection((HOST, port), TIMEOUT_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.lines = self.socket.makefile("rb", 1 << 20)
         self.lines.readline()
-        self.command(f"LOGIN {user} pw".encode())
+        self.command(f"LOGIN {user} {password}".encode())
 
     def command(self, text: bytes) -> list[bytes]:
         """The untagged lines of the answer. Anything but OK is an error."""
         self.socket.sendall(b"a " + text + b"\r\n")
         untagged = []
-        while (line := self.lines.readline()).startswith(b"* "):
+        while (line := self.lines.readline()) and not line.startswith((b"a OK", b"a NO", b"a BAD")):
             untagged.append(line)
         if not line.startswith(b"a OK"):
             raise ConnectionError(f"{text[:60]!r} was answered with {line!r}")

@@ -11,7 +11,7 @@ incoming=(abuse.{connections_max,connections_per_minute,messages_per_minute,bad_
 program_of() { if [ "$1" = before ]; then echo "$before_bin"; else echo "$bin"; fi; }
 ctl() { "$(program_of "$1")" ctl --data "$data/$1" "${@:2}"; } # ctl SERVER ARGUMENT...
 
-# pillarbox_start [SERVER]
+# pillarbox_start [SERVER [OPTION]...]
 pillarbox_start() {
   local name=${1:-pillarbox}
   local d=$data/$name
@@ -27,7 +27,7 @@ pillarbox_start() {
     --set imaps.listen= --set "smtp.listen=127.0.0.1:$(port_of "$name" 525)"
     --set "lmtp.listen=127.0.0.1:$(port_of "$name" 424)" --set "pop3.listen=127.0.0.1:$(port_of "$name" 110)"
     --set "imap.listen=127.0.0.1:$(port_of "$name" 143)" --set "admin.listen=127.0.0.1:$(port_of "$name" 80)")
-  in_cgroup "$name" "$d.log" env "${environment[@]}" "$(program_of "$name")" all "${args[@]}"
+  in_cgroup "$name" "$d.log" env "${environment[@]}" "$(program_of "$name")" all "${args[@]}" "${@:2}"
 }
 
 # pillarbox_users [SERVER]

@@ -23,7 +23,7 @@ alias_maps =
 alias_database =
 virtual_mailbox_domains = $domain
 virtual_mailbox_maps = static:all
-virtual_transport = lmtp:inet:127.0.0.1:$(port_of dovecot 424)
+virtual_transport = lmtp:inet:127.0.0.1:$(port_of "$server" 424)
 smtpd_client_connection_count_limit = 0
 smtpd_tls_security_level = none
 default_process_limit = 200
@@ -54,6 +54,7 @@ lmtp unix - - n - - lmtp
 anvil unix - - n - 1 anvil
 scache unix - - n - 1 scache
 EOT
+  if [ "$server" = dovecot_day ]; then day_postfix_settings "$d/etc"; fi
   in_cgroup "$server" "$d/postfix.out" postfix -c "$d/etc" start-fg
   started+=("$!")
   wait_port "$(port_of "$server" 525)" postfix

@@ -7,6 +7,7 @@ rows() {
   local all="dovecot dovecot_tuned" sync="dovecot dovecot_fsync" key words
   cat <<EOT
 disk|disk||dovecot dovecot_zstd|
+day|day||pillarbox dovecot|
 lmtp_4k_1|lmtp|users|$sync|--connections 1 --users 200
 lmtp_4k_16|lmtp|users|$sync dovecot_zstd|--connections 16 --users 200
 lmtp_4k_128|lmtp|users|$sync|--connections 128 --users 200

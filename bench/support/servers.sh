@@ -1,7 +1,8 @@
 # Starts and stops the servers under test, each in a control group of its own, all below $data and on loopback only.
 # A server stays up once a row has needed it, but only one is loaded at a time.
 
-servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd dovecot_xapian dovecot_sieve)
+servers=(pillarbox dovecot dovecot_fsync postfix dovecot_tuned before pillarbox_scan dovecot_zstd dovecot_xapian dovecot_sieve
+  pillarbox_day dovecot_day)
 declare -A pid_of=() # of the servers that server_up has started
 started=()           # other process ids
 sink_port=$((base + 26)) # where all mail for other domains goes
@@ -36,13 +37,39 @@ find_cgroups() {
   fail "no control group can be made: the servers' CPU time cannot be measured"
 }
 
+# Version 1 has a hierarchy of its own for memory. There the group lies below that of this script, whose limit goes on holding.
+memory_group_of() {
+  local top=/sys/fs/cgroup/memory own
+  if [ ! -f $top/memory.limit_in_bytes ]; then cgroup_of "$1"; return; fi
+  own=$top$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
+  [ -d "$own" ] || own=$top # a container sees its own group as the top
+  echo "$own/pillarbox-bench-$$-$1"
+}
+
+# memory_limit SERVER BYTES: for its processes, their page cache and their memory in the kernel together, without swap.
+memory_limit() {
+  local group
+  group=$(memory_group_of "$1")
+  mkdir -p "$group"
+  if [ -f "$group/memory.limit_in_bytes" ]; then
+    echo "$2" >"$group/memory.limit_in_bytes"
+    echo 0 >"$group/memory.swappiness"
+  else
+    [ -f "$group/memory.max" ] || echo +memory >"$cgroups/cgroup.subtree_control" || fail "control groups cannot limit memory here"
+    echo "$2" >"$group/memory.max"
+    [ ! -f "$group/memory.swap.max" ] || echo 0 >"$group/memory.swap.max"
+  fi
+}
+
 # in_cgroup SERVER LOG COMMAND...: starts it in the background, its process id in $!
 in_cgroup() {
-  local group=$1 log=$2
+  local group memory log=$2
+  group=$(cgroup_of "$1")
+  memory=$(memory_group_of "$1")
   shift 2
-  group=$(cgroup_of "$group")
   mkdir -p "$group"
-  bash -c 'echo $$ >"$1/cgroup.procs" && shift && exec "$@"' - "$group" "$@" >>"$log" 2>&1 </dev/null &
+  [ -d "$memory" ] || memory=$group
+  bash -c 'echo $$ >"$1/cgroup.procs" && echo $$ >"$2/cgroup.procs" && shift 2 && exec "$@"' - "$group" "$memory" "$@" >>"$log" 2>&1 </dev/null &
 }
 
 wait_port() {
@@ -99,18 +126,21 @@ cpu_us_of() {
 # Processes in the control group. Its files have no size, so they must be read.
 pids_of() { cat "$(cgroup_of "$1")/cgroup.procs" 2>/dev/null || true; }
 
-# TERM to what was started, then KILL to what is left in the control group, which nobody else is in.
+# group_stop SERVER: after a TERM. What is left in its control group, which nobody else is in, gets a KILL.
+group_stop() {
+  local pid i
+  for i in $(seq 1 100); do
+    [ -n "$(pids_of "$1")" ] || break
+    if [ "$i" -gt 50 ]; then for pid in $(pids_of "$1"); do kill -KILL "$pid" 2>/dev/null || true; done; fi
+    sleep 0.1
+  done
+  rmdir "$(cgroup_of "$1")" "$(memory_group_of "$1")" 2>/dev/null || true
+}
+
 servers_stop() {
-  local pid s i
+  local pid s
   trap - EXIT
   for pid in "${pid_of[@]}" "${started[@]}" $sink; do kill -TERM "$pid" 2>/dev/null || true; done
-  for s in "${servers[@]}"; do
-    for i in $(seq 1 100); do
-      [ -n "$(pids_of "$s")" ] || break
-      if [ "$i" -gt 50 ]; then for pid in $(pids_of "$s"); do kill -KILL "$pid" 2>/dev/null || true; done; fi
-      sleep 0.1
-    done
-    rmdir "$(cgroup_of "$s")" 2>/dev/null || true
-  done
+  for s in "${servers[@]}"; do group_stop "$s"; done
   if [ -n "${KEEP_DATA:-}" ]; then say "kept $data"; else rm -rf "$data"; fi
 }

@@ -59,6 +59,10 @@ INDEX_PERCENT_MAX = 25
 DISK_COLUMNS = ("mail", "bodies", "records", "index", "log", "requests", "files")
 RATE_FORM = "{:23} {:14} {:>12} {:>9} {:>9} {:>10} {:>8} {:>9} {:>9}"
 DISK_FORM = "{:16} {:14} {:>8} {:>7}" + " {:>8}" * len(DISK_COLUMNS)
+DAY_FACTOR = 5
+DAY_STORE_FACTOR = 10
+DAY_USAGE = {"cores": "cores", "load_cores": "load's", "memory_mib": "MiB", "anonymous_mib": "anon", "read_mb_per_s": "read MB/s",
+             "written_mb_per_s": "written"}
 
 
 class Verdict(NamedTuple):
@@ -174,9 +178,43 @@ def disk_verdicts(name: str, row: Row) -> Iterator[Verdict]:
                       "" if complete else f"only {line['indexed']} messages are indexed")
 
 
+def day_lines(row: Row) -> Iterator[str]:
+    """Every step of each server, with the p99 of each kind in ms."""
+    def columns(*values: object) -> str:
+        return " ".join(f"{value!s:>9}" for value in values)
+
+    for server, (line, *_) in row.items():
+        yield f"day of {server}: {line['mail']} mail, a store of {line['store_mib']:,} MiB, {line['limit_mib']} MiB of memory"
+        if line.get("failed"):
+            yield from ("failed", "")
+            continue
+        yield columns("load", "", *line["steps"][0]["kinds"], *DAY_USAGE.values())
+        for step in line["steps"]:
+            kinds = step["kinds"].values()
+            troubles = {"failed": sum(kind["failed"] for kind in kinds), "killed for memory so far": step["oom_kills"]}
+            yield (columns(f"{step['rate']}/s", "held" if step["held"] else "missed" if step["whole"] else "overrun",
+                           *(kind["p99_ms"] if kind["ops"] else "" for kind in kinds), *(step[key] for key in DAY_USAGE))
+                   + "".join(f"  {count} {what}" for what, count in troubles.items() if count))
+        yield from (f"highest load: {'' if line['searched'] else 'at least '}{line['load']}/s", "")
+
+
+def day_verdicts(row: Row) -> Iterator[Verdict]:
+    ours = row[OURS][0]
+    store = ours["store_mib"] / ours["limit_mib"]
+    yield Verdict(f"a store of {DAY_STORE_FACTOR}x the memory", f"{store:.1f}x", store >= DAY_STORE_FACTOR)
+    for theirs in row.get("dovecot", []):
+        bar = f"{DAY_FACTOR}x the load of dovecot"
+        if theirs.get("searched") and theirs["load"]:
+            yield Verdict(bar, f"{ours['load'] / theirs['load']:.2f}x", ours["load"] >= DAY_FACTOR * theirs["load"])
+        else:
+            yield Verdict(bar, "unknown", False, "its highest load was not found")
+
+
 def verdicts(name: str, row: Row) -> Iterable[Verdict]:
     if OURS not in row or failed(row[OURS]):
         return [Verdict("a figure", "failed", False)] if OURS in row else []
+    if name == "day":
+        return day_verdicts(row)
     return disk_verdicts(name, row) if name.startswith("disk_") else rate_verdicts(name, row)
 
 
@@ -185,7 +223,9 @@ def table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         rows.setdefault(line["row"], {}).setdefault(line["server"], []).append(line)
     disk = [text for name, row in rows.items() if name.startswith("disk_") for text in disk_lines(name, row)]
-    rates = [text for name, row in rows.items() if not name.startswith(("disk_", "sort_answers", "sort_hold")) for text in rate_lines(name, row)]
+    rates = [text for name, row in rows.items() if not name.startswith(("day", "disk_", "sort_answers", "sort_hold"))
+             for text in rate_lines(name, row)]
+    yield from day_lines(rows.get("day", {}))
     if disk:
         yield from (DISK_FORM.format("bytes a byte", "server", "messages", "MB", *DISK_COLUMNS), *disk, "")
     if rates:

@@ -104,6 +104,13 @@ class Table(unittest.TestCase):
         self.assertEqual(list(verdicts(line).values()), [("0.800", True), ("25.0 %", True)])
         self.assertEqual(list(verdicts({**line, "sent": {"messages": 6, "octets": 1000}}).values()), [("0.800", False), ("25.0 %", False)])
 
+    def test_a_day_is_compared_only_with_a_load_that_was_searched_to_its_end(self):
+        ours = {"row": "day", "server": "pillarbox", "load": 500, "searched": True, "store_mib": 2500, "limit_mib": 256}
+        theirs = {**ours, "server": "dovecot", "load": 100}
+        self.assertEqual(list(verdicts(ours, theirs).values()), [("9.8x", False), ("5.00x", True)])
+        for other in ({"searched": False}, {"load": 0}):
+            self.assertEqual(verdicts(ours, {**theirs, **other})["5x the load of dovecot"], ("unknown", False))
+
     def test_every_bar_has_a_row(self):
         rows = subprocess.run([BENCH / "compare.sh", "--list"], check=True, capture_output=True, text=True).stdout.split()
         self.assertLessEqual(set(table.BARS), set(rows))

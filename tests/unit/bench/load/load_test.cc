@@ -8,7 +8,9 @@
 #include <fstream>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "bench/load/day/plan.h"
 #include "bench/load/gap.h"
 #include "bench/load/hist.h"
 #include "bench/load/mail.h"
@@ -117,6 +119,80 @@ TEST(ServerStat, ReadsBothKindsOfControlGroups)
     EXPECT_EQ(server_stat_cpu_us(&s), 77000U);
     EXPECT_GT(server_stat_pss_kib(&s), 100U);
     std::filesystem::remove_all(dir);
+}
+
+TEST(ServerStat, ReadsTheMemoryOfBothKindsOfControlGroups)
+{
+    char name[] = "/tmp/pb-bench-XXXXXX";
+    std::string dir = mkdtemp(name);
+    auto figures = [&] {
+        struct server_memory m = server_stat_memory(dir.c_str());
+        return std::vector<uint64_t>{m.bytes, m.anonymous_bytes, m.oom_kills};
+    };
+    std::ofstream(dir + "/memory.current") << "900\n";
+    std::ofstream(dir + "/memory.stat") << "inactive_anon 1\nanon 300\nfile 600\n";
+    std::ofstream(dir + "/memory.events") << "oom 5\noom_kill 2\n";
+    EXPECT_EQ(figures(), (std::vector<uint64_t>{900, 300, 2}));
+    std::ofstream(dir + "/memory.usage_in_bytes") << "800\n";
+    std::ofstream(dir + "/memory.stat") << "cache 600\nrss 200\nrss_huge 0\n";
+    std::ofstream(dir + "/memory.oom_control") << "oom_kill_disable 0\nunder_oom 0\noom_kill 3\n";
+    EXPECT_EQ(figures(), (std::vector<uint64_t>{800, 200, 3}));
+    std::filesystem::remove_all(dir);
+}
+
+TEST(Day, ArrivalsAreAPoissonProcessOfTheRateAndTheShares)
+{
+    struct arrivals a;
+    unsigned kinds[KINDS] = {};
+    unsigned long_gaps = 0;
+    arrivals_init(&a, 1, 1000, 5000000);
+    for (double last_us = 5e6; a.due_us < 40e6; last_us = a.due_us, arrivals_next(&a)) {
+        kinds[a.kind]++;
+        long_gaps += a.due_us - last_us > 1000;
+    }
+    for (int k = 0; k < KINDS; k++) {
+        EXPECT_NEAR(kinds[k], 1000.0 * kind_rows[k].share, 100.0 * kind_rows[k].share) << kind_rows[k].name;
+    }
+    EXPECT_NEAR(long_gaps, 35000 / 2.718, 400);
+}
+
+TEST(Day, AStepHoldsWhileAtMostAHundredthOfEachKindIsLateOrFailed)
+{
+    std::vector<struct counter> t(KINDS);
+    for (int i = 0; i < 198; i++) {
+        counter_add(t.data(), KIND_DELIVER, 1000);
+        counter_add(t.data(), KIND_SEARCH, 199999);
+    }
+    counter_add(t.data(), KIND_SEARCH, 200000);
+    counter_fail(t.data(), KIND_SEARCH);
+    counter_add(t.data(), KIND_NOTICE, 600000);
+    EXPECT_TRUE(counter_holds(t.data()));
+    counter_fail(t.data(), KIND_SEARCH);
+    EXPECT_FALSE(counter_holds(t.data()));
+    EXPECT_GT(hist_ms(&t[KIND_SEARCH].latency, 990), 199);
+}
+
+TEST(Day, TheSearchEndsWithinATenthBelowWhatAServerCanTake)
+{
+    for (uint64_t capacity : {0U, 20U, 50U, 99U, 777U, 5000U}) {
+        struct climb c = {};
+        c.rate = 50;
+        for (int steps = 1; climb_next(&c, c.rate <= capacity); steps++) {
+            ASSERT_LT(steps, 16);
+        }
+        EXPECT_LE(c.held, capacity);
+        EXPECT_GE(c.held, capacity * 9 / 10);
+    }
+}
+
+TEST(Day, OneStallDoesNotEndTheSearch)
+{
+    struct climb c = {};
+    c.rate = 50;
+    for (bool held : {true, false, true}) {
+        EXPECT_TRUE(climb_next(&c, held));
+    }
+    EXPECT_EQ(c.rate, 200U);
 }
 
 /* A child that has ended counts with its parent's waited-for time, a living one with its own. */

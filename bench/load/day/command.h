@@ -1,0 +1,20 @@
+/* Writes the commands of a session, and reads from the answers what later commands need. */
+#ifndef BENCH_LOAD_DAY_COMMAND_H
+#define BENCH_LOAD_DAY_COMMAND_H
+
+#include "bench/load/day/session.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Appends the text of the session's step to its output, with values for the placeholders of scripts.h. */
+MUST_CHECK enum err command_write(struct session *s);
+/* line: one of an answer, with its end. */
+void command_learn(struct session *s, struct slice line);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* BENCH_LOAD_DAY_COMMAND_H */

@@ -1,0 +1,231 @@
+#include "bench/load/day/day.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include "bench/load/day/session.h"
+#include "bench/load/delivered.h"
+#include "bench/load/die.h"
+#include "bench/load/socket.h"
+#include "proto/base/clock.h"
+
+enum {
+    SECOND_US = 1000000,
+    EVENTS_MAX = 64,
+    PHONE_EVERY = 20,       /* accounts */
+    PHONE_PAUSE_US = 25000, /* between first logins: Dovecot needs a process for each, until it hibernates */
+    NOTICE_WAIT_US = 3 * SECOND_US,
+    BACKLOG_MIN = 50,
+    SLOW_RATE = 100, /* steps below it last twice as long, to have enough operations for a p99 */
+    DRAWS_MAX = 100,
+};
+
+/* What has been used so far. */
+struct usage {
+    uint64_t at_us;
+    uint64_t cpu_us;
+    uint64_t own_cpu_us;
+    struct server_io io;
+};
+
+static struct day day; /* holds the histograms */
+
+static void serve(struct day *d, int wait_ms)
+{
+    struct epoll_event events[EVENTS_MAX];
+    int n = epoll_wait(d->epoll, events, EVENTS_MAX, wait_ms);
+    for (int i = 0; i < n; i++) {
+        session_on_event(events[i].data.ptr);
+    }
+}
+
+static void serve_until(struct day *d, uint64_t end_us)
+{
+    for (uint64_t now_us; (now_us = clock_perf_us()) < end_us;) {
+        serve(d, (int)((end_us - now_us + 999) / 1000));
+    }
+}
+
+/* Waits for all that has begun. What takes too long has failed. */
+static void drain(struct day *d)
+{
+    uint64_t start_us = clock_perf_us();
+    while (d->active_n + d->notices_n > 0 &&
+           clock_perf_us() - start_us < (d->active_n > 0 ? COUNTER_FAILED_US : NOTICE_WAIT_US)) {
+        serve(d, 10);
+    }
+    while (!list_empty(&d->active)) {
+        session_fail(LIST_ENTRY(d->active.next, struct session, node), "no answer");
+    }
+    for (size_t i = 0; i < d->inputs.accounts_n; i += PHONE_EVERY) {
+        if (d->inputs.accounts[i].phone->notices_n > 0) {
+            session_close(d->inputs.accounts[i].phone);
+        }
+    }
+}
+
+/* Before the first step these are all, and later those that an overload has cost their connection. */
+static void phones_connect(struct day *d)
+{
+    d->measure_us = UINT64_MAX;
+    for (size_t i = 0; i < d->inputs.accounts_n; i += PHONE_EVERY) {
+        if (d->inputs.accounts[i].phone->state == SESSION_CLOSED) {
+            session_begin(d->inputs.accounts[i].phone, KIND_RECONNECT, 0);
+            serve_until(d, clock_perf_us() + PHONE_PAUSE_US);
+        }
+    }
+    drain(d);
+}
+
+/* A phone does one thing at a time, and an account has one POP3 session at a time. NULL: none such was found. */
+static struct session *session_for(struct day *d, enum kind kind)
+{
+    for (int i = 0; i < DRAWS_MAX; i++) {
+        struct account *a = inputs_account(&d->inputs, &d->rng);
+        struct session *phone = d->inputs.accounts[(a->number - 1) / PHONE_EVERY * PHONE_EVERY].phone;
+        if (kind == KIND_RECONNECT && phone->state == SESSION_IDLE) {
+            return phone;
+        }
+        if (kind != KIND_RECONNECT && !(kind == KIND_POP3 && a->polled)) {
+            return session_new(d, a);
+        }
+    }
+    return NULL;
+}
+
+/* False: more than a second's arrivals are unanswered. The step is lost then, and more would only harm the next. */
+static bool arrive_until(struct day *d, struct arrivals *a, uint64_t rate, uint64_t end_us)
+{
+    for (; (uint64_t)a->due_us < end_us; arrivals_next(a)) {
+        serve(d, 0);
+        serve_until(d, (uint64_t)a->due_us);
+        if (d->active_n > rate + BACKLOG_MIN) {
+            return false;
+        }
+        struct session *s = session_for(d, a->kind);
+        if (s != NULL) {
+            session_begin(s, a->kind, (uint64_t)a->due_us);
+        } else {
+            counter_fail(d->counters, a->kind);
+        }
+    }
+    serve_until(d, end_us);
+    return true;
+}
+
+/* Submitted mail that is not at the sink a second after the step has failed. */
+static void check_sink(struct day *d)
+{
+    uint64_t end_us = clock_perf_us() + SECOND_US;
+    uint64_t arrived;
+    while ((arrived = delivered_count(d->o)) < d->submitted && clock_perf_us() < end_us) {
+        serve_until(d, clock_perf_us() + SECOND_US / 20);
+    }
+    for (; arrived < d->submitted; arrived++) {
+        counter_fail(d->counters, KIND_SUBMIT);
+    }
+}
+
+static struct usage usage_now(const struct options *o)
+{
+    struct server_stat stat = {.cgroup = o->cgroup};
+    return (struct usage){clock_perf_us(), server_stat_cpu_us(&stat), server_stat_own_cpu_us(), server_stat_io(&stat)};
+}
+
+static void print_usage(const struct options *o, const struct usage *from)
+{
+    struct usage to = usage_now(o);
+    struct server_memory memory = server_stat_memory(o->memory_cgroup);
+    double us = (double)(to.at_us - from->at_us);
+    printf("\"seconds\": %.1f, \"cores\": %.3f, \"load_cores\": %.3f, \"read_mb_per_s\": %.1f, "
+           "\"written_mb_per_s\": %.1f, \"memory_mib\": %" PRIu64 ", \"anonymous_mib\": %" PRIu64
+           ", \"oom_kills\": %" PRIu64,
+           us / SECOND_US, (double)(to.cpu_us - from->cpu_us) / us, (double)(to.own_cpu_us - from->own_cpu_us) / us,
+           ((double)to.io.read_bytes - (double)from->io.read_bytes) / us,
+           ((double)to.io.written_bytes - (double)from->io.written_bytes) / us, memory.bytes >> 20,
+           memory.anonymous_bytes >> 20, memory.oom_kills);
+}
+
+static void print_counters(const struct counter counters[KINDS])
+{
+    for (int k = 0; k < KINDS; k++) {
+        const struct counter *t = &counters[k];
+        printf("%s\"%s\": {\"ops\": %" PRIu64 ", \"late\": %" PRIu64 ", \"failed\": %" PRIu64
+               ", \"p50_ms\": %.1f, \"p99_ms\": %.1f}",
+               k == 0 ? "" : ", ", kind_rows[k].name, t->latency.n, t->late, t->failed, hist_ms(&t->latency, 500),
+               hist_ms(&t->latency, 990));
+    }
+}
+
+/* Prints the step as a JSON object, and returns whether it has held. */
+static bool step(struct day *d, uint64_t rate)
+{
+    const struct options *o = d->o;
+    uint64_t seconds = o->seconds * (rate < SLOW_RATE && o->steps > 1 ? 2 : 1);
+    struct arrivals arrivals;
+    phones_connect(d);
+    (void)fprintf(stderr, "load: %" PRIu64 " arrivals a second, for %" PRIu64 " s\n", rate, seconds);
+    d->failures = 0;
+    d->measure_us = clock_perf_us() + o->warm_seconds * SECOND_US;
+    memset(d->counters, 0, sizeof(d->counters));
+    arrivals_init(&arrivals, rng_u64(&d->rng), rate, clock_perf_us());
+    struct usage from = usage_now(o);
+    bool whole = arrive_until(d, &arrivals, rate, d->measure_us);
+    if (whole) {
+        from = usage_now(o);
+        whole = arrive_until(d, &arrivals, rate, d->measure_us + seconds * SECOND_US);
+    }
+    printf("{\"rate\": %" PRIu64 ", ", rate);
+    print_usage(o, &from);
+    drain(d);
+    check_sink(d);
+    bool held = whole && counter_holds(d->counters);
+    printf(", \"whole\": %s, \"held\": %s, \"kinds\": {", whole ? "true" : "false", held ? "true" : "false");
+    print_counters(d->counters);
+    printf("}}");
+    return held;
+}
+
+static void day_init(struct day *d, const struct options *o)
+{
+    if (o->cgroup == NULL || o->memory_cgroup == NULL || o->day == NULL || o->rate == 0 || o->steps == 0) {
+        die("day needs --day, --cgroup and --memory-cgroup, and a --rate and --steps above 0");
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    socket_raise_limit();
+    d->o = o;
+    d->epoll = epoll_create1(EPOLL_CLOEXEC);
+    d->submitted = delivered_count(o);
+    list_init(&d->active);
+    rng_seeded_init(&d->rng, o->seed);
+    inputs_init(&d->inputs, o->day);
+    for (size_t i = 0; i < d->inputs.accounts_n; i += PHONE_EVERY) {
+        d->inputs.accounts[i].phone = session_new(d, &d->inputs.accounts[i]);
+    }
+}
+
+static void day_fini(struct day *d)
+{
+    for (size_t i = 0; i < d->inputs.accounts_n; i += PHONE_EVERY) {
+        session_free(d->inputs.accounts[i].phone);
+    }
+    inputs_fini(&d->inputs);
+    (void)close(d->epoll);
+}
+
+void day_run(const struct options *o)
+{
+    struct climb climb = {.rate = o->rate};
+    bool more = true;
+    day_init(&day, o);
+    printf("{\"steps\": [");
+    for (uint64_t i = 0; i < o->steps && more; i++) {
+        printf("%s", i == 0 ? "" : ", ");
+        more = climb_next(&climb, step(&day, climb.rate));
+    }
+    printf("], \"load\": %" PRIu64 ", \"searched\": %s}\n", climb.held, more ? "false" : "true");
+    day_fini(&day);
+}
