@@ -10,7 +10,7 @@ const struct kind_row kind_rows[KINDS] = {
     [KIND_READ] = {"read", 5, 200, 1},           [KIND_SEARCH] = {"search", 1, 200, 1},
     [KIND_SUBMIT] = {"submit", 3, 200, 1},       [KIND_POP3] = {"pop3", 3, 200, 1},
     [KIND_RECONNECT] = {"reconnect", 3, 200, 1}, [KIND_RESYNC] = {"resync", 0, 200, 1},
-    [KIND_NOTICE] = {"notice", 0, 1000, 10},
+    [KIND_NOTICE] = {"notice", 0, 1000, 50},
 };
 
 void arrivals_init(struct arrivals *a, uint64_t seed, uint64_t per_second, uint64_t start_us)
