@@ -12,9 +12,6 @@
 extern "C" {
 #endif
 
-/* As ReadDomains.tenant it asks for the first departures. Each HostedDomain then has the former owner as `tenant`, and
- * the revocation's serial as `generation`. */
-#define DEPARTURES_LISTED UINT64_MAX
 #define DEPARTURES_PAGE_MAX 100
 
 struct departure {

@@ -173,7 +173,7 @@ static enum err domains_run(struct read_context *rc, const ProtobufCMessage *req
         TRY(store_optional(reservation_find(&l)));
     } else if (req->name[0] != '\0') {
         TRY(hosted_find(&l, slice_str(req->name)));
-    } else if (req->tenant == DEPARTURES_LISTED) {
+    } else if (req->departures) {
         TRY(departures_list(&l.store, departure_visit, &l));
     } else {
         TRY(hosted_list(rc, &l));

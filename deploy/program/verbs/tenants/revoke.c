@@ -55,7 +55,7 @@ enum err verb_departures_finish(struct verb *v)
     if (verb_is_scoped(v)) {
         return OK;
     }
-    req.tenant = DEPARTURES_LISTED;
+    req.departures = true;
     for (int page = 0; page < PAGES_MAX; page++) {
         const Pb__ReadDomainsResult *r;
         enum err e = verb_domains_read(v, &req, &r);
