@@ -108,8 +108,7 @@ bool volume_take_missing(struct volume *v, struct shard_id *out);
 
 /* Runs one turn over what came (linked lists, oldest first; may be NULL: timers and maintenance only). Returns ms until
  * it wants to be called again with nothing new. Bounded work: what does not fit this turn's transaction (8 MiB) is kept
- * for the next, and 0 is returned. What it committed is durable; before its thread waits for anything it calls
- * kv_publish, as readers elsewhere wait for that. */
+ * for the next, and 0 is returned. What it committed is durable, and may not be published yet (kv_publish). */
 uint64_t volume_turn(struct volume *v, struct proposal *list, struct repl_received *received);
 
 /* --- on the volume's thread, between turns --- */
@@ -180,8 +179,7 @@ uint64_t volume_term(struct volume *v, struct shard_id shard);
 struct node_id volume_leader(struct volume *v, struct shard_id shard);
 /* True when this node leads the shard and has committed an entry of its term; term for (term, token) checks. */
 bool volume_leads(struct volume *v, struct shard_id shard, uint64_t *out_term);
-/* A read transaction for this shard's rows alone: it has all that was committed of them, and does not wait for commits
- * of other shards to be published. Errors of kv_begin. */
+/* A read transaction for this shard's rows alone: it has all that was committed of them. Errors of kv_begin. */
 MUST_CHECK enum err volume_snapshot(struct volume *v, struct shard_id shard, struct kv_txn **out);
 /* Key prefix (5 bytes: replica number, 'S') of the shard's state, and of its bodies. ERR_NOTFOUND. */
 MUST_CHECK enum err volume_state_prefix(struct volume *v, struct shard_id shard, uint8_t out_prefix[5]);

@@ -38,7 +38,7 @@ struct volume_damage {
 bool volume_damage_get(struct volume *v, size_t nth, struct volume_damage *out);
 /* After a read has failed with ERR_CORRUPT: whether it may succeed in a moment, here or at another leader. */
 bool volume_is_repairing(struct volume *v, struct shard_id shard);
-/* Whether damage was found that no turn has looked at. Its finder calls the `wake` of kv_on_wanted. */
+/* Whether damage was found that no turn has looked at. Its finder calls the `wake` of kv_checked_on_damage. */
 bool volume_has_new_damage(struct volume *v);
 
 /* From the best to the worst. */

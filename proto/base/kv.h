@@ -38,25 +38,16 @@ struct kv_stat {
     uint64_t free_pages; /* reusable inside the file */
 };
 
-/* Commits of commit_durable and commit_deferred may be hidden: readers on other threads cannot see them until the
- * committing thread calls publish, and wait for that if they need them. */
-enum kv_hidden {
-    KV_HIDDEN_NONE,
-    KV_HIDDEN_UNREAD, /* no reader has asked for them */
-    KV_HIDDEN_WANTED, /* publish now */
-};
-
 struct kv_ops {
     enum err (*begin)(struct kv *kv, bool write, struct kv_txn **out);
-    /* A read transaction that has at least the commits up to this number, which last_commit gave. It does not wait for
-     * later ones. */
+    /* A read transaction that has at least the commits up to this number, as far as they are made. Reading is a little
+     * cheaper if they are all published. */
     enum err (*begin_since)(struct kv *kv, uint64_t commit, struct kv_txn **out);
     /* ERR_FULL / ERR_NOMEM mean: not committed, aborted, the txn is gone. OK means durable on this disk. */
     enum err (*commit)(struct kv_txn *t);
-    /* As commit, but cheaper when many commits follow each other. Read transactions see the change too, but beginning
-     * one on another thread may wait until the committing thread calls publish. So that thread must call publish before
-     * it waits for anything that on_wanted does not end, also for a mutex that a thread may hold while it begins to
-     * read, and before another thread writes or closes the store. */
+    /* As commit, but cheaper when many commits follow each other: the store's pages get the change with the next
+     * publish. Read transactions see it at once. The committing thread calls publish before another one writes or
+     * closes the store. */
     enum err (*commit_durable)(struct kv_txn *t);
     /* As commit_durable, but without a flush: the change is durable with the next commit of another kind, or when the
      * store is closed. A crash before that may take it back, together with the deferred commits that followed it. */
@@ -66,12 +57,8 @@ struct kv_ops {
      * May be NULL. */
     enum err (*commit_checkpoint)(struct kv_txn *t);
     void (*publish)(struct kv *kv);
-    /* For the committing thread. Neither blocks. The numbers of commits ascend from 1 while the store is open. */
-    enum kv_hidden (*hidden)(struct kv *kv);
+    /* The numbers of commits ascend from 1 while the store is open. */
     uint64_t (*last_commit)(struct kv *kv);
-    /* A reader calls `wake` before it waits for publish, once `hidden` says KV_HIDDEN_WANTED. It must not call the
-     * store. NULL: nobody is called any more. */
-    void (*on_wanted)(struct kv *kv, void (*wake)(void *ctx), void *ctx);
     void (*abort)(struct kv_txn *t);
     enum err (*get)(struct kv_txn *t, struct slice key, struct slice *out_value);
     /* Insert or replace. reserve: *out_p gets value_n writable bytes (valid until the next write), nothing is copied.
@@ -144,17 +131,9 @@ static inline void kv_publish(struct kv *kv)
 {
     kv->ops->publish(kv);
 }
-static inline enum kv_hidden kv_hidden_state(struct kv *kv)
-{
-    return kv->ops->hidden(kv);
-}
 static inline uint64_t kv_last_commit(struct kv *kv)
 {
     return kv->ops->last_commit(kv);
-}
-static inline void kv_on_wanted(struct kv *kv, void (*wake)(void *ctx), void *ctx)
-{
-    kv->ops->on_wanted(kv, wake, ctx);
 }
 static inline void kv_abort(struct kv_txn *t)
 {

@@ -144,20 +144,14 @@ static void checked_publish(struct kv *kv)
     kv_publish(store_of(kv)->inner);
 }
 
-static enum kv_hidden checked_hidden(struct kv *kv)
-{
-    return kv_hidden_state(store_of(kv)->inner);
-}
-
 static uint64_t checked_last_commit(struct kv *kv)
 {
     return kv_last_commit(store_of(kv)->inner);
 }
 
-static void checked_on_wanted(struct kv *kv, void (*wake)(void *ctx), void *ctx)
+void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx)
 {
     damage_on_new(&store_of(kv)->damage, wake, ctx);
-    kv_on_wanted(store_of(kv)->inner, wake, ctx);
 }
 
 static void checked_stat(struct kv *kv, struct kv_stat *out)
@@ -184,9 +178,7 @@ static const struct kv_ops checked_ops = {
     .commit_durable = checked_commit_durable,
     .commit_deferred = checked_commit_deferred,
     .publish = checked_publish,
-    .hidden = checked_hidden,
     .last_commit = checked_last_commit,
-    .on_wanted = checked_on_wanted,
     .abort = checked_abort,
     .get = checked_get,
     .put = checked_put,

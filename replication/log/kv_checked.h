@@ -26,6 +26,8 @@ void kv_checked_free(struct kv *kv);
 MUST_CHECK enum err kv_checked_start(struct kv *kv);
 /* Whether all rows have checksums. Any thread. */
 bool kv_checked_is_complete(struct kv *kv);
+/* The thread that finds new damage calls `wake`, which must not call the store. NULL: nobody is called. */
+void kv_checked_on_damage(struct kv *kv, void (*wake)(void *ctx), void *ctx);
 
 /* For a store that no volume has open: reads all rows, and calls `found` with the key of each one whose checksum is
  * wrong or that is out of order. Chunks are left to replication/offline/check.h. */

@@ -17,6 +17,7 @@ struct lmdb_cursor {
     struct kv_cursor base;
     MDB_cursor *cursor;
     bool past_end;
+    bool in_map;    /* its leaf is none that the writer has copied */
     uintptr_t page; /* that the last step forward ended in; 0: there was none */
     size_t fetched; /* pairs ahead whose values were asked for */
     size_t steps;   /* forward, since it last moved otherwise */
@@ -77,11 +78,14 @@ static enum err lmdb_get(struct kv_txn *base, struct slice key, struct slice *ou
     return OK;
 }
 
-static enum err change_begin(struct lmdb_txn *t)
+/* may_copy: LMDB may have to copy a leaf for it. */
+static enum err change_begin(struct lmdb_txn *t, bool may_copy)
 {
+    struct lmdb_kv *kv = lmdb_kv_of(t->base.kv);
     ASSERT(t->write);
     TRY(t->failed);
-    wal_fetch(lmdb_kv_of(t->base.kv)->wal);
+    kv->leaves_copied += may_copy;
+    wal_fetch(kv->wal);
     return OK;
 }
 
@@ -102,7 +106,7 @@ static enum err lmdb_put(struct kv_txn *base, struct slice key, struct slice val
     MDB_val k = val_of(key);
     MDB_val v = val_of(value);
     check_key(key);
-    TRY(change_begin(t));
+    TRY(change_begin(t, true));
     TRY(logged(t, wal_put(kv->wal, key, value)));
     return txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, 0)));
 }
@@ -114,7 +118,7 @@ static enum err lmdb_reserve(struct kv_txn *base, struct slice key, size_t value
     MDB_val k = val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
-    TRY(change_begin(t));
+    TRY(change_begin(t, true));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
     TRY(txn_error(t, "mdb_put", LMDB_CALL(mdb_put(t->txn, kv->dbi, &k, &v, MDB_RESERVE))));
     wal_later_at(kv->wal, v.mv_data);
@@ -128,7 +132,7 @@ static enum err lmdb_del(struct kv_txn *base, struct slice key)
     struct lmdb_kv *kv = lmdb_kv_of(base->kv);
     MDB_val k = val_of(key);
     check_key(key);
-    TRY(change_begin(t));
+    TRY(change_begin(t, true));
     TRY(logged(t, wal_del(kv->wal, key)));
     return txn_error(t, "mdb_del", LMDB_CALL(mdb_del(t->txn, kv->dbi, &k, NULL)));
 }
@@ -166,10 +170,12 @@ static enum err cursor_move(struct lmdb_cursor *c, MDB_val *k, MDB_cursor_op op,
                             struct slice *out_value)
 {
     MDB_val v;
-    int rc = lmdb_cursor_get(&lmdb_kv_of(c->base.txn->kv)->map, c->cursor, k, &v, op);
+    const struct lmdb_map *map = &lmdb_kv_of(c->base.txn->kv)->map;
+    int rc = lmdb_cursor_get(map, c->cursor, k, &v, op);
     if (rc != MDB_SUCCESS) {
         return txn_error(lmdb_txn_of(c->base.txn), "mdb_cursor_get", rc);
     }
+    c->in_map = (uintptr_t)k->mv_data - (uintptr_t)map->base < map->bytes;
     if (op == MDB_NEXT && c->fetched > 0) {
         c->fetched--;
     } else {
@@ -260,7 +266,7 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
     MDB_val k;
     MDB_val v;
     ASSERT(!c->past_end);
-    TRY(change_begin(t));
+    TRY(change_begin(t, c->in_map));
     TRY(txn_error(t, "mdb_cursor_get", lmdb_cursor_get(&kv->map, c->cursor, &k, &v, MDB_GET_CURRENT)));
     TRY(txn_error(t, "mdb_cursor_del", lmdb_row_verify(&kv->map, &k, &v)));
     TRY(logged(t, wal_del(kv->wal, slice_of(&k))));
@@ -275,7 +281,7 @@ static enum err lmdb_cursor_reserve(struct kv_cursor *base, struct slice key, si
     MDB_val k = val_of(key);
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
-    TRY(change_begin(t));
+    TRY(change_begin(t, c->in_map));
     TRY(txn_error(t, "mdb_cursor_get", lmdb_place_verify(&kv->map, c->cursor, key)));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
     TRY(txn_error(t, "mdb_cursor_put", LMDB_CALL(mdb_cursor_put(c->cursor, &k, &v, MDB_RESERVE))));
@@ -348,7 +354,7 @@ static void lmdb_stat(struct kv *base, struct kv_stat *out)
     uint64_t used = UINT64_MAX;
     memset(out, 0, sizeof(*out));
     lmdb_space_stat(kv, out);
-    if (lmdb_begin(base, false, &t) == OK) {
+    if (lmdb_begin_published(base, &t) == OK) {
         used = META_PAGES + tree_pages(lmdb_txn_of(t)->txn, 0) + tree_pages(lmdb_txn_of(t)->txn, kv->dbi);
         lmdb_abort(t);
     }
@@ -367,9 +373,7 @@ const struct kv_ops lmdb_ops = {
     .commit_deferred = lmdb_commit_deferred,
     .commit_checkpoint = lmdb_commit_checkpoint,
     .publish = lmdb_publish,
-    .hidden = lmdb_hidden_state,
     .last_commit = lmdb_last_commit,
-    .on_wanted = lmdb_on_wanted,
     .abort = lmdb_abort,
     .get = lmdb_get,
     .put = lmdb_put,

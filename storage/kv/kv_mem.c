@@ -167,19 +167,6 @@ static void mem_publish(struct kv *base)
     (void)base;
 }
 
-static enum kv_hidden mem_hidden(struct kv *base)
-{
-    (void)base;
-    return KV_HIDDEN_NONE;
-}
-
-static void mem_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx)
-{
-    (void)base;
-    (void)wake;
-    (void)ctx;
-}
-
 static uint64_t mem_last_commit(struct kv *base)
 {
     return kv_of(base)->commits;
@@ -429,9 +416,7 @@ static const struct kv_ops mem_ops = {
     .commit_durable = mem_commit,
     .commit_deferred = mem_commit_deferred,
     .publish = mem_publish,
-    .hidden = mem_hidden,
     .last_commit = mem_last_commit,
-    .on_wanted = mem_on_wanted,
     .abort = mem_abort,
     .get = mem_get,
     .put = mem_put,

@@ -15,6 +15,7 @@
 
 #include "proto/base/kv.h"
 #include "storage/kv/checkpoint.h"
+#include "storage/kv/hidden.h"
 #include "storage/kv/kv_lmdb.h"
 #include "storage/kv/lmdb_page.h"
 #include "storage/kv/wal.h"
@@ -27,22 +28,6 @@ struct lmdb_txn {
     enum err failed; /* first failure of a write transaction: LMDB refuses everything after it */
     uint32_t cursors_open;
     struct lmdb_txn *next; /* pool */
-};
-
-/* Commits that no reader can have seen (lmdb_txn.c). The writer's open transaction of LMDB holds them. */
-struct lmdb_hidden {
-    uint64_t commits;
-    size_t changes_n;
-    struct buf changes;      /* payloads of their records */
-    pthread_t thread;        /* atomic: the last one that wrote, which must publish them */
-    uint64_t last;           /* atomic: the number of the last commit, hidden or not */
-    uint64_t visible;        /* atomic: of the last one that is published */
-    uint64_t visible_before; /* atomic: the same before the last publish */
-    bool wanted;             /* atomic: a reader has asked for recent commits since the last publish */
-    pthread_mutex_t mutex;   /* waiting for `visible`; wake */
-    pthread_cond_t published;
-    void (*wake)(void *ctx);
-    void *wake_ctx;
 };
 
 enum checkpoint_phase {
@@ -78,7 +63,11 @@ struct lmdb_kv {
     pthread_mutex_t pool_mutex;
     struct lmdb_txn *pool; /* reset read transactions */
     struct lmdb_txn writer;
-    struct lmdb_hidden hidden;
+    pthread_t writer_thread; /* atomic: the last one that wrote, which must publish */
+    uint64_t last_commit;    /* atomic: its number, hidden or not */
+    uint64_t published;      /* atomic: the number of the last commit that LMDB has made */
+    size_t leaves_copied;    /* about so many since then */
+    struct hidden hidden;
     struct wal *wal;
     struct lmdb_checkpointer checkpointer;
 };
@@ -140,9 +129,9 @@ enum err lmdb_commit_deferred(struct kv_txn *base);
 enum err lmdb_commit_checkpoint(struct kv_txn *base);
 void lmdb_abort(struct kv_txn *base);
 void lmdb_publish(struct kv *base);
-enum kv_hidden lmdb_hidden_state(struct kv *base);
 uint64_t lmdb_last_commit(struct kv *base);
-void lmdb_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx);
+/* A struct lmdb_txn for reading. It lacks the hidden commits, unless this is the writer's thread. */
+MUST_CHECK enum err lmdb_begin_published(struct kv *base, struct kv_txn **out);
 /* Makes deferred commits durable, if there is room. Between transactions. */
 void lmdb_flush_deferred(struct lmdb_kv *kv);
 void lmdb_delay(uint32_t ms);

@@ -202,7 +202,6 @@ static struct lmdb_kv *kv_new(const struct kv_lmdb_config *cfg)
     kv->writer.base.ops = &lmdb_ops;
     kv->writer.base.kv = &kv->base;
     kv->writer.write = true;
-    buf_init(&kv->hidden.changes, WAL_RECORD_BYTES_MAX);
     return kv;
 }
 
@@ -227,8 +226,7 @@ enum err kv_lmdb_open(const struct kv_lmdb_config *cfg, struct kv **out, struct 
         return e;
     }
     ASSERT(pthread_mutex_init(&kv->pool_mutex, NULL) == 0);
-    ASSERT(pthread_mutex_init(&kv->hidden.mutex, NULL) == 0);
-    ASSERT(pthread_cond_init(&kv->hidden.published, NULL) == 0);
+    hidden_init(&kv->hidden);
     *out = &kv->base;
     return OK;
 }
@@ -284,9 +282,7 @@ void lmdb_close(struct kv *base)
     lmdb_unwatch(kv);
     mdb_env_close(kv->env);
     ASSERT(pthread_mutex_destroy(&kv->pool_mutex) == 0);
-    ASSERT(pthread_mutex_destroy(&kv->hidden.mutex) == 0);
-    ASSERT(pthread_cond_destroy(&kv->hidden.published) == 0);
-    buf_fini(&kv->hidden.changes);
+    hidden_fini(&kv->hidden);
     close(kv->lock_fd); /* releases the flock */
     mem_free(kv);
 }

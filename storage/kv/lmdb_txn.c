@@ -1,11 +1,9 @@
-/* Transactions: begun, ended, made durable, made visible.
+/* Transactions: begun, ended, made durable, published.
  *
- * A commit is durable when its record is in the log, and visible to readers after LMDB's commit. The latter is most of
- * the work: LMDB copies and writes each page that the transaction touched, and the next transaction touches most of
- * them again. So while nobody reads, kv_commit_durable leaves LMDB's transaction open, and the next transaction
- * continues in it. Such commits are hidden: durable and answered, but in no state that a reader can have. A reader that
- * needs one wakes the writer and waits until they are published. After such a reader the next commit is published at
- * once, so that a client that writes and reads in turn does not wait. */
+ * A commit is durable when its record is in the log. LMDB's commit is most of the work: it copies and writes each page
+ * that the transaction touched, and the next transaction touches most of them again. So kv_commit_durable leaves LMDB's
+ * transaction open, and the next transaction continues in it. Such commits are hidden from LMDB's snapshots until they
+ * are published. Readers get them from memory meanwhile (hidden.h). */
 #include <errno.h>
 #include <string.h>
 #include <time.h>
@@ -17,14 +15,13 @@
 #include "storage/kv/lmdb_internal.h"
 #include "storage/kv/readahead.h"
 
-/* Hidden commits are published when they reach one of these, which bounds the time that a reader waits. */
-#define HIDDEN_BYTES_MAX ((size_t)4 << 20)
-#define HIDDEN_CHANGES_MAX 8192
+/* Commits are published when they have changed so many leaves, which bounds the time that a publish takes. */
+#define HIDDEN_LEAVES_MAX 4096
 /* Deferred commits are flushed when they reach this: the next record has to find room for them. */
 #define DEFERRED_BYTES_MAX ((size_t)1 << 20)
 
 METRIC_COUNTER(metric_publishes, "pillarbox_store_publishes_total",
-               "Times that commits were made visible to readers; each writes the pages that they changed");
+               "Times that the pages which commits had changed were written to the store's file");
 
 /* --- readers --- */
 
@@ -75,61 +72,42 @@ static enum err begin_read(struct lmdb_kv *kv, struct kv_txn **out)
     return OK;
 }
 
-/* A publish that clears `wanted` after it was set here has the commit, which was made before. */
-static void wait_published(struct lmdb_hidden *h, uint64_t commit)
+static enum err begin_numbered(struct kv *base, struct kv_txn **out, uint64_t *out_state)
 {
-    ASSERT(pthread_mutex_lock(&h->mutex) == 0);
-    __atomic_store_n(&h->wanted, true, __ATOMIC_SEQ_CST);
-    if (h->wake != NULL) {
-        h->wake(h->wake_ctx);
-    }
-    while (__atomic_load_n(&h->visible, __ATOMIC_ACQUIRE) < commit) {
-        ASSERT(pthread_cond_wait(&h->published, &h->mutex) == 0);
-    }
-    ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
+    TRY(begin_read(lmdb_kv_of(base), out));
+    *out_state = mdb_txn_id(lmdb_txn_of(*out)->txn);
+    return OK;
 }
 
+static bool is_writer(struct lmdb_kv *kv)
+{
+    return pthread_equal(__atomic_load_n(&kv->writer_thread, __ATOMIC_RELAXED), pthread_self());
+}
+
+enum err lmdb_begin_published(struct kv *base, struct kv_txn **out)
+{
+    if (is_writer(lmdb_kv_of(base))) {
+        lmdb_publish(base);
+    }
+    return begin_read(lmdb_kv_of(base), out);
+}
+
+/* The writer's thread repairs damage, so it reads the rows as the pages have them. */
 enum err lmdb_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
 {
     struct lmdb_kv *kv = lmdb_kv_of(base);
-    struct lmdb_hidden *h = &kv->hidden;
-    bool is_hidden = __atomic_load_n(&h->visible, __ATOMIC_ACQUIRE) < commit;
-    if (pthread_equal(__atomic_load_n(&h->thread, __ATOMIC_RELAXED), pthread_self())) {
-        if (is_hidden) {
-            lmdb_publish(base);
-        }
-        return begin_read(kv, out); /* reads of the writer's thread do not set `wanted` */
+    if (commit <= __atomic_load_n(&kv->published, __ATOMIC_ACQUIRE)) {
+        return begin_read(kv, out);
     }
-    if (is_hidden) {
-        wait_published(h, commit);
+    if (is_writer(kv)) {
+        return lmdb_begin_published(base, out);
     }
-    if (commit > __atomic_load_n(&h->visible_before, __ATOMIC_RELAXED)) {
-        __atomic_store_n(&h->wanted, true, __ATOMIC_SEQ_CST); /* it reads what was just written, and may do so again */
-    }
-    return begin_read(kv, out);
-}
-
-void lmdb_on_wanted(struct kv *base, void (*wake)(void *ctx), void *ctx)
-{
-    struct lmdb_hidden *h = &lmdb_kv_of(base)->hidden;
-    ASSERT(pthread_mutex_lock(&h->mutex) == 0);
-    h->wake = wake;
-    h->wake_ctx = ctx;
-    ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
-}
-
-enum kv_hidden lmdb_hidden_state(struct kv *base)
-{
-    const struct lmdb_hidden *h = &lmdb_kv_of(base)->hidden;
-    if (h->commits == 0) {
-        return KV_HIDDEN_NONE;
-    }
-    return __atomic_load_n(&h->wanted, __ATOMIC_SEQ_CST) ? KV_HIDDEN_WANTED : KV_HIDDEN_UNREAD;
+    return hidden_begin(&kv->hidden, &(struct hidden_snapshots){base, begin_numbered}, out);
 }
 
 uint64_t lmdb_last_commit(struct kv *base)
 {
-    return __atomic_load_n(&lmdb_kv_of(base)->hidden.last, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&lmdb_kv_of(base)->last_commit, __ATOMIC_ACQUIRE);
 }
 
 /* --- the writer --- */
@@ -144,10 +122,11 @@ static enum err begin_write(struct lmdb_kv *kv, struct kv_txn **out)
             t->txn = NULL;
             return lmdb_error("mdb_txn_begin", rc);
         }
+        kv->leaves_copied = 0;
     }
     t->busy = true;
     t->failed = OK;
-    __atomic_store_n(&kv->hidden.thread, pthread_self(), __ATOMIC_RELAXED);
+    __atomic_store_n(&kv->writer_thread, pthread_self(), __ATOMIC_RELAXED);
     wal_begin(kv->wal);
     *out = &t->base;
     return OK;
@@ -210,7 +189,7 @@ enum err lmdb_carry_out(struct lmdb_kv *kv, MDB_txn *txn, struct slice payload)
 static enum err hidden_carry_out(struct lmdb_kv *kv)
 {
     TRY(lmdb_error("mdb_txn_begin", mdb_txn_begin(kv->env, NULL, 0, &kv->writer.txn)));
-    return lmdb_carry_out(kv, kv->writer.txn, buf_slice(&kv->hidden.changes));
+    return lmdb_carry_out(kv, kv->writer.txn, hidden_payloads(&kv->hidden));
 }
 
 /* A transaction that fails takes the hidden commits with it, because they are in the same transaction of LMDB. They are
@@ -236,8 +215,6 @@ static void abort_write(struct lmdb_kv *kv)
     t->txn = NULL;
     if (hidden) {
         hidden_restore(kv);
-    } else {
-        kv->hidden.changes_n = 0;
     }
     if (t->failed == ERR_FULL) {
         lmdb_checkpoint_soon(kv); /* else none begins before a commit, which may need the pages that it frees */
@@ -297,7 +274,7 @@ static void record_void(struct lmdb_kv *kv)
     }
 }
 
-/* --- visible --- */
+/* --- published --- */
 
 /* A commit that failed before its meta page was written changed nothing. If the meta page's write failed, the outcome
  * is unknown and the process must stop: LMDB then marks the environment as fatal, and the next begin reports that. LMDB
@@ -334,38 +311,19 @@ enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
     return OK;
 }
 
-/* All commits up to this one are visible. */
-static void readers_release(struct lmdb_hidden *h, uint64_t commit)
-{
-    ASSERT(pthread_mutex_lock(&h->mutex) == 0);
-    __atomic_store_n(&h->visible_before, h->visible, __ATOMIC_RELAXED);
-    __atomic_store_n(&h->visible, commit, __ATOMIC_RELEASE);
-    __atomic_store_n(&h->last, commit, __ATOMIC_RELEASE);
-    ASSERT(pthread_cond_broadcast(&h->published) == 0);
-    ASSERT(pthread_mutex_unlock(&h->mutex) == 0);
-}
-
 /* LMDB's commit of the open transaction, whose last commit has this number. ERR_FULL, ERR_NOMEM: the transaction is
  * lost, and the hidden commits in it must be carried out again. */
 static enum err txn_publish(struct lmdb_kv *kv, uint64_t commit)
 {
-    struct lmdb_hidden *h = &kv->hidden;
     MDB_txn *txn = kv->writer.txn;
     kv->writer.txn = NULL;
     fault_pass(FAULT_PUBLISH_BEFORE);
-    enum err e = lmdb_pages_commit(kv, txn);
-    if (e != OK && h->commits > 0) {
-        return e;
-    }
-    __atomic_store_n(&h->wanted, false, __ATOMIC_SEQ_CST);
-    if (e == OK) {
-        readers_release(h, commit);
-        metric_inc(&metric_publishes);
-    }
-    h->commits = 0;
-    buf_reset(&h->changes);
-    h->changes_n = 0;
-    return e;
+    TRY(lmdb_pages_commit(kv, txn));
+    __atomic_store_n(&kv->published, commit, __ATOMIC_RELEASE);
+    __atomic_store_n(&kv->last_commit, commit, __ATOMIC_RELEASE);
+    hidden_clear(&kv->hidden);
+    metric_inc(&metric_publishes);
+    return OK;
 }
 
 void lmdb_publish(struct kv *base)
@@ -374,41 +332,36 @@ void lmdb_publish(struct kv *base)
     if (kv->hidden.commits == 0) {
         return;
     }
-    ASSERT(!kv->writer.busy && pthread_equal(kv->hidden.thread, pthread_self())); /* LMDB's writer is one thread's */
-    enum err e = txn_publish(kv, kv->hidden.last);
+    ASSERT(!kv->writer.busy && is_writer(kv)); /* LMDB's writer is one thread's */
+    enum err e = txn_publish(kv, kv->last_commit);
     if (e != OK) {
         lmdb_stop("publish of what was committed", e); /* the next start carries out the log */
     }
     lmdb_checkpoint_tick(kv);
 }
 
-/* Whether the current record's commit may be hidden. If so, its changes are kept for hidden_restore. */
+/* Whether the current record's commit may be hidden. */
 static bool hide_prepare(struct lmdb_kv *kv)
 {
-    struct lmdb_hidden *h = &kv->hidden;
+    struct hidden *h = &kv->hidden;
     struct slice payload = wal_payload(kv->wal);
     size_t changes_n = wal_changes(kv->wal);
-    if (h->changes.len + payload.n > HIDDEN_BYTES_MAX || h->changes_n + changes_n > HIDDEN_CHANGES_MAX ||
-        lmdb_checkpoint_due(kv) || !lmdb_space_for(kv, h->changes_n + changes_n, h->changes.len + payload.n) ||
-        buf_append_slice(&h->changes, payload) != OK) {
-        return false;
-    }
-    h->changes_n += changes_n;
-    return true;
+    return kv->leaves_copied <= HIDDEN_LEAVES_MAX && !lmdb_checkpoint_due(kv) &&
+           hidden_prepare(h, mdb_txn_id(kv->writer.txn) - 1, payload, changes_n) &&
+           lmdb_space_for(kv, h->changes_n + changes_n, hidden_payloads(h).n + payload.n);
 }
 
-static void hidden_add(struct lmdb_kv *kv)
+/* In this order: whoever begins after a reader that has seen the commit asks for it too. */
+static void hide(struct lmdb_kv *kv)
 {
-    struct lmdb_hidden *h = &kv->hidden;
-    h->commits++;
-    __atomic_store_n(&h->last, h->last + 1, __ATOMIC_RELEASE);
+    __atomic_store_n(&kv->last_commit, kv->last_commit + 1, __ATOMIC_RELEASE);
+    hidden_commit(&kv->hidden);
 }
 
-/* kept_n: bytes of hidden.changes without this commit's. If this commit finds no room, the hidden ones still do: theirs
- * was taken before (lmdb_space.c). */
-static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
+/* If this commit finds no room, the hidden ones still do: theirs was taken before (lmdb_space.c). */
+static enum err commit_publish(struct lmdb_kv *kv, bool recorded)
 {
-    enum err e = txn_publish(kv, kv->hidden.last + 1);
+    enum err e = txn_publish(kv, kv->last_commit + 1);
     if (e == OK) {
         lmdb_checkpoint_tick(kv);
         return OK;
@@ -417,7 +370,6 @@ static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
         record_void(kv);
     }
     if (kv->hidden.commits > 0) {
-        buf_truncate(&kv->hidden.changes, kept_n);
         hidden_restore(kv);
     }
     if (e == ERR_FULL) {
@@ -426,29 +378,26 @@ static enum err make_visible(struct lmdb_kv *kv, bool recorded, size_t kept_n)
     return e;
 }
 
-static enum err commit_write(struct lmdb_kv *kv, bool visible)
+static enum err commit_write(struct lmdb_kv *kv, bool publishes)
 {
     struct lmdb_txn *t = &kv->writer;
-    struct lmdb_hidden *h = &kv->hidden;
-    size_t kept_n = h->changes.len;
     bool changed = !wal_is_empty(kv->wal);
-    bool may_hide = changed && !visible && t->failed == OK && hide_prepare(kv);
+    bool may_hide = changed && !publishes && t->failed == OK && hide_prepare(kv);
     bool recorded = changed || wal_deferred_bytes(kv->wal) > 0;
     if (recorded && t->failed == OK) {
         t->failed = record_commit(kv);
     }
     if (t->failed != OK) {
         enum err e = t->failed;
-        buf_truncate(&h->changes, kept_n);
         lmdb_abort(&t->base);
         return e;
     }
     t->busy = false;
-    if (may_hide && !__atomic_load_n(&h->wanted, __ATOMIC_RELAXED)) {
-        hidden_add(kv);
+    if (may_hide) {
+        hide(kv);
         return OK;
     }
-    return make_visible(kv, recorded, kept_n);
+    return commit_publish(kv, recorded);
 }
 
 enum err lmdb_commit(struct kv_txn *base)
@@ -473,10 +422,7 @@ enum err lmdb_commit_deferred(struct kv_txn *base)
     }
     wal_defer(kv->wal);
     t->busy = false;
-    hidden_add(kv);
-    if (lmdb_hidden_state(base->kv) == KV_HIDDEN_WANTED) {
-        lmdb_publish(base->kv);
-    }
+    hide(kv);
     return OK;
 }
 
@@ -504,7 +450,7 @@ enum err lmdb_commit_checkpoint(struct kv_txn *base)
         return e;
     }
     t->busy = false;
-    TRY(make_visible(kv, false, kv->hidden.changes.len));
+    TRY(commit_publish(kv, false));
     lmdb_checkpoint_now(kv);
     return OK;
 }

@@ -6,8 +6,7 @@
 #include "storage/scheduler/rows.h"
 #include "storage/mailbox/pb.h"
 
-/* Between two rounds. Each takes a snapshot, which makes the store publish its commits (storage/kv/lmdb_txn.c). The
- * first round after a pause begins at once. */
+/* Between two rounds. Parcels that come meanwhile share a lease. The first round after a pause begins at once. */
 #define PAUSE_MS 2
 #define STALL_MS 500
 #define REFUSED_PAUSE_MS 20

@@ -1,6 +1,5 @@
 """Sessions learn of changes from their own results and from hints, without reading them back, and miss none."""
 
-import json
 import os
 import random
 import re
@@ -255,29 +254,14 @@ class NothingIsReadBack(Case):
 
 
 class Publishing(Case):
-    def publishes(self, c, before_each=lambda: None):
-        """Of 300 APPENDs, and their seconds."""
+    def test_writes_share_a_publish_though_each_is_read_at_once(self):
+        c = self.wire_imap(self.new_user("reads"))
         before, began = self.metric("store_publishes_total"), time.monotonic()
-        for _ in range(300):
-            before_each()
+        for n in range(1, 301):
             c.append("INBOX", MAIL)
-        return self.metric("store_publishes_total") - before, time.monotonic() - began
-
-    def test_writes_that_nobody_reads_share_a_publish(self):
-        c = self.wire_imap(self.new_user("alone"))
-        for _ in range(3):  # a read in the background makes the next commits worth publishing
-            time.sleep(1)  # since the last read
-            publishes, seconds = self.publishes(c)
-            if publishes < BACKGROUND + seconds * 150:  # 10 ms without a commit bring one
-                return
-        self.fail(f"{publishes} publishes in {seconds} s")
-
-    def test_while_mail_is_read_a_write_is_published_before_anybody_waits_for_it(self):
-        users = {json.loads(self.server.ctl("user", "show", user, "--json").stdout)["shard"]: user
-                 for user in (self.new_user(f"reads{i}") for i in range(12))}
-        writer, reader = (self.wire_imap(user) for user in list(users.values())[:2])
-        publishes, _ = self.publishes(writer, lambda: reader.must("STATUS INBOX (MESSAGES)"))
-        self.assertGreater(publishes, 200)
+            self.assertIn(b"(MESSAGES %d)" % n, c.must("STATUS INBOX (MESSAGES)")[0])
+        most = BACKGROUND + (time.monotonic() - began) * 100  # 10 ms without a commit bring one
+        self.assertLess(self.metric("store_publishes_total") - before, most)
 
 
 if __name__ == "__main__":

@@ -78,7 +78,7 @@ static enum err outbox_take(struct audit_batch *b, const struct store *s)
     return OK;
 }
 
-/* All in one read transaction, since each makes the writer publish a turn. A damaged outbox waits for its repair. */
+/* A damaged outbox waits for its repair. */
 static enum err audit_batch_fill(struct audit_batch *b)
 {
     SCOPED_TXN(t);

@@ -50,7 +50,6 @@ static enum err kept_read(const struct node_common *n, struct kv_txn *t, struct 
     return housekeeping_kept_get(t, prefix, out);
 }
 
-/* All shards in one read transaction: each that begins makes the writer publish a turn by itself. */
 static enum err kept_read_all(const struct node_common *n, struct housekeeping_kept *kept, uint32_t n_shards)
 {
     int64_t messages = 0;

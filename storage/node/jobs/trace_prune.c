@@ -9,8 +9,7 @@
 
 #define STEPS_MAX 25 /* a shard and tick: 50,000 rows, and a message has two or three */
 
-/* Goes on to the first shard from *io_shard on that needs a step; ERR_NOTFOUND. All in one read transaction, since each
- * makes the writer publish a turn. */
+/* Goes on to the first shard from *io_shard on that needs a step; ERR_NOTFOUND. */
 static enum err find_overgrown(const struct worker *by, struct shard_id *io_shard)
 {
     SCOPED_TXN(t);

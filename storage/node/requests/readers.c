@@ -190,9 +190,6 @@ static enum err snapshot_begin(const struct readers *p, const struct rpc_request
     if (r->head.method <= METHOD_WRITE_MAX || storage_method_local(r->head.method)) {
         return kv_begin(n->kv, false, out); /* these may look at other shards */
     }
-    if (reads_mail(r)) {
-        writer_mail_read(p->writer);
-    }
     return volume_snapshot(n->volume, r->head.shard, out);
 }
 

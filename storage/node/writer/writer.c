@@ -6,6 +6,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/queue.h"
 #include "proto/base/thread.h"
+#include "replication/log/kv_checked.h"
 #include "replication/volume_health.h"
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
@@ -15,11 +16,7 @@
 #include "storage/node/writer/shards.h"
 #include "storage/node/writer/store_metrics.h"
 
-/* Hidden commits that no reader asks for are published when no more have come for a while, or when the thread has time
- * and they are as old as this share of the time since mail was last read. So where clients read, they find little or
- * nothing hidden, and where none does, many commits share one publish. */
-#define QUIET_MS 10
-#define UNREAD_SHARE 32
+#define QUIET_MS 10       /* commits are published when no more have come for so long */
 #define STOP_TURN_MS 20   /* while the node stops: between looks whether the thread may end */
 #define HAND_OVER_MS 2000 /* for others to take over; there may be none */
 
@@ -36,7 +33,6 @@ struct writer {
     struct queue pulls;
     bool pulls_ended;     /* atomic: no more are taken */
     uint32_t writes_open; /* atomic: proposals that are not answered */
-    uint64_t read_ms;     /* atomic: when mail was last read */
     pthread_mutex_t lock; /* only for sleeping and waking */
     pthread_cond_t wake;
     bool leaving;       /* other nodes are to lead */
@@ -52,8 +48,7 @@ struct writer {
     uint64_t leave_ms;   /* since when it hands over; 0: it does not */
     uint64_t handed_ms;  /* when it last looked at that */
     uint64_t commit;     /* the store's last one, */
-    uint64_t commit_ms;  /* and since when */
-    uint64_t hidden_ms;  /* since when commits are hidden; 0: none is */
+    uint64_t publish_ms; /* and when it is to be published */
     uint64_t checked_ms; /* store_metrics_update */
 };
 
@@ -85,11 +80,6 @@ void writer_submit(struct writer *w, struct proposal *p)
 void writer_answered(struct writer *w)
 {
     __atomic_sub_fetch(&w->writes_open, 1, __ATOMIC_RELAXED);
-}
-
-void writer_mail_read(struct writer *w)
-{
-    __atomic_store_n(&w->read_ms, clock_perf_us() / 1000, __ATOMIC_RELAXED);
 }
 
 void writer_receive(struct writer *w, struct repl_received *r)
@@ -177,50 +167,36 @@ static bool inbox_is_empty(const struct writer *w)
     return queue_is_empty(&w->proposals) && queue_is_empty(&w->received) && queue_is_empty(&w->pulls);
 }
 
-/* Publishes hidden commits if a reader wants them, or if they are due. Returns the time until they are. */
-static uint64_t publish_due(struct writer *w, bool idle)
+/* Returns the time until it is due. */
+static uint64_t publish_if_due(struct writer *w)
 {
     struct kv *kv = w->node->kv;
     uint64_t now = clock_perf_us() / 1000;
     if (kv_last_commit(kv) != w->commit) {
         w->commit = kv_last_commit(kv);
-        w->commit_ms = now;
+        w->publish_ms = now + QUIET_MS;
     }
-    if (w->hidden_ms == 0) {
-        w->hidden_ms = now;
-    }
-    uint64_t due = w->commit_ms + QUIET_MS;
-    if (idle) {
-        uint64_t unread_ms = u64_minus(now, __atomic_load_n(&w->read_ms, __ATOMIC_RELAXED));
-        due = u64_min(due, w->hidden_ms + unread_ms / UNREAD_SHARE);
-    }
-    if (kv_hidden_state(kv) == KV_HIDDEN_UNREAD && now < due) {
-        return due - now;
+    if (now < w->publish_ms) {
+        return w->publish_ms - now;
     }
     kv_publish(kv);
-    w->hidden_ms = 0;
     return UINT64_MAX;
 }
 
-/* Sleeps until something came, `ms` have passed, hidden commits are due or wanted, damage is found, or the node stops.
- * True: it stops. A reader sets KV_HIDDEN_WANTED, or notes the damage, before it takes the lock to wake this thread. So
- * no wake-up is lost. */
+/* Sleeps until something came, `ms` have passed, a publish is due, damage is found, or the node stops. True: it stops.
+ * A reader notes the damage before it takes the lock to wake this thread. So no wake-up is lost. */
 static bool inbox_wait(struct writer *w, uint64_t ms)
 {
-    ms = u64_min(ms, publish_due(w, ms > 0 && inbox_is_empty(w)));
+    ms = u64_min(ms, publish_if_due(w));
     pthread_mutex_lock(&w->lock);
     if (w->leaving) {
         ms = u64_min(ms, STOP_TURN_MS);
     }
-    if (inbox_is_empty(w) && ms > 0 && kv_hidden_state(w->node->kv) != KV_HIDDEN_WANTED &&
-        !volume_has_new_damage(w->node->volume)) {
+    if (inbox_is_empty(w) && ms > 0 && !volume_has_new_damage(w->node->volume)) {
         cond_wait_ms(&w->wake, &w->lock, ms);
     }
     bool stop = w->stop;
     pthread_mutex_unlock(&w->lock);
-    if (kv_hidden_state(w->node->kv) == KV_HIDDEN_WANTED) {
-        (void)publish_due(w, false); /* the reader does not wait for the turn's flush */
-    }
     return stop;
 }
 
@@ -302,7 +278,7 @@ static void *writer_run(void *arg)
     uint64_t wait = 0;
     struct liveness liveness; /* groups_run wants a turn twice a second */
     liveness_begin(&liveness, "storage writer");
-    kv_on_wanted(w->node->kv, writer_wake, w);
+    kv_checked_on_damage(w->node->kv, writer_wake, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
         pulls_take(w, volume_pull);
         wait = turn_ended(w, turn_run(w));
@@ -310,7 +286,7 @@ static void *writer_run(void *arg)
     }
     liveness_end(&liveness);
     kv_publish(w->node->kv);
-    kv_on_wanted(w->node->kv, NULL, NULL);
+    kv_checked_on_damage(w->node->kv, NULL, NULL);
     pulls_end(w);
     return NULL;
 }

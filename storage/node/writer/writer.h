@@ -45,8 +45,6 @@ void writer_free(struct writer *w);
 /* Its done calls writer_answered. */
 void writer_submit(struct writer *w, struct proposal *p);
 void writer_answered(struct writer *w);
-/* A client reads mail. While clients do, commits are published sooner. */
-void writer_mail_read(struct writer *w);
 /* A message of another node's volume. */
 void writer_receive(struct writer *w, struct repl_received *r);
 /* A backup pulls the next piece of a shard's copy. ERR_SHUTDOWN: p->done is not called. */

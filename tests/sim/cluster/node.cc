@@ -113,7 +113,7 @@ void Node::open_store()
     if (checksums) {
         ASSERT_EQ(kv_checked_start(kv), OK);
     }
-    kv_on_wanted(kv, wake, this);
+    kv_checked_on_damage(kv, wake, this);
 }
 
 void Node::start()

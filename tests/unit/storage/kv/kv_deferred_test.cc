@@ -113,12 +113,9 @@ TEST_F(Deferred, IsDurableWhenTheStoreIsClosed)
     EXPECT_EQ(a_and_b(kv), "11");
 }
 
-TEST_F(Deferred, IsPublishedAtOnceWhereReadersCome)
+TEST_F(Deferred, IsSeenByReadersOnOtherThreads)
 {
-    kv_publish(kv);
     std::thread([&] { EXPECT_EQ(a_and_b(kv), "10"); }).join();
-    ASSERT_EQ(put_with(kv, kv_commit_deferred, "b", "1"), OK);
-    EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_NONE);
 }
 
 TEST_F(Deferred, SurvivesATransactionThatIsGivenUp)

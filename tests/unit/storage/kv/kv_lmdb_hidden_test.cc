@@ -1,12 +1,10 @@
-/* Hidden commits are durable, but not yet visible to readers (storage/kv/lmdb_txn.c). A reader never misses one, a
+/* Hidden commits are durable, but not yet in LMDB's pages (storage/kv/lmdb_txn.c). A reader never misses one, a
  * failure never loses one, and none stays hidden for ever. */
 #include <errno.h>
 #include <unistd.h>
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <thread>
 
 #include "disk_sim.h"
@@ -105,82 +103,38 @@ TEST_F(Hidden, ItsOwnThreadReadsItAtOnce)
     EXPECT_EQ(read("a"), "1");
 }
 
-TEST_F(Hidden, AReaderOnAnotherThreadWaitsForItAndSeesIt)
+TEST_F(Hidden, AReaderOnAnotherThreadSeesThemWithoutAPublish)
 {
-    std::atomic<bool> done{false};
-    ASSERT_EQ(put_durable("a", "1"), OK);
-    std::thread reader([&] {
-        EXPECT_EQ(read("a"), "1");
-        done = true;
-    });
-    std::this_thread::sleep_for(std::chrono::milliseconds(30));
-    EXPECT_FALSE(done.load());
-    kv_publish(kv);
-    reader.join();
+    EXPECT_FALSE(publishes([&] {
+        for (const char *value : {"1", "2", "3"}) {
+            EXPECT_EQ(put_durable("a", value), OK);
+            EXPECT_EQ(read_elsewhere("a"), value);
+        }
+    }));
 }
 
-TEST_F(Hidden, WhileAReaderWaitsTheNextCommitPublishes)
+TEST_F(Hidden, AReaderSeesNoneWhoseFlushIsUnderWay)
 {
+    std::string seen;
     ASSERT_EQ(put_durable("a", "1"), OK);
-    std::thread reader([&] { EXPECT_NE(read("a"), "0"); });
-    std::this_thread::sleep_for(std::chrono::milliseconds(30));
-    ASSERT_EQ(put_durable("b", "2"), OK);
-    reader.join();
+    disk::fault = [&](const Event &e, size_t *) {
+        seen = e.is_log() ? read_elsewhere("a") : seen;
+        return 0;
+    };
+    EXPECT_EQ(put_durable("a", "2"), OK);
+    EXPECT_EQ(seen, "1");
 }
 
-TEST_F(Hidden, AReaderOfEarlierCommitsNeitherWaitsNorAsksForLaterOnes)
+TEST_F(Hidden, AReaderOfPublishedCommitsGetsTheSnapshotAlone)
 {
     uint64_t earlier = kv_last_commit(kv);
-    put(kv, "b", "0");
-    ASSERT_EQ(put_durable("b", "1"), OK);
+    ASSERT_EQ(put_durable("a", "1"), OK);
     std::thread([&] {
         struct kv_txn *t;
         ASSERT_EQ(kv_begin_since(kv, earlier, &t), OK);
         EXPECT_EQ(get(t, "a"), "0");
         kv_abort(t);
     }).join();
-    EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_UNREAD);
-}
-
-/* The writer sleeps as a node's does, and publishes only when it is woken. */
-TEST_F(Hidden, AReaderThatNeedsOneWakesTheWriter)
-{
-    struct Sleeper {
-        std::mutex lock;
-        std::condition_variable woken;
-    } writer;
-    auto wake = [](void *ctx) {
-        std::lock_guard<std::mutex> held(static_cast<Sleeper *>(ctx)->lock);
-        static_cast<Sleeper *>(ctx)->woken.notify_one();
-    };
-    kv_on_wanted(kv, wake, &writer);
-    for (int i = 0; i < 100 && !HasFailure(); i++) {
-        put(kv, "b", "0"); /* after a reader one commit is published at once */
-        ASSERT_EQ(put_durable("a", std::to_string(i)), OK);
-        ASSERT_EQ(kv_hidden_state(kv), KV_HIDDEN_UNREAD);
-        std::thread reader([&] { EXPECT_EQ(read("a"), std::to_string(i)); });
-        std::unique_lock<std::mutex> held(writer.lock);
-        while (kv_hidden_state(kv) != KV_HIDDEN_WANTED && !HasFailure()) {
-            auto until = std::chrono::system_clock::now() + std::chrono::seconds(30);
-            EXPECT_EQ(writer.woken.wait_until(held, until), std::cv_status::no_timeout);
-        }
-        held.unlock();
-        kv_publish(kv);
-        reader.join();
-        EXPECT_EQ(kv_hidden_state(kv), KV_HIDDEN_NONE);
-    }
-    kv_on_wanted(kv, nullptr, nullptr);
-}
-
-/* Otherwise each reader would wait for the writer's turn. */
-TEST_F(Hidden, WhereReadersComeACommitIsPublishedAtOnce)
-{
-    EXPECT_EQ(read_elsewhere("a"), "0");
-    EXPECT_TRUE(publishes([&] { EXPECT_EQ(put_durable("a", "1"), OK); }));
-    EXPECT_FALSE(publishes([&] { EXPECT_EQ(put_durable("a", "2"), OK); }));
-    EXPECT_EQ(read("a"), "2");
-    EXPECT_FALSE(publishes([&] { EXPECT_EQ(put_durable("a", "3"), OK); }))
-        << "the writer's own reading is none of that";
 }
 
 TEST_F(Hidden, AnOrdinaryCommitPublishesThoseBeforeIt)
@@ -261,7 +215,7 @@ TEST_F(Hidden, AreNeverTakenBack)
 
 TEST_F(Hidden, TheFirstOneIsTakenBackWhenItsPagesFindNoRoom)
 {
-    EXPECT_EQ(read_elsewhere("a"), "0"); /* the next commit publishes */
+    disk::full = true; /* the next commit publishes */
     disk::fault = [](const Event &e, size_t *) { return e.kind == Kind::WRITE && e.file.empty() ? ENOSPC : 0; };
     EXPECT_EQ(put_durable("a", "1"), ERR_FULL);
     disk::fault = nullptr;
@@ -294,6 +248,32 @@ TEST_F(Hidden, AreBoundedInBytesAndChanges)
             ASSERT_EQ(kv_commit_durable(t), OK);
         }
     }));
+}
+
+/* As the checked store writes: by a cursor. */
+TEST_F(Hidden, ChangesOfFewLeavesStayHiddenLongerButNotForEver)
+{
+    auto change = [&](int commits) {
+        for (int i = 0; i < commits; i++) {
+            struct kv_txn *t = begin();
+            struct kv_cursor *c;
+            struct slice k;
+            struct slice v;
+            uint8_t *p;
+            ASSERT_EQ(kv_cursor_open(t, &c), OK);
+            for (int j = 0; j < 1000; j++) {
+                ASSERT_EQ(kv_cursor_seek(c, str("a"), &k, &v), OK);
+                ASSERT_EQ(kv_cursor_reserve(c, str("a"), 1, &p), OK);
+                *p = '1';
+            }
+            kv_cursor_close(c);
+            ASSERT_EQ(kv_commit_durable(t), OK);
+        }
+    };
+    kv_close(kv);
+    ASSERT_EQ(open_lmdb(dir.file(), &kv, 1 << 30, NEVER_BYTES), OK);
+    EXPECT_FALSE(publishes([&] { change(30); }));
+    EXPECT_TRUE(publishes([&] { change(3); }));
 }
 
 TEST(HiddenCheckpoint, OneThatIsDuePublishes)
@@ -351,7 +331,7 @@ TEST(HiddenThreads, AReaderNeverMissesWhatWasAcknowledged)
         ASSERT_EQ(kv_commit_durable(t), OK);
         acknowledged = i;
         if (i % 7 == 0) {
-            kv_publish(kv); /* as before a wait */
+            kv_publish(kv);
             std::this_thread::sleep_for(std::chrono::microseconds(300));
         }
     }

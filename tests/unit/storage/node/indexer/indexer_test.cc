@@ -21,7 +21,7 @@ constexpr uint64_t kSmall = 12;
 constexpr uint64_t kEmails = TEXT_ACCOUNT_EMAILS_MIN;
 constexpr uint64_t kReserve = 1 << 20;
 
-/* The volume, counting its snapshots: each makes the real one publish. */
+/* The volume, counting its snapshots. */
 struct CountingKv {
     struct kv base;
     struct kv_ops ops;
