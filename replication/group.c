@@ -187,6 +187,8 @@ static void group_forget(struct group *g)
 void group_free(struct group *g)
 {
     group_forget(g);
+    prefetch_gate_fini(&g->apply_gate);
+    prefetch_gate_fini(&g->cleanup_gate);
     mem_free(g->pending);
     mem_free(g->count_at);
     mem_free(g->health.changes);

@@ -38,14 +38,14 @@ enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry
 }
 
 /* Whether a piece is to be kept, and what its proposer hears. The state machine counts only what adds to the body. */
-static enum err check_chunk(struct group *g, struct kv_txn *t, const struct body_piece *piece, uint32_t bytes,
-                            bool *out_keep, enum err *out_status)
+static enum err check_chunk(const struct repl_fsm *fsm, uint32_t replica, struct kv_txn *t,
+                            const struct body_piece *piece, uint32_t bytes, bool *out_keep, enum err *out_status)
 {
     bool adds;
     enum err said = OK;
-    TRY(body_piece_place(t, g->replica, piece, bytes, &adds, out_status));
-    if (g->fsm.staged != NULL) {
-        said = g->fsm.staged(g->fsm.ctx, t, piece->staged, adds ? repl_piece_span(bytes, piece->raw_bytes) : 0);
+    TRY(body_piece_place(t, replica, piece, bytes, &adds, out_status));
+    if (fsm->staged != NULL) {
+        said = fsm->staged(fsm->ctx, t, piece->staged, adds ? repl_piece_span(bytes, piece->raw_bytes) : 0);
     }
     if (said == ERR_FULL || said == ERR_NOMEM || said == ERR_CORRUPT || said == ERR_IO) {
         return said;
@@ -59,7 +59,8 @@ static enum err check_chunk(struct group *g, struct kv_txn *t, const struct body
 }
 
 /* A piece of a staged body. Its reservation is an entry before it. */
-static enum err apply_chunk(struct group *g, struct kv_txn *t, const struct log_entry *entry, enum err *out_status)
+static enum err apply_chunk(const struct repl_fsm *fsm, uint32_t replica, struct kv_txn *t,
+                            const struct log_entry *entry, enum err *out_status)
 {
     struct body_piece piece;
     uint8_t prefix[5];
@@ -70,28 +71,36 @@ static enum err apply_chunk(struct group *g, struct kv_txn *t, const struct log_
         return OK;
     }
     if (piece.staged != 0 && piece.staged < entry->index) {
-        TRY(check_chunk(g, t, &piece, entry->body_bytes, &keep, out_status));
+        TRY(check_chunk(fsm, replica, t, &piece, entry->body_bytes, &keep, out_status));
     }
     if (keep) {
-        return body_piece_store(t, g->replica, entry->index, &piece, entry->body_bytes);
+        return body_piece_store(t, replica, entry->index, &piece, entry->body_bytes);
     }
-    key_state_prefix(g->replica, prefix);
+    key_state_prefix(replica, prefix);
     return repl_body_kill(t, prefix, entry->index, REPL_ORDINAL_PIECE, 0);
+}
+
+enum err group_entry_run(const struct repl_fsm *fsm, uint32_t replica, struct kv_txn *t, const struct log_entry *entry,
+                         struct group_slot *slot)
+{
+    const struct repl_position pos = {.index = entry->index, .term = entry->term};
+    slot->status = OK;
+    buf_reset(&slot->result);
+    if (entry->type == REPL_ENTRY_COMMAND) {
+        return fsm->apply(fsm->ctx, t, pos, entry->data, entry->body_bytes, &slot->result);
+    }
+    if (entry->type == REPL_ENTRY_CHUNK) {
+        return apply_chunk(fsm, replica, t, entry, &slot->status);
+    }
+    return OK;
 }
 
 enum err group_apply(struct group *g, struct kv_txn *t, const struct log_entry *entry, struct group_slot *slot)
 {
-    const struct repl_position pos = {.index = entry->index, .term = entry->term};
     uint64_t kills_before = body_kills();
     ASSERT(entry->index == g->next.applied + 1);
-    slot->status = OK;
-    buf_reset(&slot->result);
-    if (entry->type == REPL_ENTRY_COMMAND) {
-        g->applied_any = true;
-        TRY(g->fsm.apply(g->fsm.ctx, t, pos, entry->data, entry->body_bytes, &slot->result));
-    } else if (entry->type == REPL_ENTRY_CHUNK) {
-        TRY(apply_chunk(g, t, entry, &slot->status));
-    }
+    g->applied_any = g->applied_any || entry->type == REPL_ENTRY_COMMAND;
+    TRY(group_entry_run(&g->fsm, g->replica, t, entry, slot));
     TRY(fault_hit(FAULT_APPLY_AFTER));
     g->kills = g->kills || body_kills() != kills_before;
     g->next.applied++;

@@ -27,7 +27,7 @@ struct group_held {
     uint64_t confirmed[RAFT_SERVERS_MAX / 2]; /* and those that have */
 };
 
-/* A question about the entries behind `first`, up to `last`. It is answered once they are applied. */
+/* A question about the entries behind `first`, up to `last`. It is answered as they are applied. */
 struct group_question {
     struct node_id from; /* 0: there is none */
     uint64_t first;

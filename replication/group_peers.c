@@ -118,7 +118,8 @@ static uint64_t group_target(const struct group *g)
     if (g->copy_in != NULL) {
         return g->meta.applied; /* what raft takes for committed is the copy's; the log here may be another one */
     }
-    return u64_min(u64_max(raft_driver_commit_index(g->raft), g->health.told_commit), last_index(g));
+    const uint64_t committed = u64_max(raft_driver_commit_index(g->raft), g->health.told_commit);
+    return u64_min(committed, u64_min(last_index(g), group_prefetched_index(g)));
 }
 
 bool group_has_work(const struct group *g)

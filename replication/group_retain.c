@@ -165,6 +165,11 @@ static uint64_t trim_target(const struct group *g, uint64_t wanted)
     return u64_min(target, u64_min(applied, u64_minus(g->next.log_last, 1)));
 }
 
+uint64_t group_trim_target(struct group *g, uint64_t now_ms)
+{
+    return trim_target(g, wanted_from(g, now_ms));
+}
+
 void group_check_trim(struct group *g, uint64_t now_ms)
 {
     uint64_t entries = entries_of(g);
@@ -173,7 +178,7 @@ void group_check_trim(struct group *g, uint64_t now_ms)
     bool due = !idle && (entries > max + max / 4 || (g->meta.log_bytes > bytes_max(g) && entries > 1) ||
                          (g->trim_due && entries > max) || g->aged >= g->meta.log_first || in_the_way(g) != 0 ||
                          g->health.trim_upto >= g->meta.log_first);
-    g->trim_due = due && trim_target(g, wanted_from(g, now_ms)) >= g->meta.log_first;
+    g->trim_due = due && group_trim_target(g, now_ms) >= g->meta.log_first;
 }
 
 enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *rows_left, bool *out_changed)

@@ -15,6 +15,7 @@
 #include "proto/base/list.h"
 #include "replication/group.h"
 #include "replication/group_health.h"
+#include "replication/group_prefetch.h"
 #include "replication/log/body.h"
 #include "replication/log/log.h"
 #include "replication/log/usage.h"
@@ -150,6 +151,10 @@ struct group {
     size_t answers;        /* flights among them, */
     uint64_t change_index; /* and the last configuration among them; 0 = none */
     struct buf change;
+    struct prefetch_gate apply_gate;
+    uint64_t prefetching; /* the last entry of its job */
+    uint64_t prefetched;  /* the last entry whose pages were read, */
+    bool holds_apply;     /* and whether later ones wait for that */
 
     /* --- copies --- */
     struct copy_in *copy_in; /* a copy that will replace this replica; NULL = none */
@@ -172,6 +177,7 @@ struct group {
     bool purge_due;
     struct body_purge purge;
     uint64_t purge_at_ms; /* wall clock: when the next walk pays; UINT64_MAX = not known to */
+    struct prefetch_gate cleanup_gate;
 
     /* --- atomic, for readers on other threads --- */
     struct group_view view;
@@ -255,6 +261,9 @@ void group_entry_of(struct proposal *p, uint64_t index, uint64_t term, struct re
 MUST_CHECK enum err group_body_write(const struct group *g, struct kv_txn *t, const struct repl_entry *entry);
 /* Appends the rows of one entry to the log, and its body. */
 MUST_CHECK enum err group_append(struct group *g, struct kv_txn *t, const struct repl_entry *entry);
+/* What applying an entry does to the rows of a replica. */
+MUST_CHECK enum err group_entry_run(const struct repl_fsm *fsm, uint32_t replica, struct kv_txn *t,
+                                    const struct log_entry *entry, struct group_slot *slot);
 /* Applies one entry that is in the log, body included. */
 MUST_CHECK enum err group_apply(struct group *g, struct kv_txn *t, const struct log_entry *entry,
                                 struct group_slot *slot);
@@ -302,6 +311,13 @@ MUST_CHECK enum err group_peers_write(struct group *g, struct kv_txn *t, struct 
                                       struct group_slot *spare, struct buf *scratch);
 /* That transaction is durable; followed by raft_driver_persisted. */
 void group_peers_written(struct group *g);
+
+/* --- group_prefetch.c --- */
+
+/* Has the pages read that a follower needs for its next entries. It applies them when that is done. */
+void group_prefetch_entries(struct group *g, const struct repl_prefetcher *by);
+/* The last entry that need not wait for that. */
+uint64_t group_prefetched_index(const struct group *g);
 
 /* --- group_view.c: what readers look at --- */
 
@@ -356,6 +372,8 @@ bool group_age_is_due(struct group *g, uint64_t wall_ms);
 MUST_CHECK enum err group_check_age(struct group *g, struct kv_txn *t, uint64_t wall_ms);
 /* Whether it is to go; sets g->trim_due. */
 void group_check_trim(struct group *g, uint64_t now_ms);
+/* The last entry that is known to go. */
+uint64_t group_trim_target(struct group *g, uint64_t now_ms);
 /* One step of that, within *rows_left. The caller writes the meta row. */
 MUST_CHECK enum err group_trim(struct group *g, struct kv_txn *t, uint64_t now_ms, size_t *rows_left,
                                bool *out_changed);
@@ -377,6 +395,9 @@ static inline bool group_wants_cleanup(const struct group *g)
     return g->state == GROUP_RUNNING && !g->health.cleanup_stopped &&
            (group_may_trim(g) || group_may_purge(g) || g->stats.due);
 }
+/* Of the turn's rows, those that the next step may use. 0: it waits until its pages are read. */
+size_t group_cleanup_rows(struct group *g, const struct repl_prefetcher *by, uint64_t now_ms, uint64_t wall_ms,
+                          size_t rows);
 /* One step in the transaction, within *rows_left. Followed by group_committed or group_aborted. */
 MUST_CHECK enum err group_cleanup(struct group *g, struct kv_txn *t, uint64_t now_ms, uint64_t wall_ms,
                                   size_t *rows_left, bool *out_changed);

@@ -122,7 +122,11 @@ static struct group_limits limits_of(const struct volume_config *cfg)
 
 void volume_activate(struct volume *v, struct group *g)
 {
-    if (g->state == GROUP_RUNNING && list_empty(&g->active) && group_has_work(g)) {
+    if (g->state != GROUP_RUNNING) {
+        return;
+    }
+    group_prefetch_entries(g, &v->prefetcher);
+    if (list_empty(&g->active) && group_has_work(g)) {
         list_push_back(&v->active, &g->active);
     }
 }
@@ -176,8 +180,12 @@ enum err volume_open(const struct volume_config *cfg, struct volume **out)
     if (v == NULL) {
         return ERR_NOMEM;
     }
-    const struct copy_host copies = {
-        .ctx = v, .send = send_for_copy, .reader = reader_for_copy, .clock = cfg->clock, .rng = cfg->rng};
+    const struct copy_host copies = {.ctx = v,
+                                     .send = send_for_copy,
+                                     .reader = reader_for_copy,
+                                     .prefetcher = &v->prefetcher,
+                                     .clock = cfg->clock,
+                                     .rng = cfg->rng};
     v->cfg = *cfg;
     v->limits = limits_of(cfg);
     v->health.store = kv_checked_of(cfg->kv);
@@ -216,6 +224,7 @@ void volume_close(struct volume *v)
         volume_catch_up_forget(v->groups[i], UINT64_MAX);
         group_free(v->groups[i]);
     }
+    prefetch_gate_fini(&v->garbage_gate);
     for (size_t i = 0; i < VOLUME_TABLE_PAGES; i++) {
         mem_free(v->table[i]);
     }

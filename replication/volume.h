@@ -31,6 +31,7 @@
 #include "proto/base/rng.h"
 #include "replication/copy/pull.h"
 #include "replication/group.h"
+#include "replication/group_prefetch.h"
 #include "replication/log/body.h"
 #include "replication/raft/raft_configuration.h"
 
@@ -152,6 +153,11 @@ struct volume_status {
 };
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err volume_status(struct volume *v, struct shard_id shard, struct volume_status *out);
+
+/* From now on the volume has its pages read on other threads (group_prefetch.h), or with a NULL `submit` not. */
+void volume_prefetch_by(struct volume *v, struct repl_prefetcher by);
+/* Takes a job back, whether it has run or not, and frees it. The next turn does what has waited for it. */
+void volume_prefetched(struct volume *v, struct repl_prefetch *job);
 
 /* The caller's until done. */
 void volume_pull(struct volume *v, struct volume_pull *p);

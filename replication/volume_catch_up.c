@@ -10,12 +10,15 @@
  * the copies. Later ones do not, so that it catches up however fast the group writes. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
+#include "replication/log/key.h"
 #include "replication/volume_run.h"
 
 #define WINDOW_BYTES ((size_t)2 << 20) /* on their way to one node: half of what its link takes */
 #define BURST_BYTES ((size_t)1 << 20)
 #define PACED_BURSTS_PER_S 4
 #define TURN_BYTES ((size_t)2 << 20)
+#define RECENT_ENTRIES 64 /* the last ones of a log were just written, and are in memory */
 
 /* A node that has followers behind. */
 struct window {
@@ -37,6 +40,13 @@ struct lag {
     size_t bytes;             /* of the burst before it, while that is on its way */
     uint64_t paced_upto;      /* entries up to here count against the rate */
     uint64_t wanted_ms;       /* when the library last sent something */
+    struct prefetch_gate gate;
+};
+
+struct burst_prefetch {
+    struct repl_prefetch job;
+    uint64_t first;
+    uint64_t last;
 };
 
 /* --- life --- */
@@ -100,6 +110,7 @@ static void end_burst(struct lag *l)
 static void lag_free(struct lag *l)
 {
     end_burst(l);
+    prefetch_gate_fini(&l->gate);
     list_remove(&l->list);
     list_remove(&l->waiting);
     if (--l->window->n_lags == 0) {
@@ -183,7 +194,47 @@ void volume_catch_up_answered(struct group *g, struct node_id from)
     }
 }
 
+void volume_catch_up_prefetched(struct group *g)
+{
+    LIST_FOREACH_SAFE (it, &g->lags) {
+        const struct lag *l = LIST_ENTRY(it, struct lag, list);
+        if (l->gate.rows != 0 && g->state == GROUP_RUNNING) {
+            volume_catch_up_answered(g, l->window->node);
+        }
+    }
+}
+
 /* --- sending --- */
+
+static enum err burst_dry_run(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm)
+{
+    const struct burst_prefetch *b = (const struct burst_prefetch *)(void *)job;
+    uint8_t prefix[5];
+    size_t bytes = 0;
+    SCOPED_BUF(scratch, REPL_ENTRY_BYTES_MAX);
+    (void)fsm;
+    key_state_prefix(job->replica, prefix);
+    for (uint64_t index = b->first; index <= b->last && bytes < BURST_BYTES; index++) {
+        struct log_entry entry;
+        TRY(log_entry_get(t, job->replica, index, &entry, &scratch));
+        bytes += entry.data.n + entry.body_bytes;
+        buf_reset(&scratch);
+        if (entry.body_bytes > 0) {
+            TRY(repl_body_read(t, prefix, index, repl_entry_ordinal(entry.type), 0, entry.body_bytes, &scratch));
+        }
+    }
+    return OK;
+}
+
+static bool burst_is_in_memory(const struct volume *v, struct lag *l)
+{
+    const struct group *g = l->group;
+    const struct burst_prefetch b = {{.shard = g->shard, .replica = g->replica, .run = burst_dry_run},
+                                     l->owed.index + 1,
+                                     l->owed.index + l->owed.n_entries};
+    return b.first + RECENT_ENTRIES > g->meta.log_last ||
+           prefetch_pass(&l->gate, &v->prefetcher, &b.job, sizeof(b)) != 0;
+}
 
 /* Returns its bytes. What cannot be sent is forgotten: the follower then refuses the library's next heartbeat. */
 static size_t send_burst(struct volume *v, struct lag *l, uint64_t now_ms)
@@ -191,6 +242,9 @@ static size_t send_burst(struct volume *v, struct lag *l, uint64_t now_ms)
     struct group *g = l->group;
     const struct volume_step s = {.v = v, .g = g, .now_ms = now_ms};
     list_remove(&l->waiting);
+    if (!burst_is_in_memory(v, l)) {
+        return 0; /* until volume_catch_up_prefetched */
+    }
     if (g->state == GROUP_RUNNING && raft_driver_leads(g->raft) && raft_driver_term(g->raft) == l->owed.term) {
         struct copy_rate *rate = &v->copies.rate;
         bool paced = rate->bytes_per_s != 0 && is_paced(l);

@@ -107,18 +107,25 @@ static enum err write_batch(struct volume *v, struct kv_txn *t, struct turn *tur
 
 static enum err cleanup_groups(struct volume *v, struct kv_txn *t, struct turn *turn, size_t *rows_left)
 {
-    LIST_FOREACH (it, &v->cleanup) {
+    LIST_FOREACH_SAFE (it, &v->cleanup) {
         struct group *g = LIST_ENTRY(it, struct group, cleanup);
         struct kv_tracker tracker;
         bool changed = false;
         if (*rows_left == 0) {
             break;
         }
+        size_t rows = group_cleanup_rows(g, &v->prefetcher, turn->now_ms, turn->wall_ms, *rows_left);
+        if (rows == 0) {
+            list_remove(&g->cleanup); /* until volume_prefetched */
+            continue;
+        }
         if (list_empty(&g->batch)) {
             list_push_back(&v->batch, &g->batch);
         }
         turn->bad = g;
-        TRY(group_cleanup(g, volume_watch(g, &tracker, t), turn->now_ms, turn->wall_ms, rows_left, &changed));
+        *rows_left -= rows;
+        TRY(group_cleanup(g, volume_watch(g, &tracker, t), turn->now_ms, turn->wall_ms, &rows, &changed));
+        *rows_left += rows;
         turn->changed = turn->changed || changed;
     }
     turn->bad = NULL;
@@ -168,8 +175,13 @@ static bool only_applies(const struct volume *v)
     return true;
 }
 
+/* The groups get the commit's number first. Once one reader has seen the commit, no later one may do without it. */
 static enum err commit_turn(struct volume *v, const struct turn *turn, struct kv_txn *t)
 {
+    const uint64_t number = kv_last_commit(v->cfg.kv) + 1;
+    LIST_FOREACH (it, &v->batch) {
+        __atomic_store_n(&LIST_ENTRY(it, struct group, batch)->last_commit, number, __ATOMIC_RELEASE);
+    }
     if (turn->entries > 0 && only_applies(v)) {
         return kv_commit_deferred(t);
     }
@@ -220,7 +232,6 @@ static void turn_committed(struct volume *v, const struct turn *turn)
         struct group *g = LIST_ENTRY(it, struct group, batch);
         g->was_alone = group_is_alone(g);
         size_t answers = g->was_alone ? g->taken : g->answers;
-        __atomic_store_n(&g->last_commit, kv_last_commit(v->cfg.kv), __ATOMIC_RELEASE); /* before `applied` moves */
         group_committed(g, turn->now_ms, turn->wall_ms);
         g->answers = answers; /* still to be given */
         if (!g->counted && g->state == GROUP_RUNNING && list_empty(&g->count)) {

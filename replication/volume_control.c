@@ -79,3 +79,19 @@ void volume_pulls_end(struct volume *v)
 {
     copy_out_backups_end(&v->copies);
 }
+
+void volume_prefetch_by(struct volume *v, struct repl_prefetcher by)
+{
+    v->prefetcher = by;
+}
+
+void volume_prefetched(struct volume *v, struct repl_prefetch *job)
+{
+    struct group *g = volume_group(v, job->shard);
+    prefetch_end(job);
+    if (g != NULL) {
+        volume_activate(v, g);
+        volume_cleanup(v, g);
+        volume_catch_up_prefetched(g);
+    }
+}

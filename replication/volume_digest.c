@@ -46,23 +46,29 @@ static bool has_vote(const struct servers *s, struct node_id node)
 
 /* --- a follower answers --- */
 
+/* A follower that is behind answers for what it has applied. Under load a new question would replace each one before
+ * all its entries are. */
 static void answer_question(struct volume *v, struct group *g, struct group_question *q)
 {
-    if (q->from.v == 0 || g->meta.applied < q->last) {
+    const uint64_t last = u64_min(q->last, g->meta.applied);
+    if (q->from.v == 0 || (last < q->last && last <= q->first)) {
         return;
     }
-    struct health_message m = {.kind = HEALTH_DIGEST, .first = q->first, .index = q->last};
-    if (group_digest_change(g, q->first, q->last, &m.change)) {
+    struct health_message m = {.kind = HEALTH_DIGEST, .first = q->first, .index = last};
+    if (group_digest_change(g, q->first, last, &m.change)) {
         m.flags |= HEALTH_HAS_CHANGE;
     }
-    if (group_digest_at(g, q->last, &m.digest)) {
+    if (group_digest_at(g, last, &m.digest)) {
         m.flags |= HEALTH_HAS_DIGEST;
     }
     if (g->health.compared) {
         m.flags |= HEALTH_COMPARED;
     }
     volume_health_send(v, g, q->from, m);
-    q->from.v = 0;
+    q->first = last;
+    if (last == q->last) {
+        q->from.v = 0;
+    }
 }
 
 /* A log that ends with an entry of the sender's term is a part of the log of that term's leader, which has all that the

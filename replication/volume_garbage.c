@@ -1,4 +1,5 @@
 /* Replicas whose rows are to be deleted: what a copy replaced, or left when it broke off. */
+#include "proto/base/minmax.h"
 #include "replication/log/replicas.h"
 #include "replication/log/rows.h"
 #include "replication/volume_run.h"
@@ -21,6 +22,22 @@ static enum err delete_rows(struct kv_cursor *c, uint32_t replica, size_t *rows_
         TRY(kv_cursor_next(c, &key, &row));
     }
     return OK;
+}
+
+struct garbage_prefetch {
+    struct repl_prefetch job;
+    size_t rows_max;
+};
+
+static enum err delete_dry_run(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm)
+{
+    size_t rows_left = ((struct garbage_prefetch *)(void *)job)->rows_max;
+    bool changed;
+    (void)fsm;
+    job->rows = rows_left;
+    SCOPED_CURSOR(c);
+    TRY(kv_cursor_open(t, &c));
+    return delete_rows(c, job->replica, &rows_left, &changed);
 }
 
 /* A copy that is under way writes there, or the next one goes on from there. */
@@ -65,7 +82,9 @@ enum err volume_garbage_step(struct volume *v, struct kv_txn *t, size_t *rows_le
         if (e != OK) {
             return e;
         }
-        e = delete_rows(c, replica, rows_left, out_changed);
+        const struct garbage_prefetch ahead = {{.replica = replica, .run = delete_dry_run}, *rows_left};
+        *rows_left = u64_min(*rows_left, prefetch_pass(&v->garbage_gate, &v->prefetcher, &ahead.job, sizeof(ahead)));
+        e = *rows_left == 0 ? OK : delete_rows(c, replica, rows_left, out_changed);
         if (e != ERR_NOTFOUND) {
             return e; /* also OK: the budget ended before the rows did */
         }

@@ -48,6 +48,8 @@ struct volume {
     bool dead;      /* the store is gone (a simulated crash): nothing is answered any more */
     struct copy_scheduler copies;
     struct volume_health_state health;
+    struct repl_prefetcher prefetcher;
+    struct prefetch_gate garbage_gate;
 
     struct group **groups; /* all, owned */
     size_t n_groups;
@@ -156,6 +158,8 @@ MUST_CHECK enum err volume_entry_at(const struct volume_step *s, uint64_t index,
 void volume_catch_up_send(const struct volume_step *s, const struct repl_message *wanted);
 /* After raft has got a follower's answer. */
 void volume_catch_up_answered(struct group *g, struct node_id from);
+/* Pages of the group's log were read for its followers. */
+void volume_catch_up_prefetched(struct group *g);
 /* Sends what has waited, and has room now. */
 void volume_catch_up_serve(struct volume *v, uint64_t now_ms);
 /* Until it has something to send; UINT64_MAX: not before a follower answers. */

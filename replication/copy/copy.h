@@ -41,6 +41,7 @@ struct copy_host {
     enum err (*send)(void *ctx, const struct repl_message *m);
     /* The read transaction of this turn, begun if there is none. */
     enum err (*reader)(void *ctx, struct kv_txn **out);
+    const struct repl_prefetcher *prefetcher;
     struct clock *clock;
     struct rng *rng;
 };
@@ -85,7 +86,7 @@ struct copy_scheduler {
     struct copy_rate rate;
     struct list ready;   /* begun, and the receiver has pulled; the first is served next */
     struct list waiting; /* not begun: enough others are sending */
-    struct list stalled; /* have met damage, and try again a moment later */
+    struct list stalled; /* wait for their pages, or have met damage and try again a moment later */
     struct list backups; /* the copies for backups, in whatever state */
     unsigned sending;
     bool sends_digests;  /* no receiver is an older program */

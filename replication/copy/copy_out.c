@@ -158,6 +158,10 @@ static enum err send_next(struct copy_out *c)
     if (c->next > c->upto || c->next >= c->done + COPY_BATCHES_OPEN || copy_rows_wait(c)) {
         return OK;
     }
+    if (!copy_rows_in_memory(c)) {
+        list_push_back(&t->stalled, &c->in_scheduler);
+        return OK;
+    }
     TRY(t->host.reader(t->host.ctx, &reader));
     enum err e = build_and_send(c, reader, &m);
     if (e != OK) {
@@ -200,7 +204,8 @@ static bool stall(struct copy_out *c, enum err e, uint64_t now_ms)
 static void resume_stalled(struct copy_scheduler *t, uint64_t now_ms)
 {
     LIST_FOREACH_SAFE (it, &t->stalled) {
-        if (now_ms >= LIST_ENTRY(it, struct copy_out, in_scheduler)->retry_ms) {
+        const struct copy_out *c = LIST_ENTRY(it, struct copy_out, in_scheduler);
+        if (now_ms >= c->retry_ms && c->gate.job == NULL) {
             list_remove(it);
             list_push_back(&t->ready, it);
         }

@@ -61,10 +61,13 @@ struct copy_out {
     size_t n_rows;     /* and the rows that were looked at for it */
     uint32_t left_out; /* of them, because they are damaged */
     uint64_t retry_ms; /* it has met damage, which is being repaired; 0: it has not */
+    struct prefetch_gate gate;
 };
 
 /* Whether there is no batch c->next: the last one is sent, or it needs ranges that the receiver has not listed yet. */
 bool copy_rows_wait(const struct copy_out *c);
+/* False: the pages of batch c->next are being read. */
+bool copy_rows_in_memory(struct copy_out *c);
 /* Builds batch c->next and moves on to the one after it, also when it fails. *m gets sequence and rows, which last
  * until the next call; m->last with what belongs to it. */
 MUST_CHECK enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_txn *t,

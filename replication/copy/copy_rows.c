@@ -274,6 +274,37 @@ bool copy_rows_wait(const struct copy_out *c)
     return (c->at.ended && c->done + 1 != c->next) || (c->at.compares && c->next > 1 && c->ranges_for != c->next);
 }
 
+struct walk_prefetch {
+    struct repl_prefetch job;
+    struct key_rest from;
+};
+
+static enum err walk_dry_run(struct repl_prefetch *job, struct kv_txn *t, const struct repl_fsm *fsm)
+{
+    size_t bytes = 0;
+    (void)fsm;
+    SCOPED_CURSOR(cursor);
+    TRY(kv_cursor_open(t, &cursor));
+    struct copy_walk w = {.at = {.c = cursor, .replica = job->replica}, .t = t, .bodies_upto = UINT64_MAX};
+    TRY(copy_walk_seek(&w, key_rest_slice(&((struct walk_prefetch *)(void *)job)->from)));
+    for (size_t n = 0; w.at.more && n < BATCH_ROWS && bytes <= BATCH_BYTES; n++) {
+        if (!w.dead && w.at.row.n > 0) {
+            (void)*(const volatile uint8_t *)w.at.row.p; /* a large row has a page of its own */
+            bytes += w.at.rest.n + w.at.row.n;
+        }
+        TRY(copy_walk_next(&w));
+    }
+    return OK;
+}
+
+/* What follows the walk was written lately. */
+bool copy_rows_in_memory(struct copy_out *c)
+{
+    const struct walk_prefetch w = {{.shard = c->group->shard, .replica = c->group->replica, .run = walk_dry_run},
+                                    c->at.cursor};
+    return c->at.walked || prefetch_pass(&c->gate, c->scheduler->host.prefetcher, &w.job, sizeof(w)) != 0;
+}
+
 enum err copy_rows_build(const struct group *g, struct copy_out *c, struct kv_txn *t, struct repl_message *m)
 {
     struct batch *b = &c->batches[c->next % COPY_BATCHES_OPEN];
@@ -336,6 +367,7 @@ void copy_rows_fini(struct copy_out *c)
     for (struct list *it = list_pop_front(&c->dirty_list); it != NULL; it = list_pop_front(&c->dirty_list)) {
         mem_free(LIST_ENTRY(it, struct dirty, list));
     }
+    prefetch_gate_fini(&c->gate);
     hmap_fini(&c->dirty);
     buf_fini(&c->ranges);
     buf_fini(&c->rows);

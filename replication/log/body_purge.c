@@ -91,9 +91,10 @@ enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct body_purge *
     *out_done = false;
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t, &c));
+    struct body_purge at = *p; /* also passes deleted bodies, which an abort would bring back */
     while (*rows_left > 0) {
         struct dead_body b;
-        enum err e = next_dead(c, replica, p, log_first, &b);
+        enum err e = next_dead(c, replica, &at, log_first, &b);
         if (e == ERR_NOTFOUND) {
             *out_done = true;
             return OK;
@@ -102,6 +103,7 @@ enum err body_purge_step(struct kv_txn *t, uint32_t replica, struct body_purge *
             return e;
         }
         (*rows_left)--;
+        move_past(&at, &b);
         if (retention_ms > 0 && due_ms(&b, retention_ms) > now_ms) {
             p->due_ms = u64_min(p->due_ms, due_ms(&b, retention_ms));
             move_past(p, &b);

@@ -60,11 +60,11 @@ static void answer_fini(struct group_slot *s)
 enum err load_entry(struct kv_txn *t, const uint8_t prefix[5], const struct repl_fsm *fsm,
                     const struct repl_entry *entry)
 {
-    struct group saved = {.replica = get_be32(prefix), .fsm = *fsm, .next = {.applied = entry->head.index - 1}};
+    const struct group saved = {.replica = get_be32(prefix), .fsm = *fsm};
     SCOPED(answer_fini) struct group_slot answer = {.status = OK};
     buf_init(&answer.result, REPL_RESULT_BYTES_MAX);
     TRY(group_body_write(&saved, t, entry));
-    return group_apply(&saved, t, &entry->head, &answer);
+    return group_entry_run(fsm, saved.replica, t, &entry->head, &answer);
 }
 
 enum err load_entry_chunks(struct kv_txn *scratch, const struct repl_fsm *fsm, const struct repl_entry *entry,

@@ -22,7 +22,7 @@ import older
 from nodes_auto import USER, fill, site, until
 from nodes_rig import metrics
 
-THREADS_MAX = 40
+THREADS_MAX = 56
 
 
 def metric(node, name):

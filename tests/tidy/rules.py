@@ -33,7 +33,7 @@ EDGES = {
     "storage/": ["proto/", "replication/", "storage/"],
     "storage/node/gossip/": ["proto/", "storage/directory/nodes.h", "storage/node/gossip/"],
     "storage/node/cluster/": NODE + ["storage/node/cluster/", "storage/node/gossip/tables_file.h"],
-    "storage/node/writer/": NODE + ["storage/node/cluster/", "storage/node/writer/"],
+    "storage/node/writer/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/kv/kv_dry_run.h"],
     "storage/node/balance/": NODE + ["storage/node/balance/", "storage/node/writer/placement.h"],
     "storage/node/requests/": NODE + ["storage/node/cluster/", "storage/node/writer/", "storage/node/requests/",
                                       "storage/node/indexer/indexer.h", "storage/node/scrub/scrub.h", "storage/text/",

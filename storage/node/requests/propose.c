@@ -32,7 +32,7 @@ struct proposer {
 
 /* A write in the volume's inbox: a request's, or of the node itself. */
 struct node_write {
-    struct proposal p; /* first */
+    struct account_write write; /* first */
     struct proposer *proposer;
     struct rpc_request *request; /* NULL for the node's own */
     /* On the volume's thread; frees w. */
@@ -141,7 +141,7 @@ static void entry_fill(const struct proposer *p, struct node_write *w, const str
     if (op.n > 0) {
         memcpy(w->data + ENTRY_HEAD_BYTES, op.p, op.n);
     }
-    w->p.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
+    w->write.proposal.data = slice_make(w->data, ENTRY_HEAD_BYTES + op.n);
 }
 
 /* Their requests and results have the same numbers for what concerns handoffs. */
@@ -161,8 +161,8 @@ static void write_count(const struct node_write *w, struct slice result)
     const struct node_common *n = w->proposer->node;
     const uint64_t now_ms = clock_wall_ms(n->clock);
     activity_count_write(n->activity, now_ms, clock_perf_us() - w->began_us);
-    activity_count_mail(n->activity, now_ms, write_method(w), slice_sub(w->p.data, ENTRY_HEAD_BYTES, w->p.data.n),
-                        result);
+    activity_count_mail(n->activity, now_ms, write_method(w),
+                        slice_sub(w->write.proposal.data, ENTRY_HEAD_BYTES, w->write.proposal.data.n), result);
 }
 
 static void write_done(struct proposal *proposal, enum err status, struct slice result)
@@ -170,7 +170,7 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
     struct node_write *w = (struct node_write *)(void *)proposal; /* its first member */
     const struct proposer *p = w->proposer;
     writer_answered(p->writer);
-    if (status != OK || w->p.staged_index != 0) {
+    if (status != OK || w->write.proposal.staged_index != 0) {
         w->done(w, status, result);
         return;
     }
@@ -184,13 +184,14 @@ static void write_done(struct proposal *proposal, enum err status, struct slice 
         write_count(w, result);
     }
     if (status == OK && makes_handoffs(write_method(w)) && has_field(result, RESULT_FIELD_HANDED_OFF)) {
-        p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* made by apply: for accounts that moved */
+        p->on.handoffs_made(p->on.ctx,
+                            (struct shard_id){w->write.proposal.shard}); /* made by apply: for accounts that moved */
     }
     if (status == OK && write_method(w) == METHOD_CROSS_COPY_START) {
         p->on.cross_copy_started(p->on.ctx);
     }
     if (status == OK && write_method(w) == METHOD_RESTORE) {
-        p->on.handoffs_made(p->on.ctx, (struct shard_id){w->p.shard}); /* they may be among its rows */
+        p->on.handoffs_made(p->on.ctx, (struct shard_id){w->write.proposal.shard}); /* they may be among its rows */
     }
     w->done(w, status, result);
 }
@@ -222,7 +223,8 @@ static void reply_after_handoffs(struct node_write *w, enum err status, struct s
     }
 }
 
-static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_t shard, unsigned method)
+static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_t shard, struct account_id account,
+                                    unsigned method)
 {
     struct node_write *w = mem_zalloc(sizeof(*w) + ENTRY_HEAD_BYTES + op_bytes);
     if (method == METHOD_ARRIVE_END) { /* before any read can find the account here */
@@ -230,10 +232,11 @@ static struct node_write *write_new(struct proposer *p, size_t op_bytes, uint32_
     }
     if (w != NULL) {
         w->proposer = p;
+        w->write.account = account;
         w->began_us = clock_perf_us();
-        w->p.shard = shard;
-        w->p.grows = storage_op_grows(method);
-        w->p.done = write_done;
+        w->write.proposal.shard = shard;
+        w->write.proposal.grows = storage_op_grows(method);
+        w->write.proposal.done = write_done;
     }
     return w;
 }
@@ -268,23 +271,23 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         refuse(r, ERR_PERM); /* the directory's leader alone knows when (level.c) */
         return;
     }
-    struct node_write *w = write_new(p, r->meta.n, r->head.shard.v, r->head.method);
+    struct node_write *w = write_new(p, r->meta.n, r->head.shard.v, r->head.account, r->head.method);
     if (w == NULL) {
         refuse(r, ERR_NOMEM);
         return;
     }
     struct entry_head h = head_of(r);
     entry_fill(p, w, &h, r->meta);
-    w->p.body = r->attach;
+    w->write.proposal.body = r->attach;
     w->request = r;
     if (r->head.method == METHOD_SEND && has_field(r->meta, SEND_FIELD_SETTLES)) {
-        w->p.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
+        w->write.proposal.grows = false; /* failed mail leaves a full disk only when its DSN is taken */
     }
     if (r->head.method == METHOD_RESTORE && !has_field(r->meta, RESTORE_FIELD_DATA)) {
-        w->p.grows = false; /* a restore that has filled the disk can be thrown away */
+        w->write.proposal.grows = false; /* a restore that has filled the disk can be thrown away */
     }
     w->done = makes_handoffs(r->head.method) ? reply_after_handoffs : reply;
-    writer_submit(p->writer, &w->p);
+    writer_submit(p->writer, &w->write);
 }
 
 /* --- staged bodies --- */
@@ -306,13 +309,13 @@ static enum err chunk_write_new(struct proposer *p, struct rpc_request *r, struc
     uint64_t staged_offset = op->offset;
     uint32_t raw_bytes = op->raw_bytes;
     pb__op_stage_chunk__free_unpacked(op, NULL);
-    struct node_write *w = write_new(p, 0, r->head.shard.v, r->head.method);
+    struct node_write *w = write_new(p, 0, r->head.shard.v, r->head.account, r->head.method);
     if (w == NULL) {
         return ERR_NOMEM;
     }
-    w->p.staged_index = staged_index;
-    w->p.staged_offset = staged_offset;
-    w->p.staged_raw_bytes = raw_bytes;
+    w->write.proposal.staged_index = staged_index;
+    w->write.proposal.staged_offset = staged_offset;
+    w->write.proposal.staged_raw_bytes = raw_bytes;
     *out = w;
     return OK;
 }
@@ -325,10 +328,10 @@ static void chunk_propose(struct proposer *p, struct rpc_request *r)
         refuse(r, e);
         return;
     }
-    w->p.body = r->attach;
+    w->write.proposal.body = r->attach;
     w->request = r;
     w->done = reply;
-    writer_submit(p->writer, &w->p);
+    writer_submit(p->writer, &w->write);
 }
 
 /* *out_done: the request was carried out before, and result has its answer. */
@@ -394,7 +397,7 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
     if (spec->staged_raw_bytes != 0 && node_table_level(p->cluster->table) < LEVEL_PACKED) {
         return ERR_UNSUPPORTED; /* a chunk has no op that would say so */
     }
-    struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->method);
+    struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->account, spec->method);
     if (w == NULL) {
         return ERR_NOMEM;
     }
@@ -406,13 +409,13 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
                                .request_id = spec->request_id != NULL ? *spec->request_id : rng_u128(p->node->rng)};
         entry_fill(p, w, &h, spec->op);
     }
-    w->p.staged_index = spec->staged_index;
-    w->p.staged_offset = spec->staged_offset;
-    w->p.staged_raw_bytes = spec->staged_raw_bytes;
-    w->p.body = spec->body;
+    w->write.proposal.staged_index = spec->staged_index;
+    w->write.proposal.staged_offset = spec->staged_offset;
+    w->write.proposal.staged_raw_bytes = spec->staged_raw_bytes;
+    w->write.proposal.body = spec->body;
     w->done = own_done;
     w->own_done = spec->done;
     w->user = spec->user;
-    writer_submit(p->writer, &w->p);
+    writer_submit(p->writer, &w->write);
     return OK;
 }

@@ -31,6 +31,8 @@ struct writer {
     struct queue proposals;
     struct queue received;
     struct queue pulls;
+    struct queue prefetched; /* the volume's jobs */
+    struct prefetcher *prefetcher;
     bool pulls_ended;     /* atomic: no more are taken */
     uint32_t writes_open; /* atomic: proposals that are not answered */
     pthread_mutex_t lock; /* only for sleeping and waking */
@@ -71,10 +73,22 @@ static void inbox_push(struct writer *w, struct queue *q, struct queue_node *nod
     }
 }
 
-void writer_submit(struct writer *w, struct proposal *p)
+static void write_ready(void *ctx, struct proposal *p)
+{
+    struct writer *w = ctx;
+    inbox_push(w, &w->proposals, &p->node);
+}
+
+static void job_ready(void *ctx, struct repl_prefetch *job)
+{
+    struct writer *w = ctx;
+    inbox_push(w, &w->prefetched, &job->node);
+}
+
+void writer_submit(struct writer *w, struct account_write *write)
 {
     __atomic_add_fetch(&w->writes_open, 1, __ATOMIC_RELAXED);
-    inbox_push(w, &w->proposals, &p->node);
+    prefetcher_submit(w->prefetcher, write);
 }
 
 void writer_answered(struct writer *w)
@@ -132,6 +146,15 @@ static void pulls_take(struct writer *w, void (*to)(struct volume *v, struct vol
     }
 }
 
+static void prefetched_take(struct writer *w)
+{
+    struct queue_node *next;
+    for (struct queue_node *q = queue_take(&w->prefetched); q != NULL; q = next) {
+        next = q->next;
+        volume_prefetched(w->node->volume, (struct repl_prefetch *)(void *)q);
+    }
+}
+
 static void pull_refuse(struct volume *v, struct volume_pull *p)
 {
     (void)v;
@@ -164,7 +187,8 @@ static bool queue_is_empty(const struct queue *q)
 
 static bool inbox_is_empty(const struct writer *w)
 {
-    return queue_is_empty(&w->proposals) && queue_is_empty(&w->received) && queue_is_empty(&w->pulls);
+    return queue_is_empty(&w->proposals) && queue_is_empty(&w->received) && queue_is_empty(&w->pulls) &&
+           queue_is_empty(&w->prefetched);
 }
 
 /* Returns the time until it is due. */
@@ -280,6 +304,8 @@ static void *writer_run(void *arg)
     liveness_begin(&liveness, "storage writer");
     kv_checked_on_damage(w->node->kv, writer_wake, w);
     while (!inbox_wait(w, wait) || wait == 0 || !may_end(w)) {
+        volume_prefetch_by(w->node->volume, prefetcher_for_turn(w->prefetcher));
+        prefetched_take(w);
         pulls_take(w, volume_pull);
         wait = turn_ended(w, turn_run(w));
         liveness_beat(&liveness);
@@ -297,6 +323,7 @@ static enum err parts_new(struct writer *w, uint64_t dedupe_ms)
 {
     const struct storage_fsm_config each = {.dedupe_ms = dedupe_ms, .touched = w->on.touched, .touched_ctx = w->on.ctx};
     TRY(shards_open(w->node, &each, &w->shards));
+    TRY(prefetcher_new(w->node, dedupe_ms, &(struct prefetcher_events){w, write_ready, job_ready}, &w->prefetcher));
     TRY(hints_new(w->node, w->shards, w->on.leads, w->on.ctx, &w->hints));
     return groups_new(w->node, w->cluster, &w->groups);
 }
@@ -314,6 +341,7 @@ enum err writer_new(const struct node_common *n, const struct cluster *c, uint64
     queue_init(&w->proposals);
     queue_init(&w->received);
     queue_init(&w->pulls);
+    queue_init(&w->prefetched);
     pthread_mutex_init(&w->lock, NULL);
     pthread_cond_init(&w->wake, NULL);
     pthread_cond_init(&w->handed_over, NULL);
@@ -367,6 +395,9 @@ void writer_free(struct writer *w)
     if (w == NULL) {
         return;
     }
+    volume_prefetch_by(w->node->volume, (struct repl_prefetcher){NULL, NULL});
+    prefetcher_free(w->prefetcher);
+    prefetched_take(w);
     received_drop(w);
     groups_free(w->groups);
     hints_free(w->hints);

@@ -5,6 +5,7 @@
 #define STORAGE_NODE_WRITER_WRITER_H
 
 #include "storage/node/cluster/cluster.h"
+#include "storage/node/writer/prefetcher.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -42,8 +43,8 @@ void writer_free(struct writer *w);
 
 /* --- any thread --- */
 
-/* Its done calls writer_answered. */
-void writer_submit(struct writer *w, struct proposal *p);
+/* Its proposal's done calls writer_answered. The writes of one account and shard keep their order. */
+void writer_submit(struct writer *w, struct account_write *write);
 void writer_answered(struct writer *w);
 /* A message of another node's volume. */
 void writer_receive(struct writer *w, struct repl_received *r);

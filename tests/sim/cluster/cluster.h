@@ -95,6 +95,7 @@ struct Options {
     int loss_percent = 1; /* of the messages */
     uint64_t delay_ms = 5;
     uint64_t commit_ms = 2;              /* at most */
+    uint64_t prefetch_ms = 0;            /* the longest dry run (replication/group_prefetch.h); 0: there are none */
     int drift_percent = 5;               /* how far the rates of the clocks differ at most, both ways */
     bool drift_most = false;             /* each clock has the lowest or the highest rate */
     int slow_permille = -700;            /* a clock that lags */
@@ -114,6 +115,7 @@ struct Options {
 struct Counts {
     uint64_t acks, refused, unknown, elections, crashes, messages, changes, emptied, backups, commits, bytes;
     uint64_t reads, reads_refused, reads_late, reads_stale, reads_leased;
+    uint64_t dry_runs;
     uint64_t plans;   /* rows that the planner has written */
     uint64_t resumed; /* copies that went on from the rows of another one */
     uint64_t damaged, healed, found, repaired, rebuilt, scrubs, converted, rollbacks;
@@ -215,6 +217,10 @@ class World
     {
         FAIL() << "this workload cannot be restored";
     }
+    /* The same for a dry run. A workload whose state machine checks the order of entries gives one that does nothing.
+     */
+    virtual void dry_machine(uint32_t shard, const uint8_t prefix[5],
+                             const std::function<void(const struct repl_fsm &)> &use);
     /* After the first leaders, before the faults begin. */
     virtual void prepare()
     {

@@ -73,6 +73,7 @@ cluster::Options options_of(uint64_t seed)
     o.delay_ms = seed % 5 == 2 ? 60 : 5;
     o.commit_ms = seed % 4 == 2 ? 40 : 3;
     o.ops_per_s = 10 + static_cast<int>(seed % 8) * 10;
+    o.prefetch_ms = env("PB_SIM_PREFETCH_MS", seed % 5 % 2 == 0 ? 0 : 40);
     o.lag_per_min = seed % 4 == 3 ? 4 : 0;
     o.body_max = seed % 9 == 4 ? 60000 : 9000;
     o.copy_bytes_per_s = seed % 2 == 1 ? 120 * o.body_max : 0; /* copies wait for their turn */
@@ -102,6 +103,7 @@ TEST(ClusterSim, KeepsItsPromisesUnderRandomLoadAndFaults)
         all.messages += w.counts.messages;
         all.unknown += w.counts.unknown;
         all.commits += w.counts.commits;
+        EXPECT_EQ(w.counts.dry_runs > 0, w.options.prefetch_ms > 0);
         all.reads += w.counts.reads;
         all.reads_refused += w.counts.reads_refused;
         all.reads_late += w.counts.reads_late;
@@ -122,6 +124,27 @@ TEST(ClusterSim, KeepsItsPromisesUnderRandomLoadAndFaults)
                static_cast<unsigned long long>(all.changes), static_cast<unsigned long long>(all.emptied),
                static_cast<unsigned long long>(all.messages), static_cast<unsigned long long>(all.commits));
     }
+}
+
+TEST(ClusterSim, FollowersThatAreAlwaysBehindGoOnConfirming)
+{
+    cluster::Options o;
+    o.shards = 1;
+    o.crash_per_min = o.cut_per_min = o.partition_per_min = o.full_per_min = o.transfer_per_min = o.loss_percent = 0;
+    o.ops_per_s = 400;
+    o.body_max = 100;
+    o.prefetch_ms = 80;
+    cluster::Toy w(1, o);
+    for (auto &n : w.nodes) {
+        n->checksums = true;
+    }
+    w.begin();
+    w.step_ms(1000);
+    for (int i = 0; i < 16; i++) {
+        w.step_ms(250);
+        EXPECT_LT(w.nodes[0]->unanswered(), 100u) << "after " << i * 250 << " ms";
+    }
+    w.end();
 }
 
 TEST(ClusterSim, CopiesThatAreBrokenOffGoOnAndEndEqual)

@@ -1,6 +1,7 @@
 #include "node.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "disks.h"
 #include "proto/base/bytes.h"
@@ -8,6 +9,7 @@
 #include "replication/log/kv_checked.h"
 #include "replication/offline/check.h"
 #include "replication/reads/reads_frame.h"
+#include "storage/kv/kv_dry_run.h"
 
 namespace cluster
 {
@@ -170,6 +172,9 @@ void Node::stop()
     repl_reads_free(reads_);
     volume_pulls_end(volume);
     volume_close(volume);
+    for (const auto &ends : std::exchange(dry_runs_, {})) {
+        prefetch_end(ends.second);
+    }
     volume = nullptr;
     for (Mail *m : mail_) {
         delete m;
@@ -262,8 +267,66 @@ void Node::receive(uint64_t from, const std::string &message)
     wake_at = 0;
 }
 
+/* --- dry runs --- */
+
+void World::dry_machine(uint32_t, const uint8_t *, const std::function<void(const struct repl_fsm &)> &use)
+{
+    struct repl_fsm idle = {};
+    idle.apply = [](void *, struct kv_txn *, struct repl_position, struct slice, uint32_t, struct buf *) { return OK; };
+    use(idle);
+}
+
+void Node::prefetch(void *ctx, struct repl_prefetch *job)
+{
+    Node *n = static_cast<Node *>(ctx);
+    const uint64_t end = n->world_->now_ + n->world_->below(n->world_->options.prefetch_ms + 1);
+    n->dry_runs_.emplace(end, job);
+    n->wake_at = std::min(n->wake_at, end);
+}
+
+void Node::dry_run(uint32_t shard, uint32_t replica,
+                   const std::function<enum err(struct kv_txn *, const struct repl_fsm *)> &run)
+{
+    struct kv_txn *snapshot;
+    struct kv_txn *t;
+    uint8_t prefix[5];
+    if (kv_begin(kv, false, &snapshot) != OK) {
+        return;
+    }
+    put_be32(prefix, replica);
+    prefix[4] = 'S';
+    ASSERT_EQ(kv_dry_run_begin(snapshot, &t), OK);
+    world_->dry_machine(shard, prefix,
+                        [&](const struct repl_fsm &fsm) { world_->counts.dry_runs += run(t, &fsm) == OK; });
+    kv_abort(t);
+    kv_abort(snapshot);
+}
+
+/* They pause for one second in four, as on a node whose pages are all in memory at times. */
+void Node::end_dry_runs(uint64_t until)
+{
+    const bool pause = world_->options.prefetch_ms == 0 || (until / 1000 + id) % 4 == 0;
+    volume_prefetch_by(volume, {pause ? nullptr : prefetch, this});
+    while (!dry_runs_.empty() && dry_runs_.begin()->first <= until) {
+        struct repl_prefetch *job = dry_runs_.extract(dry_runs_.begin()).mapped();
+        dry_run(job->shard.v, job->replica, [job](auto *t, auto *fsm) { return job->run(job, t, fsm); });
+        volume_prefetched(volume, job);
+    }
+    for (Flight *f : queued_) {
+        uint8_t prefix[5];
+        if (!pause && volume_state_prefix(volume, shard_id{f->p.shard}, prefix) == OK) {
+            const uint32_t replica = get_be32(prefix);
+            dry_run(f->p.shard, replica,
+                    [&](auto *t, auto *fsm) { return repl_prefetch_proposal(&f->p, replica, t, fsm); });
+        }
+    }
+}
+
+/* --- turns --- */
+
 void Node::turn()
 {
+    end_dry_runs(world_->now_);
     struct proposal *list = nullptr;
     struct repl_received *received = nullptr;
     for (auto it = queued_.rbegin(); it != queued_.rend(); ++it) {
@@ -282,6 +345,7 @@ void Node::turn()
     uint64_t wait = volume_turn(volume, list, received);
     wait = volume_has_new_damage(volume) ? 0 : wait;
     wake_at = world_->now_ + wait + (wait == 0 ? 1 : 0);
+    wake_at = dry_runs_.empty() ? wake_at : std::min(wake_at, dry_runs_.begin()->first);
     tick_reads(); /* what it answers may propose */
     if (kv_mem_commits(disk) != commits) {
         busy_until = world_->now_ + world_->below(world_->options.commit_ms + 1);

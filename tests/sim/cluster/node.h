@@ -49,6 +49,10 @@ class Node
     {
         return volume != nullptr;
     }
+    size_t unanswered() const
+    {
+        return flights_.size();
+    }
     struct node_id nid() const
     {
         return node_id{id};
@@ -90,6 +94,10 @@ class Node
     static uint64_t disk_free(void *ctx);
     static void wake(void *ctx);
     static void broken(void *ctx);
+    static void prefetch(void *ctx, struct repl_prefetch *job);
+    void dry_run(uint32_t shard, uint32_t replica,
+                 const std::function<enum err(struct kv_txn *, const struct repl_fsm *)> &run);
+    void end_dry_runs(uint64_t until);
     void open_store();
     void trace(uint32_t shard);
     World *world_;
@@ -98,6 +106,7 @@ class Node
     std::map<uint32_t, std::string> traced_;
     std::list<Flight *> flights_;
     std::vector<Flight *> queued_;
+    std::multimap<uint64_t, struct repl_prefetch *> dry_runs_; /* by the time of their end */
     std::vector<Mail *> mail_;
     size_t mail_held_ = 0;
     std::map<uint32_t, bool> led_;

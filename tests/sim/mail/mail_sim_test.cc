@@ -19,6 +19,7 @@ post::PostOptions options_of(uint64_t seed)
     post::PostOptions o = post::swarm(seed);
     o.closing_percent = 70;
     o.flap_per_min = static_cast<int>(seed % 3) * 10;
+    o.prefetch_ms = post::env("PB_SIM_PREFETCH_MS", seed % 3 == 2 ? 20 : 0);
     if (seed == 5) {
         o.ms /= 5;
         o.packed_from_ms = 0;
@@ -52,6 +53,7 @@ TEST(MailSim, KeepsItsPromisesUnderRandomLoadAndFaults)
         w.happened["changes of a configuration"] += w.counts.changes;
         w.happened["backups restored"] += w.counts.backups;
         w.happened["replicas thrown away"] += w.counts.emptied;
+        w.happened["dry runs"] += w.counts.dry_runs;
         w.happened["commits"] += w.counts.commits;
         for (const auto &[what, n] : w.happened) {
             happened[what] += n;

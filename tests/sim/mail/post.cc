@@ -105,6 +105,14 @@ void Post::restored(
     storage_fsm_free(fsm);
 }
 
+void Post::dry_machine(uint32_t shard, const uint8_t prefix[5], const std::function<void(const struct repl_fsm &)> &use)
+{
+    restored(shard, [&](const struct repl_fsm &fsm, const auto &set_prefix) {
+        set_prefix(prefix);
+        use(fsm);
+    });
+}
+
 void Post::opened(cluster::Node *n, uint32_t shard, const uint8_t *prefix)
 {
     storage_fsm_set_prefix(machine(n, shard).fsm, prefix);

@@ -157,6 +157,8 @@ class Post : public cluster::World
     void check_rows(cluster::Node *n, struct kv_txn *t, bool at_end) override;
     void prepare() override;
     void check_end() override;
+    void dry_machine(uint32_t shard, const uint8_t prefix[5],
+                     const std::function<void(const struct repl_fsm &)> &use) override;
     void restored(
         uint32_t shard,
         const std::function<void(const struct repl_fsm &, const std::function<void(const uint8_t *)> &)> &use) override;

@@ -1,0 +1,49 @@
+"""With a store that is not in memory, other threads read the pages of a write, so that the writer waits for none."""
+
+import os
+import random
+import re
+
+import case
+
+USERS = [f"u{n}" for n in range(12)]
+MESSAGES = 200
+
+
+def mail(n):
+    return b"Message-ID: <%d@example.test>\r\nSubject: %d\r\n\r\n%s\r\n" % (n, n, random.Random(n).randbytes(450).hex().encode())
+
+
+class Cold(case.ServerCase):
+    users = USERS
+    settings = {"storage.text_index": "false", "storage.scrub_interval": "0 s"}
+
+    def misses(self):
+        text = self.server.get("/metrics")[1]
+        return [int(re.search(rf"^pillarbox_store_{who}_misses_total (\d+)", text, re.M)[1]) for who in ("writer", "prefetch")]
+
+    def restart_without_page_cache(self):
+        for p in reversed(self.server.processes):
+            self.assertEqual(p.terminate(), 0)
+        with open(os.path.join(self.server.data, "volume.mdb"), "rb") as f:
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        self.server.restart()
+
+    def test_the_writer_misses_next_to_no_page(self):
+        for user in USERS:
+            self.wire_imap(user).must(b"APPEND INBOX" + b"".join(b" {%d+}\r\n%s" % (len(m), m) for m in map(mail, range(MESSAGES))))
+        self.restart_without_page_cache()
+        before = self.misses()
+        for user in USERS:
+            self.deliver(user, mail(MESSAGES))
+            c = self.wire_imap(user, "INBOX")
+            for command in ("STORE 3,90 +FLAGS.SILENT (\\Seen)", "MOVE 50 Trash", "STORE 140 +FLAGS.SILENT (\\Deleted)", "EXPUNGE"):
+                c.must(command)
+            self.assertIn(b"(MESSAGES %d)" % (MESSAGES - 1), c.must("STATUS INBOX (MESSAGES)")[0])
+        writer, prefetch = (now - then for now, then in zip(self.misses(), before))
+        self.assertGreater(writer + prefetch, 6 * len(USERS), "the store's file system keeps it in memory")
+        self.assertLess(writer, prefetch / 10, (writer, prefetch))
+
+
+if __name__ == "__main__":
+    case.main()
