@@ -11,6 +11,7 @@
 #include "storage/node/cluster/left_replicas.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/cluster/peers.h"
+#include "storage/node/writer/gather.h"
 #include "storage/node/writer/groups.h"
 #include "storage/node/writer/hints.h"
 #include "storage/node/writer/shards.h"
@@ -33,6 +34,7 @@ struct writer {
     struct queue pulls;
     struct queue prefetched; /* the volume's jobs */
     struct prefetcher *prefetcher;
+    struct gather gather;
     bool pulls_ended;     /* atomic: no more are taken */
     uint32_t writes_open; /* atomic: proposals that are not answered */
     pthread_mutex_t lock; /* only for sleeping and waking */
@@ -76,7 +78,10 @@ static void inbox_push(struct writer *w, struct queue *q, struct queue_node *nod
 static void write_ready(void *ctx, struct proposal *p)
 {
     struct writer *w = ctx;
-    inbox_push(w, &w->proposals, &p->node);
+    const bool is_first = queue_push(&w->proposals, &p->node);
+    if (gather_add(&w->gather) || is_first) {
+        writer_wake(w);
+    }
 }
 
 static void job_ready(void *ctx, struct repl_prefetch *job)
@@ -224,6 +229,20 @@ static bool inbox_wait(struct writer *w, uint64_t ms)
     return stop;
 }
 
+/* A message of another node ends the wait, since that node waits for the answer. */
+static void batch_wait(struct writer *w)
+{
+    const uint64_t until_us = gather_begin(&w->gather, clock_perf_us());
+    if (until_us != 0) {
+        pthread_mutex_lock(&w->lock);
+        while (!gather_is_complete(&w->gather) && queue_is_empty(&w->received) && clock_perf_us() < until_us) {
+            cond_wait_until_us(&w->wake, &w->lock, until_us);
+        }
+        pthread_mutex_unlock(&w->lock);
+    }
+    gather_end(&w->gather, until_us != 0);
+}
+
 /* --- the thread --- */
 
 /* It goes on until the thread ends, since the node may be elected again. */
@@ -290,8 +309,12 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
 /* Its answers leave together: a write for each would cost both sides more than applying a STORE does. */
 static uint64_t turn_run(struct writer *w)
 {
+    struct volume_stats v;
+    batch_wait(w);
     rpc_server_cork(w->server);
     uint64_t wait = volume_turn(w->node->volume, proposals_take(w), received_take(w));
+    volume_stats(w->node->volume, &v);
+    gather_turned(&w->gather, v.commit_us_total, clock_perf_us());
     rpc_server_uncork(w->server);
     return wait;
 }
