@@ -316,6 +316,7 @@ static enum err check_accounts(struct due *d, struct housekeeping *h)
             return OK;
         }
         TRY(e);
+        h->accounts++;
     }
     return OK;
 }

@@ -46,6 +46,7 @@ struct u128 housekeeping_handoff_id(struct shard_id from, uint64_t index, uint32
 
 struct housekeeping {
     uint64_t next_account; /* where the walk over accounts for old dedupe records goes on; start with 0 */
+    uint64_t accounts;     /* that it has looked at */
 };
 
 struct housekeeping_purge {

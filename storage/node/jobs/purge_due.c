@@ -7,10 +7,9 @@
 #include "storage/node/jobs/propose_wait.h"
 
 #define STEPS_MAX 100
-#define REST_WALKS 8 /* a rest is so many times as long as the walk before it */
-#define REST_TICKS_MAX 300
-#define WALK_EVERY_MS 10000 /* while nothing is due. What a walk finds has expired minutes or hours after it was made  \
-                             */
+/* A walk reads pages of every account, most of them from the disk. What it finds has expired long ago and can wait. */
+#define REST_MS_PER_ACCOUNT 2000
+#define REST_MS_MAX 600000
 
 static enum err purge_due_next(const struct worker *by, struct shard_id shard, struct housekeeping *h,
                                struct housekeeping_purge *out)
@@ -23,47 +22,30 @@ static enum err purge_due_next(const struct worker *by, struct shard_id shard, s
     return housekeeping_purge_due(t, prefix, clock_wall_ms(by->node->clock), level, h, out);
 }
 
-/* A walk reads pages of every account, so a shard with more accounts than one tick looks at rests between two. */
-static void walk_pace(struct purge_walk *h)
-{
-    if (h->rest_ticks > 0) {
-        h->rest_ticks--;
-    } else if (h->at.next_account != 0) {
-        h->walk_ticks++;
-    } else {
-        h->rest_ticks = u32_min(h->walk_ticks * REST_WALKS, REST_TICKS_MAX);
-        h->walk_ticks = 0;
-    }
-}
-
 /* By the wall clock, as records expire by it. When that is set back, the difference wraps and a walk begins. */
-static bool walk_rests(struct purge_walk *h, uint64_t wall_ms)
+static enum err step_find(const struct worker *by, struct shard_id shard, struct purge_walk *walk,
+                          struct housekeeping_purge *out)
 {
-    if (h->rest_ticks > 0) {
-        return true;
+    const uint64_t wall_ms = clock_wall_ms(by->node->clock);
+    if (wall_ms - walk->ended_wall_ms < walk->rest_ms) {
+        return purge_due_next(by, shard, &(struct housekeeping){.next_account = UINT64_MAX}, out);
     }
-    if (h->at.next_account != 0) {
-        return false;
+    TRY(purge_due_next(by, shard, &walk->at, out));
+    if (walk->at.next_account == 0 && walk->at.accounts > 0) {
+        *walk = (struct purge_walk){.ended_wall_ms = wall_ms,
+                                    .rest_ms = u64_min(walk->at.accounts * REST_MS_PER_ACCOUNT, REST_MS_MAX)};
     }
-    if (wall_ms - h->began_wall_ms < WALK_EVERY_MS) {
-        return true;
-    }
-    h->began_wall_ms = wall_ms;
-    return false;
+    return OK;
 }
 
 enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk)
 {
-    walk_pace(io_walk);
     for (unsigned i = 0; i < STEPS_MAX; i++) {
         struct housekeeping_purge step;
-        struct housekeeping behind_all = {.next_account = UINT64_MAX};
-        const bool rests = walk_rests(io_walk, clock_wall_ms(by->node->clock));
-        TRY(purge_due_next(by, shard, rests ? &behind_all : &io_walk->at, &step));
+        TRY(step_find(by, shard, io_walk, &step));
         if (!step.due) {
             return OK;
         }
-        io_walk->began_wall_ms = 0;
         struct proposal_spec spec = {.shard = shard, .account = {step.op.account}, .method = METHOD_PURGE};
         TRY(propose_op_and_wait(by, &spec, &step.op.base));
     }

@@ -13,9 +13,8 @@ extern "C" {
 /* A shard's walk over its accounts. It begins as all zero. */
 struct purge_walk {
     struct housekeeping at;
-    uint32_t walk_ticks;
-    uint32_t rest_ticks;
-    uint64_t began_wall_ms; /* of the last walk; 0 once a step has been due */
+    uint64_t ended_wall_ms; /* of the last walk, */
+    uint64_t rest_ms;       /* and the time until the next one */
 };
 
 /* Does the steps that are due in a shard, at most 100. ERR_UNAVAILABLE: this node does not lead it. *io_walk: what
