@@ -12,7 +12,7 @@
 #define WINDOW_PAGES 128
 #define WINDOW_BYTES (WINDOW_PAGES * PAGE_BYTES)
 #define WINDOWS 64
-#define DENSE_PAGES 4 /* a window takes about as long to read as this many single pages */
+#define DENSE_PAGES 16 /* with fewer, a window pushes more useful pages out of memory than it saves waits */
 
 #define LOOK_PAGES 32 /* between two looks at what the thread has read: a shorter transaction makes no system call */
 #define SCAN_BYTES (8 * PAGE_BYTES) /* read between two looks */
