@@ -32,16 +32,29 @@ bool departures_row_valid(struct slice rest, struct slice value)
            departure_decode(slice_sub(rest, SLOT_BYTES, rest.n), value, &d);
 }
 
-static enum err departure_add(const struct store *s, const struct departure *d)
+static enum err departure_put(const struct store *s, const struct departure *d)
 {
     struct key k;
     uint8_t v[SERIAL_BYTES];
-    TRY(revocation_put(s, d->tenant, (struct revocation){d->serial, REVOCATION_NO_END}, 0));
     departures_key(&k, s);
     key_u64(&k, d->tenant);
     key_bytes(&k, d->domain.p, d->domain.n);
     put_le64(v, d->serial);
     return store_put_row(s, &k, v, sizeof(v));
+}
+
+static enum err departure_add(const struct store *s, const struct departure *d)
+{
+    TRY(revocation_put(s, d->tenant, (struct revocation){d->serial, REVOCATION_NO_END}, 0));
+    return departure_put(s, d);
+}
+
+static enum err serial_take(const struct store *s, uint64_t *out)
+{
+    struct dir_serials serials;
+    TRY(dir_serials_get(s, &serials));
+    *out = ++serials.last;
+    return dir_serials_put(s, &serials);
 }
 
 enum err departures_domain_given(const struct store *s, struct slice domain, uint64_t generation)
@@ -60,7 +73,7 @@ enum err departures_add_user(const struct store *s, struct slice from_domain, st
 {
     struct dir_domain from;
     struct dir_domain to;
-    struct dir_serials serials;
+    uint64_t serial;
     if (slice_eq(from_domain, to_domain)) {
         return OK;
     }
@@ -69,10 +82,17 @@ enum err departures_add_user(const struct store *s, struct slice from_domain, st
     if (from.tenant != 0 && from.tenant == to.tenant) {
         return OK;
     }
-    TRY(dir_serials_get(s, &serials));
-    serials.last++;
-    TRY(dir_serials_put(s, &serials));
-    return departure_add(s, &(struct departure){from_domain, from.tenant, serials.last});
+    TRY(serial_take(s, &serial));
+    return departure_add(s, &(struct departure){from_domain, from.tenant, serial});
+}
+
+enum err departures_add_name(const struct store *s, struct slice domain)
+{
+    struct dir_domain from;
+    uint64_t serial;
+    TRY(store_required(dir_domain_get(s, domain, &from)));
+    TRY(serial_take(s, &serial));
+    return departure_put(s, &(struct departure){domain, from.tenant, serial});
 }
 
 enum err departures_end(const struct store *s, uint64_t tenant, uint64_t serial)

@@ -24,6 +24,9 @@ struct departure {
 MUST_CHECK enum err departures_domain_given(const struct store *s, struct slice domain, uint64_t generation);
 /* For a user whose name goes from one of our domains to another. Nothing happens if both are one customer's. */
 MUST_CHECK enum err departures_add_user(const struct store *s, struct slice from_domain, struct slice to_domain);
+/* For a name that is taken from a removed account. The customer may have asked for that itself, so the directory gets
+ * the revocation only when the departure ends. */
+MUST_CHECK enum err departures_add_name(const struct store *s, struct slice domain);
 /* Nothing happens if it has ended, or a later one of its domain and tenant has replaced it. */
 MUST_CHECK enum err departures_end(const struct store *s, uint64_t tenant, uint64_t serial);
 

@@ -255,14 +255,16 @@ class UnderWay(Tenants):
 
         def late(client, address):
             return lambda: client.call("POST", f"/users/{address}/app-passwords", {"name": "late"})
-        for address in ("ann@again.a.test", "bob@twice.a.test", "cat@a.test", "dan@renamed.a.test", "eve@kept.a.test", "fay@a.test"):
+        for address in ("ann@again.a.test", "bob@twice.a.test", "cat@a.test", "dan@renamed.a.test", "eve@kept.a.test", "fay@a.test", "gus@a.test"):
             self.user(a, address)
-        eve, fay = (self.provider.get(f"/users/{address}")["account"] for address in ("eve@kept.a.test", "fay@a.test"))
-        a.delete("/users/fay@a.test")
-        self.change(*f"killed 4 user restore fay@a.test --as fay@b.test --account {fay}".split())
-        with self.subTest("fay@c.test"):  # it has the name that the killed restore gave, and has yet to read the account
-            self.assertEqual(self.overtaken(self.ACCOUNT, b"", late(b, "fay@b.test"), f"user restore fay@a.test --as fay@c.test --account {fay}"), 503)
-            self.assertEqual(c.items("/users/fay@c.test/app-passwords"), [])
+        eve = self.provider.get("/users/eve@kept.a.test")["account"]
+        for name, *changes in (("fay",), ("gus", "user remove gus@b.test")):
+            restore = f"user restore {name}@a.test --account {self.provider.get(f'/users/{name}@a.test')['account']} --as"
+            a.delete(f"/users/{name}@a.test")
+            self.change(*f"killed 4 {restore} {name}@b.test".split())
+            with self.subTest(f"{name}@c.test"):  # it has the name that the killed restore gave, and has yet to read the account
+                self.assertEqual(self.overtaken(self.ACCOUNT, b"", late(b, f"{name}@b.test"), *changes, f"{restore} {name}@c.test"), 503)
+                self.assertEqual(c.items(f"/users/{name}@c.test/app-passwords"), [])
         for request, owner, address, *changes in (
             (late(a, "ann@again.a.test"), b, "ann@again.a.test", "killed 2 domain set again.a.test --tenant b",
              "identity add cat@a.test @again.a.test", "domain set again.a.test --tenant b"),

@@ -1,6 +1,7 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
  * shard. ERR_NOTFOUND. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/departures.h"
 
 struct plan {
     struct dir_name name;
@@ -22,10 +23,13 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
 
 static enum err dir_account_remove_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpDirAccountRemove *req = request;
     struct plan *p = plan;
-    (void)request;
     (void)result;
     ox->changed = true;
+    if (req->name_only && ox->head.level >= LEVEL_TENANTS) {
+        TRY(departures_add_name(&ox->store, p->name.domain));
+    }
     TRY(dir_op_name_del(ox, &p->name, &p->account, &p->counts));
     TRY(dir_ledger_store(&p->ledger));
     return dir_counts_put(&ox->store, &p->counts);

@@ -72,6 +72,7 @@ static enum err name_drop(struct verb *v, const struct restoring *r)
         return OK;
     }
     op.name = r->name;
+    op.name_only = true;
     return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
 }
 

@@ -89,6 +89,7 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
     TRY(verb_account_find(v, address, &t));
     enum err e = mail_remove(v, t, r);
     if (e == ERR_NOTFOUND) { /* only the name is left */
+        op.name_only = true;
         verb_audit(v, t->name, account_words(v, t->account, 0, 0), "");
     } else {
         TRY(e);

@@ -97,10 +97,11 @@ inline Request users_add(std::vector<std::string> names, std::vector<uint64_t> q
     return request(METHOD_DIR_ACCOUNT_ADD_MANY, op);
 }
 
-inline Request user_remove(std::string name)
+inline Request user_remove(std::string name, bool name_only = false)
 {
     Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
     op.name = name.data();
+    op.name_only = name_only;
     return request(METHOD_DIR_ACCOUNT_REMOVE, op);
 }
 
@@ -209,6 +210,7 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             scope_revoke(),
             scope_revoke(0, two.id + 1), /* ends the story's departure */
             user_rename("alice@example.test", "alice@empty.test", 1),
+            user_remove("alice@example.test", true),
             checked(quota_reserve("alice@example.test", 1, 2000), one.id, 0)};
 }
 

@@ -318,6 +318,25 @@ TEST_F(Tenants, ARemovalThatLosesItsSlotRefusesAtOnce)
     EXPECT_EQ(OK, run(s, checked(alias_set("x@b.test"), b, serial)));
 }
 
+TEST_F(Tenants, TheRemovalOfANameAloneRefusesItsOwnersRequestsOnlyWhenItsDepartureEnds)
+{
+    Pb__ReadDomains q = PB__READ_DOMAINS__INIT;
+    q.departures = true;
+    const uint64_t serial = owner("b.test").second;
+    ASSERT_EQ(OK, run(s, user_add("x@a.test")));
+    ASSERT_EQ(OK, run(s, user_add("x@b.test")));
+    ASSERT_EQ(OK, run(s, checked(user_remove("x@a.test", true), a, serial)));
+    ASSERT_EQ(OK, run(s, user_remove("x@b.test")));
+    EXPECT_EQ(OK, run(s, checked(alias_set("y@a.test"), a, serial)));
+    const Result r = s.read(METHOD_DOMAINS, &q.base);
+    auto left = UNPACK(Pb__ReadDomainsResult, pb__read_domains_result, r);
+    ASSERT_EQ(1u, left->n_domains);
+    EXPECT_EQ(a, left->domains[0]->tenant);
+    ASSERT_EQ(OK, run(s, scope_revoke(a, left->domains[0]->generation)));
+    EXPECT_EQ(ERR_EXPIRED, run(s, checked(alias_set("z@a.test"), a, serial)));
+    EXPECT_EQ(OK, run(s, checked(alias_set("z@a.test"), a, left->domains[0]->generation)));
+}
+
 TEST_F(Tenants, AnAccountShardRefusesWhatATenantBeganBeforeARevocation)
 {
     Shard accounts{1};
