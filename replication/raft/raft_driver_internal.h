@@ -29,6 +29,7 @@ struct raft_driver {
     uint64_t node;
     uint64_t serves_from; /* commit index from which a leader serves */
     bool led;             /* at the last look */
+    uint64_t led_from_ms; /* when its last leadership began */
     uint64_t own_term;    /* own_first is the log's first entry of this term; 0 = of none that is known */
     uint64_t own_first;
     struct raft_answer {
@@ -50,6 +51,10 @@ struct raft_driver {
     size_t messages_capacity;
     struct raft_failover failover;
 };
+
+/* --- raft_status.c --- */
+/* Of a leader: since when the server that has been silent longest has not answered it. */
+uint64_t raft_unanswered_since_ms(const struct raft_driver *d);
 
 /* --- raft_lease.c --- */
 /* Says from what is on the disk whether the server may have heard a leader before it was started. */

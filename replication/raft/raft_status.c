@@ -28,6 +28,18 @@ static struct raft_answer last_answer(const struct raft_driver *d, uint64_t serv
     return (struct raft_answer){.at_ms = 0};
 }
 
+uint64_t raft_unanswered_since_ms(const struct raft_driver *d)
+{
+    uint64_t since_ms = UINT64_MAX;
+    for (unsigned i = 0; i < d->raft.configuration.n; i++) {
+        const uint64_t server = d->raft.configuration.servers[i].id;
+        if (server != d->node) {
+            since_ms = u64_min(since_ms, last_answer(d, server).at_ms);
+        }
+    }
+    return u64_max(since_ms, d->led_from_ms);
+}
+
 uint64_t raft_driver_wanted(const struct raft_driver *d, uint64_t since_ms, uint64_t first)
 {
     uint64_t wanted = UINT64_MAX;

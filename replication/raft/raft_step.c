@@ -83,12 +83,13 @@ static enum err take_messages(struct raft_driver *d, const struct raft_update *u
 
 /* A new leader serves once everything is committed that its log had when it was elected. "Leader Completeness": that is
  * all that was ever committed. */
-static void record_leadership(struct raft_driver *d)
+static void record_leadership(struct raft_driver *d, uint64_t now_ms)
 {
     bool leads = raft_state(&d->raft) == RAFT_LEADER;
     if (leads && !d->led) {
         /* With nothing uncommitted the library makes no barrier: then the last entry is the commit index. */
         d->serves_from = raft_last_index(&d->raft);
+        d->led_from_ms = now_ms;
         raft_lease_led(d);
     }
     d->led = leads;
@@ -123,7 +124,7 @@ enum err raft_driver_step(struct raft_driver *d, struct raft_event *event, struc
         out->snapshot = true;
         raft_configuration_close(&u.snapshot.metadata.configuration);
     }
-    record_leadership(d);
+    record_leadership(d, event->time);
     record_own_term(d, out);
     if ((u.flags & (RAFT_UPDATE_MESSAGES)) == 0) {
         return OK;
@@ -160,10 +161,24 @@ void raft_forget_silent_leader(struct raft_driver *d, uint64_t now_ms)
     }
 }
 
+/* A silent server may abstain, and then waits for an entry of this term (volume_abstain.c). It is silent for three
+ * election timeouts. In a group of two nobody abstains. */
+static bool is_barrier_due(struct raft_driver *d, uint64_t now_ms)
+{
+    return raft_driver_wants_barrier(d) && d->raft.configuration.n > 2 &&
+           u64_minus(now_ms, raft_unanswered_since_ms(d)) >= 2 * (uint64_t)d->raft.election_timeout;
+}
+
 enum err raft_driver_timeout(struct raft_driver *d, uint64_t now_ms, struct raft_driver_update *out)
 {
     struct raft_event event = {.type = RAFT_TIMEOUT, .time = now_ms};
     bool led = d->raft.state == RAFT_LEADER;
+    if (is_barrier_due(d, now_ms)) {
+        enum err e = raft_driver_barrier(d, now_ms, out);
+        if (e != ERR_NOT_LEADER) { /* a transfer refuses it */
+            return e;              /* what else is due waits for the next call */
+        }
+    }
     end_permission(d);
     raft_failover_timeout(d, now_ms);
     TRY(raft_driver_step(d, &event, out));

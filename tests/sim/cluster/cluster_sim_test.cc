@@ -37,13 +37,6 @@ cluster::Options with_closing_links(cluster::Options o, uint64_t seed)
     return o;
 }
 
-/* For the first seeds only. A replica abstains until its leader has written, so a run whose last election comes after
- * the last write never agrees. */
-cluster::Options with_some_closing_links(const cluster::Options &o, uint64_t seed)
-{
-    return seed <= 12 ? with_closing_links(o, seed) : o;
-}
-
 /* A swarm: each seed has its own mix. */
 cluster::Options options_of(uint64_t seed)
 {
@@ -176,7 +169,7 @@ TEST(ClusterSim, DamagedDisksLoseNothingAndAreHealed)
     cluster::Counts all = {};
     for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
-        cluster::Options o = with_some_closing_links(cluster::bad_disks(seed), seed);
+        cluster::Options o = with_closing_links(cluster::bad_disks(seed), seed);
         o.trace = env("PB_SIM_TRACE", 0) != 0;
         cluster::Toy w(seed, o);
         w.run();
@@ -200,7 +193,7 @@ TEST(ClusterSim, NodesOnOlderCopiesOfTheirDisksLoseNothing)
     uint64_t rollbacks = 0;
     for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= seeds && !HasFailure(); seed++) {
         SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
-        cluster::Options o = with_some_closing_links(cluster::rollbacks(seed), seed);
+        cluster::Options o = with_closing_links(cluster::rollbacks(seed), seed);
         o.trace = env("PB_SIM_TRACE", 0) != 0;
         cluster::Toy w(seed, o);
         w.run();

@@ -413,8 +413,10 @@ TEST_F(Room, ADeposedLeaderWithALongerLogTakesOverAgainThoughNobodyWrites)
     isolate(1);
     Write lost(SHARD.v, "never committed");
     propose(1, &lost);
-    run(6000);
-    const uint64_t other = leader();
+    for (int i = 0; i < 120 && !leads(2) && !leads(3); i++) { /* a longer silence would cause a barrier */
+        run(50);
+    }
+    const uint64_t other = leads(2) ? 2 : 3;
     cut.clear();
     run(2000);
     ASSERT_GT(status(1).log_last, status(other).log_last);

@@ -314,6 +314,20 @@ TEST_F(Repair, AnOlderCopyOfAStoreElectsNobodyUntilItHasCaughtUp)
     EXPECT_EQ(read_row(2, row + 1), "acknowledged");
 }
 
+TEST_F(Repair, AnOlderCopyOfAStoreCatchesUpThoughNobodyWrites)
+{
+    begin();
+    const uint64_t row = store("a row");
+    run(1000); /* everybody knows that it is committed */
+    ASSERT_EQ(volume_transfer(nodes[1]->volume, SHARD, {2}), OK);
+    run(5000);
+    ASSERT_TRUE(leads(2));
+    ASSERT_EQ(status(2).log_last, row) << "no barrier while all servers answer";
+    volume_abstain(nodes[3]->volume);
+    EXPECT_TRUE(until([&] { return !volume_abstains(nodes[3]->volume); }));
+    EXPECT_EQ(status(2).log_last, row + 1);
+}
+
 TEST_F(Repair, WithoutAMajorityNothingIsOverwrittenUntilTheOperatorChooses)
 {
     begin();
