@@ -55,7 +55,7 @@ class Imported(Logins):
             self.server.ctl("user", "import", user, stdin="{CRYPT}" + old + "\n")
             self.assertIn("AUTHENTICATIONFAILED", self.answer(user, "pass wore"))
             self.assertEqual(self.answer(user, "pass word"), "OK")
-            self.assertTrue(self.in_store(b"$argon2id$"))
+            eventually(lambda: self.in_store(b"$argon2id$"), "the new hash in the store's pages")
             self.assertEqual(self.answer(user, "pass word"), "OK")
             self.assertIn("AUTHENTICATIONFAILED", self.answer(user, "pass wore"))
         self.assertEqual(self.server.ctl("user", "import", "x@example.test", stdin="{SSHA}abc\n", check=False).returncode, 1)
