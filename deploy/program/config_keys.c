@@ -48,8 +48,8 @@ const struct config_key config_keys[] = {
         "Account shards of a new data directory, which takes at most 1000. Later it is not looked at: `ctl shard add` "
         "adds shards."),
     NUM("storage.readers", storage_readers, "0", 0, 256,
-        "Threads that answer reads, and so the most reads that wait for the disk at once. 0: four for each CPU, and at "
-        "least 16."),
+        "Threads that answer reads, and so the most reads that wait for the disk at once. 0: four for each CPU, from "
+        "16 to 64."),
     BYTES("storage.map_size", storage_map_bytes, "0", 0, 64 * TIB,
           "Upper bound of the store, at least 64 MiB. 0: the size of its file system, also when that is enlarged. "
           "Writes that need room are refused when less than storage.reserve is left below it."),

@@ -23,7 +23,7 @@
 #define MAP_BYTES_MIN ((uint64_t)64 << 20)
 #define READERS_A_CPU 4
 #define READERS_MIN 16
-#define READERS_MAX 256
+#define READERS_MAX 64 /* a container may have few of its machine's CPUs, and little memory */
 #define ADMIN_CONNECTIONS_MAX 64
 #define ADMIN_FIBERS_MAX 64
 #define ADMIN_TIMEOUT_MS 10000
