@@ -11,31 +11,31 @@
 #define REST_MS_PER_ACCOUNT 2000
 #define REST_MS_MAX 600000
 
-static enum err purge_due_next(const struct worker *by, struct shard_id shard, struct housekeeping *h,
-                               struct housekeeping_purge *out)
+/* By the wall clock, as records expire by it. When that is set back, the difference wraps and a walk begins. */
+enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms,
+                         uint8_t level, struct housekeeping_purge *out)
+{
+    if (wall_ms - walk->ended_wall_ms < walk->rest_ms) {
+        struct housekeeping behind_all = {.next_account = UINT64_MAX};
+        return housekeeping_purge_due(t, prefix, wall_ms, level, &behind_all, out);
+    }
+    TRY(housekeeping_purge_due(t, prefix, wall_ms, level, &walk->at, out));
+    if (walk->at.next_account == 0 && walk->at.accounts > 0) {
+        *walk = (struct purge_walk){.ended_wall_ms = wall_ms,
+                                    .rest_ms = u64_min(walk->at.accounts * REST_MS_PER_ACCOUNT, REST_MS_MAX)};
+    }
+    return OK;
+}
+
+static enum err step_find(const struct worker *by, struct shard_id shard, struct purge_walk *walk,
+                          struct housekeeping_purge *out)
 {
     uint8_t prefix[5];
     uint8_t level = node_table_level(by->cluster->table);
     TRY(worker_led_prefix(by, shard, prefix));
     SCOPED_TXN(t);
     TRY(volume_snapshot(by->node->volume, shard, &t));
-    return housekeeping_purge_due(t, prefix, clock_wall_ms(by->node->clock), level, h, out);
-}
-
-/* By the wall clock, as records expire by it. When that is set back, the difference wraps and a walk begins. */
-static enum err step_find(const struct worker *by, struct shard_id shard, struct purge_walk *walk,
-                          struct housekeeping_purge *out)
-{
-    const uint64_t wall_ms = clock_wall_ms(by->node->clock);
-    if (wall_ms - walk->ended_wall_ms < walk->rest_ms) {
-        return purge_due_next(by, shard, &(struct housekeeping){.next_account = UINT64_MAX}, out);
-    }
-    TRY(purge_due_next(by, shard, &walk->at, out));
-    if (walk->at.next_account == 0 && walk->at.accounts > 0) {
-        *walk = (struct purge_walk){.ended_wall_ms = wall_ms,
-                                    .rest_ms = u64_min(walk->at.accounts * REST_MS_PER_ACCOUNT, REST_MS_MAX)};
-    }
-    return OK;
+    return purge_walk_next(walk, t, prefix, clock_wall_ms(by->node->clock), level, out);
 }
 
 enum err purge_due_run(const struct worker *by, struct shard_id shard, struct purge_walk *io_walk)
