@@ -10,6 +10,7 @@
 /* A walk reads pages of every account, most of them from the disk. What it finds has expired long ago and can wait. */
 #define REST_MS_PER_ACCOUNT 2000
 #define REST_MS_MAX 600000
+#define REPEATS_MAX 200 /* of one walk: a step may leave rows of its accounts for the next one */
 
 /* By the wall clock, as records expire by it. When that is set back, the difference wraps and a walk begins. */
 enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, const uint8_t prefix[5], uint64_t wall_ms,
@@ -19,8 +20,12 @@ enum err purge_walk_next(struct purge_walk *walk, struct kv_txn *t, const uint8_
         struct housekeeping behind_all = {.next_account = UINT64_MAX};
         return housekeeping_purge_due(t, prefix, wall_ms, level, &behind_all, out);
     }
+    const uint64_t accounts = walk->at.accounts;
     TRY(housekeeping_purge_due(t, prefix, wall_ms, level, &walk->at, out));
-    if (walk->at.next_account == 0 && walk->at.accounts > 0) {
+    if (out->op.n_idle > 0 && walk->repeats < REPEATS_MAX) {
+        walk->repeats++;
+        walk->at = (struct housekeeping){.next_account = out->idle[0], .accounts = accounts};
+    } else if (walk->at.next_account == 0 && walk->at.accounts > 0) {
         *walk = (struct purge_walk){.ended_wall_ms = wall_ms,
                                     .rest_ms = u64_min(walk->at.accounts * REST_MS_PER_ACCOUNT, REST_MS_MAX)};
     }

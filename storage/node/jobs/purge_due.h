@@ -13,6 +13,7 @@ extern "C" {
 /* A shard's walk over its accounts. It begins as all zero. */
 struct purge_walk {
     struct housekeeping at;
+    uint32_t repeats;       /* times that it has gone back to the accounts of a step */
     uint64_t ended_wall_ms; /* of the last walk, */
     uint64_t rest_ms;       /* and the time until the next one */
 };

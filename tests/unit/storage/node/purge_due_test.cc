@@ -55,6 +55,17 @@ TEST_F(PurgeWalk, rests_ten_minutes_at_most)
     EXPECT_TRUE(due_at(ended_ms + 600000));
 }
 
+TEST_F(PurgeWalk, looks_again_at_accounts_that_were_due_but_not_for_ever)
+{
+    int steps = 0;
+    s.level = LEVEL_NOW;
+    walk_over(10);
+    while (steps < 1000 && due_at(ended_ms + 22000)) {
+        steps++;
+    }
+    EXPECT_EQ(steps, 201);
+}
+
 TEST_F(PurgeWalk, begins_anew_when_the_clock_is_set_back)
 {
     walk_over(10);
