@@ -13,12 +13,13 @@ import sys
 import time
 
 import pillarbox
-from nodes_rig import STEP_S, Cluster, metrics
+from nodes_rig import SHARDS, STEP_S, Cluster, metrics
 from queue_case import eventually
 
 USERS = 16
 ROUNDS = 3
 FAILOVER_S = 0.5
+EPOCH_S = 0.7  # until frontends are told to look for the hints that they have missed
 RESETS = 8
 NODES = (1, 2, 3)
 
@@ -34,8 +35,11 @@ def main() -> None:
         for i in range(1, USERS + 1):
             client.sendmail("stranger@outside.test", f"u{i:04}@{pillarbox.DOMAIN}", b"Subject: failover\r\n\r\nText\r\n")
 
+    def total(metric: str, nodes: set[int]) -> int:
+        return sum(int(re.findall(rf"(?m)^{metric} (\d+)", metrics(c.host(n), c.base + 81))[0]) for n in nodes)
+
     def elections() -> int:
-        return sum(int(re.findall(r"(?m)^pillarbox_elections (\d+)", metrics(c.host(n), c.base + 81))[0]) for n in NODES)
+        return total("pillarbox_elections", set(NODES))
 
     def reset_peer_links(node: int) -> bool:
         """Those that it has dialed, and those that it has accepted. False: the kernel has ended none."""
@@ -44,7 +48,7 @@ def main() -> None:
         return bool(subprocess.run(["ss", "-HtK", "state", "established", ours], capture_output=True, timeout=STEP_S).stdout)
 
     def a_dead_process_is_replaced_at_once() -> None:
-        took = []
+        took, told = [], []
         for _ in range(ROUNDS):
             with lmtp() as client:
                 deliver_to_all(client)
@@ -53,12 +57,15 @@ def main() -> None:
                 os.kill(c.pid(f"node-{node}"), signal.SIGKILL)
                 deliver_to_all(client)
                 took.append(time.monotonic() - begun)
+                eventually(lambda: total("pillarbox_shards_led", set(NODES) - {node}) == SHARDS + 1, "new epochs of hints")
+                told.append(time.monotonic() - begun)
             eventually(lambda: not os.path.exists(f"/proc/{c.pid(f'node-{node}')}"), "the end of the process")
             c.run("start-node", str(node))
             c.wait_settled()
             time.sleep(1)  # a node that has just started does not vote
         print("all shards took mail again after", ", ".join(f"{t:.2f} s" for t in took))
         assert not release or statistics.median(took) <= FAILOVER_S, took
+        assert not release or statistics.median(told) <= EPOCH_S, told
 
     def resets_of_a_leaders_links_begin_no_election() -> None:
         node, before = c.leader(), elections()

@@ -7,6 +7,7 @@
 #include "storage/method/proxy_table.h"
 
 #define HEARTBEAT_MS 1000
+#define LOOK_MS 100 /* for new leaderships; a node of a cluster has a turn as often */
 /* Hints within a gap leave together, so that a watcher is woken, and reads, once for all of them. The first hint after
  * a pause goes at once. The gap grows with the hints that left last, since a long one saves little where few come. */
 #define GAP_MS_PER_HINT 2
@@ -29,6 +30,7 @@ struct hints {
     uint64_t epoch;
     uint64_t heartbeat_seq;
     uint64_t heartbeat_ms;
+    uint64_t look_ms; /* when it last looked for new leaderships */
     uint64_t sent_ms; /* the last time that changes were told */
     uint64_t gap_ms;  /* until the next time */
     int64_t led;      /* shards, when leadership was last looked at */
@@ -113,6 +115,22 @@ static void leadership_check(struct hints *h)
     metric_set(&metric_led, led);
 }
 
+/* After a failover the new epoch must not wait for the next heartbeat. */
+static bool has_new_leadership(struct hints *h, uint64_t now_ms)
+{
+    if (now_ms - h->look_ms < LOOK_MS) {
+        return false;
+    }
+    h->look_ms = now_ms;
+    for (uint32_t i = 0; i < node_n_shards(h->node); i++) {
+        uint64_t term;
+        if (!h->at[i].led && volume_leads(h->node->volume, (struct shard_id){i}, &term)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Repeats the latest hint of each shard that changed lately, then the node's own: a subscriber that missed one learns
  * it within a second. */
 static void heartbeats_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
@@ -148,7 +166,7 @@ static void changes_publish(struct hints *h, struct rpc_server *to, uint64_t now
 void hints_publish(struct hints *h, struct rpc_server *to, uint64_t now_ms)
 {
     changes_publish(h, to, now_ms);
-    if (now_ms - h->heartbeat_ms >= HEARTBEAT_MS) {
+    if (now_ms - h->heartbeat_ms >= HEARTBEAT_MS || has_new_leadership(h, now_ms)) {
         leadership_check(h);
         heartbeats_publish(h, to, now_ms);
     }
