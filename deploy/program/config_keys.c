@@ -514,8 +514,7 @@ const struct config_key config_keys[] = {
           "The most that storage nodes keep of that history for each shard. A message takes 150 to 500 bytes."),
     MS("relay.lease", relay_lease_ms, "5 min", SECOND, 15 * MINUTE,
        "How long mail that a relay has taken is given to no other. Mail of a relay whose machine or pod is lost is "
-       "this late, and up "
-       "to a quarter more."),
+       "this late, and up to a quarter more."),
     MS("relay.connect_timeout", relay_connect_timeout_ms, "30 s", 100, 10 * MINUTE,
        "Time limit for connecting to another mail server."),
     MS("relay.timeout", relay_timeout_ms, "5 min", 100, 20 * MINUTE,
