@@ -150,6 +150,7 @@ measure_load() {
   local server=$1 work arguments used
   read -ra work <<<"$(row_work_at "$server")"
   read -ra arguments <<<"$row_args"
+  sync -f "$data" # what the last server has left unwritten would delay this one's flushes
   attempt "$load" "${work[@]}" --domain "$domain" --seconds "$seconds" --warm $(($2 == 1)) "${arguments[@]}" \
     --cgroup "$(cgroup_of "$server")"
   used=$(cpu_us_of "$server")
