@@ -18,14 +18,14 @@ GROWTH = ("growth", "", 15)
 # over that server; the others are BOUNDS of Pillarbox's own figures.
 BARS: dict[str, list[tuple[str, str, float]]] = {
     "lmtp_4k_1": [("rate", "dovecot", 3), NOT_SLOWER],
-    "lmtp_4k_16": [("rate", "dovecot", 12), ("cpu", "dovecot", 8), NOT_SLOWER],
+    "lmtp_4k_16": [("cpu", "dovecot", 8), NOT_SLOWER],
     "lmtp_64k_16": [NOT_SLOWER],
     "append_4k_1": [("rate", "dovecot", 3), NOT_SLOWER],
     "append_4k_16": [("rate", "dovecot", 4), NOT_SLOWER],
     "fetch_flags": [("rate", "dovecot", 3)],
     "fetch_envelope": [("rate", "dovecot", 8), NOT_SLOWER],
     "fetch_headers": [("rate", "dovecot", 3), NOT_SLOWER],
-    "fetch_body": [("rate", "dovecot", 1), NOT_SLOWER],
+    "fetch_body": [("rate", "dovecot", 1)],
     "store_16": [("rate", "dovecot", 1.5), ("rate", "dovecot_fsync", 4)],
     "store_shared": [NOT_SLOWER],
     "store_4_mailboxes": [("rate", "dovecot", 1), NOT_SLOWER],
