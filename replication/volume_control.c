@@ -1,7 +1,9 @@
 /* Control calls, between turns: leadership, configuration, status, and the copies that backups pull. */
 #include <string.h>
 
+#include "replication/raft/raft_silence.h"
 #include "replication/volume_run.h"
+#include "replication/volume_silence.h"
 
 static struct group *running_group(struct volume *v, struct shard_id shard)
 {
@@ -62,6 +64,12 @@ enum err volume_status(struct volume *v, struct shard_id shard, struct volume_st
         out->match[i] = raft_driver_match(g->raft, out->servers[i].node);
     }
     return OK;
+}
+
+uint64_t volume_answered_ms(struct volume *v, struct shard_id shard, struct node_id server)
+{
+    struct group *g = running_group(v, shard);
+    return g != NULL && raft_driver_leads(g->raft) ? raft_driver_answered_ms(g->raft, server) : 0;
 }
 
 void volume_pull(struct volume *v, struct volume_pull *p)

@@ -1,6 +1,7 @@
 /* The state of a Raft server, which the driver's caller may read between steps. */
 #include "proto/base/minmax.h"
 #include "replication/raft/raft_driver_internal.h"
+#include "replication/raft/raft_silence.h"
 
 uint64_t raft_driver_deadline_ms(const struct raft_driver *d)
 {
@@ -26,6 +27,11 @@ static struct raft_answer last_answer(const struct raft_driver *d, uint64_t serv
         }
     }
     return (struct raft_answer){.at_ms = 0};
+}
+
+uint64_t raft_driver_answered_ms(const struct raft_driver *d, struct node_id server)
+{
+    return u64_max(last_answer(d, server.v).at_ms, d->led_from_ms);
 }
 
 uint64_t raft_unanswered_since_ms(const struct raft_driver *d)

@@ -21,6 +21,8 @@ ROUNDS = 3
 FAILOVER_S = 0.5
 EPOCH_S = 0.7  # until frontends are told to look for the hints that they have missed
 RESETS = 8
+SILENT_S = 3  # shorter than a link lasts
+STEADY_S = 8  # of the 10 s that a node must be in touch
 NODES = (1, 2, 3)
 
 
@@ -79,7 +81,26 @@ def main() -> None:
         time.sleep(1)  # the metric is set once a second
         assert not release or elections() == before
 
-    c.tell(USERS, a_dead_process_is_replaced_at_once, resets_of_a_leaders_links_begin_no_election)
+    def a_node_that_was_silent_waits_before_it_leads_again() -> None:
+        node = c.leader()
+
+        def others_lead_all() -> bool:
+            return total("pillarbox_shards_led", set(NODES) - {node}) == SHARDS + 1
+
+        for _ in range(2):  # the second time it leads nothing, and its wait must begin again
+            c.run("pause", str(node))
+            try:
+                time.sleep(SILENT_S)
+                eventually(others_lead_all, "the elections")
+            finally:
+                c.run("resume", str(node))
+            time.sleep(STEADY_S - SILENT_S)
+        time.sleep(SILENT_S)
+        assert not release or others_lead_all()
+        eventually(lambda: not others_lead_all(), "the return of its leaderships")
+
+    c.tell(USERS, a_dead_process_is_replaced_at_once, resets_of_a_leaders_links_begin_no_election,
+           a_node_that_was_silent_waits_before_it_leads_again)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "replication/volume_silence.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
@@ -19,6 +20,7 @@
 /* The same while its name does not lead to it. That is longer than DNS caches keep an old address, which is all that
  * older frontends know. */
 #define STEADY_BY_IP_MS 60000
+#define SILENT_MS 1000 /* an election timeout: a leader that is silent for so long may be replaced */
 #define TRANSFER_MS 10000
 #define NEW_LEADER_MS 2000 /* the leader before may be stopping, and must not get the shard back */
 #define TRANSFERS_MAX 8    /* a run */
@@ -40,7 +42,9 @@ struct seen {
 
 struct reached {
     struct node_id id;
-    uint64_t since_ms; /* UINT64_MAX: it is not */
+    uint64_t since_ms;       /* UINT64_MAX: it is not */
+    uint64_t answered_ms;    /* in this run: its last answer as a voter of any group led here; 0: it is none */
+    uint64_t steady_from_ms; /* after it was silent */
 };
 
 struct groups {
@@ -154,7 +158,7 @@ static void reached_follow_table(struct groups *g)
         while (at < n_before && g->before[at].id.v < id.v) {
             at++;
         }
-        g->reached[i] = (struct reached){id, UINT64_MAX};
+        g->reached[i] = (struct reached){.id = id, .since_ms = UINT64_MAX};
         if (at < n_before && g->before[at].id.v == id.v) {
             g->reached[i] = g->before[at];
         }
@@ -170,8 +174,33 @@ static void check_nodes(struct groups *g, uint64_t now_ms)
         struct placement_node *n = &g->source.nodes[i];
         const uint64_t since_ms = g->reached[i].since_ms = reached_since(g, &g->reached[i], now_ms);
         n->up = up_for(since_ms, now_ms, UP_MS);
-        n->steady = up_for(since_ms, now_ms, STEADY_BY_IP_MS) || up_for(since_ms, now_ms, steady_ms(g, n->id));
+        n->steady = now_ms >= g->reached[i].steady_from_ms &&
+                    (up_for(since_ms, now_ms, STEADY_BY_IP_MS) || up_for(since_ms, now_ms, steady_ms(g, n->id)));
         n->ailing = conditions_get(g->cluster->conditions, n->id).ailing;
+    }
+}
+
+static void note_answers(struct groups *g, struct shard_id shard, const struct volume_status *st)
+{
+    for (size_t i = 0; i < st->n_servers; i++) {
+        const struct placement_node *n = placement_node_find(&g->source.table, st->servers[i].node);
+        if (n != NULL && n->id.v != g->node->self.v && st->servers[i].role == RAFT_ROLE_VOTER) {
+            struct reached *r = &g->reached[n - g->source.nodes];
+            r->answered_ms = u64_max(r->answered_ms, volume_answered_ms(g->node->volume, shard, n->id));
+        }
+    }
+}
+
+/* A node that answers in none of its groups waits like one whose link was down, from the next run on. Silence counts
+ * until the run was due: if this thread is late, answers may be waiting for it. */
+static void check_silence(struct groups *g, uint64_t due_ms, uint64_t now_ms)
+{
+    for (size_t i = 0; i < g->n_reached; i++) {
+        struct reached *r = &g->reached[i];
+        if (r->answered_ms != 0 && r->answered_ms + SILENT_MS <= due_ms) {
+            r->steady_from_ms = now_ms + RUN_MS + STEADY_MS;
+        }
+        r->answered_ms = 0;
     }
 }
 
@@ -217,6 +246,7 @@ static void run_group(struct groups *g, struct shard_id shard, uint64_t now_ms)
         __atomic_store_n(&g->led[shard.v], false, __ATOMIC_RELAXED);
         return;
     }
+    note_answers(g, shard, &st);
     if (!g->led[shard.v]) {
         g->transfer_ms[shard.v] = u64_max(g->transfer_ms[shard.v], now_ms + NEW_LEADER_MS);
     }
@@ -241,6 +271,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     if (now_ms < g->next_ms) {
         return g->next_ms - now_ms;
     }
+    const uint64_t due_ms = g->next_ms;
     g->next_ms = now_ms + RUN_MS;
     g->transfers = 0;
     g->changes = 0;
@@ -252,6 +283,7 @@ uint64_t groups_run(struct groups *g, uint64_t now_ms)
     for (uint32_t i = 0; i < node_n_shards(g->node); i++) {
         run_group(g, (struct shard_id){i}, now_ms);
     }
+    check_silence(g, due_ms, now_ms);
     if (g->changes > 0) {
         log_info("placement.change", "groups of shards led here take their next step to what the node table wants",
                  LOG_U64("groups", g->changes));

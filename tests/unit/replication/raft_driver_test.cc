@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "replication/raft/lease.h"
 #include "replication/raft/message.h"
+#include "replication/raft/raft_silence.h"
 
 namespace
 {
@@ -539,6 +540,36 @@ TEST_F(Group, OneChangeAtATime)
     EXPECT_FALSE(raft_driver_changing(l->d));
     struct raft_server_info in_force[RAFT_SERVERS_MAX];
     EXPECT_EQ(raft_driver_servers(l->d, in_force), 2u);
+}
+
+TEST_F(Group, AnIdleLeaderKnowsWhichFollowerIsSilent)
+{
+    start_three();
+    run(8000);
+    Server *l = leader();
+    const struct node_id silent = {l->id % 3 + 1};
+    const struct node_id other = {silent.v % 3 + 1};
+    const uint64_t cut_ms = now;
+    isolated = silent.v;
+    run(1000);
+    EXPECT_LE(raft_driver_answered_ms(l->d, silent), cut_ms);
+    EXPECT_GE(raft_driver_answered_ms(l->d, other), now - 700);
+    isolated = 0;
+    run(1000);
+    EXPECT_GE(raft_driver_answered_ms(l->d, silent), now - 700);
+}
+
+TEST_F(Group, ANewLeaderCountsSilenceFromItsElection)
+{
+    start_three();
+    run(8000);
+    const uint64_t cut_ms = now;
+    isolated = leader()->id;
+    run(20000);
+    Server *l = leader();
+    ASSERT_NE(l, nullptr);
+    EXPECT_GT(raft_driver_answered_ms(l->d, {isolated}), cut_ms);
+    EXPECT_LT(raft_driver_answered_ms(l->d, {isolated}), now - ELECTION_MS);
 }
 
 TEST_F(Group, NoChangeBeforeAnEntryOfTheLeadersTermIsCommitted)
