@@ -190,9 +190,10 @@ static struct date date_read(struct slice text)
     return d;
 }
 
+/* A leap second counts as the second before it, so it stays in its day. */
 static int64_t date_unix_s(const struct date *d)
 {
-    int64_t of_day = (int64_t)d->hour * 3600 + d->minute * 60 + d->second;
+    int64_t of_day = (int64_t)d->hour * 3600 + d->minute * 60 + d->second - (d->second == 60);
     return calendar_days(d->year, d->month + 1, d->day) * DAY_S + of_day - (int64_t)d->zone_min * 60;
 }
 
@@ -213,8 +214,7 @@ enum err msg_moment_parse(struct slice text, struct msg_moment *out)
     if (!is_valid(&d) || !d.has_time) {
         return ERR_INVAL;
     }
-    bool leap_second = d.second == 60;
-    struct msg_moment moment = {date_unix_s(&d) - leap_second, (int16_t)d.zone_min, leap_second};
+    struct msg_moment moment = {date_unix_s(&d), (int16_t)d.zone_min, d.second == 60};
     /* The hour 24, and February 29 of a common year, have become another day. */
     if (msg_moment_calendar(moment).day != d.day) {
         return ERR_INVAL;

@@ -50,6 +50,14 @@ TEST(Date, ReadsObsoleteAndCommonForms)
     EXPECT_EQ(1700559306, date("21 Nov 23 09:35:06 +0000"));
 }
 
+TEST(Date, KeepsALeapSecondInItsDay)
+{
+    EXPECT_EQ(1483228799, date("31 Dec 2016 23:59:59 +0000"));
+    EXPECT_EQ(1483228799, date("31 Dec 2016 23:59:60 +0000"));
+    EXPECT_EQ(1483228799, date("1 Jan 2017 00:59:60 +0100"));
+    EXPECT_EQ(1483228800, date("1 Jan 2017 00:00:00 +0000"));
+}
+
 TEST(Date, RefusesWhatIsNoDate)
 {
     for (const char *s :
