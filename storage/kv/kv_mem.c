@@ -174,7 +174,7 @@ static uint64_t mem_last_commit(struct kv *base)
 
 static enum err mem_begin_since(struct kv *base, uint64_t commit, struct kv_txn **out)
 {
-    ASSERT(commit <= kv_of(base)->commits);
+    ASSERT(commit <= kv_of(base)->commits + 1); /* the next one may be under way, or have failed */
     return mem_begin(base, false, out);
 }
 
