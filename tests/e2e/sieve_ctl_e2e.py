@@ -185,7 +185,7 @@ class SieveCtl(QueueCase):
         self.server.add_user("ann@old.test")
         self.install("old.test", b'require ["include"]; include :global "lists";', "before")
         self.install("old.test", b"keep;", "unused")
-        self.install("*", LISTS, "lists")
+        self.sieve("put", "*", "--name", "lists", stdin=LISTS)  # waits: earlier deliveries have had the cluster's scripts cached
         self.addCleanup(self.sieve, "delete", "*", "lists", "--no-wait")
         self.assertEqual((self.names("old.test"), self.names("*")), (["before*", "unused"], ["lists"]))
         self.assertEqual(self.sieve("get", "*").stdout, LISTS)
