@@ -57,6 +57,7 @@ TEST(OutcomeSim, EachIsDoneExactlyOnceWhileAccountsMoveAndMailboxesFillUp)
         o.quota_per_min = 120;
         o.crash_per_min = o.transfer_per_min = 10;
         o.call_loss_percent = 3;
+        o.discard_percent = 30;
         return o;
     });
     for (const char *what :
