@@ -9,34 +9,12 @@
 #include "replication/raft/lease.h"
 #include "replication/raft/message.h"
 #include "replication/raft/raft_silence.h"
+#include "sole_configuration.h"
 
 namespace
 {
 
-constexpr struct node_id NODE = {7};
-
-std::string sole()
-{
-    struct buf b;
-    buf_init(&b, 1000);
-    const struct raft_server_info self = {NODE, RAFT_ROLE_VOTER};
-    EXPECT_EQ(raft_configuration_put(&self, 1, &b), OK);
-    std::string s(reinterpret_cast<const char *>(buf_slice(&b).p), b.len);
-    buf_fini(&b);
-    return s;
-}
-
 struct raft_driver_update update; /* of the last step */
-
-/* As the volume asks: ERR_CORRUPT, or whether the node is the only voter. */
-enum err check(const void *p, size_t n, struct node_id node, bool *out_sole)
-{
-    struct raft_server_info servers[RAFT_SERVERS_MAX];
-    size_t count = 0;
-    enum err e = raft_configuration_get(slice_make(p, n), servers, &count);
-    *out_sole = e == OK && raft_configuration_is_sole(servers, count, node);
-    return e;
-}
 
 struct raft_driver *make()
 {
@@ -169,36 +147,6 @@ TEST(RaftDriver, OutOfMemoryAtAnyPlaceOfAStartIsReportedAndLeaksNothing)
         }
         EXPECT_GT(nth, 5u);
     }
-}
-
-TEST(RaftConfiguration, OnlyTheOwnNodeAsOnlyVoterIsSole)
-{
-    std::string conf = sole();
-    bool is_sole = false;
-    struct node_id other = {8};
-    ASSERT_EQ(check(conf.data(), conf.size(), NODE, &is_sole), OK);
-    EXPECT_TRUE(is_sole);
-    ASSERT_EQ(check(conf.data(), conf.size(), other, &is_sole), OK);
-    EXPECT_FALSE(is_sole);
-}
-
-TEST(RaftConfiguration, RefusesEveryTruncationAndSurvivesEveryFlippedBit)
-{
-    std::string conf = sole();
-    bool is_sole = false;
-    size_t meaningful = 1 + 8 + 8 + 2 + 1; /* format, count, id, "7", role; the rest is padding */
-    for (size_t n = 0; n < meaningful; n++) {
-        std::vector<uint8_t> cut(conf.begin(), conf.begin() + static_cast<long>(n));
-        EXPECT_EQ(check(cut.data(), n, NODE, &is_sole), ERR_CORRUPT) << n;
-    }
-    for (size_t bit = 0; bit < conf.size() * 8; bit++) {
-        std::vector<uint8_t> flipped(conf.begin(), conf.end());
-        flipped[bit / 8] ^= static_cast<uint8_t>(1 << bit % 8);
-        enum err e = check(flipped.data(), flipped.size(), NODE, &is_sole);
-        EXPECT_TRUE(e == OK || e == ERR_CORRUPT);
-    }
-    conf += std::string(8, '\0');
-    EXPECT_EQ(check(conf.data(), conf.size(), NODE, &is_sole), ERR_CORRUPT);
 }
 
 /* --- several servers --- */
