@@ -246,6 +246,7 @@ class Leases(ProxyCase):
     def stopped(self, process):
         os.kill(process.pid, signal.SIGSTOP)
         self.addCleanup(os.kill, process.pid, signal.SIGCONT)
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)  # its threads run on for a moment
 
     def test_a_session_outlives_its_lease_only_while_storage_answers(self):
         user = self.remote_user("alice")
