@@ -20,7 +20,7 @@ class Cold(case.ServerCase):
 
     def misses(self):
         text = self.server.get("/metrics")[1]
-        return [int(re.search(rf"^pillarbox_store_{who}_misses_total (\d+)", text, re.M)[1]) for who in ("writer", "prefetch")]
+        return [sum(map(int, re.findall(rf"^pillarbox_store_{who}_misses_total (\d+)", text, re.M))) for who in ("writer", "prefetch")]
 
     def restart_without_page_cache(self):
         for p in reversed(self.server.processes):
