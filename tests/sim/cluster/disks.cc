@@ -535,7 +535,8 @@ void Disks::look_at_damaged(Node *n)
     } else if (world_->now() % LOOK_MS == 0 && has_healed(n, &why)) {
         count(n);
         n->damaged = n->diverges = d.is_rolled_back = false;
-        d.hit.clear();
+        /* The volume's own rows stay listed: a wrong bit in a row's check of its key shows only with a second one. */
+        d.hit.erase(d.hit.lower_bound(std::string("\0\0\0\1", KEY_REPLICA_BYTES)), d.hit.end());
         d.scrubbing = false; /* it may have counted some of the damage */
         world_->counts.healed++;
     }
