@@ -126,14 +126,15 @@ TEST(ClusterSim, FollowersThatAreAlwaysBehindGoOnConfirming)
     o.crash_per_min = o.cut_per_min = o.partition_per_min = o.full_per_min = o.transfer_per_min = o.loss_percent = 0;
     o.ops_per_s = 400;
     o.body_max = 100;
-    o.prefetch_ms = 80;
+    o.prefetch_ms = 160;
+    o.delay_ms = 1;
     cluster::Toy w(1, o);
     for (auto &n : w.nodes) {
         n->checksums = true;
     }
     w.begin();
     w.step_ms(1000);
-    for (int i = 0; i < 16; i++) {
+    for (int i = 0; i < 32; i++) {
         w.step_ms(250);
         EXPECT_LT(w.nodes[0]->unanswered(), 100u) << "after " << i * 250 << " ms";
     }
