@@ -1,4 +1,6 @@
 /* In a file, a key with a wrong bit stays in its place, out of order. A kv_mem would sort it. */
+#include <thread>
+
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
 #include "repair_fixture.h"
@@ -85,6 +87,19 @@ class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
             return volume_scrub_step(nodes[2]->volume, &s, 10000) == ERR_CORRUPT || s.done || nodes[2]->broken;
         }));
     }
+    /* On a thread of its own, as in a node: it then reads the latest commits from memory. */
+    void try_scrub_beside_hidden_commits()
+    {
+        struct volume_scrub s = {};
+        enum err e = OK;
+        s.shard = SHARD;
+        for (int i = 0; i < 100 && e != ERR_CORRUPT && !s.done && !nodes[2]->broken; i++) {
+            store("mail", pattern(100, 0));
+            std::thread([&] { e = volume_scrub_step(nodes[2]->volume, &s, 300000); }).join();
+            run(50);
+        }
+        EXPECT_TRUE(e == ERR_CORRUPT || s.done || nodes[2]->broken);
+    }
     /* Node 2 then stops, as a program would. */
     bool has_damaged_structure()
     {
@@ -110,7 +125,11 @@ TEST_P(LmdbKeys, ARowWithAWrongBitInItsKeyIsHealedWhileMailComes)
         SCOPED_TRACE("bit " + std::to_string(bit) + " of " + testing::PrintToString(key));
         file->flip(node + 8, bit);
         deliver_some(rng_below(&rng, 2) * rng_below(&rng, 8));
-        try_scrub();
+        if (i % 2 == 0) {
+            try_scrub();
+        } else {
+            try_scrub_beside_hidden_commits();
+        }
         if (has_damaged_structure()) {
             return; /* a split has copied the key into a branch */
         }
