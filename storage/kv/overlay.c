@@ -30,7 +30,7 @@ struct overlay_cursor {
     size_t n;      /* when there were so many in all */
     enum base_side side;
     bool has_base;   /* false: there is no row on that side */
-    bool is_ordered; /* the base's row is in order with the one beyond it */
+    bool is_ordered; /* the base's row is known to be in its place */
     struct slice base_key;
     struct slice base_value;
 };
@@ -129,19 +129,36 @@ static enum err base_turn(struct overlay_cursor *c, enum way way)
     return base_moved(c, way, base_move(c, way, &c->base_key, &c->base_value));
 }
 
-static enum err base_check_order(struct overlay_cursor *c, enum way way)
+/* The key beside the base's row; empty: there is none. The cursor stays. */
+static enum err base_peek(struct overlay_cursor *c, enum way way, struct slice *out_key)
 {
-    struct slice key;
+    struct slice same;
     struct slice value;
-    const enum err e = base_move(c, way, &key, &value);
+    const enum err e = base_move(c, way, out_key, &value);
     if (e != OK && e != ERR_NOTFOUND) {
         return e;
     }
-    c->is_ordered = e == ERR_NOTFOUND || key_order(key, c->base_key) * way > 0;
-    if (e == ERR_NOTFOUND && way == BACKWARD) {
-        return kv_cursor_seek(c->base, key_before_all(), &key, &value);
+    if (e == ERR_NOTFOUND) {
+        *out_key = slice_make("", 0);
     }
-    return base_move(c, way == FORWARD ? BACKWARD : FORWARD, &key, &value);
+    if (e == ERR_NOTFOUND && way == BACKWARD) {
+        return kv_cursor_seek(c->base, key_before_all(), &same, &value);
+    }
+    return base_move(c, -way, &same, &value);
+}
+
+/* Of two rows that are out of order, the base's is the wrong one if the rows on its two sides are in order. */
+static enum err base_check_order(struct overlay_cursor *c, enum way way)
+{
+    struct slice beyond;
+    struct slice behind;
+    TRY(base_peek(c, way, &beyond));
+    c->is_ordered = beyond.n == 0 || key_order(beyond, c->base_key) * way > 0;
+    if (!c->is_ordered) {
+        TRY(base_peek(c, -way, &behind));
+        c->is_ordered = behind.n > 0 && key_order(beyond, behind) * way <= 0;
+    }
+    return OK;
 }
 
 /* --- merging --- */

@@ -219,4 +219,27 @@ TEST_F(Overlay, AHiddenRowDoesNotComeBeforeADamagedKeyThatMisleadsASearch)
     }
 }
 
+TEST_F(Overlay, ASoundRowBesideADamagedKeyDoesNotComeBeforeAHiddenOne)
+{
+    struct kv_txn *t;
+    struct kv_cursor *c;
+    struct slice k;
+    struct slice v;
+    for (const char *key : {"d-key", "h-key", "l-key", "p-key"}) {
+        put(kv, key, "1");
+    }
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    ASSERT_EQ(kv_put(t, str("e"), str("2")), OK);
+    ASSERT_EQ(kv_commit_durable(t), OK);
+    damage("l-key", 'a');
+    t = begin_elsewhere();
+    ASSERT_EQ(kv_cursor_open(t, &c), OK);
+    for (const char *key : {"d-key", "e", "h-key", "a-key"}) {
+        EXPECT_EQ(kv_cursor_next(c, &k, &v), OK);
+        EXPECT_EQ(text(k), key);
+    }
+    kv_cursor_close(c);
+    kv_abort(t);
+}
+
 } // namespace
