@@ -153,6 +153,9 @@ struct volume_status {
 };
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err volume_status(struct volume *v, struct shard_id shard, struct volume_status *out);
+/* When another server of the shard last answered this node as its leader, on the monotonic clock; if it has not, when
+ * this node began to lead. 0: the shard is not led here. A link outlasts seconds of silence, so only this shows it. */
+uint64_t volume_answered_ms(struct volume *v, struct shard_id shard, struct node_id server);
 
 /* From now on the volume has its pages read on other threads (group_prefetch.h), or with a NULL `submit` not. */
 void volume_prefetch_by(struct volume *v, struct repl_prefetcher by);

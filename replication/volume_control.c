@@ -1,9 +1,7 @@
 /* Control calls, between turns: leadership, configuration, status, and the copies that backups pull. */
 #include <string.h>
 
-#include "replication/raft/raft_silence.h"
 #include "replication/volume_run.h"
-#include "replication/volume_silence.h"
 
 static struct group *running_group(struct volume *v, struct shard_id shard)
 {

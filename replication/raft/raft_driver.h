@@ -120,6 +120,8 @@ MUST_CHECK enum err raft_driver_transfer(struct raft_driver *d, uint64_t now_ms,
 void raft_driver_inflight_max(struct raft_driver *d, unsigned entries);
 /* How far a server is known to hold the leader's log. 0: unknown, or this one does not lead. */
 uint64_t raft_driver_match(const struct raft_driver *d, struct node_id server);
+/* When another server last answered this leader; if it has not in this term, when this one began to lead. */
+uint64_t raft_driver_answered_ms(const struct raft_driver *d, struct node_id server);
 
 /* The first entry that a server which has answered since since_ms is not known to hold, of those that need none
  * before `first`. UINT64_MAX: no such server, or this one does not lead. */

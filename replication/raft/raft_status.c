@@ -1,7 +1,6 @@
 /* The state of a Raft server, which the driver's caller may read between steps. */
 #include "proto/base/minmax.h"
 #include "replication/raft/raft_driver_internal.h"
-#include "replication/raft/raft_silence.h"
 
 uint64_t raft_driver_deadline_ms(const struct raft_driver *d)
 {

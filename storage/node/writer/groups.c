@@ -7,7 +7,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
-#include "replication/volume_silence.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"

@@ -8,7 +8,6 @@
 #include "proto/base/mem.h"
 #include "replication/raft/lease.h"
 #include "replication/raft/message.h"
-#include "replication/raft/raft_silence.h"
 #include "sole_configuration.h"
 
 namespace
