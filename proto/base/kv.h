@@ -38,6 +38,13 @@ struct kv_stat {
     uint64_t free_pages; /* reusable inside the file */
 };
 
+/* Says whether the key of the row at a cursor is undamaged. The cursor stays. way: 1 if the row was reached forwards,
+ * -1 if backwards. */
+struct kv_key_check {
+    enum err (*run)(void *ctx, struct kv_cursor *c, struct slice key, struct slice value, int way, bool *out_sound);
+    void *ctx;
+};
+
 struct kv_ops {
     enum err (*begin)(struct kv *kv, bool write, struct kv_txn **out);
     /* A read transaction that has at least the commits up to this number, as far as they are made. Reading is a little
@@ -60,6 +67,8 @@ struct kv_ops {
     /* The numbers of commits ascend from 1 while the store is open. */
     uint64_t (*last_commit)(struct kv *kv);
     void (*abort)(struct kv_txn *t);
+    /* For a transaction that decides by rows which its caller does not get (storage/kv/overlay.h). May be NULL. */
+    void (*check_keys)(struct kv_txn *t, struct kv_key_check check);
     enum err (*get)(struct kv_txn *t, struct slice key, struct slice *out_value);
     /* Insert or replace. reserve: *out_p gets value_n writable bytes (valid until the next write), nothing is copied.
      */
@@ -138,6 +147,12 @@ static inline uint64_t kv_last_commit(struct kv *kv)
 static inline void kv_abort(struct kv_txn *t)
 {
     t->ops->abort(t);
+}
+static inline void kv_check_keys(struct kv_txn *t, struct kv_key_check check)
+{
+    if (t->ops->check_keys != NULL) {
+        t->ops->check_keys(t, check);
+    }
 }
 static inline MUST_CHECK enum err kv_get(struct kv_txn *t, struct slice k, struct slice *out)
 {

@@ -159,6 +159,22 @@ static enum err move_back(struct kv_cursor *c, const struct stored_row *r, enum 
     return move(c, way == FORWARD ? BACKWARD : FORWARD, &same);
 }
 
+enum err checked_key_is_sound(void *ctx, struct kv_cursor *c, struct slice key, struct slice bytes, int way,
+                              bool *out_sound)
+{
+    const struct checked_txn *t = ctx;
+    const struct stored_row r = {key, bytes};
+    struct stored_row beyond;
+    bool found;
+    if (!row_is_chunk(key)) {
+        *out_sound = !checked_has_trailer(t, key) || row_key_is_sound(&r);
+        return OK;
+    }
+    TRY(row_optional(move(c, way, &beyond), &found));
+    *out_sound = !found || follows(beyond.key, key, way) || may_skip(t, beyond.key);
+    return move_back(c, &r, way, found);
+}
+
 /* Whether the row at the cursor is in order with the one beyond it. The cursor stays. */
 static enum err check_beyond(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r, enum direction way)
 {

@@ -84,6 +84,9 @@ MUST_CHECK enum err checked_result(struct checked_txn *t, struct slice key, enum
 MUST_CHECK enum err checked_find(struct checked_txn *t, struct slice key, struct stored_row *out);
 /* Notes the row at which a cursor of the wrapped store stands. Returns ERR_CORRUPT. */
 enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r);
+/* The kv_key_check of a transaction, which is ctx. It notes nothing. */
+MUST_CHECK enum err checked_key_is_sound(void *ctx, struct kv_cursor *c, struct slice key, struct slice bytes, int way,
+                                         bool *out_sound);
 /* Gives the pending value its trailer, as it is now. Returns its crc. */
 uint32_t checked_seal(const struct checked_pending *p);
 

@@ -243,6 +243,7 @@ static enum err txn_commit(struct kv_txn *t)
 static const struct kv_ops txn_ops = {
     .commit = txn_commit,
     .abort = txn_abort,
+    .check_keys = overlay_check_keys,
     .get = overlay_get,
     .cursor_open = overlay_cursor_open,
     .cursor_close = overlay_cursor_close,
@@ -263,7 +264,7 @@ static enum err txn_new(struct hidden_log *log, struct kv_txn *snapshot, struct 
         return ERR_NOMEM;
     }
     __atomic_add_fetch(&log->refs, 1, __ATOMIC_RELAXED);
-    *t = (struct hidden_txn){{{&txn_ops, snapshot->kv}, snapshot, x->changes, x->n}, log, x};
+    *t = (struct hidden_txn){{{&txn_ops, snapshot->kv}, snapshot, x->changes, x->n, {NULL, NULL}}, log, x};
     *out = &t->overlay.txn;
     return OK;
 }

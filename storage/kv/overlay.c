@@ -1,8 +1,8 @@
 /* A cursor merges the rows of the base with the changes. A change replaces the base's row of the same key.
  *
  * A damaged key leads a search of the base astray, and the caller finds that out by checking the rows beside the place
- * (replication/log/kv_checked.h). A change must not come between them and the caller. So a row of the base that is out
- * of order is given before any change. */
+ * (replication/log/kv_checked.h). A change must not come between them and the caller. So a row of the base whose key
+ * fails the caller's check is given before any change, and no change replaces it. */
 #include "storage/kv/overlay.h"
 
 #include "proto/base/mem.h"
@@ -29,8 +29,8 @@ struct overlay_cursor {
     size_t upto;   /* and with its own, if it is one, */
     size_t n;      /* when there were so many in all */
     enum base_side side;
-    bool has_base;   /* false: there is no row on that side */
-    bool is_ordered; /* the base's row is known to be in its place */
+    bool has_base; /* false: there is no row on that side */
+    bool is_sound; /* the key of the base's row has passed the check */
     struct slice base_key;
     struct slice base_value;
 };
@@ -70,6 +70,11 @@ size_t overlay_search(const struct overlay_change *changes, size_t n, struct sli
     return from;
 }
 
+void overlay_check_keys(struct kv_txn *t, struct kv_key_check check)
+{
+    ((struct overlay *)(void *)t)->check = check;
+}
+
 enum err overlay_get(struct kv_txn *t, struct slice key, struct slice *out_value)
 {
     const struct overlay *o = overlay_of(t);
@@ -91,21 +96,13 @@ static enum err base_moved(struct overlay_cursor *c, enum way side, enum err e)
 {
     c->side = (enum base_side)side;
     c->has_base = e == OK;
-    c->is_ordered = false;
+    c->is_sound = false;
     return e == ERR_NOTFOUND ? OK : e;
 }
 
 static enum err base_seek(struct overlay_cursor *c, struct slice key)
 {
     return base_moved(c, FORWARD, kv_cursor_seek(c->base, key, &c->base_key, &c->base_value));
-}
-
-static enum err base_move(struct overlay_cursor *c, enum way way, struct slice *out_key, struct slice *out_value)
-{
-    if (way == FORWARD) {
-        return kv_cursor_next(c->base, out_key, out_value);
-    }
-    return kv_cursor_prev(c->base, out_key, out_value);
 }
 
 static struct slice key_before_all(void)
@@ -116,49 +113,46 @@ static struct slice key_before_all(void)
 /* To the nearest row on that side of the merged one. */
 static enum err base_turn(struct overlay_cursor *c, enum way way)
 {
-    if (c->side == BASE_UNSOUGHT) {
-        TRY(base_seek(c, c->key));
-        c->side = c->has_base && slice_eq(c->base_key, c->key) ? BASE_AT : BASE_AHEAD;
-    }
     if (c->side == (enum base_side)way) {
         return OK;
     }
-    if (way == FORWARD && !c->has_base) {
+    if (way == BACKWARD) {
+        return base_moved(c, way, kv_cursor_prev(c->base, &c->base_key, &c->base_value));
+    }
+    if (!c->has_base) {
         return base_seek(c, key_before_all());
     }
-    return base_moved(c, way, base_move(c, way, &c->base_key, &c->base_value));
+    return base_moved(c, way, kv_cursor_next(c->base, &c->base_key, &c->base_value));
 }
 
-/* The key beside the base's row; empty: there is none. The cursor stays. */
-static enum err base_peek(struct overlay_cursor *c, enum way way, struct slice *out_key)
+static enum err base_check(struct overlay_cursor *c, enum way way)
 {
-    struct slice same;
-    struct slice value;
-    const enum err e = base_move(c, way, out_key, &value);
-    if (e != OK && e != ERR_NOTFOUND) {
-        return e;
+    const struct kv_key_check *check = &overlay_of(c->cursor.txn)->check;
+    if (c->is_sound || check->run == NULL) {
+        c->is_sound = true;
+        return OK;
     }
-    if (e == ERR_NOTFOUND) {
-        *out_key = slice_make("", 0);
-    }
-    if (e == ERR_NOTFOUND && way == BACKWARD) {
-        return kv_cursor_seek(c->base, key_before_all(), &same, &value);
-    }
-    return base_move(c, -way, &same, &value);
+    return check->run(check->ctx, c->base, c->base_key, c->base_value, way, &c->is_sound);
 }
 
-/* Of two rows that are out of order, the base's is the wrong one if the rows on its two sides are in order. */
-static enum err base_check_order(struct overlay_cursor *c, enum way way)
+/* Seeks the key of a change that a seek has given without the base. The caller has checked no rows beside it, and a
+ * step on that way will not show it the row on the other side. *out_misled: that row, at which the base's cursor then
+ * stands, is damaged. ERR_CORRUPT: a branch page has misled the search. */
+static enum err base_seek_late(struct overlay_cursor *c, enum way way, bool *out_misled)
 {
-    struct slice beyond;
-    struct slice behind;
-    TRY(base_peek(c, way, &beyond));
-    c->is_ordered = beyond.n == 0 || key_order(beyond, c->base_key) * way > 0;
-    if (!c->is_ordered) {
-        TRY(base_peek(c, -way, &behind));
-        c->is_ordered = behind.n > 0 && key_order(beyond, behind) * way <= 0;
+    *out_misled = false;
+    TRY(base_seek(c, c->key));
+    if (c->has_base && slice_eq(c->base_key, c->key)) {
+        c->side = BASE_AT;
+    } else {
+        TRY(base_turn(c, -way));
     }
-    return OK;
+    if (!c->has_base) {
+        return OK;
+    }
+    TRY(base_check(c, -way));
+    *out_misled = !c->is_sound;
+    return c->is_sound && key_order(c->base_key, c->key) * way > 0 ? ERR_CORRUPT : OK;
 }
 
 /* --- merging --- */
@@ -194,9 +188,9 @@ static enum err first_of(struct overlay_cursor *c, const struct overlay_change *
         return OK;
     }
     *out = key_order(overlay_key(change), c->base_key) * way;
-    if (*out < 0 && !c->is_ordered) {
-        TRY(base_check_order(c, way));
-        *out = c->is_ordered ? -1 : 1;
+    if (*out <= 0) {
+        TRY(base_check(c, way));
+        *out = c->is_sound ? *out : 1;
     }
     return OK;
 }
@@ -252,6 +246,14 @@ static enum err step(struct overlay_cursor *c, enum way way, struct slice *out_k
         c->before = c->upto = c->n = o->n;
     } else if (c->n != o->n) {
         changes_seek(c, c->key);
+    }
+    bool misled = false;
+    if (c->side == BASE_UNSOUGHT) {
+        TRY(base_seek_late(c, way, &misled));
+    }
+    if (misled) {
+        c->side = BASE_AT;
+        return arrive(c, c->base_key, c->base_value, out_key, out_value);
     }
     TRY(base_turn(c, way));
     return merge(c, way, way == FORWARD ? c->upto : c->before, out_key, out_value);

@@ -18,6 +18,7 @@ struct overlay {
     struct kv_txn *base;                  /* a read transaction */
     const struct overlay_change *changes; /* in key order, one for each key. Their bytes never move */
     size_t n;
+    struct kv_key_check check; /* run == NULL: the base gives no damaged key */
 };
 
 static inline struct slice overlay_key(const struct overlay_change *c)
@@ -28,6 +29,7 @@ static inline struct slice overlay_key(const struct overlay_change *c)
 /* The number of changes with a smaller key. *out_found: the next one has this key. */
 size_t overlay_search(const struct overlay_change *changes, size_t n, struct slice key, bool *out_found);
 
+void overlay_check_keys(struct kv_txn *t, struct kv_key_check check);
 enum err overlay_get(struct kv_txn *t, struct slice key, struct slice *out_value);
 enum err overlay_cursor_open(struct kv_txn *t, struct kv_cursor **out);
 void overlay_cursor_close(struct kv_cursor *cursor);

@@ -1,9 +1,5 @@
 /* Changes that are laid over a snapshot (storage/kv/overlay.h): hidden commits for readers, and the writes of a dry
  * run. */
-#include <fcntl.h>
-
-#include <fstream>
-#include <iterator>
 #include <map>
 #include <thread>
 
@@ -107,17 +103,6 @@ class Overlay : public testing::Test
         }
         kv_cursor_close(c);
     }
-    /* Changes the first octet of a key in the file. */
-    void damage(const std::string &key, char first)
-    {
-        std::ifstream in(dir.file(), std::ios::binary);
-        const std::string bytes(std::istreambuf_iterator<char>(in), {});
-        const int fd = open(dir.file().c_str(), O_WRONLY);
-        for (size_t at = bytes.find(key); at != std::string::npos; at = bytes.find(key, at + 1)) {
-            EXPECT_EQ(pwrite(fd, &first, 1, static_cast<off_t>(at)), 1);
-        }
-        close(fd);
-    }
     QuickDir dir;
     struct kv *kv = nullptr;
     struct rng rng;
@@ -184,62 +169,6 @@ TEST_F(Overlay, ADryRunIsBounded)
         kv_abort(t);
         kv_abort(snapshot);
     }
-}
-
-/* The caller checks the rows beside a key that is not found. Sound ones would prove that it does not exist. */
-TEST_F(Overlay, AHiddenRowDoesNotComeBeforeADamagedKeyThatMisleadsASearch)
-{
-    for (const char first : {'z', 'a'}) {
-        const std::string tail = std::string("-key-of-") + first;
-        struct kv_txn *t;
-        struct kv_cursor *c;
-        struct slice k;
-        struct slice v;
-        QuickDir fresh;
-        kv_close(kv);
-        std::swap(dir.path, fresh.path);
-        ASSERT_EQ(open_lmdb(dir.file(), &kv, 256 << 20, 1 << 30), OK);
-        for (const char *letter : {"d", "h", "l", "p", "t"}) {
-            put(kv, letter + tail, "1");
-        }
-        ASSERT_EQ(kv_begin(kv, true, &t), OK);
-        ASSERT_EQ(kv_put(t, str("b"), str("2")), OK);
-        ASSERT_EQ(kv_put(t, str("x"), str("2")), OK);
-        ASSERT_EQ(kv_commit_durable(t), OK);
-        damage("l" + tail, first);
-        t = begin_elsewhere();
-        ASSERT_EQ(kv_cursor_open(t, &c), OK);
-        EXPECT_EQ(kv_cursor_seek(c, str((first == 'z' ? "p" : "h") + tail), &k, &v), OK);
-        if (first == 'a') {
-            EXPECT_EQ(kv_cursor_prev(c, &k, &v), OK);
-        }
-        EXPECT_EQ(text(k), first + tail);
-        kv_cursor_close(c);
-        kv_abort(t);
-    }
-}
-
-TEST_F(Overlay, ASoundRowBesideADamagedKeyDoesNotComeBeforeAHiddenOne)
-{
-    struct kv_txn *t;
-    struct kv_cursor *c;
-    struct slice k;
-    struct slice v;
-    for (const char *key : {"d-key", "h-key", "l-key", "p-key"}) {
-        put(kv, key, "1");
-    }
-    ASSERT_EQ(kv_begin(kv, true, &t), OK);
-    ASSERT_EQ(kv_put(t, str("e"), str("2")), OK);
-    ASSERT_EQ(kv_commit_durable(t), OK);
-    damage("l-key", 'a');
-    t = begin_elsewhere();
-    ASSERT_EQ(kv_cursor_open(t, &c), OK);
-    for (const char *key : {"d-key", "e", "h-key", "a-key"}) {
-        EXPECT_EQ(kv_cursor_next(c, &k, &v), OK);
-        EXPECT_EQ(text(k), key);
-    }
-    kv_cursor_close(c);
-    kv_abort(t);
 }
 
 } // namespace
