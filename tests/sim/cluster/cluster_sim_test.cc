@@ -1,7 +1,6 @@
-#include <stdlib.h>
-
 #include <iostream>
 
+#include "../env.hh"
 #include "toy.h"
 
 namespace
@@ -9,11 +8,7 @@ namespace
 
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs more of them, from PB_SIM_FROM; PB_SIM_COUNTS=1
  * says what happened, PB_SIM_TRACE=1 when. */
-uint64_t env(const char *name, uint64_t otherwise)
-{
-    const char *v = getenv(name);
-    return v == nullptr ? otherwise : strtoull(v, nullptr, 10);
-}
+using sim::env;
 
 #ifdef PB_SANITIZE_address
 constexpr uint64_t SEEDS = 8; /* five times as slow */

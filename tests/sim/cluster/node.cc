@@ -302,7 +302,7 @@ void Node::dry_run(uint32_t shard, uint32_t replica,
     kv_abort(snapshot);
 }
 
-/* They pause for one second in four, as on a node whose pages are all in memory at times. */
+/* Dry runs pause for one second in four, as on a node whose pages are all in memory at times. */
 void Node::end_dry_runs(uint64_t until)
 {
     const bool pause = world_->options.prefetch_ms == 0 || (until / 1000 + id) % 4 == 0;

@@ -1,6 +1,7 @@
 /* PB_SIM_SEEDS: how many seeds the faults get. PB_SIM_NODES, PB_SIM_SHARDS: the size of the large cluster. */
 #include <gtest/gtest.h>
 
+#include "../env.hh"
 #include "proto/base/plant.h"
 #include "world.h"
 
@@ -14,12 +15,6 @@ using exchanging::Node;
 using exchanging::World;
 
 constexpr uint64_t SETTLE_MS = 30000;
-
-uint64_t number(const char *name, uint64_t otherwise)
-{
-    const char *text = getenv(name);
-    return text != nullptr ? strtoull(text, nullptr, 10) : otherwise;
-}
 
 const Faults EVERYTHING = {.loss = 100, .crash = 60, .join = 20, .rows = 400, .elections = 300, .directory = 20};
 
@@ -84,7 +79,7 @@ bool is_found(enum plant p)
 
 TEST(Gossip, AllAgreeAfterFaultsAndNoTablesGoBack)
 {
-    for (uint64_t seed = 1; seed <= number("PB_SIM_SEEDS", 6); seed++) {
+    for (uint64_t seed = 1; seed <= sim::env("PB_SIM_SEEDS", 6); seed++) {
         ASSERT_EQ("", small_run(seed)) << "seed " << seed;
     }
 }
@@ -94,7 +89,7 @@ TEST(Gossip, ALargeClusterAgreesAndCostsANodeNoMoreThanASmallOne)
     World small(1, 6, 48);
     ASSERT_LE(small.settle(SETTLE_MS), SETTLE_MS) << small.disagreement();
     const uint64_t small_bytes = idle_bytes(small);
-    World w(1, number("PB_SIM_NODES", 120), static_cast<uint32_t>(number("PB_SIM_SHARDS", 100)));
+    World w(1, sim::env("PB_SIM_NODES", 120), static_cast<uint32_t>(sim::env("PB_SIM_SHARDS", 100)));
     ASSERT_LE(w.settle(SETTLE_MS), SETTLE_MS) << w.disagreement();
     const uint64_t bytes = idle_bytes(w);
     printf("idle bytes a second of the busiest node: %lu of 6, %lu of %zu\n", small_bytes, bytes, w.nodes.size());

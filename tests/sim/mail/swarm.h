@@ -2,19 +2,14 @@
 #ifndef TESTS_SIM_MAIL_SWARM_H
 #define TESTS_SIM_MAIL_SWARM_H
 
-#include <stdlib.h>
-
+#include "../env.hh"
 #include "post.h"
 #include "proto/base/rng.h"
 
 namespace post
 {
 
-inline uint64_t env(const char *name, uint64_t otherwise)
-{
-    const char *v = getenv(name);
-    return v == nullptr ? otherwise : strtoull(v, nullptr, 10);
-}
+using sim::env;
 
 /* Reads under a lease, and clocks that are as bad as the lease allows. */
 inline void lease(PostOptions *o, int drift_percent)

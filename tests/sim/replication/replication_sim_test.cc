@@ -1,5 +1,4 @@
-#include <stdlib.h>
-
+#include "../env.hh"
 #include "toy.h"
 
 namespace
@@ -8,11 +7,7 @@ namespace
 constexpr uint32_t SHARDS = 3;
 
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs more of them. */
-uint64_t env(const char *name, uint64_t otherwise)
-{
-    const char *v = getenv(name);
-    return v == nullptr ? otherwise : strtoull(v, nullptr, 10);
-}
+using sim::env;
 
 TEST(ReplicationSim, SurvivesRandomLoadAndFaults)
 {

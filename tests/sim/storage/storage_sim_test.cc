@@ -1,5 +1,4 @@
-#include <stdlib.h>
-
+#include "../env.hh"
 #include "proto/rpc/level.h"
 #include "world.h"
 
@@ -8,11 +7,7 @@ namespace
 
 /* PB_SIM_SEED=n runs that seed alone; PB_SIM_SEEDS=n runs more of them; PB_SIM_COUNTS=1 says what happened;
  * PB_SIM_STRIDE=n takes every nth place of a fault. */
-uint64_t env(const char *name, uint64_t otherwise)
-{
-    const char *v = getenv(name);
-    return v == nullptr ? otherwise : strtoull(v, nullptr, 10);
-}
+using sim::env;
 
 mail::WorldOptions options_of(uint64_t seed)
 {

@@ -1,0 +1,19 @@
+/* The numbers that a run of a simulator takes from its environment, such as PB_SIM_SEEDS. */
+#ifndef TESTS_SIM_ENV_HH
+#define TESTS_SIM_ENV_HH
+
+#include <stdint.h>
+#include <stdlib.h>
+
+namespace sim
+{
+
+inline uint64_t env(const char *name, uint64_t otherwise)
+{
+    const char *v = getenv(name);
+    return v == nullptr ? otherwise : strtoull(v, nullptr, 10);
+}
+
+} // namespace sim
+
+#endif /* TESTS_SIM_ENV_HH */
