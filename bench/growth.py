@@ -29,6 +29,8 @@ HITS = 10  # unseen messages, and those with \Deleted, whatever the mailbox hold
 SMALL = b"From: a@example.test\r\nSubject: number %d\r\n\r\nHello.\r\n"
 # No thread works for itself while another one is counted.
 QUIET = {"PILLARBOX_STORAGE_TEXT_INDEX": "false"}
+# The housekeeper's rounds over all accounts would fall into any operation, so they are not counted.
+CALLGRIND = ["valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=" + os.devnull, "--toggle-collect=housekeeper_run", "--collect-atstart=yes"]
 
 
 class Sizes(NamedTuple):
@@ -51,18 +53,25 @@ class Count(NamedTuple):
 
 
 class Meter:
-    """Counts the instructions of all threads of a server that runs under callgrind."""
+    """Counts the instructions of a server that runs under callgrind."""
 
     def __init__(self, pid: int) -> None:
         self.pid = pid
-        self.counts = {"start until ready": Count(self.total(), 0, FLAT)}
+        # The first thread opens the store. On a busy machine the others are at background work before the server is seen to be ready.
+        self.counts = {"start until ready": Count(self.threads()[0], 0, FLAT)}
+        self.idle = min(self.rate() for _ in range(4))  # In the first seconds the writer still works for the housekeeper.
+
+    def rate(self) -> float:
         began, before = time.monotonic(), self.total()
         time.sleep(1)
-        self.idle = (self.total() - before) / (time.monotonic() - began)
+        return (self.total() - before) / (time.monotonic() - began)
+
+    def threads(self) -> list[int]:
+        said = subprocess.run(["vgdb", f"--pid={self.pid}", "status", "internal"], capture_output=True, text=True, check=True, timeout=WAIT_S).stdout
+        return [int(count) for count in re.findall(r"(?m)^events-\d+: (\d+)", said)]
 
     def total(self) -> int:
-        said = subprocess.run(["vgdb", f"--pid={self.pid}", "status", "internal"], capture_output=True, text=True, check=True, timeout=WAIT_S).stdout
-        return sum(map(int, re.findall(r"(?m)^events-\d+: (\d+)", said)))
+        return sum(self.threads())
 
     def count(self, name: str, growth: int, operation: Callable[[int], object], times: int = 1) -> None:
         """What can be repeated is counted in two halves, and the cheaper one counts: a checkpoint may fall into one."""
@@ -201,7 +210,7 @@ def measure(program: str, sizes: Sizes) -> dict[str, Count]:
     try:
         user = fill(server.start(), sizes)
         assert server.processes[0].terminate() == 0
-        server.wrapper = ["valgrind", "--quiet", "--tool=callgrind", "--callgrind-out-file=" + os.devnull]
+        server.wrapper = CALLGRIND
         meter = Meter(server.restart().processes[0].process.pid)
         client = Client(server, user)
         mailbox(meter, client, sizes.messages)
