@@ -10,7 +10,7 @@
 #include "bench/load/die.h"
 #include "bench/load/socket.h"
 
-enum { BUFFER_BYTES_MAX = 256 << 20, RECORD_BYTES = 16384 };
+enum { BUFFER_BYTES_MAX = 256 << 20, READ_BYTES = 65536, RECORD_BYTES = 16384 };
 
 /* What a transfer gives in place of a number of bytes. */
 enum { ENDED = 0, WAITS_IN = -1, WAITS_OUT = -2 };
@@ -35,15 +35,26 @@ void link_close(struct link *l)
     }
 }
 
+static enum ssl_verify_result_t trust(SSL *ssl, uint8_t *out_alert)
+{
+    (void)ssl;
+    (void)out_alert;
+    return ssl_verify_ok;
+}
+
+/* BoringSSL reads from memory, since it would call the kernel twice for each record. */
 void link_start_tls(struct link *l)
 {
     if (context == NULL) {
-        context = SSL_CTX_new(TLS_method());
+        context = SSL_CTX_new(TLS_with_buffers_method()); /* parses no certificate */
     }
+    BIO *received = BIO_new(BIO_s_mem());
     l->ssl = SSL_new(context);
-    if (l->ssl == NULL || SSL_set_fd(l->ssl, l->fd) != 1) {
+    if (received == NULL || l->ssl == NULL || SSL_set_wfd(l->ssl, l->fd) != 1) {
         die("no memory for TLS");
     }
+    SSL_set0_rbio(l->ssl, received);
+    SSL_set_custom_verify(l->ssl, SSL_VERIFY_PEER, trust);
     (void)SSL_set_mode(l->ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_set_connect_state(l->ssl);
 }
@@ -92,19 +103,42 @@ static void acknowledge(const struct link *l)
     (void)setsockopt(l->fd, IPPROTO_TCP, TCP_QUICKACK, &one, sizeof(one));
 }
 
-bool link_receive(struct link *l)
+static void append(struct link *l, const uint8_t *p, size_t n)
+{
+    if (buf_append(&l->in, p, n) != OK) {
+        die("no memory for an answer");
+    }
+}
+
+/* False: the connection has ended. */
+static bool decrypt(struct link *l, const uint8_t *p, int n)
 {
     uint8_t record[RECORD_BYTES];
-    ssize_t n;
-    do {
-        n = l->ssl != NULL ? tls_result(l, SSL_read(l->ssl, record, sizeof(record)))
-                           : plain_result(read(l->fd, record, sizeof(record)), WAITS_IN);
-        if (n > 0 && buf_append(&l->in, record, (size_t)n) != OK) {
-            die("no memory for an answer");
-        }
-    } while (n == RECORD_BYTES); /* epoll tells of what is left: BoringSSL reads no further than one record */
-    if (n == WAITS_IN) {
+    ssize_t got;
+    if (BIO_write(SSL_get_rbio(l->ssl), p, n) != n) {
+        die("no memory for an answer");
+    }
+    while ((got = tls_result(l, SSL_read(l->ssl, record, sizeof(record)))) > 0) {
+        append(l, record, (size_t)got);
+    }
+    return got != ENDED;
+}
+
+bool link_receive(struct link *l)
+{
+    uint8_t bytes[READ_BYTES];
+    size_t had = l->in.len;
+    ssize_t n = plain_result(read(l->fd, bytes, sizeof(bytes)), WAITS_IN); /* epoll tells of what is left */
+    if (n <= 0) {
+        return n != ENDED;
+    }
+    if (l->ssl == NULL) {
+        append(l, bytes, (size_t)n);
+        return true;
+    }
+    bool open = decrypt(l, bytes, (int)n);
+    if (l->in.len == had || SSL_has_pending(l->ssl)) {
         acknowledge(l);
     }
-    return n != ENDED;
+    return open;
 }

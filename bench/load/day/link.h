@@ -1,5 +1,5 @@
 /* A client's connection, plain or with TLS, that never blocks. Each handshake is a full one, and the server's
- * certificate is taken on trust. */
+ * certificate is taken on trust (no_secrecy.c). */
 #ifndef BENCH_LOAD_DAY_LINK_H
 #define BENCH_LOAD_DAY_LINK_H
 
@@ -26,7 +26,7 @@ void link_open(struct link *l, int epoll, uint16_t port, uint64_t source, void *
 /* Does nothing if it is not open. */
 void link_close(struct link *l);
 void link_start_tls(struct link *l);
-/* Both move as much as they can. False: the connection has ended; what came before that is in `in`. */
+/* Neither waits. False: the connection has ended; what came before that is in `in`. */
 bool link_send(struct link *l);
 bool link_receive(struct link *l);
 
