@@ -200,7 +200,7 @@ def day_lines(row: Row) -> Iterator[str]:
 
 def day_verdicts(row: Row) -> Iterator[Verdict]:
     ours = row[OURS][0]
-    store = ours["store_mib"] / ours["limit_mib"]
+    store = min(line["store_mib"] / line["limit_mib"] for line, *_ in row.values())
     yield Verdict(f"a store of {DAY_STORE_FACTOR}x the memory", f"{store:.1f}x", store >= DAY_STORE_FACTOR)
     for theirs in row.get("dovecot", []):
         bar = f"{DAY_FACTOR}x the load of dovecot"

@@ -108,6 +108,7 @@ class Table(unittest.TestCase):
         ours = {"row": "day", "server": "pillarbox", "load": 500, "searched": True, "store_mib": 2500, "limit_mib": 256}
         theirs = {**ours, "server": "dovecot", "load": 100}
         self.assertEqual(list(verdicts(ours, theirs).values()), [("9.8x", False), ("5.00x", True)])
+        self.assertEqual(verdicts({**ours, "store_mib": 3000}, theirs)["a store of 10x the memory"], ("9.8x", False))
         for other in ({"searched": False}, {"load": 0}):
             self.assertEqual(verdicts(ours, {**theirs, **other})["5x the load of dovecot"], ("unknown", False))
 

@@ -19,7 +19,8 @@ enum {
     PHONE_PAUSE_US = 25000, /* between first logins: Dovecot needs a process for each, until it hibernates */
     NOTICE_WAIT_US = 3 * SECOND_US,
     BACKLOG_MIN = 50,
-    SLOW_RATE = 100, /* steps below it last twice as long, to have enough operations for a p99 */
+    RECOVERY_SECONDS = 3,
+    RECOVERIES_MAX = 14, /* Postfix and Dovecot pause a service for up to a minute when its processes die */
     DRAWS_MAX = 100,
 };
 
@@ -29,6 +30,13 @@ struct usage {
     uint64_t cpu_us;
     uint64_t own_cpu_us;
     struct server_io io;
+    struct server_memory memory;
+};
+
+struct outcome {
+    struct usage from, to;
+    bool whole; /* the step was not cut short */
+    bool held;
 };
 
 static struct day day; /* holds the histograms */
@@ -100,7 +108,9 @@ static struct session *session_for(struct day *d, enum kind kind)
 static bool arrive_until(struct day *d, struct arrivals *a, uint64_t rate, uint64_t end_us)
 {
     for (; (uint64_t)a->due_us < end_us; arrivals_next(a)) {
-        serve(d, 0);
+        if (clock_perf_us() >= (uint64_t)a->due_us) {
+            serve(d, 0); /* answers are read also while arrivals are late */
+        }
         serve_until(d, (uint64_t)a->due_us);
         if (d->active_n > rate + BACKLOG_MIN) {
             return false;
@@ -132,21 +142,20 @@ static void check_sink(struct day *d)
 static struct usage usage_now(const struct options *o)
 {
     struct server_stat stat = {.cgroup = o->cgroup};
-    return (struct usage){clock_perf_us(), server_stat_cpu_us(&stat), server_stat_own_cpu_us(), server_stat_io(&stat)};
+    return (struct usage){clock_perf_us(), server_stat_cpu_us(&stat), server_stat_own_cpu_us(), server_stat_io(&stat),
+                          server_stat_memory(o->memory_cgroup)};
 }
 
-static void print_usage(const struct options *o, const struct usage *from)
+static void print_usage(const struct usage *from, const struct usage *to)
 {
-    struct usage to = usage_now(o);
-    struct server_memory memory = server_stat_memory(o->memory_cgroup);
-    double us = (double)(to.at_us - from->at_us);
+    double us = (double)(to->at_us - from->at_us);
     printf("\"seconds\": %.1f, \"cores\": %.3f, \"load_cores\": %.3f, \"read_mb_per_s\": %.1f, "
            "\"written_mb_per_s\": %.1f, \"memory_mib\": %" PRIu64 ", \"anonymous_mib\": %" PRIu64
            ", \"oom_kills\": %" PRIu64,
-           us / SECOND_US, (double)(to.cpu_us - from->cpu_us) / us, (double)(to.own_cpu_us - from->own_cpu_us) / us,
-           ((double)to.io.read_bytes - (double)from->io.read_bytes) / us,
-           ((double)to.io.written_bytes - (double)from->io.written_bytes) / us, memory.bytes >> 20,
-           memory.anonymous_bytes >> 20, memory.oom_kills);
+           us / SECOND_US, (double)(to->cpu_us - from->cpu_us) / us, (double)(to->own_cpu_us - from->own_cpu_us) / us,
+           ((double)to->io.read_bytes - (double)from->io.read_bytes) / us,
+           ((double)to->io.written_bytes - (double)from->io.written_bytes) / us, to->memory.bytes >> 20,
+           to->memory.anonymous_bytes >> 20, to->memory.oom_kills);
 }
 
 static void print_counters(const struct counter counters[KINDS])
@@ -160,33 +169,48 @@ static void print_counters(const struct counter counters[KINDS])
     }
 }
 
-/* Prints the step as a JSON object, and returns whether it has held. */
-static bool step(struct day *d, uint64_t rate)
+/* Leaves the step's operations in d->counters. */
+static struct outcome step(struct day *d, uint64_t rate, uint64_t seconds)
 {
     const struct options *o = d->o;
-    uint64_t seconds = o->seconds * (rate < SLOW_RATE && o->steps > 1 ? 2 : 1);
     struct arrivals arrivals;
     phones_connect(d);
     (void)fprintf(stderr, "load: %" PRIu64 " arrivals a second, for %" PRIu64 " s\n", rate, seconds);
     d->failures = 0;
+    d->submitted = delivered_count(o); /* mail that an earlier step has left in a queue fails only that step */
     d->measure_us = clock_perf_us() + o->warm_seconds * SECOND_US;
     memset(d->counters, 0, sizeof(d->counters));
+    struct outcome out = {.from = usage_now(o)};
     arrivals_init(&arrivals, rng_u64(&d->rng), rate, clock_perf_us());
-    struct usage from = usage_now(o);
-    bool whole = arrive_until(d, &arrivals, rate, d->measure_us);
-    if (whole) {
-        from = usage_now(o);
-        whole = arrive_until(d, &arrivals, rate, d->measure_us + seconds * SECOND_US);
+    if (arrive_until(d, &arrivals, rate, d->measure_us)) {
+        out.from = usage_now(o);
+        out.whole = arrive_until(d, &arrivals, rate, d->measure_us + seconds * SECOND_US);
     }
-    printf("{\"rate\": %" PRIu64 ", ", rate);
-    print_usage(o, &from);
+    out.to = usage_now(o);
     drain(d);
     check_sink(d);
-    bool held = whole && counter_holds(d->counters);
-    printf(", \"whole\": %s, \"held\": %s, \"kinds\": {", whole ? "true" : "false", held ? "true" : "false");
+    out.held = out.whole && counter_holds(d->counters);
+    return out;
+}
+
+static void print_step(const struct day *d, uint64_t rate, const struct outcome *out)
+{
+    printf("{\"rate\": %" PRIu64 ", ", rate);
+    print_usage(&out->from, &out->to);
+    printf(", \"whole\": %s, \"held\": %s, \"kinds\": {", out->whole ? "true" : "false", out->held ? "true" : "false");
     print_counters(d->counters);
     printf("}}");
-    return held;
+}
+
+/* An overload leaves queued mail and killed processes behind, which must not count against the next step. */
+static void recover(struct day *d, uint64_t missed_rate)
+{
+    for (int i = 0; i < RECOVERIES_MAX; i++) {
+        if (step(d, missed_rate / 4 + 1, RECOVERY_SECONDS).held) {
+            return;
+        }
+    }
+    (void)fprintf(stderr, "load: the server has not recovered, so its result may be too low\n");
 }
 
 static void day_init(struct day *d, const struct options *o)
@@ -198,7 +222,6 @@ static void day_init(struct day *d, const struct options *o)
     socket_raise_limit();
     d->o = o;
     d->epoll = epoll_create1(EPOLL_CLOEXEC);
-    d->submitted = delivered_count(o);
     list_init(&d->active);
     rng_seeded_init(&d->rng, o->seed);
     inputs_init(&d->inputs, o->day);
@@ -223,8 +246,14 @@ void day_run(const struct options *o)
     day_init(&day, o);
     printf("{\"steps\": [");
     for (uint64_t i = 0; i < o->steps && more; i++) {
+        uint64_t rate = climb.rate;
+        struct outcome out = step(&day, rate, climb_seconds(&climb, o->seconds));
         printf("%s", i == 0 ? "" : ", ");
-        more = climb_next(&climb, step(&day, climb.rate));
+        print_step(&day, rate, &out);
+        more = climb_next(&climb, out.held);
+        if (!out.held && more && i + 1 < o->steps) {
+            recover(&day, rate);
+        }
     }
     printf("], \"load\": %" PRIu64 ", \"searched\": %s}\n", climb.held, more ? "false" : "true");
     day_fini(&day);

@@ -2,7 +2,14 @@
 
 #include <math.h>
 
-enum { BISECTIONS = 3, RATE_MIN = 5 };
+#include "proto/base/minmax.h"
+
+enum {
+    BISECTIONS = 3,
+    RATE_MIN = 5,
+    FULL_RATE = 350, /* at which ten seconds have 100 operations of the rarest kind */
+    STRETCH_MAX = 3,
+};
 
 /* bench/README.md says where the shares and the limits come from. */
 const struct kind_row kind_rows[KINDS] = {
@@ -65,8 +72,8 @@ bool counter_holds(const struct counter counters[KINDS])
 
 bool climb_next(struct climb *c, bool held)
 {
-    if (!held && !c->repeated) {
-        c->repeated = true;
+    c->repeated = !held && !c->repeated;
+    if (c->repeated) {
         return true;
     }
     *(held ? &c->held : &c->missed) = c->rate;
@@ -80,4 +87,12 @@ bool climb_next(struct climb *c, bool held)
     }
     c->rate = (uint64_t)sqrt((double)(c->held * c->missed));
     return c->bisections++ < BISECTIONS && c->rate > c->held;
+}
+
+uint64_t climb_seconds(const struct climb *c, uint64_t seconds)
+{
+    if (c->missed == 0 && !c->repeated) {
+        return seconds;
+    }
+    return u64_min(u64_max(seconds * FULL_RATE / c->rate, seconds), seconds * STRETCH_MAX);
 }

@@ -60,18 +60,21 @@ void counter_fail(struct counter counters[KINDS], enum kind kind);
 bool counter_holds(const struct counter counters[KINDS]);
 
 /* The search for the highest rate that holds. The rate is doubled or halved until one has held and one has not, and
- * that interval is then halved three times. The first miss is tried again, since one stall could halve the result.
+ * that interval is then halved three times. Each miss is tried again, since one stall can cause it.
  * Begin with only `rate` set. */
 struct climb {
     uint64_t rate; /* of the next step */
     uint64_t held; /* the highest one that did; 0: none */
     uint64_t missed;
     unsigned bisections;
-    bool repeated;
+    bool repeated; /* the next step is a second try */
 };
 
 /* Takes the verdict of the step at c->rate. False: the search is over. */
 bool climb_next(struct climb *c, bool held);
+/* The length of the next step. From the first miss on, a step at a low rate is longer than `seconds`: with fewer
+ * operations of a kind, its p99 would be its slowest one, and the slower server would miss more often by chance. */
+uint64_t climb_seconds(const struct climb *c, uint64_t seconds);
 
 #ifdef __cplusplus
 }

@@ -193,6 +193,21 @@ TEST(Day, OneStallDoesNotEndTheSearch)
         EXPECT_TRUE(climb_next(&c, held));
     }
     EXPECT_EQ(c.rate, 200U);
+    for (bool held : {false, false, false, true}) {
+        EXPECT_TRUE(climb_next(&c, held));
+    }
+    EXPECT_EQ(c.held, 141U);
+}
+
+TEST(Day, TheStepsThatDecideHaveAsManyOperationsAtALowRate)
+{
+    for (const auto &[rate, seconds] : {std::pair{50U, 30U}, {175U, 20U}, {800U, 10U}}) {
+        struct climb c = {};
+        c.rate = rate;
+        EXPECT_EQ(climb_seconds(&c, 10), 10U);
+        EXPECT_TRUE(climb_next(&c, false));
+        EXPECT_EQ(climb_seconds(&c, 10), seconds);
+    }
 }
 
 /* A child that has ended counts with its parent's waited-for time, a living one with its own. */
