@@ -90,7 +90,8 @@ static enum err examine_row(struct checked_txn *t, const struct damage *d, const
     return OK;
 }
 
-static enum err examine_window(struct checked_txn *t, const struct damage *d, struct slice key,
+/* body: a chunk's key, or empty. The window goes on to REACH rows behind the last chunk of that body. */
+static enum err examine_window(struct checked_txn *t, const struct damage *d, struct slice key, struct slice body,
                                struct checked_finding *f)
 {
     struct stored_row rows[3] = {{.key.n = 0}};
@@ -100,11 +101,14 @@ static enum err examine_window(struct checked_txn *t, const struct damage *d, st
     SCOPED_CURSOR(c);
     TRY(kv_cursor_open(t->inner, &c));
     TRY(row_optional(window_begin(c, key, rows, &astray), &more));
-    for (size_t i = 0; more && i <= 2 * (size_t)REACH; i++) {
+    for (size_t i = 0, last = 2 * (size_t)REACH; more && i <= last; i++) {
+        if (i + REACH > last && row_same_body(rows[1].key, body)) {
+            last = i + REACH;
+        }
         rows[2] = (struct stored_row){.key.n = 0};
         TRY(row_optional(kv_cursor_next(c, &rows[2].key, &rows[2].bytes), &more));
         if (rows[0].key.n > 0) { /* a row is found again by the one before it */
-            astray = astray || (more && i < 2 * (size_t)REACH && slice_cmp(rows[1].key, rows[2].key) >= 0);
+            astray = astray || (more && i < last && slice_cmp(rows[1].key, rows[2].key) >= 0);
             explained = explained || damage_is_at(&t->store->damage, rows[1].key, DAMAGE_WAITING);
             TRY(examine_row(t, d, rows, f));
         }
@@ -117,10 +121,18 @@ static enum err examine_window(struct checked_txn *t, const struct damage *d, st
 
 enum err kv_checked_examine(struct kv_txn *t, const struct damage *d, struct checked_finding *out)
 {
+    const struct slice none = slice_make("", 0);
     memset(out, 0, sizeof(*out));
     buf_init(&out->bytes, ROW_BYTES_MAX);
-    TRY(examine_window(checked_txn_of(t), d, damage_key_slice(&d->near), out));
-    return examine_window(checked_txn_of(t), d, damage_key_slice(&d->key), out);
+    TRY(examine_window(checked_txn_of(t), d, damage_key_slice(&d->near), none, out));
+    TRY(examine_window(checked_txn_of(t), d, damage_key_slice(&d->key), none, out));
+    if (!row_is_chunk(damage_key_slice(&d->key))) {
+        return OK;
+    }
+    /* One note stands for all chunks of a body, and a search for a wrong chunk number may end far from its row. */
+    struct damage_key first = d->key;
+    put_be32(first.b + KEY_BODY_BYTES, 0);
+    return examine_window(checked_txn_of(t), d, damage_key_slice(&first), damage_key_slice(&first), out);
 }
 
 /* --- changes --- */

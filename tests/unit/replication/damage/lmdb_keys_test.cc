@@ -1,4 +1,5 @@
 /* In a file, a key with a wrong bit stays in its place, out of order. A kv_mem would sort it. */
+#include <algorithm>
 #include <thread>
 
 #include "../../storage/kv/kv_fixture.h"
@@ -8,6 +9,8 @@
 
 namespace
 {
+
+constexpr struct shard_id SECOND = {1};
 
 class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
 {
@@ -26,7 +29,25 @@ class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
     void deliver_some(uint64_t n)
     {
         for (; n > 0; n--) {
-            store("mail", pattern(rng_below(&rng, 3) * REPL_BODY_CHUNK_DATA + 300 + rng_below(&rng, 3000), 0));
+            store("mail", some_body());
+        }
+    }
+    std::string some_body()
+    {
+        return pattern(rng_below(&rng, chunks_max) * REPL_BODY_CHUNK_DATA + 300 + rng_below(&rng, 3000), 0);
+    }
+    /* Node 2 is its sole server. Its rows follow those of the first. */
+    void add_second_shard()
+    {
+        const struct repl_fsm fsm = second.fsm();
+        ASSERT_EQ(volume_replica_open(nodes[2]->volume, SECOND, {2}, &fsm), OK);
+        ASSERT_EQ(volume_state_prefix(nodes[2]->volume, SECOND, second.prefix), OK);
+        run(100);
+        for (int i = 0; i < 15; i++) {
+            Write w(SECOND.v, "mail", some_body());
+            propose(2, &w);
+            ASSERT_TRUE(until([&] { return w.answers > 0; }));
+            ASSERT_EQ(w.status, OK);
         }
     }
     void checkpoint()
@@ -79,20 +100,28 @@ class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
         ADD_FAILURE() << "there is no such chunk";
         return all[0];
     }
-    void try_scrub()
+    uint64_t node_of(const std::string &key) const
+    {
+        std::vector<uint64_t> all;
+        collect(file->root(PageFile::ROWS), &all);
+        const auto at = std::find_if(all.begin(), all.end(), [&](uint64_t node) { return file->key(node) == key; });
+        EXPECT_TRUE(at != all.end());
+        return at != all.end() ? *at : all[0];
+    }
+    void try_scrub(struct shard_id shard = SHARD)
     {
         struct volume_scrub s = {};
-        s.shard = SHARD;
+        s.shard = shard;
         EXPECT_TRUE(until([&] {
             return volume_scrub_step(nodes[2]->volume, &s, 10000) == ERR_CORRUPT || s.done || nodes[2]->broken;
         }));
     }
     /* On a thread of its own, as in a node: it then reads the latest commits from memory. */
-    void try_scrub_beside_hidden_commits()
+    void try_scrub_beside_hidden_commits(struct shard_id shard)
     {
         struct volume_scrub s = {};
         enum err e = OK;
-        s.shard = SHARD;
+        s.shard = shard;
         for (int i = 0; i < 100 && e != ERR_CORRUPT && !s.done && !nodes[2]->broken; i++) {
             store("mail", pattern(100, 0));
             std::thread([&] { e = volume_scrub_step(nodes[2]->volume, &s, 300000); }).join();
@@ -113,10 +142,15 @@ class LmdbKeys : public Repair, public testing::WithParamInterface<uint64_t>
     QuickDir dir;
     std::unique_ptr<PageFile> file;
     struct rng rng = {};
+    uint64_t chunks_max = 3;
+    Machine second;
 };
 
 TEST_P(LmdbKeys, ARowWithAWrongBitInItsKeyIsHealedWhileMailComes)
 {
+    chunks_max = 14;
+    deliver_some(10);
+    add_second_shard();
     for (int i = 0; i < 60 && !HasFailure(); i++) {
         checkpoint();
         const uint64_t node = choose_node();
@@ -125,20 +159,39 @@ TEST_P(LmdbKeys, ARowWithAWrongBitInItsKeyIsHealedWhileMailComes)
         SCOPED_TRACE("bit " + std::to_string(bit) + " of " + testing::PrintToString(key));
         file->flip(node + 8, bit);
         deliver_some(rng_below(&rng, 2) * rng_below(&rng, 8));
+        const struct shard_id shard = memcmp(key.data(), second.prefix, KEY_REPLICA_BYTES) == 0 ? SECOND : SHARD;
         if (i % 2 == 0) {
-            try_scrub();
+            try_scrub(shard);
         } else {
-            try_scrub_beside_hidden_commits();
+            try_scrub_beside_hidden_commits(shard);
         }
         if (has_damaged_structure()) {
             return; /* a split has copied the key into a branch */
         }
         ASSERT_TRUE(heals(2));
-        EXPECT_EQ(scrub(2).damaged, 0u);
+        EXPECT_EQ(scrub(2).damaged + scrub(2, SECOND).damaged, 0u);
         expect_clean(2);
     }
     expect_equal_states();
     EXPECT_EQ(count(2, whole(2, "B")), count(1, whole(1, "B")));
+}
+
+/* A search for such a key may end at the body's end, far from the row. */
+TEST_P(LmdbKeys, AChunkOfALongBodyWithAWrongNumberIsHealed)
+{
+    const uint32_t chunks = 15;
+    const std::string body = pattern(chunks * REPL_BODY_CHUNK_DATA - 100, 3);
+    const uint64_t mail = store("mail", body);
+    deliver_some(3);
+    for (uint32_t chunk = 0; chunk < chunks && !HasFailure(); chunk++) {
+        SCOPED_TRACE(chunk);
+        checkpoint();
+        file->flip(node_of(whole(2, chunk_key(mail, chunk))) + 8 + KEY_BODY_BYTES, 8 * (GetParam() % 4) + 6);
+        EXPECT_GT(scrub(2).damaged, 0u);
+        ASSERT_TRUE(heals(2));
+        EXPECT_EQ(read_body(2, mail, body), OK);
+        EXPECT_EQ(health(2).repaired, chunk + 1);
+    }
 }
 
 /* A seek still finds that row, by going on from the leaf before, but a write would double it. */

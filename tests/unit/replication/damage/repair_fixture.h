@@ -216,10 +216,10 @@ class Repair : public Peers
     {
         return until([&] { return volume_damage_get(nodes[id]->volume, 0, &damage) && damage.state == state; });
     }
-    struct volume_scrub scrub(uint64_t id)
+    struct volume_scrub scrub(uint64_t id, struct shard_id shard = SHARD)
     {
         struct volume_scrub s = {};
-        s.shard = SHARD;
+        s.shard = shard;
         EXPECT_TRUE(until([&] {
             enum err e = s.done ? OK : volume_scrub_step(nodes[id]->volume, &s, 10000);
             EXPECT_TRUE(e == OK || e == ERR_LOCKED) << e;
