@@ -85,23 +85,27 @@ MUST_CHECK enum err volume_order_rebuild(struct node_id self, struct shard_id sh
 
 /* --- the scrub --- */
 
-/* One replica's. A volume has one scrub at a time. The caller sets the first three fields, and zeroes the others. */
+/* One replica's. A volume has one scrub at a time. The caller sets the first four fields, and zeroes the others. */
 struct volume_scrub {
     struct shard_id shard;
     /* Gets each row of the state. It reports the bodies that the row names and that are not all there
      * (repl_body_report). ERR_CORRUPT does not end the scrub. May be NULL. */
     enum err (*state_row)(void *ctx, struct kv_txn *t, const uint8_t prefix[5], struct slice key, struct slice row);
     void *ctx;
+    uint64_t stall_ms_max; /* that it may go without progress; 0: any time */
 
     uint64_t bytes;   /* read so far */
     uint64_t damaged; /* rows and bodies that it has found */
     bool differs;     /* the state's rows are not those that were written: the replicas now compare what they have */
+    bool walked;      /* all rows are read, and the sum may still lack some */
     bool done;
+    enum err obstacle; /* what the last read has ended with; once it has walked, the last step of the sum */
 
     /* Its own. */
     uint64_t id;
+    uint64_t stepped_ms;
+    uint64_t stalled_ms;
     uint32_t replica;
-    bool walked;
     uint16_t at_n;
     uint8_t at[KV_KEY_BYTES_MAX];
 };
@@ -109,7 +113,8 @@ struct volume_scrub {
 /* Reads and checks about bytes_max of the replica, in one short read transaction. The volume's thread then adds up the
  * same rows of the state, which are in memory by then; the scrub is done when it has. A replica that is replaced
  * meanwhile is begun anew. ERR_LOCKED: it waits for the volume's thread; call again a little later. ERR_NOTFOUND: no
- * such replica runs here. ERR_CORRUPT: the store's structure lets it go no further. Errors of kv_begin. */
+ * such replica runs here. ERR_CORRUPT: the store's structure lets it go no further. ERR_TIMEOUT: it has made no
+ * progress for stall_ms_max, whatever the reason. Errors of kv_begin. */
 MUST_CHECK enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t bytes_max);
 
 #ifdef __cplusplus

@@ -14,6 +14,7 @@
 #define ASK_MS 200
 #define ROW_WAIT_MS 600 /* for a peer's row, before the replica is rebuilt */
 #define WAITING_MS 5000
+#define FAILURES_MAX (WAITING_MS / ASK_MS)
 #define STALLED_MS 10000 /* between tries from then on */
 #define JUST_REPAIRED_MS 2000
 #define BROKEN_MS 60000
@@ -428,8 +429,9 @@ static enum err repair_row(struct repair *r, const struct checked_finding *f)
     if (r->d->state == DAMAGE_REPAIRING || r->g == NULL) {
         bool dead = false;
         if (is_chunk && !f->disorder && r->g != NULL) {
-            enum body_condition condition;
-            TRY(body_look(r, &condition, &dead));
+            struct kv_txn *t;
+            TRY(volume_reader(r->v, &t));
+            TRY(body_is_dead(t, r->g->replica, body_index(r->d), body_ordinal(r->d), &dead));
         }
         if (!dead) {
             confirm(r, f->replica);
@@ -514,15 +516,21 @@ static enum err repair_step(struct repair *r)
         return dismiss(r); /* a neighbour was meant, or the reader's snapshot was older than a repair */
     }
     if (other) {
-        return OK; /* it may be this body's chunk, under a wrong key */
+        return ERR_LOCKED; /* it may be this body's chunk, under a wrong key */
     }
     return repair_body(r);
 }
 
+/* Readers wait for a repair. So damage that can be neither confirmed nor dismissed counts as real in the end. */
 static void step_failed(struct repair *r, enum err e)
 {
-    r->v->dead = r->v->dead || e == ERR_IO;
-    if (e != ERR_IO && r->d->found_ms != 0 && r->now_ms >= r->d->found_ms + WAITING_MS) {
+    struct damage *d = r->d;
+    if (e == ERR_IO) {
+        r->v->dead = true;
+    } else if (d->found_ms == 0 && ++d->failures >= FAILURES_MAX) {
+        confirm(r, get_be32(d->key.b)); /* zeroes follow a key that is too short */
+        stall_repair(r, DAMAGE_WAITING);
+    } else if (d->found_ms != 0 && r->now_ms >= d->found_ms + WAITING_MS) {
         stall_repair(r, DAMAGE_WAITING);
     }
 }

@@ -11,6 +11,7 @@
 #define ROW_COST_BYTES 16 /* what LMDB adds to a row */
 #define SUM_ROWS 512      /* a step of the volume's thread, */
 #define SUM_MS 2          /* and the pause after it */
+#define GAP_MS_MAX 2000   /* that count as a stall between two steps: the process may have been stopped */
 
 /* --- the scrub's thread --- */
 
@@ -108,7 +109,7 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
     if (__atomic_load_n(&g->replica, __ATOMIC_ACQUIRE) != s->replica) {
         return ERR_LOCKED;
     }
-    struct walk w = {.s = s, .t = t};
+    struct walk w = {.s = s, .t = t, .before = slice_make("", 0)};
     key_state_prefix(s->replica, w.prefix);
     (void)kv_checked_skip(t, DAMAGE_WAITING);
     enum err e = s->bytes == 0 ? check_own_rows(t) : OK;
@@ -116,7 +117,9 @@ static enum err read_slice(struct volume *v, const struct group *g, struct volum
         e = walk_rows(&w, bytes_max);
     }
     s->damaged += checked_txn_of(t)->noted;
-    if (w.before.n > 0 && w.before.n <= sizeof(s->at)) {
+    s->obstacle = e;
+    if (w.before.n <= sizeof(s->at) && slice_cmp(w.before, slice_make(s->at, s->at_n)) > 0) {
+        s->stalled_ms = 0;
         s->at_n = (uint16_t)w.before.n;
         memcpy(s->at, w.before.p, w.before.n);
     }
@@ -131,7 +134,8 @@ static void scrub_begin(struct volume_scrub_shared *shared, struct volume_scrub 
     s->id = ++shared->id;
     s->replica = shared->replica = replica;
     s->walked = shared->walked = shared->done = shared->differs = false;
-    s->bytes = 0;
+    s->bytes = s->stalled_ms = 0;
+    shared->obstacle = OK;
     s->at_n = KEY_REPLICA_BYTES;
     put_be32(s->at, replica);
     shared->shard = s->shard;
@@ -147,18 +151,21 @@ static void scrub_exchange(struct volume_scrub_shared *shared, struct volume_scr
     }
     key_rest_set(&shared->read, key_without_replica(slice_make(s->at, s->at_n)));
     shared->walked = s->walked;
+    if (s->walked) {
+        s->obstacle = shared->obstacle;
+        if (shared->has_summed) {
+            s->stalled_ms = 0;
+        }
+    }
+    shared->has_summed = false;
     s->done = shared->done;
     s->differs = shared->differs;
     __atomic_store_n(&shared->has_work, !s->done && (s->walked || (s->at_n > 4 && s->at[4] >= 'S')), __ATOMIC_RELEASE);
     pthread_mutex_unlock(&shared->lock);
 }
 
-enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t bytes_max)
+static enum err scrub_step(struct volume *v, const struct group *g, struct volume_scrub *s, size_t bytes_max)
 {
-    const struct group *g = volume_group(v, s->shard);
-    if (g == NULL || v->health.store == NULL || __atomic_load_n(&g->health.is_stopped, __ATOMIC_ACQUIRE)) {
-        return ERR_NOTFOUND;
-    }
     const uint32_t replica = __atomic_load_n(&g->replica, __ATOMIC_ACQUIRE);
     scrub_exchange(&v->health.scrub, s, replica);
     if (s->walked) {
@@ -170,6 +177,26 @@ enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t byte
     TRY(read_slice(v, g, s, bytes_max));
     scrub_exchange(&v->health.scrub, s, replica);
     return OK;
+}
+
+/* Progress is a greater key than any before, or after the last one a step of the sum. */
+enum err volume_scrub_step(struct volume *v, struct volume_scrub *s, size_t bytes_max)
+{
+    const struct group *g = volume_group(v, s->shard);
+    if (g == NULL || v->health.store == NULL || __atomic_load_n(&g->health.is_stopped, __ATOMIC_ACQUIRE)) {
+        return ERR_NOTFOUND;
+    }
+    const uint64_t now_ms = clock_mono_ms(v->cfg.clock);
+    s->stalled_ms += u64_min(u64_minus(now_ms, s->stepped_ms), GAP_MS_MAX);
+    s->stepped_ms = now_ms;
+    const enum err e = scrub_step(v, g, s, bytes_max);
+    if (e != OK && e != ERR_LOCKED) {
+        s->obstacle = e;
+    }
+    if (!s->done && e != ERR_CORRUPT && s->stall_ms_max != 0 && s->stalled_ms >= s->stall_ms_max) {
+        return ERR_TIMEOUT;
+    }
+    return e;
 }
 
 /* --- the volume's thread --- */
@@ -247,12 +274,14 @@ static enum err sum_step(struct volume *v, struct volume_scrub_shared *shared, u
     enum sum_progress progress;
     if (g == NULL || g->replica != shared->replica || g->state != GROUP_RUNNING || !g->counted) {
         __atomic_store_n(&shared->has_work, false, __ATOMIC_RELEASE); /* the scrub's thread asks again */
+        shared->obstacle = ERR_UNAVAILABLE;
         return OK;
     }
     if (shared->summing != shared->id || g->health.scrub_at == NULL) {
         TRY(sum_begin(v, g, shared->id));
     }
     TRY(sum_rows(v, g, shared->walked ? slice_make("", 0) : key_rest_slice(&shared->read), &progress));
+    shared->has_summed = true;
     __atomic_store_n(&shared->has_work, progress == SUM_GOES_ON, __ATOMIC_RELEASE);
     if (progress == SUM_ENDED) {
         shared->differs = sum_differs(v, g, now_ms);
@@ -270,7 +299,11 @@ void volume_scrub_turn(struct volume *v, uint64_t now_ms)
     }
     volume_end_reader(v);
     pthread_mutex_lock(&shared->lock);
+    shared->obstacle = OK;
     enum err e = sum_step(v, shared, now_ms);
+    if (e != OK) {
+        shared->obstacle = e;
+    }
     pthread_mutex_unlock(&shared->lock);
     v->dead = v->dead || e == ERR_IO;
     shared->due_ms = now_ms + (e == OK ? SUM_MS : VOLUME_RETRY_MS);

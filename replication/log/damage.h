@@ -41,6 +41,7 @@ struct damage {
     uint64_t id;
     uint64_t found_ms; /* 0: it has not been confirmed */
     uint64_t due_ms;
+    uint32_t failures; /* of its repair's steps, before it was confirmed */
     uint32_t replica;
     bool supplied; /* a peer or a backup has given rows for it */
     size_t n_answers;

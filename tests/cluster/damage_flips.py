@@ -83,6 +83,7 @@ class Flips:
             text = f.read()
             self.log_from = f.tell()
         for line in text.splitlines():
+            assert '"event":"scrub.stalled"' not in line, line
             if '"event":"replica.re' in line or '"event":"index.deleted"' in line:
                 event = json.loads(line)
                 self.findings[" by ".join(filter(None, (event["event"], event.get("by"))))] += 1

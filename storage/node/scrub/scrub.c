@@ -17,6 +17,7 @@
 #define TICK_MS 1000
 #define SAVE_MS 10000 /* of the position; a node may have thousands of small replicas */
 #define LOCKED_MS 2
+#define STALL_MS 60000
 #define STEPS_PER_S 64
 #define STEP_BYTES_MAX (256 * 1024)
 #define NICE 10
@@ -207,7 +208,7 @@ static enum err replica_step(struct scrub *s, struct volume_scrub *replica)
     const uint64_t before = replica->bytes;
     const uint64_t began_us = clock_perf_us();
     enum err e = volume_scrub_step(s->node->volume, replica, u64_min(s->bytes_per_s / STEPS_PER_S, STEP_BYTES_MAX));
-    if (e == ERR_NOTFOUND || e == ERR_CORRUPT) {
+    if (e == ERR_NOTFOUND || e == ERR_CORRUPT || e == ERR_TIMEOUT) {
         return e;
     }
     s->rest_us += u64_minus(replica->bytes, before) * 1000000 / s->bytes_per_s;
@@ -224,14 +225,18 @@ static enum err replica_step(struct scrub *s, struct volume_scrub *replica)
 
 static struct volume_scrub replica_begin(struct shard_id shard)
 {
-    return (struct volume_scrub){.shard = shard, .state_row = storage_scrub_row};
+    return (struct volume_scrub){.shard = shard, .state_row = storage_scrub_row, .stall_ms_max = STALL_MS};
 }
 
-static void scrub_failure_log(struct shard_id shard, enum err e)
+static void scrub_failure_log(const struct volume_scrub *replica, enum err e)
 {
     if (e == ERR_CORRUPT) {
         log_error("scrub.failed", "the store's structure is damaged, so a replica cannot be read to its end",
-                  LOG_U64("shard", shard.v));
+                  LOG_U64("shard", replica->shard.v));
+    } else if (e == ERR_TIMEOUT) {
+        log_warn("scrub.stalled", "the scrub has made no progress for a minute, and skips the rest of a replica",
+                 LOG_U64("shard", replica->shard.v), LOG_STR("step", replica->walked ? "sum" : "read"),
+                 LOG_ERR(replica->obstacle));
     }
 }
 
@@ -256,15 +261,14 @@ static bool pass_run(struct scrub *s)
         pass_advance(s);
     }
     pthread_mutex_unlock(&s->lock);
-    scrub_failure_log(replica.shard, e);
+    scrub_failure_log(&replica, e);
     return runs;
 }
 
-static enum err replica_read_again(struct scrub *s, struct shard_id shard)
+static enum err replica_read_again(struct scrub *s, struct volume_scrub *replica)
 {
-    struct volume_scrub replica = replica_begin(shard);
-    while (!replica.done) {
-        TRY(replica_step(s, &replica));
+    while (!replica->done) {
+        TRY(replica_step(s, replica));
     }
     return OK;
 }
@@ -275,11 +279,12 @@ static void damaged_read_again(struct scrub *s)
         if (!scrub_was_damaged(s, shard)) {
             continue;
         }
-        enum err e = replica_read_again(s, shard);
+        struct volume_scrub replica = replica_begin(shard);
+        enum err e = replica_read_again(s, &replica);
         if (e == ERR_SHUTDOWN) {
             return;
         }
-        scrub_failure_log(shard, e);
+        scrub_failure_log(&replica, e);
         __atomic_store_n(&s->was_damaged[shard.v], false, __ATOMIC_RELEASE);
     }
 }

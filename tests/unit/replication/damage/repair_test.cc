@@ -1,4 +1,5 @@
 #include "repair_fixture.h"
+#include "replication/log/row_checksum.h"
 
 namespace
 {
@@ -572,6 +573,113 @@ TEST_F(Alone, ALostBodyIsNamedTheRestIsServedAndABackupBringsItBack)
     ASSERT_TRUE(heals(1));
     EXPECT_EQ(read_body(1, lost, MAIL), OK);
     EXPECT_EQ(health(1).unrepaired, 0u);
+}
+
+TEST_F(Alone, DamageThatCannotBeExaminedIsNamedAndHoldsNothingUp)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    const std::string dead = rest_of(key_body(0, 'Q', mail, 0)); /* the repair of a body reads it */
+    const std::string chunk = on_disk(1, chunk_key(mail, 1));
+    to_disk(1, dead, pattern(14, 9));
+    flip(1, chunk_key(mail, 1));
+    ASSERT_EQ(read_body(1, mail, MAIL), ERR_CORRUPT);
+    EXPECT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_WAITING));
+    EXPECT_TRUE(damage.is_body && damage.has_shard);
+    EXPECT_TRUE(until([&] { return !volume_is_repairing(nodes[1]->volume, SHARD); }));
+    to_disk(1, dead, "");
+    to_disk(1, chunk_key(mail, 1), chunk);
+    EXPECT_TRUE(heals(1));
+}
+
+class Stall : public Alone
+{
+  protected:
+    void SetUp() override
+    {
+        Alone::SetUp();
+        begin();
+        row = store("a row", MAIL);
+        s.stall_ms_max = 3000;
+    }
+    /* Steps 50 ms apart, for ten times the limit at most. Returns the last one's result. */
+    enum err steps(const std::function<void()> &between, size_t bytes = 10000)
+    {
+        enum err e = OK;
+        for (int i = 0; i < 600 && !s.done && e != ERR_TIMEOUT; i++) {
+            e = volume_scrub_step(nodes[1]->volume, &s, bytes);
+            between();
+        }
+        return e;
+    }
+
+    uint64_t row = 0;
+    struct volume_scrub s = {};
+};
+
+TEST_F(Stall, AScrubGivesUpAtDamageThatTheRepairDoesNotFind)
+{
+    flip(1, row_key(row));
+    const auto between = [&] {
+        flip(1, row_key(row));
+        run(50);
+        flip(1, row_key(row));
+    };
+    EXPECT_EQ(steps(between), ERR_TIMEOUT);
+    EXPECT_FALSE(s.walked);
+    EXPECT_EQ(s.obstacle, ERR_CORRUPT);
+    flip(1, row_key(row));
+}
+
+TEST_F(Stall, AScrubGivesUpWhenItsReadsKeepFailing)
+{
+    s.state_row = [](void *, struct kv_txn *, const uint8_t *, struct slice, struct slice) { return ERR_NOMEM; };
+    EXPECT_EQ(steps([&] { run(50); }), ERR_TIMEOUT);
+    EXPECT_EQ(s.obstacle, ERR_NOMEM);
+}
+
+TEST_F(Stall, AScrubGivesUpWhenItsSumIsNotMade)
+{
+    EXPECT_EQ(steps([&] { clock.ms += 50; }), ERR_TIMEOUT);
+    EXPECT_TRUE(s.walked);
+}
+
+TEST_F(Stall, ALongSumGoesOnToItsEnd)
+{
+    for (uint64_t i = 0; i < 3000; i++) {
+        const std::string key = row_key(row + 1000 + i);
+        uint8_t trailer[ROW_TRAILER_BYTES];
+        row_trailer_make(trailer, slice_of(whole(1, key)), slice_make("", 0));
+        to_disk(1, key, string_of(slice_make(trailer, sizeof(trailer))));
+    }
+    const auto between = [&] {
+        turn(1);
+        clock.ms += 1000;
+    };
+    EXPECT_EQ(steps(between, 1 << 20), OK);
+    EXPECT_TRUE(s.done);
+    for (uint64_t i = 0; i < 3000; i++) {
+        to_disk(1, row_key(row + 1000 + i), "");
+    }
+}
+
+TEST_F(Stall, ASlowScrubGoesOnToItsEnd)
+{
+    for (int i = 0; i < 5; i++) {
+        store("more", MAIL);
+    }
+    const uint64_t began_ms = clock.ms;
+    EXPECT_EQ(steps([&] { run(1000); }, 1), OK);
+    EXPECT_TRUE(s.done);
+    EXPECT_GT(clock.ms, began_ms + 5 * s.stall_ms_max);
+}
+
+TEST_F(Stall, AProcessThatWasStoppedHasNotStalled)
+{
+    ASSERT_EQ(volume_scrub_step(nodes[1]->volume, &s, 1 << 20), OK);
+    clock.ms += 10 * s.stall_ms_max;
+    EXPECT_EQ(steps([&] { run(50); }), OK);
+    EXPECT_TRUE(s.done);
 }
 
 TEST_F(Alone, ADamagedEntryLeavesTheLog)
