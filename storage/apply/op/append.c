@@ -67,6 +67,17 @@ static enum err plan_staged(struct op_context *ox, uint64_t index, struct plan *
     return op_mail_staged(OP_MAIL_REQUEST(out->req), index, &row, &out->mail);
 }
 
+/* A frontend stages several messages at once, so their reservations come in any order. */
+static bool is_repeated(const uint64_t *staged, size_t at)
+{
+    for (size_t i = 0; i < at; i++) {
+        if (staged[i] == staged[at]) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, size_t n_staged, struct plan *p)
 {
     if (n_staged >= OP_APPEND_MESSAGES_MAX) {
@@ -83,7 +94,7 @@ static enum err plan_messages(struct op_context *ox, const Pb__OpAppend *req, si
         return ERR_INVAL;
     }
     for (size_t i = 0; i < n_staged; i++) {
-        if (i > 0 && req->staged[i] <= req->staged[i - 1]) {
+        if (is_repeated(req->staged, i)) {
             return ERR_INVAL;
         }
         TRY(plan_staged(ox, req->staged[i], p, &p->messages[i]));

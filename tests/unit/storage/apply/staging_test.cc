@@ -442,6 +442,19 @@ TEST_F(StagedMessages, EachIsStoredOnceAndOnlyByItsAccount)
     EXPECT_EQ(ERR_EXPIRED, append(false, {second}).status);
 }
 
+TEST_F(StagedMessages, TheyAreStoredInTheOrderOfTheRequest)
+{
+    const std::string early = mail.raw;
+    uint64_t first = stage();
+    mail = simple_mail(2);
+    uint64_t second = stage();
+    EXPECT_EQ(ERR_INVAL, append(false, {second, first, second}).status);
+    ASSERT_EQ(OK, append(false, {second, first}).status);
+    EXPECT_EQ(mail.raw, s.body(kAlice, s.mailbox_id(kAlice, "INBOX"), 1));
+    EXPECT_EQ(early, s.body(kAlice, s.mailbox_id(kAlice, "INBOX"), 2));
+    EXPECT_EQ("", s.check());
+}
+
 TEST_F(StagedMessages, ThoseThatNobodyStoresExpire)
 {
     uint64_t at = stage();
