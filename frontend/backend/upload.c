@@ -240,7 +240,9 @@ void upload_abort_staged(struct backend *b, const struct upload_commit_shard *at
 {
     enum err e = OK;
     for (size_t i = 0; i < n && e == OK; i++) {
-        e = abort_call(b, &(struct commit_shard){.at = *at, .staged_index = staged[i]});
+        if (staged[i] != 0) { /* 0: staging it has failed */
+            e = abort_call(b, &(struct commit_shard){.at = *at, .staged_index = staged[i]});
+        }
     }
 }
 

@@ -77,6 +77,16 @@ class Append(case.ServerCase):
         self.assertEqual([sorted(re.search(rb"FLAGS \((.*?)\)", r)[1].split()) for r in rows], [[b"\\Seen", b"one"], [b"one", b"two"], [], []])
         self.assertEqual([b"2-Jan-2020 03:04:05" in r for r in rows], [True, False, False, False])
 
+    def test_the_messages_of_a_command_share_flushes(self):
+        def flushes() -> int:
+            """0 if storage is a process of its own."""
+            return 0 if self.server.split else int(re.search(r"\npillarbox_store_flush_seconds_count (\d+)", self.server.get("/metrics")[1])[1])
+
+        sent, before = [message(i, 300000 if i % 90 == 50 else 0) for i in range(200)], flushes()
+        self.c.must(b"APPEND INBOX " + literals(sent))
+        self.assertLess(flushes() - before, len(sent))
+        self.assertEqual(self.held(), sent)
+
     def test_nobody_sees_a_message_before_the_last_has_come(self):
         self.continued(b"a APPEND INBOX {3}\r\n")
         self.continued(b"one {3}\r\n")
@@ -100,6 +110,8 @@ class Append(case.ServerCase):
         self.server.ctl("user", "quota", self.user, "1000", "3")
         self.refused(b"APPEND INBOX " + literals([message(i, 400) for i in range(3)]), "NO [OVERQUOTA]")
         self.refused(b"APPEND INBOX " + literals([message(i) for i in range(4)]), "NO [OVERQUOTA]")
+        for behind in (1, 80):  # storage refuses to stage the large one, while others are on their way
+            self.refused(b"APPEND INBOX " + literals([message(1), message(2, 1001)] + [SMUGGLED] * behind), "NO [OVERQUOTA]")
         self.assertEqual(self.held(), [])
         self.c.must(b"APPEND INBOX " + literals([message(i, 333) for i in range(3)]))
 
@@ -110,7 +122,7 @@ class Append(case.ServerCase):
         self.assertEqual(len(self.held()), 5)
 
     def test_a_lost_connection_stores_none_and_leaves_no_upload(self):
-        self.continued(b"a APPEND INBOX %s {9}\r\n" % literals([message(1), message(2, 200000)]))
+        self.continued(b"a APPEND INBOX %s {9}\r\n" % literals([message(1), message(2, 200000)] + [message(3)] * 40))
         self.c.close()
         self.assertEqual(self.held(), [])
         shard = re.search(r"shard\s+(\d+)", self.server.ctl("user", "show", self.user).stdout)[1]

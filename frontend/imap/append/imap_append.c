@@ -12,6 +12,10 @@
 #include "proto/rpc/flags.h"
 
 #define PARTS_MAX 10000 /* literals and URLs of a command */
+/* Messages that are being staged at the same time. */
+#define STAGING_MAX 32                           /* of a command, */
+#define STAGING_BYTES_MAX (UINT64_C(512) * 1024) /* and their octets, unless it is only one */
+#define STAGING_FIBERS_MAX 128                   /* of an event loop; beyond that a command stages on its own fiber */
 
 struct append {
     struct imap_session *s;
@@ -22,12 +26,26 @@ struct append {
     uint32_t replace_uid;                /* 0: this entry replaces nothing */
     const struct imap_append_step *head; /* of the message that is being read; NULL before the first */
     struct imap_new_message message;     /* begun with its first part */
-    uint64_t *staged;                    /* the reservations of the messages before it, in the arena */
+    uint64_t *staged;                    /* the reservations of the messages before it, in the arena; 0: none yet */
     size_t n_staged;
+    uint32_t n_staging; /* how many of those wait for storage's answer */
+    uint64_t staging_bytes;
+    enum err staging_err; /* the first */
+    struct fiber *waiter; /* the command's, while it waits for them */
     uint32_t parts;
     bool has_line;               /* the frame holds a line that has not been parsed */
     enum imap_frame_status line; /* how that ended */
 };
+
+/* A whole message on its way to being staged. The command outlives it. */
+struct staging {
+    struct append *ap;
+    const struct imap_append_step *head;
+    struct imap_new_message message;
+    uint64_t *staged;
+};
+
+static _Thread_local unsigned staging_fibers;
 
 static enum err append_refuse(struct append *ap, const char *code, const char *text)
 {
@@ -100,42 +118,103 @@ static enum err message_begin(struct append *ap, const struct imap_append_step *
     return imap_new_message_begin(&ap->message, ap->s->cfg->backend, &ap->at, bytes, first->form != IMAP_LITERAL_PLAIN);
 }
 
-static enum err message_send(struct append *ap, Pb__OpAppend req, struct arena *arena, struct backend_reply *out)
+static enum err check_not_empty(struct append *ap)
 {
     if (ap->message.taken_bytes == 0) {
         return append_refuse(ap, "CANNOT", "An empty message cannot be stored");
     }
-    req.account = ap->to.account->id.v;
-    req.mailbox = (char *)(uintptr_t)ap->to.name;
-    req.flags = ap->head->flags.system;
-    req.keywords = ap->head->flags.keywords;
-    req.n_keywords = ap->head->flags.n_keywords;
-    req.internal_s = ap->head->internal_s;
-    req.has_internal_s = ap->head->has_internal_s;
-    TRY(imap_new_message_send(&ap->message, req, arena, out));
-    ap->to.account->shard = out->shard; /* the account may have moved */
-    imap_new_message_fini(&ap->message);
     return OK;
 }
 
-static enum err message_stage(struct append *ap)
+static Pb__OpAppend request_of(const struct append *ap, const struct imap_append_step *head)
 {
     Pb__OpAppend req = PB__OP_APPEND__INIT;
+    req.account = ap->to.account->id.v;
+    req.mailbox = (char *)(uintptr_t)ap->to.name;
+    req.flags = head->flags.system;
+    req.keywords = head->flags.keywords;
+    req.n_keywords = head->flags.n_keywords;
+    req.internal_s = head->internal_s;
+    req.has_internal_s = head->has_internal_s;
+    return req;
+}
+
+static enum err staging_send(struct staging *st)
+{
+    struct append *ap = st->ap;
+    Pb__OpAppend req = request_of(ap, st->head);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
+    req.stage = true;
+    TRY(imap_new_message_send(&st->message, req, &arena, &reply));
+    ap->to.account->shard = ap->at.shard = reply.shard; /* the account may have moved */
+    ap->at.pinned = true;
+    *st->staged = ((const Pb__OpAppendResult *)reply.message)->staged_index;
+    return OK;
+}
+
+static void staging_run(struct staging *st)
+{
+    struct append *ap = st->ap;
+    const uint64_t bytes = st->message.taken_bytes;
+    enum err e = staging_send(st);
+    imap_new_message_fini(&st->message);
+    if (ap->staging_err == OK) {
+        ap->staging_err = e;
+    }
+    ap->n_staging--;
+    ap->staging_bytes -= bytes;
+    if (ap->waiter != NULL) {
+        fiber_wake(ap->waiter);
+    }
+}
+
+static void staging_main(void *st)
+{
+    staging_run(st);
+    staging_fibers--;
+}
+
+/* Waits until fewer than n messages are being staged and `bytes` fit beside them, or until none is. */
+static void staging_wait(struct append *ap, uint32_t n, uint64_t bytes)
+{
+    ap->waiter = fiber_self();
+    while (ap->n_staging > 0 && (ap->n_staging >= n || ap->staging_bytes + bytes > STAGING_BYTES_MAX)) {
+        fiber_park();
+    }
+    ap->waiter = NULL;
+}
+
+/* The command waits for its first message, which finds the shard that all others must go to. */
+static void staging_start(struct append *ap, struct staging *st)
+{
+    *st = (struct staging){.ap = ap, .head = ap->head, .message = ap->message, .staged = &ap->staged[ap->n_staged++]};
+    ap->message = (struct imap_new_message){0};
+    ap->n_staging++;
+    ap->staging_bytes += st->message.taken_bytes;
+    if (ap->at.pinned && staging_fibers < STAGING_FIBERS_MAX && fiber_spawn(fiber_loop(), staging_main, st) == OK) {
+        staging_fibers++;
+    } else {
+        staging_run(st);
+    }
+}
+
+/* The error may be that of an earlier message. */
+static enum err message_stage(struct append *ap)
+{
+    struct staging *st = arena_zalloc(ap->cmd->arena, sizeof(*st));
     if (ap->staged == NULL) {
         TRY(backend_require(ap->s->cfg->backend, FEATURE_APPEND, NULL));
         ap->staged = arena_calloc(ap->cmd->arena, OP_APPEND_MESSAGES_MAX, sizeof(*ap->staged));
     }
-    if (ap->staged == NULL || ap->n_staged + 1 == OP_APPEND_MESSAGES_MAX) {
+    if (st == NULL || ap->staged == NULL || ap->n_staged + 1 == OP_APPEND_MESSAGES_MAX) {
         return ERR_LIMIT;
     }
-    req.stage = true;
-    TRY(message_send(ap, req, &arena, &reply));
-    ap->at.shard = reply.shard;
-    ap->at.pinned = true;
-    ap->staged[ap->n_staged++] = ((const Pb__OpAppendResult *)reply.message)->staged_index;
-    return OK;
+    TRY(check_not_empty(ap));
+    staging_wait(ap, STAGING_MAX, ap->message.taken_bytes);
+    TRY(ap->staging_err);
+    staging_start(ap, st);
+    return ap->staging_err;
 }
 
 /* RFC 4315, 3. Storage leaves UIDVALIDITY out for a guest who may not read the mailbox. */
@@ -153,16 +232,21 @@ static const char *uid_code(const Pb__OpAppendResult *r, uint32_t first, struct 
 static enum err store_messages(struct append *ap, struct imap_appended *out)
 {
     struct imap_session *s = ap->s;
-    Pb__OpAppend req = PB__OP_APPEND__INIT;
+    Pb__OpAppend req = request_of(ap, ap->head);
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     SCOPED_REPLY(reply);
+    staging_wait(ap, 1, 0);
+    TRY(ap->staging_err);
+    TRY(check_not_empty(ap));
     req.staged = ap->staged;
     req.n_staged = ap->n_staged;
     if (ap->replace_uid != 0) {
         req.replace_mailbox = s->view->mailbox.v;
         req.replace_uid = ap->replace_uid;
     }
-    TRY(message_send(ap, req, &arena, &reply));
+    TRY(imap_new_message_send(&ap->message, req, &arena, &reply));
+    ap->to.account->shard = reply.shard; /* the account may have moved */
+    imap_new_message_fini(&ap->message);
     const Pb__OpAppendResult *r = (const Pb__OpAppendResult *)reply.message;
     uint32_t first = r->uid - (uint32_t)ap->n_staged;
     ap->n_staged = 0;
@@ -340,6 +424,7 @@ static enum err parse_line(struct append *ap, struct imap_append_args *io)
 
 static void append_fini(struct append *ap)
 {
+    staging_wait(ap, 1, 0);
     imap_new_message_fini(&ap->message);
     upload_abort_staged(ap->s->cfg->backend, &ap->at, ap->staged, ap->n_staged);
 }

@@ -1,7 +1,8 @@
 /* What APPEND and REPLACE share: reads the messages of the command from the client and stores them, all or none.
  *
  * Each message but the last is staged in storage, where nobody sees it. The request of the last one stores them all in
- * one entry. So a single message takes one request, and a frontend that dies leaves only what expires by itself. */
+ * one entry. So a single message takes one request, and a frontend that dies leaves only what expires by itself.
+ * Several messages are staged at the same time, each on a fiber of its own, so that they share storage's flushes. */
 #ifndef FRONTEND_IMAP_APPEND_IMAP_APPEND_H
 #define FRONTEND_IMAP_APPEND_IMAP_APPEND_H
 

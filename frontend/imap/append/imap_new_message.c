@@ -93,6 +93,8 @@ enum err imap_new_message_send(struct imap_new_message *m, Pb__OpAppend req, str
         TRY(finish_encoding(m));
     }
     TRY(msg_parser_finish(m->parser, &record));
+    msg_parser_free(m->parser); /* many messages may wait for storage at once */
+    m->parser = NULL;
     TRY(upload_finish(m->upload, buf_slice(&record)));
     req.line_end_bytes = line_end_missing(m->last);
     return upload_commit(m->upload, 0, &call, arena, out);
