@@ -3,7 +3,9 @@
 #include "frontend/backend/backend_node.h"
 #include "frontend/net/fiber.h"
 #include "frontend/relay/relay_commit.h"
+#include "frontend/relay/relay_dead.h"
 #include "frontend/relay/relay_domain.h"
+#include "frontend/relay/relay_id.h"
 #include "frontend/relay/relay_intake.h"
 #include "frontend/relay/relay_local.h"
 #include "frontend/relay/relay_metrics.h"
@@ -21,7 +23,6 @@
 
 #define DRAIN_TICK_MS 10
 #define LAST_COMMITS_MS 2000 /* after transactions were cancelled */
-#define SCAN_MS 1000         /* for dead relays */
 #define WHY_BYTES 1024
 #define NOTIFYING_FIBERS 8
 #define STORING_FIBERS 64
@@ -62,24 +63,11 @@ static void relay_drain(struct relay *r)
     }
 }
 
-static void relay_find_dead(struct relay *r)
-{
-    if (r->lock_dir == NULL || relay_mono_ms(r) < r->scan_ms) {
-        return;
-    }
-    r->scan_ms = relay_mono_ms(r) + SCAN_MS;
-    if (relay_lock_dir_scan(r->lock_dir, relay_mono_ms(r))) {
-        log_info("relay.dead_found", "relays have died and left their lock files", LOG_STR("dir", r->config.lock_dir),
-                 LOG_U64("relays", r->lock_dir->n_dead));
-        relay_pollers_wake(r);
-    }
-}
-
 static void relay_main(void *arg)
 {
     struct relay *r = arg;
     while (!r->draining) {
-        relay_find_dead(r);
+        relay_dead_start(r);
         relay_pollers_start(r);
         relay_tick(r);
         relay_wait(&r->sleepers, relay_tick_ms(r));
@@ -127,11 +115,10 @@ static void relay_init(struct relay *r)
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
-    r->id = rng_u64(rng_system()) | 1;
     r->reached = 1;
     r->start_task.fn = relay_on_start;
     r->drain_task.fn = relay_on_drain;
-    rng_seeded_init(&r->rng, r->id);
+    rng_seeded_init(&r->rng, rng_u64(rng_system()));
     list_init(&r->local_limits.waiting);
     hmap_init(&r->pollers);
     hmap_init(&r->shards);
@@ -146,16 +133,9 @@ static void relay_init(struct relay *r)
     relay_pool_init(&r->counting, r->loop, COUNTING_FIBERS, relay_commit_count_failed);
 }
 
-static void warn_no_lock(const struct relay_config *config, const struct buf *why)
-{
-    log_warn("relay.no_lock", "after a crash, the mail that this relay has taken will wait for relay.lease",
-             LOG_STR("dir", config->lock_dir), LOG_SLICE("why", buf_slice(why)));
-}
-
 static enum err relay_start(struct relays *all, const struct relay_config *config, unsigned index)
 {
     struct relay *r = &all->each[index];
-    SCOPED_BUF(why, WHY_BYTES);
     r->config = *config;
     r->config.connections_max = u32_max(config->connections_max / config->threads, 1);
     r->session_config = (struct relay_session_config){.hostname = config->hostname,
@@ -168,11 +148,7 @@ static enum err relay_start(struct relays *all, const struct relay_config *confi
     TRY(loop_new(&loop, &r->loop));
     relay_init(r);
     r->lock_dir = index == 0 ? &all->lock_dir : NULL;
-    if (relay_lock_take(&r->lock, &all->lock_dir, r->id, &why) != OK) {
-        warn_no_lock(config, &why);
-    } else if (config->lock_dir_in_store) {
-        relay_lock_flush(&r->lock);
-    }
+    relay_id_take(r, &all->lock_dir);
     if (thread_create("pb-relay", relay_thread, r, &r->thread) != OK) {
         relay_lock_release(&r->lock, false);
         loop_free(r->loop);
@@ -190,7 +166,7 @@ enum err relays_start(const struct relay_config *config, struct relays **out)
     all->router = config->router;
     SCOPED_BUF(why, WHY_BYTES);
     if (relay_lock_dir_open(&all->lock_dir, config->lock_dir, &why) != OK) {
-        warn_no_lock(config, &why);
+        relay_id_warn_no_lock(config, &why);
     }
     relay_metrics_register();
     for (; all->n < config->threads; all->n++) {

@@ -105,6 +105,33 @@ bool relay_commit_await_dot(struct relay_parcel *p, struct relay_session *sessio
     return false;
 }
 
+/* --- deliveries in the lock file, for whoever finds this relay dead --- */
+
+static void delivery_note(struct relay_parcel *p)
+{
+    const Pb__QueueRef *ref = p->work->ref;
+    if (!was_tried(p) || !p->statuses.delivered) {
+        return;
+    }
+    if (relay_is_source_mail(p->work)) { /* its lease runs out instead */
+        relay_parcel_note_doubt(p);
+        return;
+    }
+    struct relay_delivered what = {.shard = p->shard->id,
+                                   .account = ref->account,
+                                   .email = ref->email,
+                                   .parcel = ref->parcel,
+                                   .attempt = ref->attempt};
+    for (size_t i = 0; i < p->statuses.n; i++) {
+        const struct relay_rcpt_status *status = &p->statuses.rcpts[i];
+        if (status->reply != NULL && status->result == RELAY_DELIVERED) {
+            what.rcpts[what.n_rcpts++] = p->work->parcel->rcpts[i]->n;
+            what.passed_dsn = status->passed_dsn; /* one transaction has delivered to all of them */
+        }
+    }
+    relay_lock_delivered_note(&p->relay->lock, what, &p->lock_slot);
+}
+
 /* --- receipts --- */
 
 static struct relay_parcel *pending_pop(struct relay_shard *s)
@@ -123,6 +150,7 @@ static void follow_account(struct relay_parcel *p, uint32_t shard)
         p->shard = to;
         p->work->shard = shard;
         uncommitted_add(p);
+        delivery_note(p);
     }
 }
 
@@ -130,6 +158,7 @@ static void result_received(struct relay_parcel *p, const Pb__QueueReceipt *rece
 {
     uncommitted_remove(p);
     p->shard = NULL;
+    relay_lock_delivered_clear(&p->relay->lock, p->lock_slot);
     if (p->in_doubt) {
         relay_lock_doubt_end(&p->relay->lock, p->work->ref->account);
     }
@@ -190,7 +219,12 @@ static enum err gather_results(struct relay_shard *s, struct arena *arena, Pb__O
 {
     size_t bytes = 0;
     LIST_FOREACH (it, &s->pending) {
-        Pb__QueueResult *result = result_or_renewal(LIST_ENTRY(it, struct relay_parcel, commit_node), arena);
+        struct relay_parcel *p = LIST_ENTRY(it, struct relay_parcel, commit_node);
+        if (op->n_results > 0 && p->holder != op->holder) {
+            break;
+        }
+        op->holder = p->holder;
+        Pb__QueueResult *result = result_or_renewal(p, arena);
         if (result == NULL) {
             return ERR_NOMEM;
         }
@@ -261,7 +295,6 @@ static void committer_main(void *arg)
     Pb__QueueResult *results[QUEUE_BATCH_MAX];
     while (!list_empty(&s->pending) && !s->relay->abandoned) {
         Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
-        op.holder = s->relay->id;
         op.results = results;
         enum err e = commit_once(s, &op);
         if (e == OK) {
@@ -302,5 +335,6 @@ void relay_commit_result(struct relay_parcel *p)
 {
     p->done_ms = relay_mono_ms(p->relay);
     uncommitted_add(p);
+    delivery_note(p);
     relay_commit_tick(p);
 }

@@ -45,12 +45,17 @@ static enum err admit_parcel(struct relay_parcel *p)
     return OK;
 }
 
-enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work, uint64_t asked_ms)
+enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work, uint64_t holder,
+                             uint64_t asked_ms)
 {
     struct relay_parcel *p;
     TRY(check_work(r, work));
     TRY(relay_parcel_new(r, work, asked_ms, &p));
     p->owners = owners;
+    p->holder = holder;
+    if (holder != r->id) {
+        queue_lease_lost(&p->lease);
+    }
     enum err e = admit_parcel(p);
     if (e != OK) {
         relay_parcel_free(p);

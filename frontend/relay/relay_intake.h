@@ -9,9 +9,10 @@
 extern "C" {
 #endif
 
-/* Copies the work, whose call was sent at asked_ms. `owners` outlives the parcel. After an error the lease runs out. */
+/* Copies the work, whose call was sent at asked_ms under the id `holder`. `owners` outlives the parcel. After an error
+ * the lease runs out. */
 MUST_CHECK enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work,
-                                        uint64_t asked_ms);
+                                        uint64_t holder, uint64_t asked_ms);
 /* The job of the routing pool. */
 void relay_intake_route(struct list *job);
 

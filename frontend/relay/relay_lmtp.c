@@ -105,10 +105,7 @@ static bool lmtp_await_dot(void *user)
 {
     struct lmtp_delivery *d = user;
     struct relay_parcel *p = d->parcel;
-    if (!p->in_doubt) { /* first, since nothing may block between the wait and the dot */
-        p->in_doubt = true;
-        relay_lock_doubt_begin(&p->relay->lock, p->work->ref->account);
-    }
+    relay_parcel_note_doubt(p); /* first, since nothing may block between the wait and the dot */
     d->dot_sent = relay_commit_await_dot(p, d->session);
     return d->dot_sent;
 }

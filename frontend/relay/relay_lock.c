@@ -13,12 +13,16 @@
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
+#include "proto/base/hash.h"
 #include "proto/base/hex.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define BOOT_ID_PATH "/proc/sys/kernel/random/boot_id"
 #define RECORD_VERSION 1
 #define NAME_BYTES 17
+#define SLOT_BYTES 256 /* a slot lies within a page, so a kill cannot tear its write */
 #define SCAN_FILES_MAX 4096
 #define UNWRITTEN_S_MAX 3600 /* a relay creates its file, locks it, and then writes it */
 
@@ -29,6 +33,18 @@ struct record {
     uint64_t device, inode; /* no other file has these while the relay has this one open */
     char boot_id[RELAY_BOOT_ID_BYTES];
 };
+
+_Static_assert(sizeof(struct record) <= SLOT_BYTES && sizeof(struct relay_delivered) <= SLOT_BYTES, "they fit a slot");
+
+static off_t slot_offset(size_t slot)
+{
+    return (off_t)(slot * SLOT_BYTES);
+}
+
+static uint32_t delivered_crc(const struct relay_delivered *what)
+{
+    return crc32c(0, (const char *)what + sizeof(what->crc), sizeof(*what) - sizeof(what->crc));
+}
 
 static void name_of(uint64_t id, char out[NAME_BYTES])
 {
@@ -92,6 +108,9 @@ enum err relay_lock_dir_open(struct relay_lock_dir *dir, const char *path, struc
 
 void relay_lock_dir_close(struct relay_lock_dir *dir)
 {
+    while (dir->n_dead > 0) {
+        mem_free(dir->dead[--dir->n_dead].deliveries);
+    }
     fd_close(&dir->fd);
 }
 
@@ -100,6 +119,7 @@ void relay_lock_dir_close(struct relay_lock_dir *dir)
 static void dead_forget(struct relay_lock_dir *dir, size_t i)
 {
     lock_file_remove(dir, dir->dead[i].id);
+    mem_free(dir->dead[i].deliveries);
     dir->dead[i] = dir->dead[--dir->n_dead];
 }
 
@@ -128,6 +148,26 @@ static bool dead_has(const struct relay_lock_dir *dir, uint64_t id)
     return false;
 }
 
+/* The caller frees dead->deliveries in any case. A slot that is unused or cleared fails its checksum. */
+static enum err deliveries_read(int fd, size_t file_bytes, struct relay_dead *dead)
+{
+    size_t n_slots = size_min((file_bytes + SLOT_BYTES - 1) / SLOT_BYTES, RELAY_LOCK_SLOTS);
+    dead->deliveries = mem_calloc(n_slots, sizeof(*dead->deliveries));
+    if (dead->deliveries == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t slot = 1; slot < n_slots; slot++) {
+        struct relay_delivered what = {0};
+        if (pread(fd, &what, sizeof(what), slot_offset(slot)) < 0) {
+            return ERR_IO;
+        }
+        if (what.crc == delivered_crc(&what) && what.n_rcpts <= QUEUE_PARCEL_RCPTS_MAX) {
+            dead->deliveries[dead->n_deliveries++].what = what;
+        }
+    }
+    return OK;
+}
+
 /* True: the relay is dead, and was added. The record is read under the lock, so it is the relay's last. */
 static bool lock_file_probe(struct relay_lock_dir *dir, const char *name, uint64_t id, uint64_t mono_ms)
 {
@@ -140,7 +180,7 @@ static bool lock_file_probe(struct relay_lock_dir *dir, const char *name, uint64
     if (st.st_size == 0 && st.st_mtim.tv_sec > clock_wall_s(clock_system()) - UNWRITTEN_S_MAX) {
         return false;
     }
-    if (flock(fd, LOCK_SH | LOCK_NB) != 0) {
+    if (flock(fd, LOCK_SH | LOCK_NB) != 0 || fstat(fd, &st) != 0 || st.st_nlink == 0) {
         return false;
     }
     bool sound = pread(fd, &r, sizeof(r), 0) == (ssize_t)sizeof(r) && r.version == RECORD_VERSION && r.id == id;
@@ -149,12 +189,16 @@ static bool lock_file_probe(struct relay_lock_dir *dir, const char *name, uint64
         lock_file_remove(dir, id);
         return false;
     }
-    dead_add(dir,
-             (struct relay_dead){.id = id,
-                                 .in_doubt = other_boot ? UINT64_MAX : r.in_doubt, /* its changes were not flushed */
-                                 .other_boot = other_boot,
-                                 .written_ns = (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec,
-                                 .found_ms = mono_ms});
+    struct relay_dead dead = {.id = id,
+                              .in_doubt = other_boot ? UINT64_MAX : r.in_doubt, /* its changes were not flushed */
+                              .other_boot = other_boot,
+                              .written_ns = (uint64_t)st.st_mtim.tv_sec * 1000000000 + (uint64_t)st.st_mtim.tv_nsec,
+                              .found_ms = mono_ms};
+    if (deliveries_read(fd, (size_t)st.st_size, &dead) != OK) {
+        mem_free(dead.deliveries);
+        return false;
+    }
+    dead_add(dir, dead);
     return true;
 }
 
@@ -199,7 +243,7 @@ static bool lock_file_write(const struct relay_lock *lock)
 enum err relay_lock_take(struct relay_lock *lock, const struct relay_lock_dir *dir, uint64_t id, struct buf *why)
 {
     char name[NAME_BYTES];
-    *lock = (struct relay_lock){.fd = -1, .dir = dir, .id = id};
+    *lock = (struct relay_lock){.fd = -1, .dir = dir, .id = id, .slots_used = {1}};
     if (dir->fd < 0) {
         return OK;
     }
@@ -229,12 +273,18 @@ void relay_lock_release(struct relay_lock *lock, bool leases_left)
     fd_close(&lock->fd);
 }
 
-/* A file that cannot be kept true is removed. Its lock stays, for a process that has it open already. */
+/* A file that cannot be kept true is removed, and then proves nothing. */
+static void lock_file_change(const struct relay_lock *lock, const void *p, size_t n, off_t offset)
+{
+    if (lock->fd >= 0 && pwrite(lock->fd, p, n, offset) != (ssize_t)n) {
+        lock_file_remove(lock->dir, lock->id);
+    }
+}
+
 static void doubt_write(struct relay_lock *lock, uint64_t in_doubt)
 {
-    if (lock->fd >= 0 && in_doubt != lock->in_doubt &&
-        pwrite(lock->fd, &in_doubt, sizeof(in_doubt), offsetof(struct record, in_doubt)) != (ssize_t)sizeof(in_doubt)) {
-        lock_file_remove(lock->dir, lock->id);
+    if (in_doubt != lock->in_doubt) {
+        lock_file_change(lock, &in_doubt, sizeof(in_doubt), offsetof(struct record, in_doubt));
     }
     lock->in_doubt = in_doubt;
 }
@@ -251,5 +301,43 @@ void relay_lock_doubt_end(struct relay_lock *lock, uint64_t account)
     uint64_t bit = queue_lease_account_bit(account);
     if (--lock->n_in_doubt[__builtin_ctzll(bit)] == 0) {
         doubt_write(lock, lock->in_doubt & ~bit);
+    }
+}
+
+/* The lowest free one, so that the file stays short. 0: there is none. */
+static uint32_t slot_take(struct relay_lock *lock)
+{
+    for (uint32_t i = 0; i < RELAY_LOCK_SLOTS / 64; i++) {
+        if (lock->slots_used[i] != UINT64_MAX) {
+            uint32_t bit = (uint32_t)__builtin_ctzll(~lock->slots_used[i]);
+            lock->slots_used[i] |= UINT64_C(1) << bit;
+            return i * 64 + bit;
+        }
+    }
+    return 0;
+}
+
+void relay_lock_delivered_note(struct relay_lock *lock, struct relay_delivered what, uint32_t *io_slot)
+{
+    if (lock->fd < 0) {
+        return;
+    }
+    if (*io_slot == 0) {
+        *io_slot = slot_take(lock);
+    }
+    what.crc = delivered_crc(&what);
+    if (*io_slot == 0) {
+        lock_file_remove(lock->dir, lock->id);
+    } else {
+        lock_file_change(lock, &what, sizeof(what), slot_offset(*io_slot));
+    }
+}
+
+void relay_lock_delivered_clear(struct relay_lock *lock, uint32_t slot)
+{
+    const uint32_t no_crc = 0;
+    if (slot != 0) {
+        lock->slots_used[slot / 64] &= ~(UINT64_C(1) << slot % 64);
+        lock_file_change(lock, &no_crc, sizeof(no_crc), slot_offset(slot));
     }
 }

@@ -92,6 +92,14 @@ void relay_parcel_free(struct relay_parcel *p)
     mem_free(p);
 }
 
+void relay_parcel_note_doubt(struct relay_parcel *p)
+{
+    if (!p->in_doubt) {
+        p->in_doubt = true;
+        relay_lock_doubt_begin(&p->relay->lock, p->work->ref->account);
+    }
+}
+
 /* --- queues --- */
 
 void relay_parcel_await_share(struct relay_parcel *p)

@@ -18,6 +18,7 @@ struct relay_parcel {
     struct list node; /* in the one queue in which it waits: of a pool, sender, domain or site, or for its receipt */
     Pb__QueueWork *work;
     struct queue_lease lease;
+    uint64_t holder;          /* the relay's id when it asked for the parcel */
     const struct buf *owners; /* as the node that gave the parcel knows them: see relay_ownership.h */
 
     /* Mail for one of our users */
@@ -54,8 +55,9 @@ struct relay_parcel {
     /* relay_commit.c */
     struct relay_shard *shard; /* NULL: storage has its result */
     struct list commit_node;
-    bool committing;  /* its renewal or result waits for a call to the shard, or is on its way */
-    uint64_t done_ms; /* since when it has a result; 0: it has none */
+    bool committing;    /* its renewal or result waits for a call to the shard, or is on its way */
+    uint64_t done_ms;   /* since when it has a result; 0: it has none */
+    uint32_t lock_slot; /* where the relay's lock file notes its delivery; 0: nowhere */
 };
 
 static inline bool relay_is_notice(const Pb__QueueWork *work)
@@ -84,6 +86,8 @@ void relay_parcel_free(struct relay_parcel *p);
 void relay_parcel_count_memory(struct relay_parcel *p);
 /* How many more parcels the relay's memory can take. */
 uint32_t relay_parcels_credit(const struct relay *r);
+/* Notes in the lock file that the account's source may have the message, until storage has the result. */
+void relay_parcel_note_doubt(struct relay_parcel *p);
 
 /* Notes that the parcel has entered one of its sender's queues. */
 void relay_parcel_await_share(struct relay_parcel *p);

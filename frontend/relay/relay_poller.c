@@ -2,6 +2,7 @@
 
 #include "frontend/backend/backend_node.h"
 #include "frontend/net/fiber.h"
+#include "frontend/relay/relay_id.h"
 #include "frontend/relay/relay_intake.h"
 #include "frontend/relay/relay_metrics.h"
 #include "frontend/relay/relay_ownership.h"
@@ -109,8 +110,14 @@ static bool limit_grant(const struct relay_poller *p, Pb__ReadQueueTake *take)
 
 /* --- calls --- */
 
-/* The file of another boot may have come with the copy of a disk, whose relay runs on. That does no harm if the only
- * store is on the same disk: the copy then has a queue of its own. */
+/* Its deliveries are committed first: see relay_dead.h. The file of another boot may have come with the copy of a disk,
+ * whose relay runs on. That does no harm if the only store is on the same disk: the copy then has a queue of its own.
+ */
+static bool may_name(const struct relay *r, const struct relay_dead *dead)
+{
+    return dead->n_deliveries == 0 && (!dead->other_boot || (r->config.lock_dir_in_store && r->n_nodes == 1));
+}
+
 static enum err name_dead(const struct relay *r, struct arena *arena, Pb__ReadQueueTake *take)
 {
     const struct relay_lock_dir *dir = r->lock_dir;
@@ -123,7 +130,7 @@ static enum err name_dead(const struct relay *r, struct arena *arena, Pb__ReadQu
         return ERR_NOMEM;
     }
     for (size_t i = 0; i < dir->n_dead; i++) {
-        if (!dir->dead[i].other_boot || (r->config.lock_dir_in_store && r->n_nodes == 1)) {
+        if (may_name(r, &dir->dead[i])) {
             pb__queue_dead_relay__init(named);
             named->relay = dir->dead[i].id;
             named->in_doubt = dir->dead[i].in_doubt;
@@ -133,7 +140,8 @@ static enum err name_dead(const struct relay *r, struct arena *arena, Pb__ReadQu
     return OK;
 }
 
-static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t asked_ms)
+static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t holder,
+                             uint64_t asked_ms)
 {
     buf_reset(&p->owners);
     TRY(buf_append(&p->owners, answer->site_owners, answer->n_site_owners * sizeof(uint64_t)));
@@ -145,7 +153,7 @@ static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResu
         p->worked_ms = relay_mono_ms(p->relay);
     }
     for (size_t i = 0; i < answer->n_work; i++) {
-        enum err e = relay_intake_accept(p->relay, &p->owners, answer->work[i], asked_ms);
+        enum err e = relay_intake_accept(p->relay, &p->owners, answer->work[i], holder, asked_ms);
         if (e != OK) {
             log_error("relay.take", "a parcel cannot be kept; it is tried again when its lease ends",
                       LOG_U64("node", p->node), LOG_ERR(e));
@@ -185,8 +193,11 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     r->n_large_grants += large;
     enum err e = backend_node_call(r->config.backend, &request, &arena, &reply);
     r->n_large_grants -= large;
+    if (e == ERR_STALE && take.relay == r->id) { /* other nodes may say it too */
+        relay_id_change(r, p->node);
+    }
     TRY(e);
-    return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, asked_ms);
+    return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, take.relay, asked_ms);
 }
 
 static void set_answers(struct relay_poller *p, bool answers)
@@ -205,8 +216,8 @@ static void poll_once(struct relay_poller *p)
         return;
     }
     set_answers(p, e == OK);
-    /* Nodes come and go, which the map logs. */
-    bool usual = p->answers || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND;
+    /* Nodes come and go, which the map logs. relay_id_change has logged ERR_STALE. */
+    bool usual = p->answers || e == ERR_UNAVAILABLE || e == ERR_CLOSED || e == ERR_NOTFOUND || e == ERR_STALE;
     if (!usual && e != p->failure) {
         log_warn("relay.take", "a storage node gives no work", LOG_U64("node", p->node), LOG_ERR(e));
     }

@@ -39,10 +39,7 @@ struct relay {
     /* relay.c */
     struct relay_config config; /* with this thread's share of connections_max */
     struct relay_session_config session_config;
-    uint64_t id;
-    struct relay_lock lock;
     struct relay_lock_dir *lock_dir; /* NULL but in the process's first relay, which scans it and tells the nodes */
-    uint64_t scan_ms;                /* of the next scan */
     struct loop *loop;
     pthread_t thread;
     struct loop_task start_task, drain_task;
@@ -52,6 +49,13 @@ struct relay {
     uint64_t drain_deadline_ms; /* transactions are cancelled then */
     bool abandoned;             /* storage has not answered during the drain, so nothing more is committed */
     struct list sleepers;       /* fibers that a drain wakes */
+
+    /* relay_id.c */
+    uint64_t id;
+    struct relay_lock lock;
+
+    /* relay_dead.c */
+    bool scanning; /* its fiber runs */
 
     /* relay_poller.c */
     struct hmap pollers; /* for all nodes that were ever seen, since parcels point into them */

@@ -105,7 +105,7 @@ enum err relay_table_call(struct scheduler *sched, void *call, struct slice requ
         return ERR_INVAL;
     }
     TRY(relays_died(sched, take));
-    if (dead_relay_find(sched, take->relay) != NULL) { /* the call was long on its way */
+    if (dead_relay_find(sched, take->relay) != NULL) { /* if it lives after all, it takes a new id */
         return ERR_STALE;
     }
     struct relay_state *relay = relay_find(sched, take->relay);

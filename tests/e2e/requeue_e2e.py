@@ -4,6 +4,7 @@
 import os
 import shutil
 import signal
+import struct
 import time
 import unittest.mock
 
@@ -86,6 +87,14 @@ def change_boot_id(folder: str) -> None:
             f.write(b"x")
 
 
+def replace_lock_file(path: str) -> None:
+    """As a restored snapshot does: the file names its own inode, and nobody has its lock."""
+    with open(path, "rb") as old, open(path + ".new", "wb") as new:
+        inodes = [struct.pack("Q", os.fstat(f.fileno()).st_ino) for f in (old, new)]
+        new.write(old.read().replace(*inodes))
+    os.rename(path + ".new", path)
+
+
 class TwoProcesses(RequeueCase):
     """The frontend sends nothing, and each test starts relays."""
 
@@ -143,6 +152,35 @@ class TwoProcesses(RequeueCase):
         self.must_wait(recipient)
         first.kill()
         self.must_leave_soon(recipient)
+
+    def test_a_delivery_that_storage_has_not_heard_of_is_not_repeated(self) -> None:
+        first = self.relay(self.state())
+        self.remote.rules = [Rule("RCPT", "451 4.3.0 later", match="later@"), Rule("dot", STALL)]
+        subject = send(self.sender("gerd"), "later@far.test", "gerd@far.test")
+        self.remote.wait(lambda: self.remote.stalled == 1, "a stall at the dot")
+        self.server.processes[0].kill()
+        self.remote.rules = []
+        self.remote.release()
+        eventually(lambda: "relay.report" in first.log()[first.log_start:], "the result to be sent in vain")
+        first.kill()
+        self.relay(self.state())
+        self.restart_storage()
+        self.must_leave_soon("later@far.test", "gerd@far.test")
+        self.assertEqual(self.events(subject).count("delivered"), 2)
+
+    def test_a_relay_that_is_named_as_dead_by_mistake_goes_on(self) -> None:
+        relay = self.relay(self.state())
+        recipient = self.stall("hugo")
+        folder = os.path.join(self.state(), "relays")
+        old = set(os.listdir(folder))
+        for name in old:
+            replace_lock_file(os.path.join(folder, name))
+        self.must_leave_soon(recipient)
+        self.remote.release()
+        send(self.sender("ines"), "ines@far.test")
+        self.must_leave_soon("ines@far.test", recipient)
+        self.assertEqual(relay.log()[relay.log_start:].count("relay.named_dead"), len(old))
+        self.assertEqual(len(set(os.listdir(folder)) - old), len(old))
 
     def test_an_attempt_that_failed_for_lack_of_storage_is_repeated_soon(self) -> None:
         self.relay(self.state())

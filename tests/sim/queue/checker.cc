@@ -19,6 +19,9 @@ const char *AttemptFaults::excuse() const
     if (relay_died) {
         return "the relay died before its report";
     }
+    if (relay_misnamed) {
+        return "the relay was named as dead by mistake";
+    }
     if (relay_away && old_shard_down) {
         return "the account had moved and its old shard was down";
     }
@@ -30,7 +33,7 @@ void Checker::arrived(const std::string &address, const std::shared_ptr<const At
     RecipientStatus &f = recipients.at(address);
     if (f.copies.empty()) {
         f.first_copy_at = now;
-    } else if (f.copies.back()->excuse() == nullptr) {
+    } else if (f.copies.back()->excuse() == nullptr || now < f.copies.back()->no_copy_until) {
         ADD_FAILURE() << address << " is doubled outside the window at " << now << ": by " << f.copies.back()->name
                       << ", and by " << faults->name;
     }

@@ -33,6 +33,8 @@ struct AttemptFaults {
     bool relay_died = false;
     bool relay_away = false;     /* stalled, or cut off from the shard's leader, for two fifths of a lease */
     bool old_shard_down = false; /* for some of that time: the account had moved, and its old shard could not say so */
+    bool relay_misnamed = false; /* it was named as dead after the final dot */
+    uint64_t no_copy_until = 0;  /* the relay died with the result: the end of its lease */
 
     /* Why storage may not know of a copy that this attempt delivered. NULL: it must know. */
     const char *excuse() const;

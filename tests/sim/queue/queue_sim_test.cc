@@ -121,6 +121,35 @@ TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
     EXPECT_GT(taken_over, 0u);
 }
 
+TEST(QueueSim, TheProofOfDeathOvertakesNoResultThatIsLate)
+{
+    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 15000;
+        o.lease_ms = 60000;
+        o.accounts = 1;
+        o.pause_ms = 200;
+        o.call_late_percent = 40;
+        o.relay_death_per_min = o.move_per_min = 20;
+        o.proof_percent = 100;
+        return o;
+    });
+    EXPECT_GT(happened["deliveries in lock files"], 0u);
+}
+
+TEST(QueueSim, ARelayThatIsNamedAsDeadByMistakeGoesOn)
+{
+    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 15000;
+        o.accounts = 1;
+        o.slow_percent = 20;
+        o.relay_misnamed_per_min = 20;
+        return o;
+    });
+    EXPECT_GT(happened["ids changed"], 0u);
+}
+
 TEST(QueueSim, WhatIsGivenUpIsToldOrHeld)
 {
     Happened happened = run(STORY_SEEDS, [](uint64_t seed) {

@@ -1,6 +1,9 @@
 #include "relay.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "proto/base/minmax.h"
 
 namespace sending
 {
@@ -12,8 +15,8 @@ constexpr uint64_t PAUSE_MS = 100; /* after a call that did not get through */
 constexpr uint64_t REMOTE_MS = 40;
 constexpr uint64_t RETRY_MS = 3000;
 
-Relay::Relay(Sending *world, post::Device *caller, std::vector<uint64_t> dead)
-    : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), dead_(std::move(dead)), polls_(world->nodes.size()),
+Relay::Relay(Sending *world, post::Device *caller)
+    : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), polls_(world->nodes.size()),
       report_at_(world->options.shards)
 {
 }
@@ -58,7 +61,7 @@ void Relay::start(const post::CallRef &c, const Sending::Reply &then)
 
 /* --- faults --- */
 
-std::vector<uint64_t> Relay::die()
+std::unique_ptr<Relay> Relay::die()
 {
     for (const AttemptRef &a : attempts_) {
         a->faults->relay_died = true;
@@ -71,10 +74,39 @@ std::vector<uint64_t> Relay::die()
     for (const post::CallRef &c : w_->calls_) {
         c->finished |= c->device == device->number;
     }
-    if (static_cast<int>(id_ / 2 % 100) < w_->queue.proof_percent && dead_.size() < QUEUE_DEAD_RELAYS_MAX) {
-        dead_.push_back(id_);
+    auto next = std::make_unique<Relay>(w_, device);
+    bool proven = static_cast<int>(id_ / 2 % 100) < w_->queue.proof_percent && dead_.size() < QUEUE_DEAD_RELAYS_MAX;
+    next->dead_ = dead_;
+    if (proven) {
+        next->dead_.push_back(id_);
     }
-    return dead_;
+    for (const AttemptRef &a : attempts_) {
+        bool delivered = std::count(a->verdicts.begin(), a->verdicts.end(), PB__QUEUE_OUTCOME__RESULT__DELIVERED) > 0;
+        if (a->stage != Stage::REPORTING || !delivered) {
+            continue;
+        }
+        if (!a->inherited) { /* a leader's clock may run fast */
+            a->faults->no_copy_until = u64_minus(a->lease.asked_ms + a->lease.lease_ms * 9 / 10, a->lease.age_ms);
+        }
+        if (a->inherited || (proven && a->holder == id_)) {
+            next->inherit(*a);
+        }
+    }
+    return next;
+}
+
+void Relay::inherit(const Attempt &a)
+{
+    w_->happened["deliveries in lock files"]++;
+    attempts_.push_back(std::make_shared<Attempt>(a));
+    attempts_.back()->inherited = attempts_.back()->unconfirmed = true;
+}
+
+void Relay::misname(const Relay &other)
+{
+    if (dead_.size() < QUEUE_DEAD_RELAYS_MAX) {
+        dead_.push_back(other.id_);
+    }
 }
 
 void Relay::stall(uint64_t until)
@@ -141,6 +173,10 @@ std::string Relay::take_request(const Poll &poll) const
     }
     std::vector<Pb__QueueDeadRelay *> dead;
     for (uint64_t id : dead_) {
+        if (std::any_of(attempts_.begin(), attempts_.end(),
+                        [id](const AttemptRef &a) { return a->inherited && a->holder == id; })) {
+            continue;
+        }
         dead.push_back(parts.keep<Pb__QueueDeadRelay>(PB__QUEUE_DEAD_RELAY__INIT));
         dead.back()->relay = id;
     }
@@ -162,17 +198,32 @@ void Relay::poll(uint64_t node)
     p->asked_at = w_->now();
     p->next_at = w_->now() + queue_lease_wait_ms(w_->queue.lease_ms) + w_->queue.silence_ms;
     w_->take(device->number, node, take_request(*p),
-             through_inbox([this, p, asked_at = p->asked_at](const post::Answer &a) {
+             through_inbox([this, p, holder = id_, asked_at = p->asked_at](const post::Answer &a) {
                  if (p->asked_at == asked_at) { /* else the call has timed out */
-                     took(p, a);
+                     took(p, holder, a);
                  }
              }));
 }
 
-void Relay::took(Poll *poll, const post::Answer &answer)
+void Relay::change_id()
 {
+    w_->happened["ids changed"]++;
+    id_ = rng_u64(w_->rng()) | 1;
+    for (const AttemptRef &a : attempts_) {
+        a->faults->relay_misnamed |= !a->verdicts.empty();
+        queue_lease_lost(&a->lease);
+    }
+}
+
+void Relay::took(Poll *poll, uint64_t holder, const post::Answer &answer)
+{
+    if (answer.status == ERR_STALE && holder == id_) {
+        change_id();
+    }
     if (answer.status != OK) {
-        EXPECT_EQ(answer.status, ERR_UNAVAILABLE);
+        EXPECT_TRUE(answer.status == ERR_UNAVAILABLE ||
+                    (answer.status == ERR_STALE && w_->queue.relay_misnamed_per_min > 0))
+            << err_name(answer.status);
         poll->next_at = w_->now() + PAUSE_MS;
         return;
     }
@@ -187,6 +238,10 @@ void Relay::took(Poll *poll, const post::Answer &answer)
         a->work = (*batch)->work[i];
         a->shard = a->work->shard;
         a->lease = queue_lease_begin(poll->asked_at, a->work->age_ms, w_->queue.lease_ms);
+        a->holder = holder;
+        if (holder != id_) {
+            queue_lease_lost(&a->lease);
+        }
         attempts_.push_back(a);
         begin(a);
     }
@@ -259,7 +314,7 @@ bool Relay::may_send_dot(const Attempt &a) const
     size_t unreported = 0;
     uint64_t oldest = w_->now();
     for (const AttemptRef &other : attempts_) {
-        if (other->stage == Stage::REPORTING && other->shard == a.shard) {
+        if (other->stage == Stage::REPORTING && other->shard == a.shard && !other->inherited) {
             unreported++;
             oldest = std::min(oldest, other->stage_at);
         }
@@ -344,11 +399,16 @@ static Pb__QueueOutcome *outcome_of(Parts *parts, uint32_t recipient, Pb__QueueO
     return outcome;
 }
 
+bool Relay::sends_renewal(const Attempt &a)
+{
+    return a.stage != Stage::REPORTING || a.unconfirmed;
+}
+
 Pb__QueueResult *Relay::result_of(Parts *parts, const Attempt &a)
 {
     auto *result = parts->keep<Pb__QueueResult>(PB__QUEUE_RESULT__INIT);
     result->ref = a.work->ref;
-    if (a.stage != Stage::REPORTING) {
+    if (sends_renewal(a)) {
         result->what = PB__QUEUE_RESULT__WHAT__RENEW;
         result->retry_ms = w_->queue.lease_ms;
     } else if (a.verdicts.empty()) {
@@ -357,7 +417,9 @@ Pb__QueueResult *Relay::result_of(Parts *parts, const Attempt &a)
     } else {
         std::vector<Pb__QueueOutcome *> outcomes;
         for (size_t i = 0; i < a.verdicts.size(); i++) {
-            outcomes.push_back(outcome_of(parts, a.work->parcel->rcpts[i]->n, a.verdicts[i]));
+            if (!a.inherited || a.verdicts[i] == PB__QUEUE_OUTCOME__RESULT__DELIVERED) {
+                outcomes.push_back(outcome_of(parts, a.work->parcel->rcpts[i]->n, a.verdicts[i]));
+            }
         }
         parts->list(&result->outcomes, &result->n_outcomes, outcomes);
         result->retry_ms = static_cast<uint32_t>(1 + w_->below(RETRY_MS));
@@ -373,16 +435,17 @@ void Relay::report(uint32_t shard)
     for (const AttemptRef &a : attempts_) {
         bool ended = a->stage == Stage::REPORTING;
         if (a->shard == shard && sent.size() < QUEUE_BATCH_MAX &&
+            (sent.empty() || sent[0].first->holder == a->holder) &&
             (ended || queue_lease_wants_renewal(&a->lease, w_->now()))) {
             results.push_back(result_of(&parts, *a));
-            sent.emplace_back(a, !ended);
+            sent.emplace_back(a, sends_renewal(*a));
         }
     }
     if (sent.empty()) {
         return;
     }
     Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
-    op.holder = id_;
+    op.holder = sent[0].first->holder;
     parts.list(&op.results, &op.n_results, results);
     report_at_[shard] = UINT64_MAX;
     start(w_->call_at(device, shard, 0, METHOD_QUEUE_REPORT, &op.base),
@@ -410,8 +473,10 @@ void Relay::take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__
         a->shard = receipt.shard;
     } else if (receipt.status == PB__QUEUE_RECEIPT__STATUS__LATER) {
         report_at_[a->shard] = w_->now() + PAUSE_MS;
-    } else if (!renewal) {
+    } else if (!renewal || (a->inherited && receipt.status == PB__QUEUE_RECEIPT__STATUS__STALE)) {
         a->stage = Stage::DONE;
+    } else if (a->inherited) {
+        a->unconfirmed = false;
     } else if (receipt.status == PB__QUEUE_RECEIPT__STATUS__STALE) {
         queue_lease_lost(&a->lease);
     } else {

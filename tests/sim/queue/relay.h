@@ -14,11 +14,12 @@ constexpr uint64_t RELAY_TICK_MS = 5;
 class Relay
 {
   public:
-    /* dead: the relays whose lock files it finds. */
-    Relay(Sending *world, post::Device *caller, std::vector<uint64_t> dead = {});
+    Relay(Sending *world, post::Device *caller);
     void tick();
-    /* kill -9. Requests that are on their way still arrive. Returns the lock files that it leaves. */
-    std::vector<uint64_t> die();
+    /* kill -9. Requests that are on their way still arrive. Returns the next life, which has read the lock files. */
+    std::unique_ptr<Relay> die();
+    /* Names a relay as dead that lives. */
+    void misname(const Relay &other);
     /* SIGSTOP: answers that are on their way are read afterwards. */
     void stall(uint64_t until);
     void cut(uint64_t node, uint64_t until);
@@ -34,6 +35,9 @@ class Relay
         std::shared_ptr<const Batch> batch; /* owns `work` */
         const Pb__QueueWork *work = nullptr;
         uint32_t shard = 0; /* where it is reported */
+        uint64_t holder = 0;
+        bool inherited = false;   /* a delivery from the lock file of a dead relay */
+        bool unconfirmed = false; /* a renewal has yet to show that the dead relay holds the lease */
         struct queue_lease lease = {};
         Stage stage = Stage::TALKING;
         uint64_t stage_at = 0;                          /* when the remote server goes on; REPORTING: since when */
@@ -50,13 +54,15 @@ class Relay
 
     void start(const post::CallRef &c, const Sending::Reply &then);
     Sending::Reply through_inbox(const Sending::Reply &then);
+    void inherit(const Attempt &a);
     void count_time_away();
     bool has_moved(const Attempt &a) const;
     void set_away(Attempt *a, uint64_t ms) const;
 
     std::string take_request(const Poll &poll) const;
     void poll(uint64_t node);
-    void took(Poll *poll, const post::Answer &answer);
+    void took(Poll *poll, uint64_t holder, const post::Answer &answer);
+    void change_id();
     void begin(const AttemptRef &a);
     void read_body(const AttemptRef &a);
 
@@ -67,6 +73,7 @@ class Relay
     void send_dsn(const AttemptRef &a);
     void finish(Attempt *a);
 
+    static bool sends_renewal(const Attempt &a);
     Pb__QueueResult *result_of(Parts *parts, const Attempt &a);
     void report(uint32_t shard);
     void take_receipt(Attempt *a, bool renewal, uint64_t asked_at, const Pb__QueueReceipt &receipt);

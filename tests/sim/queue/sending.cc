@@ -157,7 +157,10 @@ void Sending::relay_faults(std::unique_ptr<Relay> *relay)
 {
     if (per_min(queue.relay_death_per_min)) {
         happened["relays killed"]++;
-        *relay = std::make_unique<Relay>(this, (*relay)->device, (*relay)->die());
+        *relay = (*relay)->die();
+    }
+    if (queue.relay_misnamed_per_min > 0 && per_min(queue.relay_misnamed_per_min)) {
+        relays_[below(relays_.size())]->misname(**relay);
     }
     if (per_min(queue.relay_stall_per_min)) {
         (*relay)->stall(now() + below(2 * queue.lease_ms));

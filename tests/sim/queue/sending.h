@@ -34,12 +34,13 @@ struct Options : post::PostOptions {
     int slow_percent = 0; /* up to two leases, before the dot or before its reply */
     int lost_reply_percent = 0;
 
-    int relay_death_per_min = 0; /* these three: of each relay */
+    int relay_death_per_min = 0; /* these four: of each relay */
     int relay_stall_per_min = 0;
     int relay_cut_per_min = 0;
-    int proof_percent = 0; /* of dead relays: the next one finds the lock file */
-    int hang_per_min = 0;  /* all disks stand still for longer than a lease */
-    int drain_per_min = 0; /* a node stops in order */
+    int relay_misnamed_per_min = 0; /* some relay names it as dead */
+    int proof_percent = 0;          /* of dead relays: the next one finds the lock file */
+    int hang_per_min = 0;           /* all disks stand still for longer than a lease */
+    int drain_per_min = 0;          /* a node stops in order */
     int command_per_min = 0;
 };
 

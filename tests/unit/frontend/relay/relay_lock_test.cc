@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
@@ -55,6 +56,37 @@ TEST_F(RelayLock, a_relay_is_dead_once_its_lock_is_gone_and_forgotten_a_day_late
     EXPECT_FALSE(relay_lock_dir_scan(&dir, RELAY_DEAD_KEPT_MS));
     EXPECT_EQ(0u, dir.n_dead);
     EXPECT_TRUE(fs::is_empty(path));
+}
+
+TEST_F(RelayLock, the_file_lists_the_deliveries_that_are_neither_cleared_nor_damaged)
+{
+    uint32_t slots[100] = {};
+    struct relay_delivered what = {};
+    for (what.email = 0; what.email < 100; what.email++) {
+        relay_lock_delivered_note(&lock, what, &slots[what.email]);
+    }
+    for (size_t i = 0; i < 97; i++) {
+        relay_lock_delivered_clear(&lock, slots[i]);
+    }
+    ASSERT_EQ(1, pwrite(lock.fd, "x", 1, slots[97] * 256 + 100));
+    what.email = 98;
+    what.shard = 5;
+    relay_lock_delivered_note(&lock, what, &slots[98]);
+    relay_lock_release(&lock, true);
+    ASSERT_TRUE(relay_lock_dir_scan(&dir, 0));
+    ASSERT_EQ(2u, dir.dead[0].n_deliveries);
+    EXPECT_EQ(5u, dir.dead[0].deliveries[0].what.shard);
+    EXPECT_EQ(99u, dir.dead[0].deliveries[1].what.email);
+}
+
+TEST_F(RelayLock, a_file_that_cannot_list_a_delivery_proves_nothing)
+{
+    for (size_t i = 0; i < RELAY_LOCK_SLOTS; i++) {
+        uint32_t slot = 0;
+        relay_lock_delivered_note(&lock, {}, &slot);
+    }
+    relay_lock_release(&lock, true);
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, 0));
 }
 
 TEST_F(RelayLock, copies_links_and_garbage_prove_nothing)

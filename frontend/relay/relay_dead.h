@@ -1,0 +1,21 @@
+/* Looks for relays that have died, and commits the deliveries that their lock files list.
+ *
+ * A dead relay's last results may be lost, or be on their way for any time. The pollers name it to the nodes only when
+ * all its deliveries are committed, so the early end of its leases cannot overtake one of them. */
+#ifndef FRONTEND_RELAY_RELAY_DEAD_H
+#define FRONTEND_RELAY_RELAY_DEAD_H
+
+#include "frontend/relay/relay_state.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Starts the fiber that does so until the drain, unless it runs or this relay has no lock_dir. */
+void relay_dead_start(struct relay *r);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_RELAY_RELAY_DEAD_H */
