@@ -441,6 +441,9 @@ static enum err repair_row(struct repair *r, const struct checked_finding *f)
         if (e == ERR_CORRUPT) { /* the row's page cannot be changed */
             return structure_damaged(r);
         }
+        if (e == OK && is_chunk) { /* the note stood for the body's other chunks too */
+            (void)damage_note(volume_damage(r->v), DAMAGE_ROW, damage_key_slice(&f->key), damage_key_slice(&f->near));
+        }
         if (e != ERR_NOTFOUND) {
             return e;
         }

@@ -194,6 +194,21 @@ TEST_P(LmdbKeys, AChunkOfALongBodyWithAWrongNumberIsHealed)
     }
 }
 
+TEST_P(LmdbKeys, ABodyWithAWrongChunkNumberAndOtherWrongBytesIsHealed)
+{
+    const std::string body = pattern(15 * REPL_BODY_CHUNK_DATA - 100, 3);
+    const uint64_t mail = store("mail", body);
+    for (const auto &[by_key, by_value] : {std::pair(1u, 12u), {12u, 1u}, {5u, 6u}, {6u, 5u}, {3u, 3u}}) {
+        SCOPED_TRACE(by_key);
+        checkpoint();
+        file->flip(file->value(node_of(whole(2, chunk_key(mail, by_value)))) + 100, 0);
+        file->flip(node_of(whole(2, chunk_key(mail, by_key))) + 8 + KEY_BODY_BYTES, 8 * (GetParam() % 4) + 6);
+        EXPECT_GT(scrub(2).damaged, 0u);
+        ASSERT_TRUE(heals(2));
+        ASSERT_EQ(read_body(2, mail, body), OK);
+    }
+}
+
 /* A seek still finds that row, by going on from the leaf before, but a write would double it. */
 TEST_P(LmdbKeys, ABranchKeyThatHidesOneRowIsDamageToTheStructure)
 {
