@@ -38,10 +38,19 @@ struct kv_stat {
     uint64_t free_pages; /* reusable inside the file */
 };
 
-/* Says whether the key of the row at a cursor is undamaged. The cursor stays. way: 1 if the row was reached forwards,
- * -1 if backwards. */
+/* A row that a cursor has reached from a key, forwards (way 1) or backwards (-1). */
+struct kv_reached {
+    struct kv_cursor *cursor; /* stands at the row */
+    struct slice from;
+    int way;
+    struct slice key;
+    struct slice value;
+};
+
+/* Says whether the row's key is undamaged. The cursor stays. ERR_CORRUPT: it is damage that the row's reader
+ * would not see. */
 struct kv_key_check {
-    enum err (*run)(void *ctx, struct kv_cursor *c, struct slice key, struct slice value, int way, bool *out_sound);
+    enum err (*run)(void *ctx, const struct kv_reached *at, bool *out_sound);
     void *ctx;
 };
 

@@ -84,7 +84,7 @@ static enum err txn_wrap(struct kv_checked *s, struct kv_txn *inner, bool write,
         checked_abort(&t->base);
         return e;
     }
-    kv_check_keys(inner, (struct kv_key_check){checked_key_is_sound, t});
+    kv_check_keys(inner, (struct kv_key_check){checked_key_check, t});
     *out = &t->base;
     return OK;
 }

@@ -36,9 +36,10 @@ enum err checked_fail(struct checked_txn *t, enum damage_kind kind, struct slice
 
 enum err checked_result(struct checked_txn *t, struct slice key, enum err e)
 {
-    if (e == ERR_CORRUPT) {
+    if (e == ERR_CORRUPT && !t->is_noted) {
         return checked_fail(t, DAMAGE_STRUCTURE, key, key);
     }
+    t->is_noted = false;
     return e;
 }
 
@@ -159,20 +160,53 @@ static enum err move_back(struct kv_cursor *c, const struct stored_row *r, enum 
     return move(c, way == FORWARD ? BACKWARD : FORWARD, &same);
 }
 
-enum err checked_key_is_sound(void *ctx, struct kv_cursor *c, struct slice key, struct slice bytes, int way,
-                              bool *out_sound)
+/* The key beside r, at which the cursor stands and stays. Empty: there is none. */
+static enum err key_beside(struct kv_cursor *c, const struct stored_row *r, enum direction way, struct slice *out)
 {
-    const struct checked_txn *t = ctx;
-    const struct stored_row r = {key, bytes};
-    struct stored_row beyond;
+    struct stored_row other;
     bool found;
-    if (!row_is_chunk(key)) {
-        *out_sound = !checked_has_trailer(t, key) || row_key_is_sound(&r);
+    TRY(row_optional(move(c, way, &other), &found));
+    *out = found ? other.key : slice_make("", 0);
+    return move_back(c, r, way, found);
+}
+
+/* Of a chunk and the row beyond it that are out of order, the other one is wrong if it is also out of order with the
+ * row behind the chunk. Else the checksum decides, which does not cover the replica's number. */
+static enum err chunk_key_check(const struct checked_txn *t, const struct kv_reached *at, bool *out_sound)
+{
+    const struct stored_row r = {at->key, at->value};
+    struct slice beyond;
+    struct slice behind;
+    TRY(key_beside(at->cursor, &r, at->way, &beyond));
+    *out_sound = beyond.n == 0 || follows(beyond, r.key, at->way) || may_skip(t, beyond);
+    if (*out_sound) {
         return OK;
     }
-    TRY(row_optional(move(c, way, &beyond), &found));
-    *out_sound = !found || follows(beyond.key, key, way) || may_skip(t, beyond.key);
-    return move_back(c, &r, way, found);
+    TRY(key_beside(at->cursor, &r, -at->way, &behind));
+    *out_sound = behind.n >= KEY_REPLICA_BYTES &&
+                 (!follows(beyond, behind, at->way) || (get_be32(behind.p) == get_be32(r.key.p) && row_is_sound(&r)));
+    return OK;
+}
+
+/* A cursor finds a damaged key by itself when it gets the row, but not a chunk's, nor a row on the wrong side. */
+enum err checked_key_check(void *ctx, const struct kv_reached *at, bool *out_sound)
+{
+    struct checked_txn *t = ctx;
+    const struct stored_row r = {at->key, at->value};
+    if (row_is_chunk(r.key)) {
+        TRY(chunk_key_check(t, at, out_sound));
+    } else {
+        *out_sound = !checked_has_trailer(t, r.key) || row_key_is_sound(&r);
+    }
+    if (*out_sound && follows(at->from, r.key, at->way)) {
+        t->is_noted = true;
+        return checked_fail(t, DAMAGE_ROW, r.key, at->from);
+    }
+    if (!*out_sound && row_is_chunk(r.key) && !may_skip(t, r.key)) {
+        t->is_noted = true;
+        return checked_fail_at(t, at->cursor, &r);
+    }
+    return OK;
 }
 
 /* Whether the row at the cursor is in order with the one beyond it. The cursor stays. */

@@ -50,6 +50,7 @@ struct checked_txn {
     enum damage_state skip_state;
     uint32_t skipped;
     uint32_t noted;         /* damage that was new */
+    bool is_noted;          /* the wrapped transaction's next ERR_CORRUPT is that of checked_key_check */
     bool all;               /* rows have trailers: all, */
     struct damage_key upto; /* or those before this key */
 };
@@ -84,9 +85,8 @@ MUST_CHECK enum err checked_result(struct checked_txn *t, struct slice key, enum
 MUST_CHECK enum err checked_find(struct checked_txn *t, struct slice key, struct stored_row *out);
 /* Notes the row at which a cursor of the wrapped store stands. Returns ERR_CORRUPT. */
 enum err checked_fail_at(struct checked_txn *t, struct kv_cursor *c, const struct stored_row *r);
-/* The kv_key_check of a transaction, which is ctx. It notes nothing. */
-MUST_CHECK enum err checked_key_is_sound(void *ctx, struct kv_cursor *c, struct slice key, struct slice bytes, int way,
-                                         bool *out_sound);
+/* The kv_key_check of a transaction, which is ctx. */
+MUST_CHECK enum err checked_key_check(void *ctx, const struct kv_reached *at, bool *out_sound);
 /* Gives the pending value its trailer, as it is now. Returns its crc. */
 uint32_t checked_seal(const struct checked_pending *p);
 

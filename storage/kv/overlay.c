@@ -125,19 +125,26 @@ static enum err base_turn(struct overlay_cursor *c, enum way way)
     return base_moved(c, way, kv_cursor_next(c->base, &c->base_key, &c->base_value));
 }
 
-static enum err base_check(struct overlay_cursor *c, enum way way)
+static enum err base_check(struct overlay_cursor *c, struct slice from, enum way way)
 {
     const struct kv_key_check *check = &overlay_of(c->cursor.txn)->check;
     if (c->is_sound || check->run == NULL) {
         c->is_sound = true;
         return OK;
     }
-    return check->run(check->ctx, c->base, c->base_key, c->base_value, way, &c->is_sound);
+    const enum err e =
+        check->run(check->ctx, &(struct kv_reached){c->base, from, way, c->base_key, c->base_value}, &c->is_sound);
+    if (e != OK) { /* the next step goes on behind that row */
+        c->side = BASE_AT;
+        c->place = PLACE_ROW;
+        c->key = c->base_key;
+    }
+    return e;
 }
 
 /* Seeks the key of a change that a seek has given without the base. The caller has checked no rows beside it, and a
  * step on that way will not show it the row on the other side. *out_misled: that row, at which the base's cursor then
- * stands, is damaged. ERR_CORRUPT: a branch page has misled the search. */
+ * stands, is damaged. */
 static enum err base_seek_late(struct overlay_cursor *c, enum way way, bool *out_misled)
 {
     *out_misled = false;
@@ -150,9 +157,9 @@ static enum err base_seek_late(struct overlay_cursor *c, enum way way, bool *out
     if (!c->has_base) {
         return OK;
     }
-    TRY(base_check(c, -way));
+    TRY(base_check(c, c->key, -way));
     *out_misled = !c->is_sound;
-    return c->is_sound && key_order(c->base_key, c->key) * way > 0 ? ERR_CORRUPT : OK;
+    return OK;
 }
 
 /* --- merging --- */
@@ -189,7 +196,7 @@ static enum err first_of(struct overlay_cursor *c, const struct overlay_change *
     }
     *out = key_order(overlay_key(change), c->base_key) * way;
     if (*out <= 0) {
-        TRY(base_check(c, way));
+        TRY(base_check(c, overlay_key(change), way));
         *out = c->is_sound ? *out : 1;
     }
     return OK;

@@ -5,14 +5,16 @@
 
 #include "../../storage/kv/kv_fixture.h"
 #include "../../storage/kv/page_file.h"
+#include "proto/base/bytes.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/rng.h"
-#include "replication/log/kv_checked.h"
+#include "replication/log/kv_checked_run.h"
 
 namespace
 {
 
-class HiddenKeys : public testing::Test
+/* The parameter: whether the rows are chunks, whose keys have no checksum of their own. */
+class HiddenKeys : public testing::TestWithParam<bool>
 {
   protected:
     void SetUp() override
@@ -30,7 +32,15 @@ class HiddenKeys : public testing::Test
     /* They are few, so that one wrong bit often makes another of them. */
     static std::string key_of(uint64_t n)
     {
-        return std::string("\0\0\0\1S", 5) + static_cast<char>(n);
+        const struct repl_key key = GetParam() ? key_chunk(1, n, 0, 0) : key_index(1, 'S', n);
+        return text(key_slice(&key));
+    }
+    std::string value_for(const std::string &key)
+    {
+        const std::string data = std::to_string(rng_below(&rng, 1000000)) + std::string(300, 'v');
+        uint8_t crc[4];
+        put_le32(crc, GetParam() ? row_chunk_crc(str(key).p, str(data)) : 0);
+        return text(slice_make(crc, sizeof(crc))) + data;
     }
     void commit(int changes, enum err (*how)(struct kv_txn *))
     {
@@ -42,44 +52,56 @@ class HiddenKeys : public testing::Test
                 model.erase(key);
                 ASSERT_EQ(kv_del(t, str(key)), OK);
             } else {
-                model[key] = std::to_string(rng_below(&rng, 1000000)) + std::string(300, 'v');
+                model[key] = value_for(key);
                 ASSERT_EQ(kv_put(t, str(key), str(model[key])), OK);
             }
         }
         ASSERT_EQ(how(t), OK);
     }
-    /* The places of the last octets of those keys, in leaves and branches. */
-    static void collect(const PageFile &file, uint64_t page, std::vector<uint64_t> *out)
+    /* The nodes with those keys, and whether they are in a leaf. */
+    static void collect(const PageFile &file, uint64_t page, std::map<uint64_t, bool> *out)
     {
         for (uint64_t i = 0; i < file.nodes(page); i++) {
-            if (file.key(file.node(page, i)).compare(0, 5, key_of(0), 0, 5) == 0) {
-                out->push_back(file.behind_key(file.node(page, i)) - 1);
+            if (file.key(file.node(page, i)).compare(0, KEY_HEAD_BYTES, key_of(0), 0, KEY_HEAD_BYTES) == 0) {
+                (*out)[file.node(page, i)] = file.kind(page) == PageFile::LEAF;
             }
             if (file.kind(page) == PageFile::BRANCH) {
                 collect(file, file.child(page, i), out);
             }
         }
     }
-    /* A seek and two steps. Each gives the model's row, or ERR_CORRUPT. */
+    /* A seek and two steps. Each gives the model's row, or ERR_CORRUPT. The reader of a body finds out by itself that a
+     * chunk is wrong or missing. */
     void walk(struct kv_txn *t, const std::string &from, bool forward)
     {
-        struct slice k;
-        struct slice v;
+        struct stored_row r;
         SCOPED_CURSOR(c);
         ASSERT_EQ(kv_cursor_open(t, &c), OK);
         auto at = model.lower_bound(from);
-        enum err e = kv_cursor_seek(c, str(from), &k, &v);
+        enum err e = kv_cursor_seek(c, str(from), &r.key, &r.bytes);
         for (int steps = 0; e != ERR_CORRUPT; steps++) {
+            if (GetParam() && ((e == OK && !row_is_sound(&r)) || (at != model.end() && at->first == damaged))) {
+                return;
+            }
             ASSERT_EQ(e, at == model.end() ? ERR_NOTFOUND : OK);
-            ASSERT_TRUE(e != OK || (text(k) == at->first && text(v) == at->second))
+            ASSERT_TRUE(e != OK || (text(r.key) == at->first && text(r.bytes) == at->second))
                 << steps << (forward ? " behind " : " before ") << testing::PrintToString(from);
             if (steps == 2 || at == (forward ? model.end() : model.begin())) {
                 return;
             }
             std::advance(at, forward ? 1 : -1);
-            e = forward ? kv_cursor_next(c, &k, &v) : kv_cursor_prev(c, &k, &v);
+            e = forward ? kv_cursor_next(c, &r.key, &r.bytes) : kv_cursor_prev(c, &r.key, &r.bytes);
         }
         errors++;
+    }
+    /* Damage to the structure would stop the node. Whether it is that, the repair has to find out. */
+    void forget_damaged_rows()
+    {
+        struct damage_list *noted = &kv_checked_of(kv)->damage;
+        for (struct damage *d = damage_nth(noted, 0); d != nullptr; d = damage_nth(noted, 0)) {
+            EXPECT_EQ(d->kind, DAMAGE_ROW);
+            damage_remove(noted, d);
+        }
     }
     void walk_from_all(struct kv_txn *t)
     {
@@ -94,31 +116,38 @@ class HiddenKeys : public testing::Test
     struct kv *kv = nullptr;
     struct rng rng = {};
     std::map<std::string, std::string> model;
+    std::string damaged; /* the key that a leaf had before its bit flipped */
     uint64_t errors = 0;
 };
 
-TEST_F(HiddenKeys, AWrongBitInAKeyHidesNoRow)
+TEST_P(HiddenKeys, AWrongBitInAKeyHidesNoRow)
 {
     const PageFile file(dir.file());
     for (int round = 0; round < 4 && !HasFailure(); round++) {
-        std::vector<uint64_t> places;
+        std::map<uint64_t, bool> nodes;
         struct kv_txn *t = nullptr;
         commit(40, kv_commit);
-        collect(file, file.root(PageFile::ROWS), &places);
+        collect(file, file.root(PageFile::ROWS), &nodes);
         commit(25, kv_commit_durable);
         std::thread([&] { EXPECT_EQ(kv_begin(kv, false, &t), OK); }).join(); /* the writer's thread would publish */
         errors = 0;
         walk_from_all(t);
         EXPECT_EQ(errors, 0u);
-        for (size_t i = 0; i < places.size() * 7 && !HasFailure(); i++) {
-            SCOPED_TRACE("bit " + std::to_string(i % 7) + " of " + std::to_string(file.number_at(places[i / 7], 1)));
-            file.flip(places[i / 7], i % 7);
-            walk_from_all(t);
-            file.flip(places[i / 7], i % 7);
+        for (const auto &[node, is_in_leaf] : nodes) {
+            damaged = is_in_leaf ? file.key(node) : "";
+            for (uint64_t bit = 0; bit < 7 && !HasFailure(); bit++) {
+                SCOPED_TRACE("bit " + std::to_string(bit) + " of " + testing::PrintToString(file.key(node)));
+                file.flip(node + 8 + KEY_INDEX_BYTES - 1, bit);
+                walk_from_all(t);
+                forget_damaged_rows();
+                file.flip(node + 8 + KEY_INDEX_BYTES - 1, bit);
+            }
         }
         EXPECT_GT(errors, 0u);
         kv_abort(t);
     }
 }
+
+INSTANTIATE_TEST_SUITE_P(RowsAndChunks, HiddenKeys, testing::Bool());
 
 } // namespace
