@@ -1,3 +1,4 @@
+#include "proto/base/mem.h"
 #include "repair_fixture.h"
 #include "replication/log/row_checksum.h"
 
@@ -590,6 +591,23 @@ TEST_F(Alone, DamageThatCannotBeExaminedIsNamedAndHoldsNothingUp)
     to_disk(1, dead, "");
     to_disk(1, chunk_key(mail, 1), chunk);
     EXPECT_TRUE(heals(1));
+}
+
+TEST_F(Alone, ARowThatCouldNotBeExaminedForAWhileIsCorrected)
+{
+    begin();
+    const uint64_t row = store("a row", MAIL);
+    flip(1, row_key(row));
+    ASSERT_NE(read_row(1, row), "a row");
+    for (int i = 0; i < 40; i++) {
+        clock.ms += 200;
+        mem_fail_nth(1);
+        turn(1);
+    }
+    mem_fail_nth(0);
+    ASSERT_TRUE(volume_damage_get(nodes[1]->volume, 0, &damage) && damage.state == VOLUME_DAMAGE_WAITING);
+    EXPECT_TRUE(heals(1));
+    EXPECT_EQ(read_row(1, row), "a row");
 }
 
 class Stall : public Alone
