@@ -18,7 +18,7 @@ struct volume_scrub_shared {
     bool done;
     bool differs;
     bool has_summed;   /* a step of the sum has succeeded since the scrub's thread last asked */
-    enum err obstacle; /* the last step's result. ERR_UNAVAILABLE: the replica does not run, or is being counted */
+    enum err obstacle; /* the last step's result. ERR_UNAVAILABLE: the replica does not run */
     /* The volume's own. */
     uint64_t summing; /* the id that group_health.scrub_at belongs to */
     struct shard_id summing_shard;

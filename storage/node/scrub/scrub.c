@@ -257,7 +257,7 @@ static bool pass_run(struct scrub *s)
     }
     if (runs && orders == s->orders && e != ERR_SHUTDOWN) {
         s->replica_bytes = replica.bytes;
-        s->replica_found = replica.damaged + (replica.differs || e == ERR_CORRUPT);
+        s->replica_found = replica.damaged + (replica.differs || e == ERR_CORRUPT || e == ERR_TIMEOUT);
         pass_advance(s);
     }
     pthread_mutex_unlock(&s->lock);
