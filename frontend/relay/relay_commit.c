@@ -277,6 +277,8 @@ static void commit_refused(struct relay_shard *s, size_t n_results, enum err e)
     }
     log_warn("relay.unreported", "storage refuses a result, so its mail may be sent again", LOG_U64("shard", s->id),
              LOG_ERR(e));
+    relay_lock_delivered_clear(&s->relay->lock,
+                               LIST_ENTRY(s->pending.next, struct relay_parcel, commit_node)->lock_slot);
     give_up_first(s);
 }
 

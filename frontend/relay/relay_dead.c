@@ -94,6 +94,19 @@ static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay
     return OK;
 }
 
+/* One result that storage will never take must not hold back the others. */
+static void deliveries_refused(struct relay_dead_delivery *d, size_t n, enum err e)
+{
+    for (size_t i = 0; i < n; i++) {
+        d[i].single = true;
+    }
+    if (n == 1) {
+        log_warn("relay.unreported", "storage refuses a dead relay's result, so its mail may be sent again",
+                 LOG_U64("shard", d->what.shard), LOG_ERR(e));
+        d->settled = true;
+    }
+}
+
 /* By shard, and the settled ones last. */
 static int delivery_compare(const void *left, const void *right)
 {
@@ -112,13 +125,15 @@ static enum err dead_pass(struct relay *r, struct relay_dead *dead)
     enum err failure = OK;
     qsort(all, dead->n_deliveries, sizeof(*all), delivery_compare);
     for (size_t first = 0, n; first < dead->n_deliveries && !r->draining; first += n) {
-        size_t most = size_min(dead->n_deliveries - first, CALL_RESULTS_MAX);
+        size_t most = all[first].single ? 1 : size_min(dead->n_deliveries - first, CALL_RESULTS_MAX);
         n = 1;
         while (n < most && all[first + n].what.shard == all[first].what.shard) {
             n++;
         }
         enum err e = deliveries_report(r, dead->id, &all[first], n);
-        if (e != OK) {
+        if (e == ERR_INVAL || e == ERR_CORRUPT) {
+            deliveries_refused(&all[first], n, e);
+        } else if (e != OK) {
             failure = e;
         }
     }

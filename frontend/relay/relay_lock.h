@@ -37,6 +37,7 @@ struct relay_delivered {
 struct relay_dead_delivery {
     struct relay_delivered what;
     bool leased;  /* storage has confirmed that the dead relay holds the lease */
+    bool single;  /* storage has refused a report with it, so it is sent by itself */
     bool settled; /* nothing is left to commit */
 };
 

@@ -95,7 +95,7 @@ def replace_lock_file(path: str) -> None:
     os.rename(path + ".new", path)
 
 
-class TwoProcesses(RequeueCase):
+class RelaysCase(RequeueCase):
     """The frontend sends nothing, and each test starts relays."""
 
     @classmethod
@@ -118,11 +118,13 @@ class TwoProcesses(RequeueCase):
         eventually(lambda: "frontend.ready" in process.log()[process.log_start:], "the relay to start")
         return process
 
-    def restart_storage(self) -> None:
+    def restart_storage(self, probe: tuple[str, ...] = ("queue", "list")) -> None:
         self.server.processes[0].kill()
         self.server.processes[0] = pillarbox.Process("storage", [self.server.program, "storage", *self.server.options()], self.server.folder)
-        eventually(lambda: self.server.ctl("queue", "list", check=False).returncode == 0, "storage to start")
+        eventually(lambda: self.server.ctl(*probe, check=False).returncode == 0, "storage to start")
 
+
+class TwoProcesses(RelaysCase):
     def test_a_relay_is_restarted(self) -> None:
         first = self.relay(self.state())
         recipient = self.stall("carl")
@@ -193,6 +195,35 @@ class TwoProcesses(RequeueCase):
         self.server.await_log("cannot be read from the queue")
         self.restart_storage()
         self.must_leave_soon("fred@far.test")
+
+
+class DamagedParcel(RelaysCase):
+    @classmethod
+    def tearDownClass(cls) -> None:
+        cls.server.abandon()  # its check would find the damage
+
+    def test_the_other_deliveries_of_a_dead_relay_are_committed(self) -> None:
+        first = self.relay(self.state())
+        self.remote.rules = [Rule("dot", STALL)]
+        names = {}
+        for name in (f"user{n}" for n in range(20)):  # until two share a shard, and with it a report
+            shard = self.ask("user", "show", self.new_user(name))["shard"]
+            if names.setdefault(shard, name) != name:
+                break
+        subjects = [send(self.submission(user), to) for user, to in ((name, "sound@far.test"), (names[shard], "damaged@far.test"))]
+        self.remote.wait(lambda: self.remote.stalled == 2, "two stalls at the dot")
+        self.server.processes[0].terminate()
+        self.remote.rules = []
+        self.remote.release()
+        eventually(lambda: "relay.report" in first.log()[first.log_start:], "the results to be sent in vain")
+        first.kill()
+        for needle in (b"\x12\x10damaged@", b"\x12\x10damaged"):  # QueueRcpt.address; one wrong bit would be corrected
+            pillarbox.flip_bit(self.server.data, needle)
+        self.restart_storage(("status",))
+        second = self.relay(self.state())
+        eventually(lambda: "delivered" in self.events(subjects[0]), "the sound delivery to be committed")
+        eventually(lambda: "relay.unreported" in second.log()[second.log_start:], "the other one to be given up")
+        self.assertEqual(len(self.remote.messages_to("sound@far.test")), 1)
 
 
 if __name__ == "__main__":
