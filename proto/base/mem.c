@@ -2,6 +2,7 @@
 
 #include "proto/base/minmax.h"
 
+#include <malloc.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -114,6 +115,11 @@ void mem_sparse_free(void *p)
         size_t *head = (size_t *)(void *)((char *)p - SPARSE_HEAD_BYTES);
         (void)munmap(head, *head); /* cannot fail for a whole mapping */
     }
+}
+
+void mem_trim(void)
+{
+    (void)malloc_trim(0);
 }
 
 void mem_fail_nth(uint64_t nth)

@@ -25,6 +25,8 @@ void mem_free(void *p);
 /* As mem_calloc, for an array that is mostly unused: only the pages that are written take memory. */
 void *mem_sparse(size_t count, size_t size);
 void mem_sparse_free(void *p);
+/* Gives free pages between blocks back to the kernel. Other threads' allocations may wait meanwhile. */
+void mem_trim(void);
 
 /* Test hook: the nth allocation from now on fails (1 = the next one), 0 = none. Per thread. Once it has fired it is
  * off; mem_fail_fired() tells whether it has fired since it was set. */

@@ -7,6 +7,7 @@ import time
 import case
 import hostile
 import mail
+from queue_case import eventually
 
 EACH = 60
 TIMEOUTS = {"smtp.timeout": "2 s", "smtp.data_timeout": "10 s", "imap.login_timeout": "2 s", "pop3.login_timeout": "2 s",
@@ -146,6 +147,29 @@ class DeafClients(hostile.HostileCase):
 
     def evicted(self):
         return self.metric("pillarbox_connections_evicted_total")
+
+
+class Burst(hostile.HostileCase):
+    settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash
+
+    def test_its_memory_is_given_back(self):
+        if hostile.sanitized():
+            self.skipTest("the sanitizer has an allocator of its own")
+        reader = self.new_user("burst")
+        self.deliver(reader, mail.made(1, 8 * hostile.MIB))
+        for user in (reader, "bob"):
+            self.wire_imap(user)
+        pid = self.pid()
+        before = hostile.memory(pid)
+        socks = []
+        for _ in range(150):
+            socks.append(hostile.dial(self.server.ports["imap"], window=4096))
+            socks[-1].send(b'a LOGIN "%s" "%s"\r\nb SELECT INBOX\r\nc FETCH 1 BODY.PEEK[]\r\n' % (reader.encode(), self.password(reader).encode()))
+            self.wire_imap("bob", "INBOX")  # sessions that stay lie between them in the heap
+        eventually(lambda: hostile.memory(pid) > before + 40 * hostile.MIB, "the clients to take memory")
+        for s in socks:
+            s.close()
+        eventually(lambda: hostile.memory(pid) < before + 20 * hostile.MIB, "the memory to come back")
 
 
 class SlowUploads(hostile.HostileCase):

@@ -10,12 +10,16 @@
 #include "deploy/program/service/watchdog.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define READY_MS_MAX 5000
 #define READY_POLL_MS 20
 #define STATUS_POLL_MS 1000
 #define ACCEPT_PAUSE_MS 10
+#define TRIM_MS 10000
+#define TRIM_SHARE 2000    /* of the time goes to trimming, at most */
 #define STOP_MORE_MS 30000 /* after the drain: other nodes take over, and the store is closed */
 
 enum err service_begin(void)
@@ -71,6 +75,7 @@ struct serving {
     struct reload reload;
     int control; /* -1: there is none */
     bool stop;
+    uint64_t trim_ms;
 };
 
 static void reloading_tell(void)
@@ -121,6 +126,16 @@ static void serving_wait(struct serving *v, int signals)
     }
 }
 
+/* The allocator keeps what a burst of clients has used, and the page cache needs that memory. */
+static void trim_if_due(struct serving *v)
+{
+    const uint64_t began_us = clock_perf_us();
+    if (began_us / 1000 >= v->trim_ms) {
+        mem_trim();
+        v->trim_ms = began_us / 1000 + u64_max(TRIM_MS, (clock_perf_us() - began_us) * TRIM_SHARE / 1000);
+    }
+}
+
 static void serving_run(struct serving *v)
 {
     const char *said = status_now(v->service);
@@ -129,6 +144,7 @@ static void serving_run(struct serving *v)
     notify_send("READY=1\nSTATUS=%s", said);
     while (!v->stop) {
         serving_wait(v, signals);
+        trim_if_due(v);
         if (!v->stop && v->service->must_restart != NULL && v->service->must_restart(v->service->user)) {
             v->service->restart = v->stop = true;
         }
