@@ -94,17 +94,22 @@ static enum err deliveries_report(struct relay *r, uint64_t holder, struct relay
     return OK;
 }
 
-/* One result that storage will never take must not hold back the others. */
-static void deliveries_refused(struct relay_dead_delivery *d, size_t n, enum err e)
+/* One result that storage refuses must not hold back the others. Damage may be repaired, so it is tried for a lease. */
+static enum err deliveries_refused(struct relay_dead_delivery *d, size_t n, enum err e, bool is_late)
 {
     for (size_t i = 0; i < n; i++) {
         d[i].single = true;
     }
-    if (n == 1) {
-        log_warn("relay.unreported", "storage refuses a dead relay's result, so its mail may be sent again",
-                 LOG_U64("shard", d->what.shard), LOG_ERR(e));
-        d->settled = true;
+    if (n > 1) {
+        return OK;
     }
+    if (e == ERR_CORRUPT && !is_late) {
+        return e;
+    }
+    log_warn("relay.unreported", "storage refuses a dead relay's result, so its mail may be sent again",
+             LOG_U64("shard", d->what.shard), LOG_ERR(e));
+    d->settled = true;
+    return OK;
 }
 
 /* By shard, and the settled ones last. */
@@ -132,8 +137,9 @@ static enum err dead_pass(struct relay *r, struct relay_dead *dead)
         }
         enum err e = deliveries_report(r, dead->id, &all[first], n);
         if (e == ERR_INVAL || e == ERR_CORRUPT) {
-            deliveries_refused(&all[first], n, e);
-        } else if (e != OK) {
+            e = deliveries_refused(&all[first], n, e, relay_mono_ms(r) >= dead->found_ms + r->config.lease_ms);
+        }
+        if (e != OK) {
             failure = e;
         }
     }

@@ -215,6 +215,7 @@ class DamagedParcel(RelaysCase):
         self.server.processes[0].terminate()
         self.remote.rules = []
         self.remote.release()
+        eventually(lambda: first.log()[first.log_start:].count("relay.delivered") == 2, "both replies")
         eventually(lambda: "relay.report" in first.log()[first.log_start:], "the results to be sent in vain")
         first.kill()
         for needle in (b"\x12\x10damaged@", b"\x12\x10damaged"):  # QueueRcpt.address; one wrong bit would be corrected
@@ -222,7 +223,8 @@ class DamagedParcel(RelaysCase):
         self.restart_storage(("status",))
         second = self.relay(self.state())
         eventually(lambda: "delivered" in self.events(subjects[0]), "the sound delivery to be committed")
-        eventually(lambda: "relay.unreported" in second.log()[second.log_start:], "the other one to be given up")
+        eventually(lambda: "no results of a dead relay" in second.log()[second.log_start:], "the other one to be refused")
+        self.assertNotIn("relay.unreported", second.log()[second.log_start:])  # its row may yet be repaired
         self.assertEqual(len(self.remote.messages_to("sound@far.test")), 1)
 
 
