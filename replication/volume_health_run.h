@@ -17,8 +17,8 @@ struct volume_scrub_shared {
     bool walked;          /* all have */
     bool done;
     bool differs;
-    bool has_summed;   /* a step of the sum has succeeded since the scrub's thread last asked */
-    enum err obstacle; /* the last step's result. ERR_UNAVAILABLE: the replica does not run */
+    bool has_summed;   /* the sum or a count has gone on since the scrub's thread last asked */
+    enum err obstacle; /* the last step's result. ERR_UNAVAILABLE: the replica does not run, or is being counted */
     /* The volume's own. */
     uint64_t summing; /* the id that group_health.scrub_at belongs to */
     struct shard_id summing_shard;

@@ -422,17 +422,11 @@ static enum err repair_here(struct repair *r, const struct checked_finding *f)
     return ERR_NOTFOUND;
 }
 
-/* Whether it counts as real only because it could not be examined. No repair has been tried then. */
-static bool is_unexamined(const struct damage *d)
-{
-    return d->failures >= FAILURES_MAX;
-}
-
 static enum err repair_row(struct repair *r, const struct checked_finding *f)
 {
     const bool is_chunk = row_is_chunk(key_of(r->d));
     r->g = group_of_replica(r->v, f->replica);
-    if (r->d->state == DAMAGE_REPAIRING || is_unexamined(r->d) || r->g == NULL) {
+    if (r->d->state == DAMAGE_REPAIRING || !r->d->needs_peer || r->g == NULL) {
         bool dead = false;
         if (is_chunk && !f->disorder && r->g != NULL) {
             struct kv_txn *t;
@@ -453,7 +447,7 @@ static enum err repair_row(struct repair *r, const struct checked_finding *f)
         if (e != ERR_NOTFOUND) {
             return e;
         }
-        r->d->failures = 0;
+        r->d->needs_peer = true;
     }
     if (is_chunk && r->g != NULL) {
         return repair_body(r);
@@ -518,8 +512,7 @@ static enum err repair_step(struct repair *r)
     }
     TRY(e);
     const struct slice found = damage_key_slice(&f.key);
-    const bool is_new = r->d->found_ms == 0 || is_unexamined(r->d);
-    if (slice_eq(found, key_of(r->d)) || (row_same_body(found, key_of(r->d)) && is_new)) {
+    if (slice_eq(found, key_of(r->d)) || (row_same_body(found, key_of(r->d)) && !r->d->needs_peer)) {
         return repair_row(r, &f);
     }
     const bool other = found.n > 0 && damage_note_place(volume_damage(r->v), found, damage_key_slice(&f.near));

@@ -84,6 +84,7 @@ struct volume {
     uint64_t purge_at_ms;     /* wall clock: earliest walk over dead bodies of any group, UINT64_MAX = none */
     bool above_watermark;     /* written by the turn, read by volume_stats */
     uint64_t count_at_ms;     /* monotonic: next step of counting rows */
+    bool count_fails;         /* its last step did */
     uint64_t space_at_ms;     /* monotonic: next look at the room */
     uint64_t held_until_ms;   /* monotonic, atomic: volume_logs_hold */
     uint64_t bytes_since_check;

@@ -275,7 +275,7 @@ static enum err sum_step(struct volume *v, struct volume_scrub_shared *shared, u
     if (g == NULL || g->replica != shared->replica || g->state != GROUP_RUNNING || !g->counted) {
         __atomic_store_n(&shared->has_work, false, __ATOMIC_RELEASE); /* the scrub's thread asks again */
         shared->obstacle = ERR_UNAVAILABLE;
-        shared->has_summed = g != NULL && g->state == GROUP_RUNNING && !g->counted; /* a count takes its time */
+        shared->has_summed = g != NULL && g->state == GROUP_RUNNING && !g->counted && !v->count_fails;
         return OK;
     }
     if (shared->summing != shared->id || g->health.scrub_at == NULL) {

@@ -176,7 +176,8 @@ void volume_space_check(struct volume *v, const struct turn *turn)
     uint64_t check_bytes = v->cfg.reserve_bytes == 0 ? CHECK_BYTES : u64_min(CHECK_BYTES, v->cfg.reserve_bytes / 4);
     check_hold(v, turn->now_ms);
     if (!list_empty(&v->counting) && turn->now_ms >= v->count_at_ms) {
-        v->count_at_ms = turn->now_ms + (count_rows(v) == OK ? COUNT_MS : VOLUME_RETRY_MS);
+        v->count_fails = count_rows(v) != OK;
+        v->count_at_ms = turn->now_ms + (v->count_fails ? VOLUME_RETRY_MS : COUNT_MS);
     }
     if (turn->now_ms >= v->space_at_ms || v->bytes_since_check >= check_bytes) {
         v->space_at_ms = turn->now_ms + CHECK_MS;

@@ -43,7 +43,8 @@ struct damage {
     uint64_t due_ms;
     uint32_t failures; /* of its repair's steps, before it was confirmed */
     uint32_t replica;
-    bool supplied; /* a peer or a backup has given rows for it */
+    bool needs_peer; /* what repairs a row without one has been tried in vain */
+    bool supplied;   /* a peer or a backup has given rows for it */
     size_t n_answers;
     uint64_t answers[DAMAGE_ANSWERS_MAX]; /* nodes that have given all that they have */
 };
