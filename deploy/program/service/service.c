@@ -18,8 +18,9 @@
 #define READY_POLL_MS 20
 #define STATUS_POLL_MS 1000
 #define ACCEPT_PAUSE_MS 10
-#define TRIM_MS 10000
-#define TRIM_SHARE 2000    /* of the time goes to trimming, at most */
+#define TRIM_MS_MIN 10000
+#define TRIM_MS_MAX 60000
+#define TRIM_PAUSES 2000   /* between those, the pause is so many times as long as the last trim */
 #define STOP_MORE_MS 30000 /* after the drain: other nodes take over, and the store is closed */
 
 enum err service_begin(void)
@@ -132,7 +133,8 @@ static void trim_if_due(struct serving *v)
     const uint64_t began_us = clock_perf_us();
     if (began_us / 1000 >= v->trim_ms) {
         mem_trim();
-        v->trim_ms = began_us / 1000 + u64_max(TRIM_MS, (clock_perf_us() - began_us) * TRIM_SHARE / 1000);
+        const uint64_t pause_ms = (clock_perf_us() - began_us) * TRIM_PAUSES / 1000;
+        v->trim_ms = began_us / 1000 + u64_min(u64_max(pause_ms, TRIM_MS_MIN), TRIM_MS_MAX);
     }
 }
 
