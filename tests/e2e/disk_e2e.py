@@ -90,6 +90,7 @@ class FullDisk(SmallDisk, Disk):
         self.assertIn("FULL", self.status())
         eventually(lambda: self.metric("pillarbox_store_full") == 1, "the metric")
         self.assertGreater(self.metric("pillarbox_store_full_refusals"), 0)
+        self.assertGreater(self.metric("pillarbox_store_used_bytes"), stored * MESSAGE_BYTES)
         # The reserve includes blocks that the store has taken ahead and not used.
         taken_ahead = self.metric("pillarbox_store_file_bytes") - self.metric("pillarbox_store_used_bytes")
         self.assertGreater(shutil.disk_usage(self.server.data).free + taken_ahead, 4 << 20)

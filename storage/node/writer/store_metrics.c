@@ -23,19 +23,17 @@ METRIC_GAUGE(metric_log, "pillarbox_store_log_bytes",
 METRIC_GAUGE(metric_log_cut, "pillarbox_store_logs_cut", "1: room is short, logs end before storage.log_retention");
 METRIC_GAUGE(metric_shards, "pillarbox_shards", "Shards of the cluster, the directory included");
 
-static void turn_count(const struct node_common *n)
+static void turn_count(const struct node_common *n, const struct volume_stats *v)
 {
-    struct volume_stats v;
-    volume_stats(n->volume, &v);
-    metric_set(&metric_full, v.above_watermark);
-    metric_set(&metric_refusals, (int64_t)v.full_refusals);
-    metric_set(&metric_commits, (int64_t)v.commits);
-    metric_set(&metric_entries, (int64_t)v.entries);
-    metric_set(&metric_elections, (int64_t)v.elections);
-    metric_set(&metric_copied, (int64_t)v.copy_bytes);
-    metric_set(&metric_caught_up, (int64_t)v.catch_up_bytes);
-    metric_set(&metric_log, (int64_t)v.log_bytes);
-    metric_set(&metric_log_cut, v.logs_cut);
+    metric_set(&metric_full, v->above_watermark);
+    metric_set(&metric_refusals, (int64_t)v->full_refusals);
+    metric_set(&metric_commits, (int64_t)v->commits);
+    metric_set(&metric_entries, (int64_t)v->entries);
+    metric_set(&metric_elections, (int64_t)v->elections);
+    metric_set(&metric_copied, (int64_t)v->copy_bytes);
+    metric_set(&metric_caught_up, (int64_t)v->catch_up_bytes);
+    metric_set(&metric_log, (int64_t)v->log_bytes);
+    metric_set(&metric_log_cut, v->logs_cut);
     metric_set(&metric_shards, node_n_shards(n));
 }
 
@@ -57,11 +55,13 @@ static void space_check(const struct node_common *n)
     metric_set(&metric_disk, (int64_t)disk_bytes);
 }
 
-void store_metrics_update(const struct node_common *n, uint64_t now_ms, uint64_t *io_checked_ms)
+void store_metrics_update(const struct node_common *n, uint64_t now_ms, struct store_metrics *m)
 {
-    turn_count(n);
-    if (*io_checked_ms == 0 || now_ms - *io_checked_ms >= CHECK_MS) {
+    struct volume_stats v;
+    volume_stats(n->volume, &v);
+    if (m->checked_ms == 0 || now_ms - m->checked_ms >= CHECK_MS || m->full != v.above_watermark) {
         space_check(n);
-        *io_checked_ms = now_ms;
+        *m = (struct store_metrics){.checked_ms = now_ms, .full = v.above_watermark};
     }
+    turn_count(n, &v);
 }

@@ -53,7 +53,7 @@ struct writer {
     uint64_t handed_ms;  /* when it last looked at that */
     uint64_t commit;     /* the store's last one, */
     uint64_t publish_ms; /* and when it is to be published */
-    uint64_t checked_ms; /* store_metrics_update */
+    struct store_metrics metrics;
 };
 
 /* --- what comes, on any thread --- */
@@ -299,7 +299,7 @@ static uint64_t turn_ended(struct writer *w, uint64_t wait)
     rpc_server_cork(w->server);
     hints_publish(w->hints, w->server, now);
     rpc_server_uncork(w->server);
-    store_metrics_update(w->node, now, &w->checked_ms);
+    store_metrics_update(w->node, now, &w->metrics);
     if (wait == 0) {
         return 0;
     }
