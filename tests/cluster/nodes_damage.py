@@ -49,6 +49,12 @@ class Test:
     def healed(self, node, count):
         return (nodes := self.nodes()) and nodes[node]["repaired"] + nodes[node]["rebuilt"] >= count
 
+    def scrub(self):
+        """False while a node is taken for down. That verdict may come even after its restart, and lasts for a second."""
+        r = self.cluster.run("ctl", "--", "scrub", "start", "--wait", check=False)
+        assert r.returncode == 0 or "it does not answer" in r.stderr, r
+        return r.returncode == 0
+
     def stop(self, node):
         pid = self.cluster.pid(f"node-{node}")
         os.kill(pid, signal.SIGTERM)
@@ -89,8 +95,7 @@ class Test:
 
     def the_scrub_finds_damage_on_a_follower(self):
         self.damage(2, MESSAGES[1][-500:-468])
-        eventually(self.nodes, "node 2's answer")
-        self.cluster.ctl("scrub", "start", "--wait")
+        eventually(self.scrub, "a scrub of all nodes")
         assert self.healed(2, 1), self.nodes()
         assert self.nodes()[3]["found"] == 0
 

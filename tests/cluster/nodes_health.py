@@ -85,7 +85,8 @@ class Health:
         self.deliver()
         self.c.run("start-node", "3")
         self.c.wait_settled()
-        assert self.state("shard", "status")[0] == 0 and self.state("cluster", "status")[0] == 0
+        wait_for("node 3 is up", lambda: self.state("shard", "status")[0] == self.state("cluster", "status")[0] == 0, TOLD_S,
+                 lambda: self.state("shard", "status"))
 
     def a_clock_is_off(self):
         self.c.kill([2])

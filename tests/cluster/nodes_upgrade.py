@@ -174,8 +174,8 @@ class Upgrade:
             imap.send(b"up APPEND INBOX {%d+}\r\n%s" % (len(octets), octets[:400000]))
             self.restart(c, 1, self.new)
             deadline = time.monotonic() + WAIT_S
-            while "level    9 " not in c.ctl("cluster", "status"):
-                assert time.monotonic() < deadline, c.ctl("cluster", "status")
+            while "level    9 " not in (status := c.run("ctl", "--", "cluster", "status", check=False).stdout):
+                assert time.monotonic() < deadline, status
                 time.sleep(0.3)
             c.ctl(*NEEDS_LEVEL)
             imap.send(octets[400000:] + b"\r\n")
