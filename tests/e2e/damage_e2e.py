@@ -4,6 +4,7 @@
 import json
 import os
 import re
+import time
 import unittest
 
 import case
@@ -95,6 +96,22 @@ class Passes(Case):
 
         self.restart(spoil)
         eventually(lambda: '"scrub.file"' in self.server.logs() and self.node()["last"], "a pass in place of the lost file")
+
+        day_ago_ms = int(time.time() - 86400) * 1000
+
+        def note_skipped_replica() -> None:
+            with open(os.path.join(self.server.data, "node.scrub"), "w") as f:
+                f.write(f"pillarbox-scrub 1\nsince {day_ago_ms} {day_ago_ms}\nlast 0 0 0 0\npass {day_ago_ms} 1 0 1 1\n")
+
+        self.server.settings["storage.scrub_rate"] = "64 KiB"
+        self.restart(note_skipped_replica)
+        self.server.settings["storage.scrub_rate"] = "1 GiB"
+        self.restart()
+        eventually(lambda: self.node()["last"], "the end of a pass that has skipped a replica")
+        self.restart()
+        eventually(lambda: self.metric("pillarbox_scrub_age_seconds") >= 86400, "the age of the last complete pass")
+        self.server.ctl("scrub", "start", "--wait")
+        eventually(lambda: self.metric("pillarbox_scrub_age_seconds") < 3600, "the age of this one")
 
 
 if __name__ == "__main__":

@@ -62,6 +62,7 @@ static void pass_replace(struct scrub *s, uint64_t started_ms)
 {
     s->state.pass = (struct scrub_pass){.started_ms = started_ms};
     s->state.shard.v = 0;
+    s->state.skipped = false;
     s->replica_bytes = s->replica_found = 0;
     s->orders++;
     s->save_ms = 0;
@@ -88,6 +89,9 @@ static void pass_advance(struct scrub *s)
     state->last = state->pass;
     state->last.ended_ms = scrub_wall_ms(s);
     state->since_ms = state->last.started_ms;
+    if (!state->skipped) {
+        state->complete_ms = state->last.ended_ms;
+    }
     pass_replace(s, 0);
     log_info("scrub.done", "all replicas of this node have been read", LOG_U64("bytes", state->last.bytes),
              LOG_U64("found", state->last.found),
@@ -193,8 +197,7 @@ static void tick_if_due(struct scrub *s)
     }
     s->tick_ms = now_ms + TICK_MS;
     const struct scrub_state state = scrub_state(s, &next_ms);
-    metric_set(&metric_age,
-               (int64_t)(u64_minus(scrub_wall_ms(s), u64_max(state.last.ended_ms, state.first_ms)) / 1000));
+    metric_set(&metric_age, (int64_t)(u64_minus(scrub_wall_ms(s), state.complete_ms) / 1000));
     metric_set(&metric_pass, (int64_t)state.pass.bytes);
     file_update(s, now_ms);
     if (state.pass.started_ms == 0 && next_ms != 0 && scrub_wall_ms(s) >= next_ms) {
@@ -257,7 +260,9 @@ static bool pass_run(struct scrub *s)
     }
     if (runs && orders == s->orders && e != ERR_SHUTDOWN) {
         s->replica_bytes = replica.bytes;
-        s->replica_found = replica.damaged + (replica.differs || e == ERR_CORRUPT || e == ERR_TIMEOUT);
+        const bool skipped = e == ERR_CORRUPT || e == ERR_TIMEOUT;
+        s->replica_found = replica.damaged + (replica.differs || skipped);
+        s->state.skipped = s->state.skipped || skipped;
         pass_advance(s);
     }
     pthread_mutex_unlock(&s->lock);
@@ -318,7 +323,7 @@ enum err scrub_new(const struct node_common *n, const struct node_config *cfg, s
     s->node = n;
     s->bytes_per_s = cfg->scrub_bytes_per_s != 0 ? cfg->scrub_bytes_per_s : UINT64_MAX;
     s->interval_ms = own_interval_ms(n->self, cfg->scrub_interval_ms);
-    s->state.first_ms = s->state.since_ms = scrub_wall_ms(s);
+    s->state.complete_ms = s->state.since_ms = scrub_wall_ms(s);
     pthread_mutex_init(&s->lock, NULL);
     enum err e = file_load(s);
     if (e == OK) {

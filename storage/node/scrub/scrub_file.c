@@ -18,9 +18,10 @@ enum err scrub_file_encode(const struct scrub_state *state, const bool *damaged,
     const struct scrub_pass *last = &state->last;
     const struct scrub_pass *pass = &state->pass;
     TRY(line_put("pillarbox-scrub", (uint64_t[]){FORMAT}, 1, out));
-    TRY(line_put("since", (uint64_t[]){state->first_ms, state->since_ms}, 2, out));
+    TRY(line_put("since", (uint64_t[]){state->complete_ms, state->since_ms}, 2, out));
     TRY(line_put("last", (uint64_t[]){last->started_ms, last->ended_ms, last->bytes, last->found}, 4, out));
-    TRY(line_put("pass", (uint64_t[]){pass->started_ms, state->shard.v, pass->bytes, pass->found}, 4, out));
+    TRY(line_put("pass", (uint64_t[]){pass->started_ms, state->shard.v, pass->bytes, pass->found, state->skipped}, 5,
+                 out));
     for (uint64_t shard = 0; shard <= SHARDS_MAX; shard++) {
         if (damaged[shard]) {
             TRY(line_put("damaged", &shard, 1, out));
@@ -69,20 +70,21 @@ enum err scrub_file_decode(struct slice text, struct scrub_state *out, bool *out
     uint64_t format;
     uint64_t since[2];
     uint64_t last[4];
-    uint64_t pass[4];
+    uint64_t pass[5];
     TRY(line_take(&text, "pillarbox-scrub", 1, &format));
     TRY(line_take(&text, "since", 2, since));
     TRY(line_take(&text, "last", 4, last));
-    TRY(line_take(&text, "pass", 4, pass));
+    TRY(line_take(&text, "pass", 5, pass));
     if (format != FORMAT || pass[1] > SHARDS_MAX + 1) {
         return ERR_CORRUPT;
     }
     TRY(damaged_take(text, out_damaged));
     *out =
-        (struct scrub_state){.first_ms = since[0],
+        (struct scrub_state){.complete_ms = since[0],
                              .since_ms = since[1],
                              .last = {.started_ms = last[0], .ended_ms = last[1], .bytes = last[2], .found = last[3]},
                              .pass = {.started_ms = pass[0], .bytes = pass[2], .found = pass[3]},
-                             .shard = {(uint32_t)pass[1]}};
+                             .shard = {(uint32_t)pass[1]},
+                             .skipped = pass[4] != 0};
     return OK;
 }

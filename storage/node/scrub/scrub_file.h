@@ -1,9 +1,9 @@
 /* What the scrub keeps over a restart, and the text of `node.scrub` that holds it. Pure.
  *
  *     pillarbox-scrub 1
- *     since FIRST_MS SINCE_MS
+ *     since COMPLETE_MS SINCE_MS
  *     last STARTED_MS ENDED_MS BYTES FOUND
- *     pass STARTED_MS SHARD BYTES FOUND
+ *     pass STARTED_MS SHARD BYTES FOUND SKIPPED
  *     damaged SHARD
  *
  * The last line comes once for each such shard. Times are Unix milliseconds. */
@@ -28,11 +28,12 @@ struct scrub_pass {
 };
 
 struct scrub_state {
-    uint64_t first_ms; /* when the node first ran with a scrub */
-    uint64_t since_ms; /* the interval to the next pass counts from here */
+    uint64_t complete_ms; /* the end of the last pass that skipped nothing, or else the first start with a scrub */
+    uint64_t since_ms;    /* the interval to the next pass counts from here */
     struct scrub_pass last;
     struct scrub_pass pass; /* is under way, */
-    struct shard_id shard;  /* and has read the replicas before this one */
+    struct shard_id shard;  /* and has read the replicas before this one, */
+    bool skipped;           /* but not each to its end */
 };
 
 /* `damaged` has SHARDS_MAX + 1 elements in both. */

@@ -177,7 +177,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not checked its whole store for {{ $value | humanizeDuration }}"
-          description: Raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
+          description: Look for scrub.stalled in its log, raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
 
   - name: pillarbox-certificates
     rules:
