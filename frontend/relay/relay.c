@@ -79,6 +79,7 @@ static void relay_main(void *arg)
     relay_senders_fini(&r->senders);
     relay_throttle_fini(&r->throttle);
     relay_pollers_free(r);
+    queue_orphans_fini(&r->orphans);
     loop_stop(r->loop);
 }
 
@@ -115,6 +116,7 @@ static void relay_init(struct relay *r)
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
+    queue_orphans_init(&r->orphans);
     r->reached = 1;
     r->start_task.fn = relay_on_start;
     r->drain_task.fn = relay_on_drain;

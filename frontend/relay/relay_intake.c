@@ -53,7 +53,7 @@ enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb
     TRY(relay_parcel_new(r, work, asked_ms, &p));
     p->owners = owners;
     p->holder = holder;
-    if (holder != r->id) {
+    if (holder != r->id || queue_orphans_have(&r->orphans, work->ref)) {
         queue_lease_lost(&p->lease);
     }
     enum err e = admit_parcel(p);
@@ -61,6 +61,32 @@ enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb
         relay_parcel_free(p);
     }
     return e;
+}
+
+/* --- orphaned leases --- */
+
+/* A parcel is held until storage has taken or refused its result, so the release of any other one overtakes no
+ * delivery. Only a drain that abandons its results ends that sooner. */
+static bool is_held(const struct relay *r, const Pb__QueueRef *ref)
+{
+    LIST_FOREACH (it, &r->parcels) {
+        if (queue_ref_eq(LIST_ENTRY(it, struct relay_parcel, of_relay)->work->ref, ref)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void relay_intake_keep_orphans(struct relay *r, Pb__QueueLeases *io_leases)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < io_leases->n_refs && n < QUEUE_BATCH_MAX && !r->abandoned; i++) {
+        Pb__QueueRef *ref = io_leases->refs[i];
+        if (!is_held(r, ref) && queue_orphans_add(&r->orphans, ref, relay_mono_ms(r), r->config.lease_ms) == OK) {
+            io_leases->refs[n++] = ref;
+        }
+    }
+    io_leases->n_refs = n;
 }
 
 /* --- routing --- */

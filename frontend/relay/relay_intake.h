@@ -13,6 +13,8 @@ extern "C" {
  * the lease runs out. */
 MUST_CHECK enum err relay_intake_accept(struct relay *r, const struct buf *owners, const Pb__QueueWork *work,
                                         uint64_t holder, uint64_t asked_ms);
+/* Removes all but the leases that a node may release. Their parcels are not sent if they arrive later. */
+void relay_intake_keep_orphans(struct relay *r, Pb__QueueLeases *io_leases);
 /* The job of the routing pool. */
 void relay_intake_route(struct list *job);
 

@@ -31,9 +31,11 @@ struct relay_poller {
     bool answers;     /* the last call succeeded */
     uint64_t node;
     uint64_t last_batch;
-    uint64_t worked_ms; /* when a batch last had parcels */
-    struct buf owners;  /* see relay_ownership.h */
-    enum err failure;   /* of the last call */
+    uint64_t worked_ms;       /* when a batch last had parcels */
+    struct buf owners;        /* see relay_ownership.h */
+    enum err failure;         /* of the last call */
+    Pb__QueueLeases *orphans; /* for the next call; NULL: none */
+    struct arena orphans_arena;
 };
 
 /* --- credit --- */
@@ -140,6 +142,15 @@ static enum err name_dead(const struct relay *r, struct arena *arena, Pb__ReadQu
     return OK;
 }
 
+static enum err answer_questions(struct relay_poller *p, const Pb__QueueLeases *questioned)
+{
+    ProtobufCMessage *copy;
+    TRY(backend_message_copy(&questioned->base, &p->orphans_arena, &copy));
+    p->orphans = (Pb__QueueLeases *)copy;
+    relay_intake_keep_orphans(p->relay, p->orphans);
+    return OK;
+}
+
 static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResult *answer, uint64_t holder,
                              uint64_t asked_ms)
 {
@@ -147,6 +158,9 @@ static enum err accept_batch(struct relay_poller *p, const Pb__ReadQueueTakeResu
     TRY(buf_append(&p->owners, answer->site_owners, answer->n_site_owners * sizeof(uint64_t)));
     if (answer->batch == p->last_batch) {
         return OK;
+    }
+    if (answer->questioned != NULL) {
+        TRY(answer_questions(p, answer->questioned));
     }
     p->last_batch = answer->batch;
     if (answer->n_work > 0) {
@@ -172,6 +186,7 @@ static enum err take_once(struct relay_poller *p, bool leaving)
         .node = p->node, .method = METHOD_QUEUE_TAKE, .message = &take.base, .timeout_ms = LEAVE_MS};
     take.relay = r->id;
     take.last_batch = p->last_batch;
+    take.orphans = p->orphans;
     take.leaving = leaving;
     take.local_only = r->config.router == NULL;
     take.known_flags = QUEUE_FLAG_REQUIRETLS | QUEUE_FLAG_DSN_LEAVES | QUEUE_FLAG_LOCAL | QUEUE_FLAG_WARNING |
@@ -197,6 +212,8 @@ static enum err take_once(struct relay_poller *p, bool leaving)
         relay_id_change(r, p->node);
     }
     TRY(e);
+    p->orphans = NULL;
+    arena_reset(&p->orphans_arena);
     return accept_batch(p, (const Pb__ReadQueueTakeResult *)reply.message, take.relay, asked_ms);
 }
 
@@ -269,6 +286,7 @@ static struct relay_poller *poller_for(struct relay *r, uint64_t node)
     p->relay = r;
     p->node = node;
     buf_init(&p->owners, RPC_RECV_BYTES_MAX);
+    arena_init(&p->orphans_arena, CALL_ARENA_BYTES);
     return p;
 }
 
@@ -290,6 +308,7 @@ void relay_pollers_free(struct relay *r)
     for (struct hmap_node *h = hmap_iter_next(&it); h != NULL; h = hmap_iter_next(&it)) {
         struct relay_poller *p = HMAP_ENTRY(h, struct relay_poller, by_node);
         buf_fini(&p->owners);
+        arena_fini(&p->orphans_arena);
         mem_free(p);
     }
     hmap_fini(&r->pollers);

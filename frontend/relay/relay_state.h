@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
+#include "proto/rpc/queue_orphans.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -62,6 +63,9 @@ struct relay {
     size_t n_nodes;      /* of the cluster */
     unsigned n_polling;
     unsigned n_large_grants; /* open calls that grant the full credit */
+
+    /* relay_intake.c */
+    struct queue_orphans orphans;
 
     /* relay_parcel.c */
     struct list parcels;

@@ -17,7 +17,7 @@ static const struct {
 
 enum fault_point fault_armed = FAULT_NONE;
 static uint64_t passages_left;
-static bool fails;
+static int signal_raised; /* 0: the operation fails */
 
 static enum fault_point point_of(struct slice name)
 {
@@ -29,12 +29,17 @@ static enum fault_point point_of(struct slice name)
 }
 
 /* "n" or "n:action" */
-static enum err parse_when(struct slice s, uint64_t *out_n, bool *out_fails)
+static enum err parse_when(struct slice s, uint64_t *out_n, int *out_signal)
 {
     size_t digits = slice_find(s, ':');
     struct slice action = digits == s.n ? slice_str("kill") : slice_sub(s, digits + 1, s.n);
-    *out_fails = slice_eq_str(action, "error");
-    if (!*out_fails && !slice_eq_str(action, "kill")) {
+    if (slice_eq_str(action, "kill")) {
+        *out_signal = SIGKILL;
+    } else if (slice_eq_str(action, "stop")) {
+        *out_signal = SIGSTOP;
+    } else if (slice_eq_str(action, "error")) {
+        *out_signal = 0;
+    } else {
         return ERR_INVAL;
     }
     if (slice_u64(slice_sub(s, 0, digits), out_n) == OK && *out_n > 0) {
@@ -46,7 +51,7 @@ static enum err parse_when(struct slice s, uint64_t *out_n, bool *out_fails)
 enum err fault_arm(const char *spec)
 {
     uint64_t n = 0;
-    bool want_error = false;
+    int wanted_signal = 0;
     __atomic_store_n(&fault_armed, FAULT_NONE, __ATOMIC_RELAXED);
     if (spec == NULL) {
         return OK;
@@ -54,12 +59,12 @@ enum err fault_arm(const char *spec)
     struct slice s = slice_str(spec);
     size_t name_n = slice_find(s, ':');
     enum fault_point p = point_of(slice_sub(s, 0, name_n));
-    enum err e = parse_when(slice_sub(s, name_n + 1, s.n), &n, &want_error);
-    if (e != OK || p == FAULT_NONE || (want_error && !points[p].may_fail)) {
+    enum err e = parse_when(slice_sub(s, name_n + 1, s.n), &n, &wanted_signal);
+    if (e != OK || p == FAULT_NONE || (wanted_signal == 0 && !points[p].may_fail)) {
         return ERR_INVAL;
     }
     passages_left = n;
-    fails = want_error;
+    signal_raised = wanted_signal;
     __atomic_store_n(&fault_armed, p, __ATOMIC_RELAXED);
     return OK;
 }
@@ -70,8 +75,9 @@ enum err fault_reached(void)
     if (__atomic_fetch_sub(&passages_left, 1, __ATOMIC_RELAXED) != 1) {
         return OK;
     }
-    if (!fails) {
-        (void)raise(SIGKILL);
+    if (signal_raised == 0) {
+        return ERR_FULL;
     }
-    return ERR_FULL;
+    (void)raise(signal_raised);
+    return OK;
 }

@@ -1,9 +1,10 @@
 /* Named places where a test lets the process die or an operation fail: the crash tests stop at exactly these moments.
  *
  * Armed by PILLARBOX_FAULT="name:n[:action]", read once by fault_arm: at the n-th passage of that place (1 = the first)
- * `kill` (the default) raises SIGKILL on the process, as kill -9 from outside would, and `error` makes fault_hit return
- * ERR_FULL, once. Compiled into every build, since the crash rounds must kill the binary that ships: a place that is
- * not armed costs one relaxed load of a word that never changes, and a branch that is never taken.
+ * `kill` (the default) raises SIGKILL on the process, as kill -9 from outside would, `stop` raises SIGSTOP, and `error`
+ * makes fault_hit return ERR_FULL, once. Compiled into every build, since the crash rounds must kill the binary that
+ * ships: a place that is not armed costs one relaxed load of a word that never changes, and a branch that is never
+ * taken.
  *
  * Any thread. fault_arm belongs before the first thread. */
 #ifndef PROTO_BASE_FAULT_H
@@ -36,6 +37,7 @@ extern "C" {
     X(REPLY_AFTER, "reply.after", false)                                                                               \
     X(HANDOFF_BEFORE, "handoff.before", false) /* mail for another shard, before it is delivered there, */             \
     X(HANDOFF_AFTER, "handoff.after", false)   /* delivered, its row not yet removed */                                \
+    X(LEASE_AFTER, "lease.after", false)       /* parcels are leased, but their relay does not know */                 \
     X(ANSWER_BEFORE, "answer.before", false)   /* the frontend knows the result, but its client does not */            \
     X(CTL_WRITE, "ctl.write", false)           /* a command is about to send a write */
 
@@ -60,7 +62,7 @@ MUST_CHECK static inline enum err fault_hit(enum fault_point p)
     return __builtin_expect(__atomic_load_n(&fault_armed, __ATOMIC_RELAXED) == p, 0) ? fault_reached() : OK;
 }
 
-/* A place where an operation can no longer fail: only death is possible. */
+/* A place where an operation can no longer fail: only a signal is possible. */
 static inline void fault_pass(enum fault_point p)
 {
     enum err e = fault_hit(p);

@@ -1,4 +1,5 @@
 /* Uses the credit of the calls that wait: one OpQueueBegin for each shard that has work, in a random order. */
+#include "proto/base/fault.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/plant.h"
@@ -332,6 +333,9 @@ void leasing_done(struct scheduler *sched, struct scheduler_shard *sh, enum err 
     SCOPED_ARENA(arena, RESULT_ARENA_BYTES);
     if (status == OK && pb_unpack(&pb__op_queue_begin_result__descriptor, result, &arena, &m) == OK) {
         taken = pb_slice(((const Pb__OpQueueBeginResult *)m)->taken);
+        fault_pass(FAULT_LEASE_AFTER);
+    } else {
+        orphan_scan_expect(sched, sh, 0); /* the entry may be committed all the same */
     }
     items_settle(sched, sh, taken);
     items_hand_over(sched, l);

@@ -22,12 +22,15 @@ static enum err relay_new(struct scheduler *sched, uint64_t id, struct relay_sta
         return ERR_NOMEM;
     }
     relay->id = id;
+    relay->known_since_ms = sched->now.mono_ms;
     relay->full_since_ms = SCHEDULER_NEVER;
     hmap_init(&relay->credit_by_site);
     list_init(&relay->leased);
     list_init(&relay->sent);
+    buf_init(&relay->questions, QUESTIONS_MAX * sizeof(struct lease_question));
     for (uint32_t i = 0; i < sched->n_shards; i++) {
         run_queue_init(&relay->run_queues[i]);
+        orphan_scan_expect(sched, &sched->shards[i], relay->known_since_ms);
     }
     sched->relays[sched->n_relays++] = relay;
     *out = relay;
@@ -43,6 +46,7 @@ static void relay_free(struct scheduler *sched, uint32_t i)
     }
     work_item_free_all(&relay->leased);
     work_item_free_all(&relay->sent);
+    buf_fini(&relay->questions);
     credit_free(relay);
     mem_sparse_free(relay);
     sched->relays[i] = sched->relays[--sched->n_relays];
@@ -69,8 +73,9 @@ static void relay_called(struct scheduler *sched, struct relay_state *relay, con
     relay->answer_ms = relay->called_ms + u32_min(take->wait_ms, queue_lease_wait_ms(relay->lease_ms));
     relay->full_since_ms = take->credit > 0 ? SCHEDULER_NEVER : u64_min(relay->full_since_ms, relay->called_ms);
     if (relay->last_batch == relay->batch) {
-        work_item_free_all(&relay->sent);
+        batch_acknowledged(relay);
     }
+    orphans_release(sched, relay->id, take->orphans);
 }
 
 /* A dead relay loses its sites at once, and its last call gets no work. */
@@ -101,7 +106,8 @@ enum err relay_table_call(struct scheduler *sched, void *call, struct slice requ
     SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
     TRY(pb_unpack(&pb__read_queue_take__descriptor, request, &arena, &message));
     const Pb__ReadQueueTake *take = (const Pb__ReadQueueTake *)message;
-    if (take->relay == 0 || take->lease_ms < SCHEDULER_LEASE_MS_MIN || take->n_dead > QUEUE_DEAD_RELAYS_MAX) {
+    if (take->relay == 0 || take->lease_ms < SCHEDULER_LEASE_MS_MIN || take->n_dead > QUEUE_DEAD_RELAYS_MAX ||
+        (take->orphans != NULL && take->orphans->n_refs > QUEUE_BATCH_MAX)) {
         return ERR_INVAL;
     }
     TRY(relays_died(sched, take));
@@ -183,13 +189,12 @@ static uint64_t relay_serve(struct scheduler *sched, struct relay_state *relay)
     if (!relay->may_own_sites) {
         batch_release(sched, relay, &relay->leased, 0);
     }
-    bool has_work = !list_empty(&relay->sent) || !list_empty(&relay->leased);
-    if (relay->call != NULL && (has_work || relay->answer_ms <= sched->now.mono_ms)) {
+    if (relay->call != NULL && u64_min(batch_ready_ms(relay), relay->answer_ms) <= sched->now.mono_ms) {
         batch_answer(sched, relay);
     }
     uint64_t next_ms = relay->may_own_sites ? may_own_until_ms(sched, relay) : kept_until_ms(relay);
     if (relay->call != NULL) {
-        return u64_min(next_ms, relay->answer_ms);
+        return u64_min(next_ms, u64_min(batch_ready_ms(relay), relay->answer_ms));
     }
     return next_ms;
 }

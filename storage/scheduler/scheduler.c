@@ -8,8 +8,8 @@
 #define LEASE_MS_DEFAULT 300000
 #define BACKLOGS_MAX_DEFAULT 65536
 
-static const struct scheduler_job *const jobs[] = {&due_scan_job, &lease_watch_job, &dead_scan_job, &expiry_scan_job,
-                                                   &queue_stats_job};
+static const struct scheduler_job *const jobs[] = {&due_scan_job,    &lease_watch_job, &dead_scan_job,
+                                                   &orphan_scan_job, &expiry_scan_job, &queue_stats_job};
 
 enum err scheduler_new(const struct scheduler_host *host, uint32_t n_shards, struct scheduler **out)
 {
@@ -74,7 +74,8 @@ void scheduler_lead(struct scheduler *sched, struct shard_id shard, uint64_t ter
     sh->term = term;
     backlog_free_all(sched, sh);
     lease_watch_restart(sh);
-    sh->dead_scan = (struct dead_scan){.due_ms = 0};
+    sh->dead_scan = (struct lease_scan){.due_ms = 0};
+    sh->orphan_scan = (struct orphan_scan){.scan.due_ms = 0, .next_relays_since_ms = 0};
     sh->due_scan = (struct due_scan){.due_wall_ms = 0};
     sh->expiry_scan = (struct expiry_scan){.last.oldest_wall_ms = SCHEDULER_NEVER};
     sh->totals_changed = true;

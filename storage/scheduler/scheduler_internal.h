@@ -19,7 +19,8 @@
 
 #define RELAYS_MAX 1024
 #define DEAD_RELAYS_MAX 4096
-#define RECENT_MAX 64 /* backlogs of a shard */
+#define QUESTIONS_MAX 65536 /* that wait for one relay */
+#define RECENT_MAX 64       /* backlogs of a shard */
 #define EXPIRY_SCAN_ACCOUNTS 64
 
 /* The parcels of one shard for one site, while some of them may be due. The parcels themselves stay in the store. */
@@ -47,6 +48,12 @@ struct site_credit {
     struct list waiting;   /* backlogs that wait for more credit */
 };
 
+/* A lease that may never have reached its relay. */
+struct lease_question {
+    uint32_t shard;
+    Pb__QueueRef ref;
+};
+
 /* A relay, as far as this node knows it. */
 struct relay_state {
     uint64_t id;
@@ -57,6 +64,7 @@ struct relay_state {
     bool may_own_sites;  /* it calls regularly, grants credit, and is not leaving */
     void *call;          /* its open QUEUE_TAKE; NULL: none */
     uint64_t last_batch; /* the last one that it has acknowledged */
+    uint64_t known_since_ms;
     uint64_t called_ms;
     uint64_t answer_ms;     /* when the call is answered at the latest, or when the last one was */
     uint64_t full_since_ms; /* since when it grants no credit; SCHEDULER_NEVER: it grants some */
@@ -64,9 +72,12 @@ struct relay_state {
     uint32_t used;
     bool used_is_current; /* `used` is up to date, here and in credit_by_site */
     struct hmap credit_by_site;
-    uint32_t proposals;            /* of leases for it that are under way */
-    struct list leased;            /* work items that wait for a call */
-    struct list sent;              /* work items of the last batch, until a call acknowledges it */
+    uint32_t proposals;   /* of leases for it that are under way */
+    struct list leased;   /* work items that wait for a call */
+    struct list sent;     /* work items of the last batch, until a call acknowledges it */
+    struct buf questions; /* struct lease_question */
+    uint64_t ask_not_before_ms;
+    uint32_t n_asked;              /* the first so many are the last batch instead, until a call acknowledges it */
     uint64_t batch;                /* the number of that batch */
     struct run_queue run_queues[]; /* by shard */
 };
@@ -110,11 +121,17 @@ struct dead_relays {
     struct dead_relay ring[DEAD_RELAYS_MAX];
 };
 
-/* Scans the leases for those of dead relays. */
-struct dead_scan {
+struct lease_scan {
     bool scanning;
     uint64_t due_ms; /* of the next scan */
     struct queue_index_entry next;
+};
+
+/* Scans the leases for those that may be orphaned. */
+struct orphan_scan {
+    struct lease_scan scan;
+    uint64_t relays_since_ms; /* it asks the relays that the node has known since then at most */
+    uint64_t next_relays_since_ms;
 };
 
 /* What an expiry scan has counted. */
@@ -158,7 +175,8 @@ struct scheduler_shard {
     struct leasing leasing;
     struct due_scan due_scan;
     struct lease_watch watch;
-    struct dead_scan dead_scan;
+    struct lease_scan dead_scan; /* for the leases of dead relays */
+    struct orphan_scan orphan_scan;
     struct expiry_scan expiry_scan;
     bool totals_changed;
     uint64_t totals_not_before_ms;
@@ -243,6 +261,10 @@ void relay_table_free(struct scheduler *sched);
 
 /* --- batch.c --- */
 
+/* From when a call would be answered with a batch. */
+uint64_t batch_ready_ms(const struct relay_state *relay);
+/* The relay has the last batch. */
+void batch_acknowledged(struct relay_state *relay);
 /* Answers the call with the batch that the relay has not acknowledged, else with a new one, else without work. */
 void batch_answer(struct scheduler *sched, struct relay_state *relay);
 void batch_answer_empty(struct scheduler *sched, struct relay_state *relay);
@@ -279,6 +301,27 @@ void backlog_free_all(struct scheduler *sched, struct scheduler_shard *sh);
 /* Proposes leases for the calls that wait. Returns when it is due again. */
 uint64_t leasing_run(struct scheduler *sched);
 void leasing_done(struct scheduler *sched, struct scheduler_shard *sh, enum err status, struct slice result);
+
+/* --- lease_scan.c --- */
+
+/* ERR_LIMIT: the step ends, and the next one begins with this parcel. */
+typedef enum err (*lease_visit_fn)(void *ctx, const struct parcel *p);
+/* Begins a scan or goes on with it. Leases of accounts that are moving or gone are passed over. */
+MUST_CHECK enum err lease_scan_step(struct lease_scan *scan, const struct store *s, lease_visit_fn visit, void *ctx);
+
+static inline uint64_t lease_scan_due_ms(const struct lease_scan *scan)
+{
+    return scan->scanning ? 0 : scan->due_ms;
+}
+
+/* --- orphans.c --- */
+
+extern const struct scheduler_job orphan_scan_job;
+
+/* The shard may have orphaned leases of the relays that the node has come to know since then; 0: of any relay. */
+void orphan_scan_expect(const struct scheduler *sched, struct scheduler_shard *sh, uint64_t relays_since_ms);
+/* orphans may be NULL. It has up to QUEUE_BATCH_MAX refs. */
+void orphans_release(struct scheduler *sched, uint64_t holder, const Pb__QueueLeases *orphans);
 
 /* --- dead_relays.c --- */
 

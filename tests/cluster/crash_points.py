@@ -22,11 +22,11 @@ PASSAGES_MAX = 250
 
 
 def places():
-    """[(name, whether it may fail)] as a server has them."""
+    """[(name, whether it may fail)] as a server without a queue has them."""
     with open(os.path.join(pillarbox.ROOT, "proto", "base", "fault.h")) as f:
         found = re.findall(r'X\([A-Z_]+, "([a-z.]+)", (true|false)\)', f.read())
     assert len(found) > 10, found
-    return [(name, may == "true") for name, may in found if not name.startswith("ctl.")]
+    return [(name, may == "true") for name, may in found if not name.startswith(("ctl.", "lease."))]
 
 
 def died_here(server, name):

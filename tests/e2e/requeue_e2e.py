@@ -118,9 +118,10 @@ class RelaysCase(RequeueCase):
         eventually(lambda: "frontend.ready" in process.log()[process.log_start:], "the relay to start")
         return process
 
-    def restart_storage(self, probe: tuple[str, ...] = ("queue", "list")) -> None:
+    def restart_storage(self, probe: tuple[str, ...] = ("queue", "list"), environment: dict[str, str] | None = None) -> None:
         self.server.processes[0].kill()
-        self.server.processes[0] = pillarbox.Process("storage", [self.server.program, "storage", *self.server.options()], self.server.folder)
+        self.server.processes[0] = pillarbox.Process("storage", [self.server.program, "storage", *self.server.options()], self.server.folder,
+                                                     dict(os.environ, **environment or {}))
         eventually(lambda: self.server.ctl(*probe, check=False).returncode == 0, "storage to start")
 
 
@@ -140,6 +141,22 @@ class TwoProcesses(RelaysCase):
         self.relay(self.state())
         self.restart_storage()
         self.must_leave_soon(recipient)
+
+    def test_storage_dies_between_a_lease_and_its_answer(self) -> None:
+        relay = self.relay(self.state())
+        held = self.stall("jana")
+        os.kill(relay.pid, signal.SIGSTOP)  # so that the crash comes after the client's 250
+        self.addCleanup(os.kill, relay.pid, signal.SIGCONT)
+        self.restart_storage(environment={"PILLARBOX_FAULT": "lease.after:1"})
+        send(self.sender("karl"), "karl@far.test")
+        os.kill(relay.pid, signal.SIGCONT)
+        self.assertEqual(self.server.processes[0].process.wait(SOON_S), -signal.SIGKILL)
+        self.restart_storage()
+        self.remote.wait_messages(1, "karl@far.test", SOON_S)
+        self.wait_queued([held])
+        self.assertEqual(self.remote.messages_to(held), [])
+        self.remote.release()
+        self.must_leave_soon("karl@far.test", held)
 
     def test_a_stopped_relay_keeps_its_mail_until_it_is_killed(self) -> None:
         first = self.relay(self.state())

@@ -121,6 +121,40 @@ TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
     EXPECT_GT(taken_over, 0u);
 }
 
+TEST(QueueSim, LeasesThatAFallenLeaderHasNotHandedOverEndWithinSeconds)
+{
+    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 10000;
+        o.lease_ms = 120000;
+        o.accounts = 1;
+        o.pause_ms = 150;
+        o.crash_per_min = 20;
+        o.transfer_per_min = 120;
+        return o;
+    });
+    EXPECT_EQ(happened["first copies half a lease late"], 0u);
+    EXPECT_EQ(happened["duplicates"], 0u);
+}
+
+TEST(QueueSim, AnOrphanedLeaseThatArrivesAfterAllDoublesNothing)
+{
+    Happened happened = run(STORY_SEEDS, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 15000;
+        o.lease_ms = 60000;
+        o.accounts = 1;
+        o.pause_ms = 100;
+        o.slow_percent = 2;
+        o.call_loss_percent = 10;
+        o.transfer_per_min = 120;
+        return o;
+    });
+    EXPECT_GT(happened["questioned leases held"], 0u);
+    EXPECT_GT(happened["orphaned leases that came after all"], 0u);
+    EXPECT_EQ(happened["duplicates"], 0u);
+}
+
 TEST(QueueSim, TheProofOfDeathOvertakesNoResultThatIsLate)
 {
     Happened happened = run(STORY_SEEDS, [](uint64_t seed) {

@@ -17,8 +17,14 @@ constexpr uint64_t RETRY_MS = 3000;
 
 Relay::Relay(Sending *world, post::Device *caller)
     : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), polls_(world->nodes.size()),
-      report_at_(world->options.shards)
+      report_at_(world->options.shards), reports_(world->options.shards)
 {
+    queue_orphans_init(&orphans_);
+}
+
+Relay::~Relay()
+{
+    queue_orphans_fini(&orphans_);
 }
 
 void Relay::tick()
@@ -180,7 +186,16 @@ std::string Relay::take_request(const Poll &poll) const
         dead.push_back(parts.keep<Pb__QueueDeadRelay>(PB__QUEUE_DEAD_RELAY__INIT));
         dead.back()->relay = id;
     }
+    std::vector<Pb__QueueRef *> refs;
+    refs.reserve(poll.orphans.size());
+    for (const Pb__QueueRef &ref : poll.orphans) {
+        refs.push_back(parts.keep<Pb__QueueRef>(ref));
+    }
+    Pb__QueueLeases orphans = PB__QUEUE_LEASES__INIT;
+    orphans.shard = poll.orphans_shard;
+    parts.list(&orphans.refs, &orphans.n_refs, refs);
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
+    take.orphans = &orphans;
     take.relay = id_;
     take.last_batch = poll.last_batch;
     take.known_flags = QUEUE_FLAG_FOR_OWNER;
@@ -215,6 +230,20 @@ void Relay::change_id()
     }
 }
 
+void Relay::answer_questions(Poll *poll, const Pb__QueueLeases &questioned)
+{
+    poll->orphans_shard = questioned.shard;
+    for (size_t i = 0; i < questioned.n_refs; i++) {
+        const Pb__QueueRef *ref = questioned.refs[i];
+        bool held = std::any_of(attempts_.begin(), attempts_.end(),
+                                [ref](const AttemptRef &a) { return queue_ref_eq(a->work->ref, ref); });
+        w_->happened[held ? "questioned leases held" : "questioned leases not held"]++;
+        if (!held && queue_orphans_add(&orphans_, ref, w_->now(), w_->queue.lease_ms) == OK) {
+            poll->orphans.push_back(*ref);
+        }
+    }
+}
+
 void Relay::took(Poll *poll, uint64_t holder, const post::Answer &answer)
 {
     if (answer.status == ERR_STALE && holder == id_) {
@@ -228,9 +257,13 @@ void Relay::took(Poll *poll, uint64_t holder, const post::Answer &answer)
         return;
     }
     poll->next_at = w_->now();
+    poll->orphans.clear();
     auto batch = std::make_shared<const Batch>(&pb__read_queue_take_result__descriptor, answer.meta);
     if (std::exchange(poll->last_batch, (*batch)->batch) == (*batch)->batch) {
         return;
+    }
+    if ((*batch)->questioned != nullptr) {
+        answer_questions(poll, *(*batch)->questioned);
     }
     for (size_t i = 0; i < (*batch)->n_work; i++) {
         auto a = std::make_shared<Attempt>();
@@ -239,7 +272,9 @@ void Relay::took(Poll *poll, uint64_t holder, const post::Answer &answer)
         a->shard = a->work->shard;
         a->lease = queue_lease_begin(poll->asked_at, a->work->age_ms, w_->queue.lease_ms);
         a->holder = holder;
-        if (holder != id_) {
+        bool orphaned = queue_orphans_have(&orphans_, a->work->ref);
+        w_->happened["orphaned leases that came after all"] += orphaned;
+        if (holder != id_ || orphaned) {
             queue_lease_lost(&a->lease);
         }
         attempts_.push_back(a);
@@ -431,21 +466,24 @@ void Relay::report(uint32_t shard)
 {
     Parts parts;
     std::vector<Pb__QueueResult *> results;
-    std::vector<std::pair<AttemptRef, bool>> sent; /* true: a renewal */
+    std::vector<std::pair<AttemptRef, bool>> sent;   /* true: a renewal */
+    std::map<uint64_t, std::vector<AttemptRef>> due; /* by holder */
     for (const AttemptRef &a : attempts_) {
-        bool ended = a->stage == Stage::REPORTING;
-        if (a->shard == shard && sent.size() < QUEUE_BATCH_MAX &&
-            (sent.empty() || sent[0].first->holder == a->holder) &&
-            (ended || queue_lease_wants_renewal(&a->lease, w_->now()))) {
-            results.push_back(result_of(&parts, *a));
-            sent.emplace_back(a, sends_renewal(*a));
+        if (a->shard == shard && (a->stage == Stage::REPORTING || queue_lease_wants_renewal(&a->lease, w_->now()))) {
+            due[a->holder].push_back(a);
         }
     }
-    if (sent.empty()) {
+    if (due.empty()) {
         return;
     }
+    /* Results of a dead relay that storage puts off must not hold back the relay's own. */
+    const auto &[holder, chosen] = *std::next(due.begin(), static_cast<ptrdiff_t>(reports_[shard]++ % due.size()));
+    for (size_t i = 0; i < chosen.size() && i < QUEUE_BATCH_MAX; i++) {
+        results.push_back(result_of(&parts, *chosen[i]));
+        sent.emplace_back(chosen[i], sends_renewal(*chosen[i]));
+    }
     Pb__OpQueueReport op = PB__OP_QUEUE_REPORT__INIT;
-    op.holder = sent[0].first->holder;
+    op.holder = holder;
     parts.list(&op.results, &op.n_results, results);
     report_at_[shard] = UINT64_MAX;
     start(w_->call_at(device, shard, 0, METHOD_QUEUE_REPORT, &op.base),

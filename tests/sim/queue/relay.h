@@ -4,6 +4,7 @@
 #define TESTS_SIM_QUEUE_RELAY_H
 
 #include "proto/rpc/queue_lease.h"
+#include "proto/rpc/queue_orphans.h"
 #include "sending.h"
 
 namespace sending
@@ -15,6 +16,9 @@ class Relay
 {
   public:
     Relay(Sending *world, post::Device *caller);
+    Relay(const Relay &) = delete;
+    Relay &operator=(const Relay &) = delete;
+    ~Relay();
     void tick();
     /* kill -9. Requests that are on their way still arrive. Returns the next life, which has read the lock files. */
     std::unique_ptr<Relay> die();
@@ -50,6 +54,8 @@ class Relay
         uint64_t last_batch = 0;
         uint64_t asked_at = 0;
         uint64_t next_at = 0;
+        uint32_t orphans_shard = 0;
+        std::vector<Pb__QueueRef> orphans; /* for the next call */
     };
 
     void start(const post::CallRef &c, const Sending::Reply &then);
@@ -62,6 +68,7 @@ class Relay
     std::string take_request(const Poll &poll) const;
     void poll(uint64_t node);
     void took(Poll *poll, uint64_t holder, const post::Answer &answer);
+    void answer_questions(Poll *poll, const Pb__QueueLeases &questioned);
     void change_id();
     void begin(const AttemptRef &a);
     void read_body(const AttemptRef &a);
@@ -85,7 +92,9 @@ class Relay
     std::shared_ptr<Inbox> inbox_ = std::make_shared<Inbox>();
     std::vector<Poll> polls_;         /* by node */
     std::vector<uint64_t> report_at_; /* by shard; never while a call is under way */
+    std::vector<size_t> reports_;     /* by shard */
     std::list<AttemptRef> attempts_;
+    struct queue_orphans orphans_ = {};
 };
 
 } // namespace sending

@@ -242,6 +242,9 @@ void Sending::check_end()
         read_inbox(full_account_);
     }
     checker.check_end(&happened);
+    for (const auto &[address, f] : checker.recipients) {
+        happened["first copies half a lease late"] += f.first_copy_at > f.submission->sent_at + queue.lease_ms / 2;
+    }
     happened["nodes killed"] = counts.crashes;
     happened["elections"] = counts.elections;
     happened["backups restored"] = counts.backups;

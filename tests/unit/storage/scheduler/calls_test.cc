@@ -138,7 +138,7 @@ TEST_F(Calls, each_site_goes_to_its_owner_until_that_is_silent_full_or_leaving)
     const TestMail everywhere = {kAlice, "a", 40, kSite, 1};
     other.id = 2;
     send(everywhere);
-    pass(100, {&relay, &other});
+    pass(1100, {&relay, &other}); /* until the new relays have been asked about their leases */
     ASSERT_EQ(40u, relay.work.size() + other.work.size());
     for (const Relay *r : {&relay, &other}) {
         for (const Work &w : r->work) {

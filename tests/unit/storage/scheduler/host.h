@@ -57,6 +57,9 @@ struct Relay {
     int open_calls = 0;
     enum err status = OK;
     std::vector<Work> work;
+    std::vector<std::vector<Pb__QueueRef>> questioned; /* by batch */
+    uint32_t orphans_shard = 1;
+    std::vector<Pb__QueueRef> orphans;
 
     size_t count(const std::string &message) const
     {
@@ -219,6 +222,14 @@ class Host : public ::testing::Test
             named.back()->relay = id;
             named.back()->in_doubt = in_doubt;
         }
+        std::vector<Pb__QueueRef> orphaned = r.orphans;
+        std::vector<Pb__QueueRef *> refs(orphaned.size());
+        std::transform(orphaned.begin(), orphaned.end(), refs.begin(), [](Pb__QueueRef &ref) { return &ref; });
+        Pb__QueueLeases orphans = PB__QUEUE_LEASES__INIT;
+        orphans.shard = r.orphans_shard;
+        orphans.refs = refs.data();
+        orphans.n_refs = refs.size();
+        q.orphans = &orphans;
         q.dead = named.data();
         q.n_dead = named.size();
         q.relay = r.id;
@@ -364,6 +375,12 @@ class Host : public ::testing::Test
         EXPECT_LE(result.n, size_t{RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES});
         Message<Pb__ReadQueueTakeResult> m(pb__read_queue_take_result__unpack(nullptr, result.n, result.p));
         r.last_batch = m->batch;
+        if (m->questioned != nullptr) {
+            r.questioned.emplace_back();
+            for (size_t i = 0; i < m->questioned->n_refs; i++) {
+                r.questioned.back().push_back(*m->questioned->refs[i]);
+            }
+        }
         for (size_t i = 0; i < m->n_work; i++) {
             const Pb__QueueWork *w = m->work[i];
             r.work.push_back({*w->ref, w->message->id, w->parcel->site, str(w->body), w->age_ms, m->batch});
