@@ -83,6 +83,7 @@ struct config {
     uint64_t handshake_ms;
     uint64_t write_stall_ms;
     uint64_t out_bytes_high;
+    uint64_t buffer_budget_bytes;
     uint64_t rpc_timeout_ms;
     uint64_t rpc_inflight_max;
     uint64_t drain_ms;

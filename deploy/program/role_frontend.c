@@ -21,6 +21,7 @@
 #include "deploy/program/abuse.h"
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
+#include "deploy/program/memory_limit.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/public_profile.h"
 #include "deploy/program/reports.h"
@@ -420,6 +421,14 @@ static unsigned connections_max(const struct config *c)
     return (unsigned)room;
 }
 
+static uint64_t buffer_budget_bytes(const struct config *c)
+{
+    if (c->buffer_budget_bytes != 0) {
+        return c->buffer_budget_bytes;
+    }
+    return memory_limit_bytes() / 4;
+}
+
 static enum err server_up(struct frontend *f, enum io_backend io, struct buf *why)
 {
     const struct config *c = f->config;
@@ -433,6 +442,7 @@ static enum err server_up(struct frontend *f, enum io_backend io, struct buf *wh
                                .handshake_ms = c->handshake_ms,
                                .write_stall_ms = c->write_stall_ms,
                                .out_bytes_high = c->out_bytes_high,
+                               .budget_bytes = buffer_budget_bytes(c),
                                .proxy_ms = c->proxy_timeout_ms,
                                .is_balancer = listeners_is_balancer,
                                .balancers = &f->balancers};

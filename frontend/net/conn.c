@@ -70,6 +70,7 @@ static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int f
     peer_text(peer, c->peer_ip);
     list_init(&c->node);
     list_init(&c->silent);
+    list_init(&c->budgeted);
     loop_defer_init(&c->turn, conn_turn);
     buf_init(&c->raw, RAW_BYTES_MAX);
     buf_init(&c->in, env->proto->in_bytes_max);
@@ -140,6 +141,7 @@ static void conn_free(struct conn *c)
     loop_timer_cancel(c->loop, &c->timer);
     loop_timer_cancel(c->loop, &c->stall);
     loop_defer_cancel(&c->turn);
+    conn_budget_leave(c);
     io_close(c->loop->io, c->sock);
     conn_handle_detach(c);
     tls_session_free(c->tls);
@@ -403,7 +405,9 @@ static void conn_turn(struct loop *l, struct loop_defer *d)
     conn_out_push(c);
     if (c->fiber == NULL && !turn_state(c)) {
         conn_free(c);
+        return;
     }
+    conn_budget_update(c);
 }
 
 /* --- the protocol's view --- */

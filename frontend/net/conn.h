@@ -81,12 +81,14 @@ MUST_CHECK enum err conn_read(struct conn *c, uint64_t timeout_ms);
 /* --- output --- */
 /* Queues bytes (copied). Blocks the fiber while more than the high-water mark is unsent (the client's socket gives the
  * back-pressure); ERR_CLOSED when the peer is gone or too slow (slow-client eviction, by write_stall_ms, or earlier
- * when fibers are short and nobody has been slower). Output leaves when the fiber blocks or returns, so that many small
- * writes are one send. Also yields (fiber.h). */
+ * when fibers or memory are short and nobody has been slower). Output leaves when the fiber blocks or returns, so that
+ * many small writes are one send. Also yields (fiber.h). */
 MUST_CHECK enum err conn_write(struct conn *c, const void *p, size_t n);
 MUST_CHECK enum err conn_write_slice(struct conn *c, struct slice s);
 MUST_CHECK enum err conn_write_str(struct conn *c, const char *z);
 MUST_CHECK __attribute__((format(printf, 2, 3))) enum err conn_printf(struct conn *c, const char *fmt, ...);
+/* Blocks the fiber until the kernel has taken all output. Fails as conn_write does. */
+MUST_CHECK enum err conn_flush(struct conn *c);
 /* Queued bytes that the kernel has not taken yet. */
 size_t conn_unsent(const struct conn *c);
 /* The client has taken no output for half of the time after which it is evicted. */

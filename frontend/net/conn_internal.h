@@ -17,6 +17,13 @@
 extern "C" {
 #endif
 
+/* Memory for the connections of one server that wait for their clients. */
+struct conn_budget {
+    uint64_t max_bytes;
+    uint64_t loop_bytes; /* each loop's share */
+    uint64_t used_bytes; /* atomic */
+};
+
 /* What connections of one listener share; outlives them. */
 struct conn_env {
     const struct conn_proto *proto;
@@ -30,6 +37,7 @@ struct conn_env {
     uint64_t handshake_ms;
     uint64_t write_stall_ms;
     size_t out_bytes_high;
+    struct conn_budget *budget; /* NULL: none */
     /* The owner counts connections by their peers; a peer of NULL is one whose PROXY header has not come. Both run on
      * the loop's thread. moved fails as conn_set_peer does. released: the connection is gone. */
     enum err (*moved)(void *owner, const struct sockaddr_storage *from, const struct sockaddr_storage *to);
@@ -55,8 +63,9 @@ enum conn_wait { CONN_WAIT_INPUT = 1, CONN_WAIT_OUTPUT = 2, CONN_WAIT_PAUSE = 4 
 struct conn {
     struct loop *loop;
     const struct conn_env *env;
-    struct list node;   /* all connections of the loop's owner */
-    struct list silent; /* those whose fiber is parked for the client, by how long it has been silent */
+    struct list node;     /* all connections of the loop's owner */
+    struct list silent;   /* those whose fiber is parked for the client, by how long it has been silent */
+    struct list budgeted; /* in the loop's list, while budget_bytes is not 0 */
     struct loop_defer turn;
     struct io_sock sock;
     int fd;
@@ -93,6 +102,7 @@ struct conn {
     struct buf out;             /* plain output */
     struct buf wire;            /* what is being sent */
     size_t lingered_bytes;
+    size_t budget_bytes;
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */
     struct loop_timer stall;
@@ -140,8 +150,16 @@ bool conn_splice_turn(struct conn *c);
 /* conn_wait.c */
 /* Parks the fiber; returns after a conn_wake, or without a reason. */
 void conn_park(struct conn *c, enum conn_wait reason);
-/* The client took or sent something while the fiber waits. */
+/* The client has taken output. */
 void conn_heard(struct conn *c);
+
+/* conn_budget.c */
+/* Counts what the connection holds now. Evictions follow from the loop. */
+void conn_budget_update(struct conn *c);
+void conn_budget_heard(struct conn *c);
+void conn_budget_leave(struct conn *c);
+/* The high-water mark of the output, which is lower while memory is short. */
+size_t conn_budget_high_bytes(const struct conn *c);
 
 /* conn_in.c */
 /* Advances the TLS handshake with what has arrived. */

@@ -113,6 +113,7 @@ void conn_out_stalled(struct loop *l, struct loop_timer *t)
     }
     if (acknowledged_some(c)) {
         c->progress_ms = l->now_ms;
+        conn_heard(c);
     }
     if (l->now_ms - c->progress_ms >= c->env->write_stall_ms) {
         conn_evict(c);
@@ -165,12 +166,12 @@ static enum err wait_unsent(struct conn *c, size_t limit)
 enum err conn_write(struct conn *c, const void *p, size_t n)
 {
     const uint8_t *from = p;
-    size_t high = c->env->out_bytes_high;
     fiber_yield();
     while (n > 0) {
         if (c->dead || c->tls_failed) {
             return ERR_CLOSED;
         }
+        size_t high = conn_budget_high_bytes(c);
         size_t unsent = conn_unsent(c);
         if (unsent >= high) {
             TRY(wait_unsent(c, high / 2));
@@ -183,6 +184,11 @@ enum err conn_write(struct conn *c, const void *p, size_t n)
         conn_turn_soon(c);
     }
     return OK;
+}
+
+enum err conn_flush(struct conn *c)
+{
+    return wait_unsent(c, 0);
 }
 
 enum err conn_write_slice(struct conn *c, struct slice s)

@@ -50,7 +50,7 @@ static enum err pass_to_server(struct conn *c, struct conn_splice *s, uint64_t n
 static enum err pass_to_client(struct conn *c, struct conn_splice *s, uint64_t now_ms)
 {
     size_t had = c->out.len;
-    enum err e = dial_take(s->dial, (size_t)u64_minus(c->env->out_bytes_high, conn_unsent(c)), &c->out);
+    enum err e = dial_take(s->dial, (size_t)u64_minus(conn_budget_high_bytes(c), conn_unsent(c)), &c->out);
     if (c->out.len > had) {
         s->bytes_out += c->out.len - had;
         s->passed_ms = now_ms;

@@ -37,6 +37,7 @@ static void give_way(struct conn *c)
 
 void conn_heard(struct conn *c)
 {
+    conn_budget_heard(c);
     if (!list_empty(&c->silent)) {
         list_remove(&c->silent);
         list_push_back(&c->loop->fibers.clients, &c->silent);
@@ -55,9 +56,11 @@ void conn_park(struct conn *c, enum conn_wait reason)
             give_way(LIST_ENTRY(pool->clients.next, struct conn, silent));
         }
     }
+    conn_budget_update(c);
     fiber_park();
     wait_leave(c);
     c->waiting = 0;
+    conn_budget_update(c);
 }
 
 struct pause {

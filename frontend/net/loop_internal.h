@@ -67,6 +67,9 @@ struct loop {
     struct wheel wheel;
     struct list deferred;
     struct fiber_pool fibers;
+    struct list budgeted; /* connections that count in their budget; the one that was silent longest first */
+    uint64_t budget_bytes;
+    struct loop_timer budget_timer;
     uint64_t now_ms;
     unsigned index;
     unsigned posting; /* atomic: threads that are in loop_post */

@@ -13,7 +13,11 @@ DEFINE(net_metric_accepted, METRIC_TYPE_COUNTER, "pillarbox_connections_accepted
 DEFINE(net_metric_refused, METRIC_TYPE_COUNTER, "pillarbox_connections_refused_total",
        "Client connections refused over a limit", NULL);
 DEFINE(net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_total",
-       "Client connections cut because the client took no data", NULL);
+       "Client connections cut because the client took no data, or was the slowest when memory was short", NULL);
+DEFINE(net_metric_buffer_bytes, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_bytes",
+       "Memory of connections that wait for their clients", NULL);
+DEFINE(net_metric_buffer_budget, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_budget_bytes",
+       "Beyond it, the slowest of those connections are cut (frontend.buffer_budget)", NULL);
 DEFINE(net_metric_proxy_client, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
        "Connections to the ports for balancers", "result=\"client\"");
 DEFINE(net_metric_proxy_local, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
@@ -40,7 +44,8 @@ void net_metrics_register(void)
         &net_metric_connections,    &net_metric_accepted,         &net_metric_refused,         &net_metric_evicted,
         &net_metric_tls_handshakes, &net_metric_tls_failures,     &net_metric_bytes_in,        &net_metric_bytes_out,
         &net_metric_fibers,         &net_metric_backend_io_uring, &net_metric_backend_epoll,   &net_metric_proxy_client,
-        &net_metric_proxy_local,    &net_metric_proxy_bad,        &net_metric_proxy_untrusted,
+        &net_metric_proxy_local,    &net_metric_proxy_bad,        &net_metric_proxy_untrusted, &net_metric_buffer_bytes,
+        &net_metric_buffer_budget,
     };
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         metric_register(all[i]);

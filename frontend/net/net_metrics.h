@@ -14,6 +14,8 @@ extern struct metric net_metric_connections;
 extern struct metric net_metric_accepted;
 extern struct metric net_metric_refused;
 extern struct metric net_metric_evicted;
+extern struct metric net_metric_buffer_bytes;
+extern struct metric net_metric_buffer_budget;
 extern struct metric net_metric_proxy_client;
 extern struct metric net_metric_proxy_local;
 extern struct metric net_metric_proxy_bad;

@@ -84,6 +84,9 @@ static enum err listener_init(struct server *s, struct server_listener *l, const
         .released = server_accept_released,
         .owner = s,
     };
+    if (!cfg->operators && s->cfg.budget_bytes != 0) {
+        l->env.budget = &s->budget;
+    }
     if (cfg->refusal != NULL && !cfg->implicit_tls) {
         l->env.refusal = l->refusal = mem_strdup(cfg->refusal);
         if (l->refusal == NULL) {
@@ -182,7 +185,12 @@ static enum err threads_start(struct server *s, struct buf *why)
 static enum err server_init(struct server *s, const struct listener_config *listeners, size_t n, struct buf *why)
 {
     apply_defaults(&s->cfg);
+    s->budget =
+        (struct conn_budget){.max_bytes = s->cfg.budget_bytes, .loop_bytes = s->cfg.budget_bytes / s->cfg.threads};
     net_metrics_register();
+    if (s->cfg.budget_bytes != 0) {
+        metric_set(&net_metric_buffer_budget, (int64_t)s->cfg.budget_bytes);
+    }
     TRY(loop_backend_decide(s->cfg.backend, &s->backend, why));
     TRY(ip_limit_new(s->cfg.connections_per_ip_max, &s->ip_limit));
     s->listeners = mem_calloc(n, sizeof(*s->listeners));

@@ -61,6 +61,7 @@ struct server {
     struct server_loop *loops;
     unsigned n_loops;
     struct ip_limit *ip_limit;
+    struct conn_budget budget;
     unsigned connections;      /* atomic: all that live */
     unsigned limited;          /* atomic: those that connections_max counts */
     unsigned operators;        /* atomic: those that it does not */

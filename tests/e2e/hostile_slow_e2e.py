@@ -149,6 +149,30 @@ class DeafClients(hostile.HostileCase):
         return self.metric("pillarbox_connections_evicted_total")
 
 
+class BufferBudget(hostile.HostileCase):
+    settings = {"frontend.buffer_budget": "8 MiB", "frontend.threads": 2}
+
+    def test_downloads_and_uploads_that_stand_still_keep_to_it(self):
+        n = 60
+        octets = mail.dense(1, 8 * hostile.MIB)
+        self.deliver("bob", octets)
+        self.wire_imap("bob")  # later logins need no hash
+        login = b'a LOGIN "%s" "%s"\r\nb EXAMINE INBOX\r\n' % (self.address("bob").encode(), self.password("bob").encode())
+        for command in (b"c FETCH 1 BODY.PEEK[]\r\n", b"c APPEND INBOX {%d+}\r\n" % len(octets) + octets[:300000]):
+            before, socks = self.metric("pillarbox_connections_evicted_total"), []
+            for _ in range(n):
+                socks.append(hostile.dial(self.server.ports["imap"], window=4096))
+                socks[-1].sendall(login + command)
+            eventually(lambda before=before: self.metric("pillarbox_connections_evicted_total") - before >= n // 3, "the slowest to be cut off")
+            budget = self.metric("pillarbox_connection_buffer_budget_bytes")
+            eventually(lambda budget=budget: 0 < self.metric("pillarbox_connection_buffer_bytes") < 2 * budget, "the others to fit")
+            self.let_go(socks)
+            eventually(lambda: self.metric("pillarbox_connection_buffer_bytes") == 0, "the budget to be free")
+        c = self.imap("bob", "INBOX")
+        self.assertEqual(len(self.uids(c)), 1)
+        self.assertTrue(self.body_of(c, 1).endswith(octets))
+
+
 class Burst(hostile.HostileCase):
     settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash
 

@@ -1,3 +1,4 @@
+#include "frontend/net/net_metrics.h"
 #include "net_fixture.h"
 
 using namespace net_test;
@@ -61,11 +62,8 @@ TEST_P(ConnWaitTest, clients_that_do_not_read_leave_fibers_to_others)
     EXPECT_TRUE(eventually([&] { return s.shared.closed >= 20 - 6; }));
 }
 
-TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_do_not)
+static void reader_stays(const Server &s)
 {
-    Server::Options o;
-    o.fibers = 8;
-    Server s(GetParam(), o);
     Client reads(s.port(), 65536);
     EXPECT_EQ(reads.line(), "HELLO");
     reads.send("CHUNKS 12000000 10000\r\n");
@@ -79,6 +77,46 @@ TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_do_not)
         deaf.back().send("CHUNKS 8000000 10000\r\n");
     }
     EXPECT_EQ(reads.line(), "");
+    EXPECT_TRUE(eventually([&] { return s.shared.closed > 0; }));
+}
+
+TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_take_the_fibers)
+{
+    Server::Options o;
+    o.stall_ms = 60000;
+    o.fibers = 8;
+    reader_stays(Server(GetParam(), o));
+}
+
+TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_take_the_memory)
+{
+    Server::Options o;
+    o.stall_ms = 60000;
+    o.budget = 4 << 20;
+    reader_stays(Server(GetParam(), o));
+}
+
+TEST_P(ConnWaitTest, clients_that_stand_still_share_a_budget_of_memory)
+{
+    /* While a command sends, after it, and while it receives. */
+    for (const char *what : {"CHUNKS 8000000 10000\r\n", "BIG 5000000\r\n", "LIT 900000\r\n"}) {
+        Server::Options o;
+        o.stall_ms = 60000;
+        o.budget = 2 << 20;
+        const bool ends = what[0] == 'B';
+        o.high = ends ? 8 << 20 : o.high;
+        Server s(GetParam(), o);
+        std::vector<Client> stalled = crowd(s.port(), 20, what, 4096);
+        EXPECT_TRUE(eventually([&] { return s.shared.closed >= 2; })) << what;
+        works(s.port());
+        EXPECT_TRUE(ends || s.shared.closed < 19) << "those that fit stay";
+        EXPECT_TRUE(eventually([&] {
+            return __atomic_load_n(&net_metric_buffer_bytes.value, __ATOMIC_RELAXED) <= static_cast<int64_t>(o.budget);
+        }));
+        stalled.clear();
+        s.stop();
+        EXPECT_EQ(net_metric_buffer_bytes.value, 0);
+    }
 }
 
 TEST_P(ConnWaitTest, a_pause_ends_after_its_time_or_when_others_need_the_fiber)

@@ -232,6 +232,7 @@ class Server
         uint64_t stall_ms = 5000;
         uint64_t handshake_ms = 2000;
         size_t high = 64 * 1024;
+        uint64_t budget = 0;
         const struct conn_proto *proto = &line_proto;
         struct tls_context *tls = nullptr;
         bool implicit_tls = false;
@@ -249,6 +250,7 @@ class Server
         cfg.handshake_ms = o.handshake_ms;
         cfg.write_stall_ms = o.stall_ms;
         cfg.out_bytes_high = o.high;
+        cfg.budget_bytes = o.budget;
         cfg.proxy_ms = o.proxy_ms;
         cfg.is_balancer = [](const void *, const struct sockaddr_storage *) { return true; };
         struct listener_config l = {};
