@@ -18,6 +18,9 @@ static void quit_set_seen(struct pop3_session *s)
 static enum err quit_update(struct pop3_session *s)
 {
     uint32_t marked = s->drop.n_deleted;
+    if (marked > 0) { /* a client that pipelines may yet be evicted before it has the messages */
+        TRY(conn_flush(s->conn));
+    }
     TRY(pop3_session_enter(s, POP3_STATE_UPDATE));
     if (s->cfg->mark_seen) {
         quit_set_seen(s);

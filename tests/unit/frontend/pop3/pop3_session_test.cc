@@ -326,6 +326,17 @@ TEST_F(Pop3Session, LongMessagesComeInRanges)
     EXPECT_LE(body_octets, 16 * 1024) << "TOP does not read what it does not send";
 }
 
+TEST_F(Pop3Session, APipelinedQuitDeletesNothingThatHasNotLeft)
+{
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    s.c.flush_fails = ERR_CLOSED;
+    EXPECT_EQ(s.send("RETR 1\r\nDELE 1\r\nQUIT\r\n").find("bye"), std::string::npos);
+    s.close();
+    EXPECT_EQ(inbox.size(), 3u);
+    EXPECT_EQ(holder, "");
+}
+
 TEST_F(Pop3Session, DeletionHappensAtQuitAndOnlyThere)
 {
     {

@@ -71,6 +71,10 @@ err conn_write(conn *c, const void *p, size_t n)
     c->out.append(static_cast<const char *>(p), n);
     return OK;
 }
+err conn_flush(conn *c)
+{
+    return c->flush_fails;
+}
 err conn_write_slice(conn *c, slice s)
 {
     return conn_write(c, s.p, s.n);
