@@ -1,6 +1,7 @@
 #include "proto/base/mem.h"
 #include "repair_fixture.h"
 #include "replication/log/row_checksum.h"
+#include "replication/volume_counted.h"
 
 namespace
 {
@@ -513,6 +514,17 @@ class Alone : public Repair
     Alone() : Repair(1)
     {
     }
+    /* The disk is full until the repair has tried for so long that the damage waits. */
+    void refuse_repair()
+    {
+        for (int i = 0; i < 40; i++) {
+            clock.ms += 200;
+            kv_mem_faults(disks[1])->put_full_nth = 1;
+            turn(1);
+        }
+        kv_mem_faults(disks[1])->put_full_nth = 0;
+        EXPECT_TRUE(volume_damage_get(nodes[1]->volume, 0, &damage) && damage.state == VOLUME_DAMAGE_WAITING);
+    }
 };
 
 TEST_F(Alone, AnyOneBitOfARowOrOfItsChecksumIsCorrected)
@@ -610,6 +622,34 @@ TEST_F(Alone, ARowThatCouldNotBeExaminedForAWhileIsCorrected)
     EXPECT_EQ(read_row(1, row), "a row");
 }
 
+TEST_F(Alone, ARowThatCouldNotBeWrittenForAWhileIsCorrected)
+{
+    begin();
+    const uint64_t row = store("a row");
+    flip(1, row_key(row));
+    ASSERT_EQ(read_row(1, row), CORRUPT);
+    refuse_repair();
+    EXPECT_TRUE(heals(1));
+    EXPECT_EQ(read_row(1, row), "a row");
+}
+
+/* The damage is noted under the first key of the body, and the row has another. */
+TEST_F(Alone, AChunksNumberThatCouldNotBeWrittenForAWhileIsCorrected)
+{
+    begin();
+    const uint64_t mail = store("mail", MAIL);
+    to_disk(1, chunk_key(mail, 2 + 64), on_disk(1, chunk_key(mail, 2)));
+    to_disk(1, chunk_key(mail, 2), "");
+    {
+        SCOPED_TXN(t);
+        ASSERT_EQ(kv_begin(nodes[1]->kv, false, &t), OK);
+        repl_body_report(t, nodes[1]->machine.prefix, mail, 0);
+    }
+    refuse_repair();
+    EXPECT_TRUE(heals(1));
+    EXPECT_EQ(read_body(1, mail, MAIL), OK);
+}
+
 class Stall : public Alone
 {
   protected:
@@ -629,6 +669,29 @@ class Stall : public Alone
             between();
         }
         return e;
+    }
+    /* Sound rows of the state that no entry has written. */
+    void add_rows(uint64_t n)
+    {
+        SCOPED_TXN(t);
+        ASSERT_EQ(kv_begin(disks[1], true, &t), OK);
+        for (uint64_t i = 0; i < n; i++) {
+            const std::string key = whole(1, row_key(row + 1000 + i));
+            uint8_t trailer[ROW_TRAILER_BYTES];
+            row_trailer_make(trailer, slice_of(key), slice_make("", 0));
+            ASSERT_EQ(kv_put(t, slice_of(key), slice_make(trailer, sizeof(trailer))), OK);
+        }
+        ASSERT_EQ(kv_commit(kv_txn_take(&t)), OK);
+    }
+    void restart_uncounted()
+    {
+        stop(1);
+        to_disk(1, "Mb", "");
+        reopen(1);
+    }
+    bool is_counted()
+    {
+        return volume_replica_counted(nodes[1]->volume, SHARD);
     }
 
     uint64_t row = 0;
@@ -664,12 +727,7 @@ TEST_F(Stall, AScrubGivesUpWhenItsSumIsNotMade)
 
 TEST_F(Stall, ALongSumGoesOnToItsEnd)
 {
-    for (uint64_t i = 0; i < 3000; i++) {
-        const std::string key = row_key(row + 1000 + i);
-        uint8_t trailer[ROW_TRAILER_BYTES];
-        row_trailer_make(trailer, slice_of(whole(1, key)), slice_make("", 0));
-        to_disk(1, key, string_of(slice_make(trailer, sizeof(trailer))));
-    }
+    add_rows(3000);
     const auto between = [&] {
         turn(1);
         clock.ms += 1000;
@@ -679,6 +737,37 @@ TEST_F(Stall, ALongSumGoesOnToItsEnd)
     for (uint64_t i = 0; i < 3000; i++) {
         to_disk(1, row_key(row + 1000 + i), "");
     }
+}
+
+TEST_F(Stall, AScrubWaitsForASlowCount)
+{
+    add_rows(9000); /* more than one step counts */
+    restart_uncounted();
+    s.stall_ms_max = 1000;
+    uint64_t waited_ms = 0;
+    const auto between = [&] {
+        turn(1);
+        clock.ms += 1000;
+        waited_ms += s.walked && !is_counted() ? 1000 : 0;
+    };
+    EXPECT_EQ(steps(between, 1 << 20), OK);
+    EXPECT_TRUE(s.done && !s.differs);
+    EXPECT_GE(waited_ms, s.stall_ms_max);
+}
+
+TEST_F(Stall, AScrubGivesUpWhenTheCountKeepsFailing)
+{
+    restart_uncounted();
+    const auto between = [&] {
+        clock.ms += 1000;
+        mem_fail_nth(1);
+        turn(1);
+        mem_fail_nth(0);
+    };
+    EXPECT_EQ(steps(between, 1 << 20), ERR_TIMEOUT);
+    EXPECT_TRUE(s.walked);
+    EXPECT_EQ(s.obstacle, ERR_UNAVAILABLE);
+    EXPECT_FALSE(is_counted());
 }
 
 TEST_F(Stall, ASlowScrubGoesOnToItsEnd)
