@@ -216,8 +216,10 @@ TEST_P(LmdbKeys, ABranchKeyThatHidesOneRowIsDamageToTheStructure)
     const uint64_t node = file->node(file->root(PageFile::ROWS), 1);
     const std::string key = file->key(node);
     ASSERT_EQ(key[KEY_REPLICA_BYTES], 'B');
-    ASSERT_EQ(key.back() % 2, 0);
-    file->flip(node + 8 + key.size() - 1, 0);
+    const int raised = key.back() ^ (key.back() + 1); /* the bits in which the next chunk's number differs */
+    for (int bit = 0; raised >> bit != 0; bit++) {
+        file->flip(node + 8 + key.size() - 1, bit);
+    }
     try_scrub();
     EXPECT_TRUE(has_damaged_structure());
 }
