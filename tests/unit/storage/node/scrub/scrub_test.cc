@@ -1,0 +1,77 @@
+/* The scrub's thread on a volume that takes no turns meanwhile. */
+#include "storage/node/scrub/scrub.h"
+
+#include <chrono>
+#include <thread>
+
+#include "../../../replication/damage/repair_fixture.h"
+#include "../../kv/kv_fixture.h"
+#include "storage/node/node_config.h"
+
+namespace
+{
+
+class ScrubPass : public Repair
+{
+  protected:
+    ScrubPass() : Repair(1)
+    {
+    }
+    void SetUp() override
+    {
+        Repair::SetUp();
+        begin();
+        store("a row", MAIL);
+    }
+    /* The pass ends with a second shard, of which the node has no replica. */
+    void expect_pass_to_skip_the_replica()
+    {
+        uint32_t shards = 2;
+        uint64_t next_ms;
+        TestClock own_clock = {{TestClock::wall, TestClock::mono}, 0};
+        const struct node_config cfg = {};
+        struct node_common node = {};
+        struct scrub *s;
+        node.self.v = 1;
+        node.shard_count = &shards;
+        node.clock = &own_clock.base;
+        node.volume = nodes[1]->volume;
+        node.data_dir = dir.path.data();
+        ASSERT_EQ(scrub_new(&node, &cfg, &s), OK);
+        const uint64_t complete_ms = scrub_state(s, &next_ms).complete_ms;
+        own_clock.ms += 1000;
+        scrub_pass_begin(s);
+        EXPECT_EQ(scrub_start(s), OK);
+        for (int i = 0; i < 30000 && scrub_state(s, &next_ms).last.ended_ms == 0; i++) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(2));
+        }
+        scrub_stop(s);
+        const struct scrub_state state = scrub_state(s, &next_ms);
+        scrub_free(s);
+        EXPECT_GT(state.last.ended_ms, complete_ms);
+        EXPECT_EQ(state.last.found, 1u);
+        EXPECT_EQ(state.complete_ms, complete_ms);
+        EXPECT_FALSE(state.skipped) << "the next pass may be complete";
+    }
+
+    QuickDir dir;
+};
+
+/* The sum is never made, and a second passes whenever the volume's clock is read. */
+TEST_F(ScrubPass, AStalledReplicaIsOneFindingAndLeavesThePassIncomplete)
+{
+    clock.base.mono_ms = [](struct clock *c) { return reinterpret_cast<TestClock *>(c)->ms += 1000; };
+    expect_pass_to_skip_the_replica();
+}
+
+TEST_F(ScrubPass, AReplicaWithADamagedStructureIsOneFindingAndLeavesThePassIncomplete)
+{
+    struct volume_scrub first = {};
+    kv_mem_faults(disks[1])->get_corrupt_nth = 1;
+    ASSERT_EQ(volume_scrub_step(nodes[1]->volume, &first, 10000), ERR_LOCKED);
+    ASSERT_TRUE(first_damage_becomes(1, VOLUME_DAMAGE_LOST));
+    kv_mem_faults(disks[1])->get_corrupt_nth = 1;
+    expect_pass_to_skip_the_replica();
+}
+
+} // namespace
