@@ -260,13 +260,7 @@ static void become_idle(struct conn *c)
 {
     buf_shrink(&c->raw);
     buf_shrink(&c->in);
-    buf_shrink(&c->out);
-    if (!c->sending) {
-        buf_shrink(&c->wire);
-    }
-    if (c->tls != NULL) {
-        buf_shrink(tls_session_out(c->tls));
-    }
+    conn_out_shrink(c);
     uint64_t now = c->loop->now_ms;
     if (c->idle_ms == 0) {
         loop_timer_cancel(c->loop, &c->timer);

@@ -14,14 +14,19 @@
 #define RECEIVING_BYTES ((size_t)512 << 10)
 /* Output that the kernel takes at once never costs a client its connection. */
 #define GRACE_MS 50
+#define CHECK_MS 20
 
 static bool is_receiving(const struct conn *c)
 {
     return (c->waiting & CONN_WAIT_INPUT) != 0 && !c->securing;
 }
 
+/* A spliced connection is left out: the other server may have deleted the mail that waits in its buffers. */
 static size_t held_bytes(const struct conn *c)
 {
+    if (c->dead || c->was_spliced || c->env->budget == NULL) {
+        return 0;
+    }
     size_t bytes = 0;
     if (c->sending) {
         bytes += c->out.cap + c->wire.cap + (c->tls != NULL ? tls_session_out(c->tls)->cap : 0);
@@ -48,40 +53,49 @@ static void charge(struct conn *c, size_t bytes)
     metric_add(&net_metric_buffer_bytes, more);
 }
 
-static bool is_exceeded(const struct conn *c)
+static bool is_over_share(const struct conn *c)
 {
-    const struct conn_budget *b = c->env->budget;
-    return c->loop->budget_bytes > b->loop_bytes && __atomic_load_n(&b->used_bytes, __ATOMIC_RELAXED) > b->max_bytes;
+    return c->loop->budget_bytes > c->env->budget->loop_bytes;
 }
 
-static void evict_slowest(struct loop *l, struct loop_timer *t)
+/* NULL: none need go now. */
+static struct conn *next_to_evict(const struct loop *l)
 {
-    LIST_FOREACH_SAFE (it, &l->budgeted) {
-        struct conn *c = LIST_ENTRY(it, struct conn, budgeted);
-        if (!is_exceeded(c)) {
-            return;
-        }
-        if (c->dead) {
-            conn_budget_leave(c);
-        } else if (is_receiving(c) || l->now_ms - c->progress_ms >= GRACE_MS) {
-            conn_budget_leave(c);
+    if (list_empty(&l->budgeted)) {
+        return NULL;
+    }
+    struct conn *c = LIST_ENTRY(l->budgeted.next, struct conn, budgeted);
+    const struct conn_budget *b = c->env->budget;
+    if (!is_over_share(c) || __atomic_load_n(&b->used_bytes, __ATOMIC_RELAXED) <= b->max_bytes ||
+        (!is_receiving(c) && l->now_ms - c->progress_ms < GRACE_MS)) {
+        return NULL;
+    }
+    return c;
+}
+
+/* It runs while the loop is over its share, since other loops may use up the budget. */
+static void budget_check(struct loop *l, struct loop_timer *t)
+{
+    for (struct conn *c = next_to_evict(l); c != NULL; c = next_to_evict(l)) {
+        conn_budget_leave(c);
+        if (!c->dead) {
             conn_evict(c);
         }
     }
-    if (!list_empty(&l->budgeted)) {
-        loop_timer_arm(l, t, GRACE_MS);
+    if (!list_empty(&l->budgeted) && is_over_share(LIST_ENTRY(l->budgeted.next, struct conn, budgeted))) {
+        loop_timer_arm(l, t, CHECK_MS);
     }
 }
 
 void conn_budget_update(struct conn *c)
 {
-    const size_t bytes = c->dead || c->env->budget == NULL ? 0 : held_bytes(c);
+    const size_t bytes = held_bytes(c);
     if (bytes == c->budget_bytes) {
         return;
     }
     charge(c, bytes);
-    if (!c->loop->budget_timer.armed && is_exceeded(c)) {
-        loop_timer_init(&c->loop->budget_timer, evict_slowest);
+    if (!c->loop->budget_timer.armed && is_over_share(c)) {
+        loop_timer_init(&c->loop->budget_timer, budget_check);
         loop_timer_arm(c->loop, &c->loop->budget_timer, 0);
     }
 }

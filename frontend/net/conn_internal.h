@@ -91,6 +91,7 @@ struct conn {
     bool reading : 1;      /* receive is armed */
     bool starved : 1;      /* its turn waits for a free fiber */
     bool crowded : 1;      /* other commands need its fiber: the wait ends now */
+    bool was_spliced : 1;  /* another server has served it */
     bool wants_gone : 1;   /* proto->gone is wanted */
 
     struct fiber *fiber;
@@ -174,6 +175,8 @@ void conn_in_pace(struct conn *c);
 /* Starts sending if nothing is under way. */
 void conn_out_push(struct conn *c);
 void conn_out_sent(struct conn *c, int n);
+/* Frees the buffers that are empty. */
+void conn_out_shrink(struct conn *c);
 void conn_out_stalled(struct loop *l, struct loop_timer *t);
 
 #ifdef __cplusplus

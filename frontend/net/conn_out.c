@@ -146,6 +146,17 @@ void conn_out_sent(struct conn *c, int n)
     }
 }
 
+void conn_out_shrink(struct conn *c)
+{
+    buf_shrink(&c->out);
+    if (!c->sending) {
+        buf_shrink(&c->wire);
+    }
+    if (c->tls != NULL) {
+        buf_shrink(tls_session_out(c->tls));
+    }
+}
+
 /* --- the session's side --- */
 
 /* Blocks until no more than `limit` bytes are unsent. */
@@ -153,7 +164,7 @@ static enum err wait_unsent(struct conn *c, size_t limit)
 {
     for (;;) {
         conn_out_push(c);
-        if (c->dead || c->forced) {
+        if (c->dead || c->forced || c->tls_failed) {
             return ERR_CLOSED;
         }
         if (conn_unsent(c) <= limit) {
@@ -186,9 +197,13 @@ enum err conn_write(struct conn *c, const void *p, size_t n)
     return OK;
 }
 
+/* Without its large blocks the connection does not count in the budget, whose eviction would drop what the kernel has.
+ */
 enum err conn_flush(struct conn *c)
 {
-    return wait_unsent(c, 0);
+    TRY(wait_unsent(c, 0));
+    conn_out_shrink(c);
+    return OK;
 }
 
 enum err conn_write_slice(struct conn *c, struct slice s)

@@ -16,6 +16,7 @@ void conn_splice(struct conn *c, struct conn_splice *s)
 {
     ASSERT(c->splice == NULL && c->fiber != NULL);
     c->splice = s;
+    c->was_spliced = true;
     s->passed_ms = clock_mono_ms(clock_system());
     dial_watch(s->dial, splice_on_dial, c);
 }

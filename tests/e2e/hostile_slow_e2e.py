@@ -165,7 +165,7 @@ class BufferBudget(hostile.HostileCase):
                 socks[-1].sendall(login + command)
             eventually(lambda before=before: self.metric("pillarbox_connections_evicted_total") - before >= n // 3, "the slowest to be cut off")
             budget = self.metric("pillarbox_connection_buffer_budget_bytes")
-            eventually(lambda budget=budget: 0 < self.metric("pillarbox_connection_buffer_bytes") < 2 * budget, "the others to fit")
+            eventually(lambda budget=budget: 0 < self.metric("pillarbox_connection_buffer_bytes") <= budget, "the others to fit")
             self.let_go(socks)
             eventually(lambda: self.metric("pillarbox_connection_buffer_bytes") == 0, "the budget to be free")
         c = self.imap("bob", "INBOX")

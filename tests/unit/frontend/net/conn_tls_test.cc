@@ -41,6 +41,33 @@ TEST_P(ConnTlsTest, implicit_tls_greets_echoes_and_closes_with_notice)
     }
 }
 
+TEST_P(ConnTlsTest, a_flush_waits_for_all_output_and_fails_if_that_is_dropped)
+{
+    constexpr size_t BYTES = 12000000;
+    Server::Options o = options(false);
+    o.high = 2 * BYTES;
+    o.stall_ms = 60000;
+    Server s(GetParam(), o);
+    Client plain(s.port(), 65536);
+    EXPECT_EQ(plain.line(), "HELLO");
+    plain.send("FLUSH " + std::to_string(BYTES) + "\r\n");
+    EXPECT_EQ(plain.exactly(1), "b");
+    plain.send("x");
+    EXPECT_EQ(plain.exactly(BYTES - 1).size(), BYTES - 1);
+    EXPECT_EQ(plain.line(), "");
+    EXPECT_EQ(plain.line(), "unsent 0");
+
+    o.implicit_tls = true;
+    Server secure(GetParam(), o);
+    TlsClient c(secure.port());
+    ASSERT_TRUE(c.handshake()) << c.error;
+    EXPECT_EQ(c.line(), "HELLO");
+    c.send("ECHO now\r\nFLUSH " + std::to_string(BYTES) + "\r\n");
+    EXPECT_EQ(c.line(), "now");
+    c.plain.send("this is no record of TLS");
+    EXPECT_TRUE(eventually([&] { return secure.shared.last_err == ERR_CLOSED; }));
+}
+
 TEST_P(ConnTlsTest, tls_1_1_is_refused)
 {
     Server s(GetParam(), options(true));

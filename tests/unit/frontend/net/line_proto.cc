@@ -2,6 +2,7 @@
  *   ECHO x         answers x
  *   BIG n          answers n bytes 'b'
  *   CHUNKS n k     answers n bytes in writes of k
+ *   FLUSH n        as BIG; waits for more input, flushes, and answers how much was unsent then
  *   LIT n          answers "+", reads n bytes with conn_read, answers their count and checksum
  *   HASTY n        the same, but each read waits 200 ms only
  *   HOLD ms        tells whether a view of the unread input outlives waiting
@@ -84,6 +85,18 @@ static enum err do_literal(struct conn *c, size_t n, uint64_t timeout_ms)
     return conn_printf(c, "LIT %zu %u\r\n", got, sum);
 }
 
+static enum err do_flush(struct conn *c, size_t n)
+{
+    TRY(do_big(c, n, n));
+    (void)!conn_read(c, 10000);
+    enum err e = conn_flush(c);
+    if (e != OK) {
+        shared_of(c)->last_err = (int)e;
+        return e;
+    }
+    return conn_printf(c, "unsent %zu\r\n", conn_unsent(c));
+}
+
 static enum err do_starttls(struct conn *c)
 {
     if (!conn_can_starttls(c)) {
@@ -115,6 +128,9 @@ static enum err run_line(struct conn *c, const std::string &l)
         char *end;
         size_t n = strtoul(arg.c_str(), &end, 10);
         return do_big(c, n, strtoul(end, nullptr, 10));
+    }
+    if (cmd == "FLUSH") {
+        return do_flush(c, strtoul(arg.c_str(), nullptr, 10));
     }
     if (cmd == "LIT") {
         return do_literal(c, strtoul(arg.c_str(), nullptr, 10), 10000);
