@@ -70,7 +70,7 @@ static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int f
     peer_text(peer, c->peer_ip);
     list_init(&c->node);
     list_init(&c->silent);
-    list_init(&c->budgeted);
+    list_init(&c->slow);
     loop_defer_init(&c->turn, conn_turn);
     buf_init(&c->raw, RAW_BYTES_MAX);
     buf_init(&c->in, env->proto->in_bytes_max);
@@ -237,6 +237,7 @@ static void conn_fiber(void *arg)
         call_gone(c);
     }
     c->fiber = NULL;
+    c->reserved_bytes = 0;
     conn_turn_soon(c);
 }
 

@@ -17,11 +17,12 @@
 extern "C" {
 #endif
 
-/* Memory for the connections of one server that wait for their clients. */
+/* Memory for the transfers of one server. */
 struct conn_budget {
     uint64_t max_bytes;
     uint64_t loop_bytes; /* each loop's share */
     uint64_t used_bytes; /* atomic */
+    uint64_t logged_ms;  /* atomic */
 };
 
 /* What connections of one listener share; outlives them. */
@@ -63,9 +64,9 @@ enum conn_wait { CONN_WAIT_INPUT = 1, CONN_WAIT_OUTPUT = 2, CONN_WAIT_PAUSE = 4 
 struct conn {
     struct loop *loop;
     const struct conn_env *env;
-    struct list node;     /* all connections of the loop's owner */
-    struct list silent;   /* those whose fiber is parked for the client, by how long it has been silent */
-    struct list budgeted; /* in the loop's list, while budget_bytes is not 0 */
+    struct list node;   /* all connections of the loop's owner */
+    struct list silent; /* those whose fiber is parked for the client, by how long it has been silent */
+    struct list slow;   /* see struct loop_budget */
     struct loop_defer turn;
     struct io_sock sock;
     int fd;
@@ -103,7 +104,9 @@ struct conn {
     struct buf out;             /* plain output */
     struct buf wire;            /* what is being sent */
     size_t lingered_bytes;
-    size_t budget_bytes;
+    size_t budget_bytes;   /* that it counts with */
+    size_t reserved_bytes; /* of those, for its fiber */
+    uint64_t heard_ms;     /* since when it is in the list `slow` */
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */
     struct loop_timer stall;

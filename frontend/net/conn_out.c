@@ -131,7 +131,6 @@ void conn_out_sent(struct conn *c, int n)
     }
     metric_add(&net_metric_bytes_out, n);
     c->progress_ms = c->loop->now_ms;
-    conn_heard(c);
     buf_consume(&c->wire, (size_t)n);
     if (c->wire.len > 0) {
         send_wire(c);
@@ -141,6 +140,7 @@ void conn_out_sent(struct conn *c, int n)
         }
         conn_turn_soon(c);
     }
+    conn_heard(c);
     if (conn_unsent(c) <= c->env->out_bytes_high / 2) {
         conn_wake(c, CONN_WAIT_OUTPUT);
     }

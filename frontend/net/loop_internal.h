@@ -61,15 +61,22 @@ void fiber_pool_wait(struct loop *l, struct loop_defer *d);
 void fiber_pool_feed(struct loop *l);
 bool fiber_pool_can_feed(const struct loop *l);
 
+/* A loop's part in the budget of its connections (conn_budget.c). */
+struct loop_budget {
+    struct conn_budget *shared;
+    uint64_t bytes;
+    struct list slow;    /* connections that hold some while they wait for the client; the longest silent first */
+    struct list waiting; /* reservations */
+    struct loop_timer timer;
+};
+
 struct loop {
     struct io *io;
     struct queue posted;
     struct wheel wheel;
     struct list deferred;
     struct fiber_pool fibers;
-    struct list budgeted; /* connections that count in their budget; the one that was silent longest first */
-    uint64_t budget_bytes;
-    struct loop_timer budget_timer;
+    struct loop_budget budget;
     uint64_t now_ms;
     unsigned index;
     unsigned posting; /* atomic: threads that are in loop_post */

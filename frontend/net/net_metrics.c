@@ -15,9 +15,9 @@ DEFINE(net_metric_refused, METRIC_TYPE_COUNTER, "pillarbox_connections_refused_t
 DEFINE(net_metric_evicted, METRIC_TYPE_COUNTER, "pillarbox_connections_evicted_total",
        "Client connections cut because the client took no data, or was the slowest when memory was short", NULL);
 DEFINE(net_metric_buffer_bytes, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_bytes",
-       "Memory of connections that wait for their clients", NULL);
+       "Memory of downloads and uploads, and of output that waits", NULL);
 DEFINE(net_metric_buffer_budget, METRIC_TYPE_GAUGE, "pillarbox_connection_buffer_budget_bytes",
-       "Beyond it, the slowest of those connections are cut (frontend.buffer_budget)", NULL);
+       "Beyond it commands wait, and silent clients are cut (frontend.buffer_budget)", NULL);
 DEFINE(net_metric_proxy_client, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",
        "Connections to the ports for balancers", "result=\"client\"");
 DEFINE(net_metric_proxy_local, METRIC_TYPE_COUNTER, "pillarbox_proxy_connections_total",

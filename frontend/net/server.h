@@ -38,7 +38,7 @@ struct server_config {
     uint64_t handshake_ms;   /* TLS handshake limit */
     uint64_t write_stall_ms; /* a client that takes no byte for this long is evicted */
     size_t out_bytes_high;   /* conn_write blocks above it */
-    uint64_t budget_bytes;   /* what connections may hold together while they wait for their clients; 0: no limit */
+    uint64_t budget_bytes;   /* for all reservations, and output that waits for its client; 0: no limit */
     /* For proxied listeners. */
     uint64_t proxy_ms;                                                               /* the time for a header */
     bool (*is_balancer)(const void *balancers, const struct sockaddr_storage *peer); /* called on every loop */

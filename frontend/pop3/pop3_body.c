@@ -119,9 +119,12 @@ static enum err send_retr(struct sender *t, uint32_t index)
 enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_lines)
 {
     struct sender t = {.s = s, .uid = s->drop.uids[index], .octets = s->drop.sizes[index]};
+    enum err err = conn_reserve(s->conn, CONN_SENDING_BYTES);
+    if (err != OK) {
+        return pop3_reply_close(s, err); /* a DELE may be pipelined behind it */
+    }
     pop3_stuff_init(&t.stuff, body_lines);
     buf_init(&t.out, POP3_STUFF_OUT_BYTES(WRITE_BYTES));
-    enum err err;
     if (body_lines == POP3_LINES_ALL) {
         err = send_retr(&t, index);
     } else {

@@ -168,6 +168,7 @@ class BufferBudget(hostile.HostileCase):
             eventually(lambda budget=budget: 0 < self.metric("pillarbox_connection_buffer_bytes") <= budget, "the others to fit")
             self.let_go(socks)
             eventually(lambda: self.metric("pillarbox_connection_buffer_bytes") == 0, "the budget to be free")
+        self.server.await_log("net.buffer_budget")
         c = self.imap("bob", "INBOX")
         self.assertEqual(len(self.uids(c)), 1)
         self.assertTrue(self.body_of(c, 1).endswith(octets))

@@ -451,6 +451,7 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
                                          .actor = ap.to.account->actor,
                                          .mailbox = ap.to.name,
                                          .replaces = ap.replace_uid != 0};
+    TRY(conn_reserve(s->conn, CONN_RECEIVING_BYTES));
     TRY(take_steps(&ap, args->steps));
     while (ap.has_line) {
         TRY(parse_line(&ap, args));

@@ -99,7 +99,7 @@ TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_take_the_memory)
 TEST_P(ConnWaitTest, clients_that_stand_still_share_a_budget_of_memory)
 {
     /* While a command sends, after it, and while it receives. */
-    for (const char *what : {"CHUNKS 8000000 10000\r\n", "BIG 5000000\r\n", "LIT 900000\r\n"}) {
+    for (const char *what : {"CHUNKS 8000000 10000\r\n", "BIG 5000000\r\n", "RESERVE\r\nLIT 900000\r\n"}) {
         Server::Options o;
         o.stall_ms = 60000;
         o.budget = 2 << 20;
@@ -117,6 +117,34 @@ TEST_P(ConnWaitTest, clients_that_stand_still_share_a_budget_of_memory)
         s.stop();
         EXPECT_EQ(net_metric_buffer_bytes.value, 0);
     }
+}
+
+TEST_P(ConnWaitTest, busy_commands_take_turns_with_the_budget)
+{
+    Server::Options o;
+    o.budget = 2 * CONN_RECEIVING_BYTES;
+    Server s(GetParam(), o);
+    const uint64_t begin = now_ms();
+    std::vector<Client> busy = crowd(s.port(), 8, "RESERVE\r\nSLEEP 100\r\n");
+    works(s.port());
+    for (Client &c : busy) {
+        EXPECT_EQ(c.line(), "OK");
+        EXPECT_EQ(c.line(), "slept");
+    }
+    EXPECT_GE(now_ms() - begin, 4 * 90U) << "two at a time";
+}
+
+TEST_P(ConnWaitTest, a_reservation_is_refused_when_others_need_its_fiber)
+{
+    Server::Options o;
+    o.fibers = 8;
+    o.budget = CONN_RECEIVING_BYTES;
+    Server s(GetParam(), o);
+    std::vector<Client> holder = crowd(s.port(), 1, "RESERVE\r\nSLEEP 2000\r\n");
+    EXPECT_EQ(holder[0].line(), "OK");
+    std::vector<Client> waiting = crowd(s.port(), 8, "RESERVE\r\n");
+    EXPECT_EQ(waiting.front().line(), "ERR_OVERLOAD");
+    EXPECT_EQ(waiting.back().line(), "OK");
 }
 
 TEST_P(ConnWaitTest, a_pause_ends_after_its_time_or_when_others_need_the_fiber)

@@ -337,6 +337,15 @@ TEST_F(Pop3Session, APipelinedQuitDeletesNothingThatHasNotLeft)
     EXPECT_EQ(holder, "");
 }
 
+TEST_F(Pop3Session, ARetrWithoutMemoryEndsTheSessionBeforeItsDele)
+{
+    Session s(pop3_proto, &cfg);
+    login(&s);
+    s.c.reserve_fails = ERR_OVERLOAD;
+    EXPECT_EQ(s.send("RETR 1\r\nDELE 1\r\nQUIT\r\n").substr(0, 15), "-ERR [SYS/TEMP]");
+    EXPECT_EQ(inbox.size(), 3u);
+}
+
 TEST_F(Pop3Session, DeletionHappensAtQuitAndOnlyThere)
 {
     {

@@ -71,6 +71,10 @@ err conn_write(conn *c, const void *p, size_t n)
     c->out.append(static_cast<const char *>(p), n);
     return OK;
 }
+err conn_reserve(conn *c, size_t)
+{
+    return c->reserve_fails;
+}
 err conn_flush(conn *c)
 {
     return c->flush_fails;

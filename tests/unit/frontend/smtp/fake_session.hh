@@ -42,6 +42,7 @@ struct conn {
     bool closed = false;
     err read_fails = ERR_CLOSED;   /* when the steps are over */
     err flush_fails = OK;
+    err reserve_fails = OK;
     std::function<void()> on_read; /* the server waits for the next step */
     uint64_t idle_ms = 0;
     bool wants_gone = false;
