@@ -80,6 +80,7 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
     uint64_t start_us = clock_perf_us();
     s->commands++;
     enum err e = imap_dispatch_run(s, cmd);
+    conn_release(s->conn);
     if (e != OK && cmd->reply.status == IMAP_STATUS_OK) {
         reply_error(s, cmd, e);
     }

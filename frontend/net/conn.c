@@ -70,7 +70,7 @@ static struct conn *conn_alloc(struct loop *l, const struct conn_env *env, int f
     peer_text(peer, c->peer_ip);
     list_init(&c->node);
     list_init(&c->silent);
-    list_init(&c->slow);
+    list_init(&c->holding);
     loop_defer_init(&c->turn, conn_turn);
     buf_init(&c->raw, RAW_BYTES_MAX);
     buf_init(&c->in, env->proto->in_bytes_max);

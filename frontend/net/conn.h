@@ -79,13 +79,12 @@ void conn_consume(struct conn *c, size_t n);
 MUST_CHECK enum err conn_read(struct conn *c, uint64_t timeout_ms);
 
 /* --- memory --- */
-/* What a command holds beside the connection's buffers: a chunk of the mail that it sends, or the chunks that it
- * receives, with their compressed copies. */
-#define CONN_SENDING_BYTES ((size_t)256 << 10)
-#define CONN_RECEIVING_BYTES ((size_t)512 << 10)
-/* Before a command moves mail: blocks until the server's budget has room, which is then the fiber's until it ends.
- * ERR_OVERLOAD: others need the fiber, or the connection is gone. */
-MUST_CHECK enum err conn_reserve(struct conn *c, size_t bytes);
+enum conn_transfer { CONN_DOWNLOAD, CONN_UPLOAD };
+/* Before a command moves mail: blocks until the server's budget has room for it. ERR_OVERLOAD: an upload has waited for
+ * seconds, others need the fiber, or the connection is gone. */
+MUST_CHECK enum err conn_reserve(struct conn *c, enum conn_transfer transfer);
+/* After the command, if it has reserved. The fiber's end does that too. */
+void conn_release(struct conn *c);
 
 /* --- output --- */
 /* Queues bytes (copied). Blocks the fiber while more than the high-water mark is unsent (the client's socket gives the

@@ -98,6 +98,8 @@ void conn_in_received(struct conn *c, const uint8_t *p, int n)
     }
     if (c->waiting == 0) {
         conn_turn_soon(c);
+    } else if (c->waiting == CONN_WAIT_INPUT) {
+        conn_budget_heard(c);
     }
     if (in_has_view(c)) {
         conn_in_pace(c);

@@ -64,9 +64,9 @@ enum conn_wait { CONN_WAIT_INPUT = 1, CONN_WAIT_OUTPUT = 2, CONN_WAIT_PAUSE = 4 
 struct conn {
     struct loop *loop;
     const struct conn_env *env;
-    struct list node;   /* all connections of the loop's owner */
-    struct list silent; /* those whose fiber is parked for the client, by how long it has been silent */
-    struct list slow;   /* see struct loop_budget */
+    struct list node;    /* all connections of the loop's owner */
+    struct list silent;  /* those whose fiber is parked for the client, by how long it has been silent */
+    struct list holding; /* see struct loop_budget */
     struct loop_defer turn;
     struct io_sock sock;
     int fd;
@@ -74,26 +74,27 @@ struct conn {
     unsigned events;  /* CONN_EVENT_BIT of those to be delivered */
     unsigned waiting; /* enum conn_wait; 0: the fiber is not parked in a conn_* call */
 
-    bool opened : 1;       /* proto->open was called: proto->close will be */
-    bool peer_pending : 1; /* no PROXY header has been taken yet: peer is the balancer */
-    bool fresh : 1;        /* input came that proto->input has not been called for */
-    bool eof : 1;          /* the peer sent FIN or close_notify */
-    bool dead : 1;         /* reset, evicted or out of memory: nothing can be sent or received */
-    bool close_wanted : 1; /* the session ends with the current callback */
-    bool in_input : 1;     /* proto->input runs */
-    bool draining : 1;     /* CONN_EVENT_DRAIN was sent */
-    bool ended : 1;        /* conn_end was called */
-    bool forced : 1;       /* the grace is over */
-    bool securing : 1;     /* STARTTLS began: input is ciphertext from here on */
-    bool tls_up : 1;       /* handshake done */
-    bool tls_failed : 1;   /* never send plaintext again */
-    bool notify_sent : 1;  /* close_notify is queued */
-    bool sending : 1;      /* wire belongs to the kernel */
-    bool reading : 1;      /* receive is armed */
-    bool starved : 1;      /* its turn waits for a free fiber */
-    bool crowded : 1;      /* other commands need its fiber: the wait ends now */
-    bool was_spliced : 1;  /* another server has served it */
-    bool wants_gone : 1;   /* proto->gone is wanted */
+    bool opened : 1;         /* proto->open was called: proto->close will be */
+    bool peer_pending : 1;   /* no PROXY header has been taken yet: peer is the balancer */
+    bool fresh : 1;          /* input came that proto->input has not been called for */
+    bool eof : 1;            /* the peer sent FIN or close_notify */
+    bool dead : 1;           /* reset, evicted or out of memory: nothing can be sent or received */
+    bool close_wanted : 1;   /* the session ends with the current callback */
+    bool in_input : 1;       /* proto->input runs */
+    bool draining : 1;       /* CONN_EVENT_DRAIN was sent */
+    bool ended : 1;          /* conn_end was called */
+    bool forced : 1;         /* the grace is over */
+    bool securing : 1;       /* STARTTLS began: input is ciphertext from here on */
+    bool tls_up : 1;         /* handshake done */
+    bool tls_failed : 1;     /* never send plaintext again */
+    bool notify_sent : 1;    /* close_notify is queued */
+    bool sending : 1;        /* wire belongs to the kernel */
+    bool reading : 1;        /* receive is armed */
+    bool starved : 1;        /* its turn waits for a free fiber */
+    bool crowded : 1;        /* other commands need its fiber: the wait ends now */
+    bool was_spliced : 1;    /* another server has served it */
+    bool client_awaited : 1; /* it counts in the budget because it waits for its client */
+    bool wants_gone : 1;     /* proto->gone is wanted */
 
     struct fiber *fiber;
     struct conn_handle *handle;
@@ -106,7 +107,7 @@ struct conn {
     size_t lingered_bytes;
     size_t budget_bytes;   /* that it counts with */
     size_t reserved_bytes; /* of those, for its fiber */
-    uint64_t heard_ms;     /* since when it is in the list `slow` */
+    uint64_t heard_ms;     /* since when it has stood still, while it counts */
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */
     struct loop_timer stall;
@@ -158,8 +159,18 @@ void conn_park(struct conn *c, enum conn_wait reason);
 void conn_heard(struct conn *c);
 
 /* conn_budget.c */
+struct conn_reservation {
+    struct list node; /* in the loop's line, until it is granted or refused */
+    struct conn *conn;
+    enum conn_transfer transfer;
+    uint64_t since_ms;
+    bool granted;
+};
+/* Grants it, or puts it in line; its fiber is then woken from CONN_WAIT_PAUSE. */
+void conn_budget_ask(struct conn_reservation *r);
 /* Counts what the connection holds now. Evictions follow from the loop. */
 void conn_budget_update(struct conn *c);
+/* The client has taken or sent something. */
 void conn_budget_heard(struct conn *c);
 void conn_budget_leave(struct conn *c);
 /* The high-water mark of the output, which is lower while memory is short. */

@@ -1,4 +1,5 @@
-/* How a command waits for its client: for input, for room in the output, or because the client is to be slowed down.
+/* How a command waits for its client: for input, for room in the output or in the budget, or because the client is to
+ * be slowed down.
  *
  * Each such wait holds a fiber that a command of somebody else may need. So they have a share of the loop's fibers
  * only. When it is taken, the client that has been silent for the longest gives way: a reader's connection is cut as a
@@ -88,4 +89,23 @@ void conn_pause(struct conn *c, uint64_t ms)
     }
     loop_timer_cancel(c->loop, &p.timer);
     c->crowded = false;
+}
+
+enum err conn_reserve(struct conn *c, enum conn_transfer transfer)
+{
+    struct conn_reservation r = {.conn = c, .transfer = transfer};
+    if (c->env->budget == NULL) {
+        return OK;
+    }
+    conn_budget_ask(&r);
+    while (!list_empty(&r.node) && !c->crowded && !c->dead && !c->forced) {
+        conn_turn_soon(c); /* sends what was written so far */
+        conn_park(c, CONN_WAIT_PAUSE);
+    }
+    list_remove(&r.node);
+    c->crowded = false;
+    if (!r.granted) {
+        return ERR_OVERLOAD;
+    }
+    return OK;
 }

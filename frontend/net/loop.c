@@ -32,7 +32,7 @@ enum err loop_new(const struct loop_config *cfg, struct loop **out_loop)
     l->now_ms = clock_mono_ms(clock_system());
     queue_init(&l->posted);
     list_init(&l->deferred);
-    list_init(&l->budget.slow);
+    list_init(&l->budget.holding);
     list_init(&l->budget.waiting);
     wheel_init(&l->wheel, l->now_ms);
     fiber_pool_init(l, cfg->fibers_max);

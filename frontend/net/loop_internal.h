@@ -65,7 +65,7 @@ bool fiber_pool_can_feed(const struct loop *l);
 struct loop_budget {
     struct conn_budget *shared;
     uint64_t bytes;
-    struct list slow;    /* connections that hold some while they wait for the client; the longest silent first */
+    struct list holding; /* connections that count; the one that has stood still for the longest first */
     struct list waiting; /* reservations */
     struct loop_timer timer;
 };

@@ -119,7 +119,7 @@ static enum err send_retr(struct sender *t, uint32_t index)
 enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_lines)
 {
     struct sender t = {.s = s, .uid = s->drop.uids[index], .octets = s->drop.sizes[index]};
-    enum err err = conn_reserve(s->conn, CONN_SENDING_BYTES);
+    enum err err = conn_reserve(s->conn, CONN_DOWNLOAD);
     if (err != OK) {
         return pop3_reply_close(s, err); /* a DELE may be pipelined behind it */
     }
@@ -131,6 +131,7 @@ enum err pop3_body_send(struct pop3_session *s, uint32_t index, uint64_t body_li
         err = send_all(&t, READ_BYTES_TOP);
     }
     buf_fini(&t.out);
+    conn_release(s->conn);
     if (err == OK || t.started) {
         return err;
     }

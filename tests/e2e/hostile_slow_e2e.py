@@ -173,6 +173,13 @@ class BufferBudget(hostile.HostileCase):
         self.assertEqual(len(self.uids(c)), 1)
         self.assertTrue(self.body_of(c, 1).endswith(octets))
 
+    def test_the_first_append_is_answered_though_the_one_behind_it_stands_still(self):
+        octets = mail.made(1)
+        c = self.wire_imap(self.new_user("piper"))
+        c.send(b"a APPEND INBOX {%d+}\r\n%s\r\nb APPEND INBOX {9000+}\r\nSubject" % (len(octets), octets))
+        self.assertTrue(c.line().startswith(b"a OK [APPENDUID"))
+        c.close()
+
 
 class Burst(hostile.HostileCase):
     settings = {"auth.threads": 1}  # each keeps the 19 MiB of a hash

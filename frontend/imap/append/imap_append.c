@@ -451,7 +451,8 @@ enum err imap_append(struct imap_session *s, struct imap_command *cmd, struct im
                                          .actor = ap.to.account->actor,
                                          .mailbox = ap.to.name,
                                          .replaces = ap.replace_uid != 0};
-    TRY(conn_reserve(s->conn, CONN_RECEIVING_BYTES));
+    imap_out_flush(&s->out); /* an eviction must not drop the OK of an earlier APPEND */
+    TRY(conn_reserve(s->conn, CONN_UPLOAD));
     TRY(take_steps(&ap, args->steps));
     while (ap.has_line) {
         TRY(parse_line(&ap, args));

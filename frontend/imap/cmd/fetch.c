@@ -100,7 +100,8 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
     const struct imap_fetch *f = cmd->args;
     cmd->about = IMAP_ABOUT_MESSAGE;
     if (f->columns != 0 || f->content) {
-        TRY(conn_reserve(s->conn, CONN_SENDING_BYTES));
+        imap_out_flush(&s->out);
+        TRY(conn_reserve(s->conn, CONN_DOWNLOAD));
     }
     if (f->vanished) { /* first: a sync may send FETCH responses */
         TRY(imap_resync_vanished(s, &f->set, f->changed_since));

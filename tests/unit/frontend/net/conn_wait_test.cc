@@ -99,7 +99,7 @@ TEST_P(ConnWaitTest, a_client_that_reads_stays_when_others_take_the_memory)
 TEST_P(ConnWaitTest, clients_that_stand_still_share_a_budget_of_memory)
 {
     /* While a command sends, after it, and while it receives. */
-    for (const char *what : {"CHUNKS 8000000 10000\r\n", "BIG 5000000\r\n", "RESERVE\r\nLIT 900000\r\n"}) {
+    for (const char *what : {"CHUNKS 8000000 10000\r\n", "BIG 5000000\r\n", "RESERVE UP\r\nLIT 900000\r\n"}) {
         Server::Options o;
         o.stall_ms = 60000;
         o.budget = 2 << 20;
@@ -122,7 +122,7 @@ TEST_P(ConnWaitTest, clients_that_stand_still_share_a_budget_of_memory)
 TEST_P(ConnWaitTest, busy_commands_take_turns_with_the_budget)
 {
     Server::Options o;
-    o.budget = 2 * CONN_RECEIVING_BYTES;
+    o.budget = 1 << 20;
     Server s(GetParam(), o);
     const uint64_t begin = now_ms();
     std::vector<Client> busy = crowd(s.port(), 8, "RESERVE\r\nSLEEP 100\r\n");
@@ -134,17 +134,36 @@ TEST_P(ConnWaitTest, busy_commands_take_turns_with_the_budget)
     EXPECT_GE(now_ms() - begin, 4 * 90U) << "two at a time";
 }
 
-TEST_P(ConnWaitTest, a_reservation_is_refused_when_others_need_its_fiber)
+TEST_P(ConnWaitTest, a_command_that_waits_for_something_else_only_loses_its_reservation)
 {
     Server::Options o;
-    o.fibers = 8;
-    o.budget = CONN_RECEIVING_BYTES;
+    o.budget = 512 << 10;
     Server s(GetParam(), o);
-    std::vector<Client> holder = crowd(s.port(), 1, "RESERVE\r\nSLEEP 2000\r\n");
+    std::vector<Client> holder = crowd(s.port(), 1, "RESERVE\r\nPAUSE 60000\r\n");
     EXPECT_EQ(holder[0].line(), "OK");
-    std::vector<Client> waiting = crowd(s.port(), 8, "RESERVE\r\n");
-    EXPECT_EQ(waiting.front().line(), "ERR_OVERLOAD");
-    EXPECT_EQ(waiting.back().line(), "OK");
+    EXPECT_EQ(crowd(s.port(), 1, "RESERVE\r\n")[0].line(), "OK");
+    sleep_ms(100);
+    EXPECT_TRUE(eventually([&] { return s.shared.closed == 1; })) << "the holder stays";
+}
+
+TEST_P(ConnWaitTest, an_upload_that_trickles_gives_way_to_a_download_but_not_to_an_upload)
+{
+    Server::Options o;
+    o.budget = 512 << 10;
+    Server s(GetParam(), o);
+    std::vector<Client> holder = crowd(s.port(), 1, "RESERVE UP\r\nLIT 900000\r\n");
+    EXPECT_EQ(holder[0].line(), "OK");
+    std::thread trickle([&] {
+        for (int i = 0; i < 1000 && holder[0].send("x"); i++) {
+            sleep_ms(20);
+        }
+    });
+    std::vector<Client> upload = crowd(s.port(), 1, "RESERVE UP\r\n");
+    std::vector<Client> download = crowd(s.port(), 1, "RESERVE\r\n");
+    EXPECT_EQ(upload[0].line(), "ERR_OVERLOAD");
+    EXPECT_EQ(download[0].line(), "OK");
+    trickle.join();
+    EXPECT_EQ(s.shared.last_err, ERR_CLOSED);
 }
 
 TEST_P(ConnWaitTest, a_pause_ends_after_its_time_or_when_others_need_the_fiber)

@@ -4,7 +4,7 @@
  *   CHUNKS n k     answers n bytes in writes of k
  *   FLUSH n        as BIG; waits for more input, flushes, and answers how much was unsent then
  *   LIT n          answers "+", reads n bytes with conn_read, answers their count and checksum
- *   RESERVE        reserves memory for the commands behind it, and answers the name of the result
+ *   RESERVE [UP]   reserves for a download or an upload by the commands behind it, and answers the name of the result
  *   HASTY n        the same, but each read waits 200 ms only
  *   HOLD ms        tells whether a view of the unread input outlives waiting
  *   SLEEP ms       answers "slept" afterwards
@@ -131,7 +131,7 @@ static enum err run_line(struct conn *c, const std::string &l)
         return do_big(c, n, strtoul(end, nullptr, 10));
     }
     if (cmd == "RESERVE") {
-        return conn_printf(c, "%s\r\n", err_name(conn_reserve(c, CONN_RECEIVING_BYTES)));
+        return conn_printf(c, "%s\r\n", err_name(conn_reserve(c, arg == "UP" ? CONN_UPLOAD : CONN_DOWNLOAD)));
     }
     if (cmd == "FLUSH") {
         return do_flush(c, strtoul(arg.c_str(), nullptr, 10));

@@ -71,7 +71,10 @@ err conn_write(conn *c, const void *p, size_t n)
     c->out.append(static_cast<const char *>(p), n);
     return OK;
 }
-err conn_reserve(conn *c, size_t)
+void conn_release(conn *)
+{
+}
+err conn_reserve(conn *c, conn_transfer)
 {
     return c->reserve_fails;
 }
