@@ -40,7 +40,7 @@ struct conn {
     bool draining = false;
     bool ended = false;
     bool closed = false;
-    err read_fails = ERR_CLOSED;   /* when the steps are over */
+    err read_fails = ERR_CLOSED; /* when the steps are over */
     err flush_fails = OK;
     err reserve_fails = OK;
     std::function<void()> on_read; /* the server waits for the next step */
