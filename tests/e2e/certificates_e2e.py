@@ -175,7 +175,8 @@ class Files(unittest.TestCase):
         clock.write_text("+0h\n")
         self.server.environment = {"LD_PRELOAD": library[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
                                    "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
-        # Under this clock no timed wait ends, so /readyz may never change.
+        # Under this clock no timed wait ends, so /readyz may never change, and a drain may never end.
+        self.addCleanup(self.server.kill9)
         self.server.wait_ready = lambda: eventually(lambda: events(self.server, "all.ready"), "the server starts")
         self.server.start()
         self.assertEqual(warnings_at(23), [10])
