@@ -62,7 +62,7 @@ MUST_CHECK static inline enum err fault_hit(enum fault_point p)
     return __builtin_expect(__atomic_load_n(&fault_armed, __ATOMIC_RELAXED) == p, 0) ? fault_reached() : OK;
 }
 
-/* A place where an operation can no longer fail: only a signal is possible. */
+/* A place where an operation cannot fail: only a signal is possible. */
 static inline void fault_pass(enum fault_point p)
 {
     enum err e = fault_hit(p);
