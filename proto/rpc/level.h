@@ -12,7 +12,7 @@
 #define PROTO_RPC_LEVEL_H
 
 #define LEVEL_FIRST 1
-#define LEVEL_NOW 9
+#define LEVEL_NOW 10
 
 /* What each level brought. A descriptor names the one that its operation needs, and apply compares an entry's level
  * with the one that changed a meaning. */
@@ -76,5 +76,14 @@
 #define LEVEL_STAMPS 9        /* bundles between nodes have a head of stamps */
 #define LEVEL_LOCAL_RELAYS 9  /* nodes know ReadQueueTake.local_only */
 #define LEVEL_SOURCES 9       /* the directory describes old servers from which accounts move in */
+
+#define LEVEL_HANDOFF_RECEIPTS 10 /* a handoff is applied once, however late, and follows its account */
+#define LEVEL_HANDOFF_LIST 10     /* nodes count and list the handoffs that wait */
+#define LEVEL_DOMAIN_RENAME 10    /* the directory knows that a domain is being renamed */
+#define LEVEL_COPY_STEPS 10       /* a COPY in steps keeps what it has shown */
+#define LEVEL_DOMAIN_MOVES 10     /* a token may be unable to change a domain's owner */
+#define LEVEL_PENDING_DOMAINS 10  /* a domain is pending until DNS proves it */
+#define LEVEL_SECURE_ACCOUNT 10   /* a stolen account is secured; a suspension ends sessions for good */
+#define LEVEL_REMOVED_TARGETS 10  /* an alias passes over a target whose user was removed */
 
 #endif /* PROTO_RPC_LEVEL_H */

@@ -78,7 +78,7 @@ def few():
         until(lambda: groups(e), "the groups settle", 0.3)
         holders = groups(e)[0]
         kept, lost = [n for n in s.nodes if n.id() not in holders]
-        assert USER in kept.ctl("user", "list").stdout and "level    9 " in kept.ctl("cluster", "status", check=False).stdout
+        assert USER in kept.ctl("user", "list").stdout and "level    10 " in kept.ctl("cluster", "status", check=False).stdout
         until(lambda: kept.ready() and lost.ready(), "they are ready")
         agree(s.nodes)
 
@@ -175,7 +175,7 @@ def grows(count=18):
             n.stop()
             n.start()
             s.whole(a, b, c)
-        until(lambda: "level    9 " in a.ctl("cluster", "status", check=False).stdout, "level 9", 0.3)
+        until(lambda: "level    10 " in a.ctl("cluster", "status", check=False).stdout, "level 10", 0.3)
         for row in spare:
             a.ctl("node", "remove", row, "--force")
         known = len(spare)

@@ -174,7 +174,7 @@ class Upgrade:
             imap.send(b"up APPEND INBOX {%d+}\r\n%s" % (len(octets), octets[:400000]))
             self.restart(c, 1, self.new)
             deadline = time.monotonic() + WAIT_S
-            while "level    9 " not in (status := c.run("ctl", "--", "cluster", "status", check=False).stdout):
+            while "level    10 " not in (status := c.run("ctl", "--", "cluster", "status", check=False).stdout):
                 assert time.monotonic() < deadline, status
                 time.sleep(0.3)
             c.ctl(*NEEDS_LEVEL)

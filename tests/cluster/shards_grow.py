@@ -33,7 +33,7 @@ def upgrade(c, program):
         ended(pid)
         c.run("start-node", str(n))
         c.wait_settled()
-    eventually(lambda: "level    9 " in c.run("ctl", "--", "cluster", "status", check=False).stdout, "the level")
+    eventually(lambda: "level    10 " in c.run("ctl", "--", "cluster", "status", check=False).stdout, "the level")
 
 
 def add(c, total):
