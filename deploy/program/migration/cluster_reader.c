@@ -111,7 +111,7 @@ static enum err cluster_scripts_read(struct cluster_reader *r, struct arena *are
 static enum err cluster_namespace_read(struct cluster_reader *r, struct arena *arena, struct reader_account *io)
 {
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
-    const Pb__ReadAccountResult *row;
+    const Pb__ReadAccountResult *row = NULL;
     req.account = r->account.id.v;
     TRY(cluster_read(r, METHOD_ACCOUNT, &req.base, arena, &row, NULL));
     const struct folder_namespace names = namespace_of(row->folder_namespace);
