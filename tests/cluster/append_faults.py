@@ -3,6 +3,7 @@
 
     append_faults.py [MESSAGES]     of the largest MULTIAPPEND; 1,000 is the most that a command may have
 """
+# Covers: frontend/imap/append
 
 import re
 import sys

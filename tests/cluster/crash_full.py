@@ -5,6 +5,7 @@ Half of the rounds have no reserve, so that writes of the store itself find no s
 what frees is still taken. What is refused is refused temporarily, the server lives on and goes on when there is space. Then
 it is killed: with space, or on the full disk, where the next start must wait for space.
 """
+# Covers: storage/kv storage/node/writer
 
 import os
 import sys

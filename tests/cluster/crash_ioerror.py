@@ -5,6 +5,7 @@ What cannot be made durable is not answered: the process must stop by itself at 
 all that was acknowledged. Two of three rounds fail one system call of the store (strace); the others break the disk itself
 (nbdkit) until it is repaired.
 """
+# Covers: storage/kv
 
 import itertools
 import os

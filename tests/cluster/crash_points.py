@@ -4,6 +4,7 @@
 A round is one place with one action at a random passage. Without ROUNDS each place dies once and each that may fail fails
 once; ROUNDS go through that list as often as it takes.
 """
+# Covers: storage/node/writer
 
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The power goes out under load: a disk forgets every write that was not flushed: crash_powercut.py [ROUNDS]."""
+# Covers: storage/kv replication/log
 
 import os
 import sys

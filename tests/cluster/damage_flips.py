@@ -3,6 +3,7 @@
 
 After every few flips the node scrubs. Each flip is harmless or healed; only one in LMDB's own structure may stop the node, which then
 names the remedy, and at most one in twenty does. No client is refused, and all acknowledged mail is there, unchanged."""
+# Covers: storage/kv storage/node/scrub replication/copy
 
 import collections
 import json

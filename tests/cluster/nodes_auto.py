@@ -5,6 +5,7 @@
 
 The stories mostly wait, so they run side by side, each with nodes of its own.
 """
+# Covers: deploy/program/join
 
 import concurrent.futures
 import contextlib

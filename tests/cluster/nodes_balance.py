@@ -3,6 +3,7 @@
 
 MIB is the size of a small node's store, which the mail fills by half. With arguments the test also waits until the space of moved replicas is free,
 restarts all nodes in turn, puts load on the shards of one node, and drains one. It prints what each node has."""
+# Covers: storage/node/balance
 
 import base64
 import json

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The log's length, and copies that are broken off: nodes_copy.py [STORY...]."""
+# Covers: replication/copy
 
 import base64
 import os

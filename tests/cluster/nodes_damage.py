@@ -3,6 +3,7 @@
 
 No client's command fails, and the node heals. The scrub finds what nobody reads on a follower. An operator has replicas copied anew.
 A node on an older copy of its data directory helps nobody to the lead who lacks mail."""
+# Covers: storage/node/scrub replication/copy
 
 import json
 import os

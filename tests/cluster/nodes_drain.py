@@ -3,6 +3,7 @@
 
 Five nodes become three while one of them is killed, of four one stays dead and is replaced, three become one, one becomes five again. All of it with the load of
 nodes_faults.py: every answer is kept, each message is there once, both frontends agree."""
+# Covers: storage/node/cluster storage/node/balance
 
 import threading
 import time

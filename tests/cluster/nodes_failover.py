@@ -2,6 +2,7 @@
 """How long deliveries wait when a node's process dies, and that resets of its connections depose nobody: nodes_failover.py.
 
 The time counts only with PB_RELEASE_BIN."""
+# Covers: replication/raft storage/node/cluster
 
 import os
 import re

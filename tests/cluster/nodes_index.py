@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The full-text index in a cluster of three nodes: each node has its own, a new leader searches with it at once, and it follows an
 account that moves."""
+# Covers: storage/node/indexer
 
 import json
 import os

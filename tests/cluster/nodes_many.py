@@ -6,6 +6,7 @@
 few: five nodes, of which three have the directory. grows: a cluster of the older program is upgraded while it takes mail, and grows
 to NODES (18). traffic: the idle nodes' bytes for maps and tables with 6 and with NODES (24) nodes. table: a node table of NODES (1,024) rows.
 """
+# Covers: storage/node/gossip
 
 import contextlib
 import imaplib

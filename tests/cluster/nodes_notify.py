@@ -2,6 +2,7 @@
 """NOTIFY and QRESYNC behind two frontends: nodes_notify.py.
 
 One frontend changes an account. Clients of the other must end with all of it, though the leader is killed and the account moves."""
+# Covers: frontend/imap/notify
 
 import json
 import random

@@ -2,6 +2,7 @@
 """One shard has no majority while the cluster has: nodes_queue.py.
 
 `ctl queue stop` names that shard and still stops those behind it. All queue commands and `ctl trace` walk the shards in this way."""
+# Covers: deploy/program/verbs/sending
 
 import json
 import subprocess

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Ready means that the next node may stop, also while DNS is out of date: nodes_ready.py [STORY...]."""
+# Covers: storage/node/cluster
 
 import base64
 import contextlib

@@ -2,6 +2,7 @@
 """All three CAs of a cluster are rotated by the steps of deploy/docs/operating/cluster.md, under load: nodes_rotate.py.
 
 The last step ends every connection between the processes at nearly the same time, the nodes' own links too. Nothing may be refused, lost or doubled."""
+# Covers: proto/tls deploy/scripts
 
 import pathlib
 import subprocess

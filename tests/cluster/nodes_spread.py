@@ -3,6 +3,7 @@
 
 Addresses are resolved by the replicas of the directory, a user who has just been added is accepted whichever replica's turn it is, and idle
 sessions cost one call a node, however many shards they are in."""
+# Covers: replication/reads frontend/backend
 
 import json
 import re

@@ -3,6 +3,7 @@
 
 The leader dies while clients expunge, which must be kept by whoever leads then; it dies again before messages are brought back, and while they
 are. What comes back is what was listed, once, and both frontends show it. Then it is deleted with its folder, and kept again."""
+# Covers: storage/apply/op
 
 import re
 import threading

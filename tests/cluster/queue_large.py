@@ -2,6 +2,7 @@
 
 Newsletters of 1,000 recipients at 20,000 domains are queued while nothing sends. The server is killed, and starts again with a smarthost that
 takes 20 ms for each message. So all mail is due, and waits for the same site as the fresh letters that follow."""
+# Covers: storage/queue storage/scheduler
 
 import os
 import random

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A leader stands still between committing a lease and answering the relay. The mail leaves long before the lease would end, and
 only once, though that leader goes on later and answers after all."""
+# Covers: storage/scheduler
 
 import json
 import os

@@ -2,6 +2,7 @@
 """The directory has no majority while the accounts' shards have: shares_directory.py.
 
 Open sessions go on listing their folders and opening shares. A list that would lack known shares fails."""
+# Covers: frontend/backend
 
 import time
 

@@ -3,6 +3,7 @@
 
 Each message has three recipients. Each of them files it, keeps it with an edited header, redirects it elsewhere and to a colleague,
 and answers its sender. Every sender writes twice. All of it must happen exactly once, and no message may be refused."""
+# Covers: frontend/sieve_host
 
 import concurrent.futures
 import imaplib

@@ -1,4 +1,5 @@
 // Runs eslint on the console and its tests, and tsc on the console.
+// Covers: deploy/console/**
 import { spawnSync } from 'node:child_process';
 import { require, ROOT } from './packages.js';
 

@@ -1,4 +1,5 @@
 // A decoder that is not ours reads what the console's encoder draws, at every length at which its version changes.
+// Covers: deploy/console/lib
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { require, ROOT } from './packages.js';

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Limits, DNSBLs, greylisting, greeting delay and tarpit, on several frontends of one storage node. Each test has networks of its own."""
+# Covers: frontend/abuse frontend/limits storage/abuse
 
 import base64
 import select

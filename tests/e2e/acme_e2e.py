@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """ACME on loopback: with Pebble and real validation, and with an authority that misbehaves."""
+# Covers: frontend/acme frontend/http
 
 import contextlib
 import email.utils

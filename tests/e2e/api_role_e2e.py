@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The process `pillarbox api`: its start and its end, TLS, proxies, and the loss of a storage node."""
+# Covers: deploy/program/api frontend/http
 
 import json
 import os

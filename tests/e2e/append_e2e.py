@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """MULTIAPPEND (RFC 3502), CATENATE (RFC 4469), REPLACE (RFC 8508), and APPEND of binary and UTF-8 messages."""
+# Covers: frontend/imap/append
 
 import email
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A tiny day of bench/compare.sh, against the real program and against Postfix with Dovecot. No time is checked."""
+# Covers: bench bench/load/** bench/support
 
 import json
 import os

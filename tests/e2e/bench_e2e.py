@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The parts of bench/compare.sh that need no Dovecot: generated mail, the bars of the table, and its disk and text rows against the
 real program. The bars for disk use hold here, too, since they do not depend on the machine."""
+# Covers: bench bench/support
 
 import email
 import email.policy

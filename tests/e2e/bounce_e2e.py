@@ -1,4 +1,5 @@
 """What senders are told of their mail (RFC 3461, 3464, 6533)."""
+# Covers: frontend/relay frontend/mail storage/queue
 
 from email.utils import parsedate_to_datetime
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Certificates from files: many of them, what a reload finds, and what operators hear of their expiry."""
+# Covers: frontend/net proto/tls
 
 import glob
 import os

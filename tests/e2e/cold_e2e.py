@@ -1,4 +1,5 @@
 """With a store that is not in memory, other threads read the pages of a write, so that the writer waits for none."""
+# Covers: storage/node/writer storage/kv
 
 import os
 import random

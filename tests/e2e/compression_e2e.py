@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Mail is compressed on every way in, and no client can tell: the same mails are stored below the level of compression and
 at it, and read in every way."""
+# Covers: proto/pack/**
 
 import base64
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """COPY and MOVE between accounts, and Sieve scripts that file into a share."""
+# Covers: storage/apply storage/node/jobs frontend/backend
 
 import concurrent.futures
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """One server: its scrub, and a message whose body is damaged with no other replica to repair it from."""
+# Covers: storage/node/scrub storage/check
 
 import json
 import os

@@ -4,6 +4,7 @@
 The full disk is a small tmpfs in a mount namespace of this process alone. Where that or strace is not allowed the test is
 skipped, and says so.
 """
+# Covers: storage/kv storage/check replication/log
 
 import json
 import os

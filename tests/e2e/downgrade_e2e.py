@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """8-bit text and long lines reach every server, and read as before. Python's email package is the reader, and dkimpy the verifier."""
+# Covers: frontend/mail frontend/relay/client
 
 import email
 import email.policy

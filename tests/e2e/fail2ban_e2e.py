@@ -1,4 +1,5 @@
 """deploy/docs/operating/fail2ban.md, followed as it stands: Debian's fail2ban reads a real journal and bans with nftables."""
+# Covers: deploy/integrations/fail2ban/**
 
 import base64
 import json

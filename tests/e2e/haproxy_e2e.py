@@ -1,4 +1,5 @@
 """deploy/docs/operating/balancers.md, followed as it stands: Debian's HAProxy in front of two frontends, and clients on other addresses."""
+# Covers: deploy/integrations/haproxy frontend/net
 
 import imaplib
 import itertools

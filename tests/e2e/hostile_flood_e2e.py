@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Too many connections, pipelined commands, logins, recipients, and sessions that want the same lock. The server refuses them at
 its limits, and another user does not wait."""
+# Covers: frontend/net frontend/limits frontend/auth
 
 import base64
 import resource

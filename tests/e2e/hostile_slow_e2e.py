@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Clients that are slow on purpose: silent ones, those of a byte now and then, handshakes that never finish, windows that
 never open. Each gets the answer of its time limit, and other users notice nothing."""
+# Covers: frontend/net
 
 import time
 

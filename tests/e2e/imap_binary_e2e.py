@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The FETCH items that decode: BINARY and PREVIEW."""
+# Covers: frontend/imap/fetch proto/message
 
 import base64
 import email

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """COMPRESS=DEFLATE. `Cost` measures memory and the delay of other sessions; PB_SESSIONS sets its size."""
+# Covers: frontend/imap frontend/net
 
 import base64
 import os

@@ -2,6 +2,7 @@
 
 PB_IMPORT_USERS sets the number of users in Many, which prints its times.
 """
+# Covers: deploy/program/import
 
 import base64
 import csv

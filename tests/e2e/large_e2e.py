@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """An account with more than 10,000 folders, and mailboxes of an older program that get their summaries."""
+# Covers: storage/mailbox storage/method/read
 
 import concurrent.futures
 import imaplib

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Passwords that a domain's login URL checks: by a panel's few lines, and by pillarbox-ldap with Debian's slapd."""
+# Covers: deploy/ldap frontend/external
 
 import http.client
 import http.server

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Logins under pressure and with old hashes: what is imported is upgraded, guessing is slowed down, a full queue is temporary, and
 everybody comes back at once after a restart."""
+# Covers: frontend/auth frontend/limits
 
 import base64
 import imaplib

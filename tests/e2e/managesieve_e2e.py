@@ -1,4 +1,5 @@
 """ManageSieve (RFC 5804) on the wire, and with sieve-connect."""
+# Covers: frontend/managesieve frontend/managesieve/cmd frontend/sieve/syntax
 
 import base64
 import json

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Milters check mail on port 25: a scripted one for each answer of the protocol, then Debian's ClamAV, Rspamd and Amavis."""
+# Covers: frontend/filter
 
 import base64
 import getpass

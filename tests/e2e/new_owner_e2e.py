@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """An address gets a new owner while the frontend's cache still names the old one, or nobody."""
+# Covers: frontend/backend storage/directory
 
 import imaplib
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Logins by OAUTHBEARER and XOAUTH2 on all four protocols, with the tokens of a real issuer."""
+# Covers: frontend/external frontend/auth
 
 import base64
 import concurrent.futures

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The OpenAPI document before public tools: a validator, and a generator whose client is type-checked and run. The packages are those
 that tests/run.sh installed into the build folder (PB_NPM); without node or them it is a skip."""
+# Covers: deploy/program/api deploy/program/verbs/json
 
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """POP3 as Python's poplib speaks it and octet by octet: the lock, deletions only at QUIT, and bad input."""
+# Covers: frontend/pop3 frontend/pop3/cmd
 
 import base64
 import poplib

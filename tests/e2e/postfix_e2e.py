@@ -1,4 +1,5 @@
 """deploy/docs/operating/postfix.md, followed as it stands, with Debian's Postfix and Rspamd."""
+# Covers: frontend/smtp
 
 import email.utils
 import re

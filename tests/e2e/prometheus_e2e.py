@@ -1,5 +1,6 @@
 """deploy/docs/operating/prometheus.md, followed as it stands: Debian's Prometheus scrapes the program, and is asked what the alert rules and
 the dashboard ask. prometheus_alerts.yml says when each alert fires."""
+# Covers: deploy/integrations/prometheus deploy/integrations/grafana
 
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Clients that a PROXY header or XCLIENT names, by swaks and on the wire: what goes by their address, and who may name one."""
+# Covers: frontend/net frontend/smtp/cmd
 
 import json
 import re

@@ -1,6 +1,7 @@
 """Sending from the first minute, and that nothing leaves the machine unless somebody asks for it.
 
 All runs in a network namespace that has only loopback, under strace, which notes every address that a process turns to."""
+# Covers: deploy deploy/scripts
 
 import contextlib
 import json

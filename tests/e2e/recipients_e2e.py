@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Relayed domains, alias domains, and users' lists of senders."""
+# Covers: frontend/smtp/cmd storage/directory
 
 import imaplib
 import os

@@ -1,4 +1,5 @@
 """Sessions of remote accounts are passed to a real Dovecot."""
+# Covers: frontend/proxy frontend/source
 
 import base64
 import concurrent.futures

@@ -1,4 +1,5 @@
 """DMARC and TLS reports: mail comes and goes, a day ends, and each domain gets one report."""
+# Covers: frontend/report
 
 import email
 import email.policy

@@ -1,4 +1,5 @@
 """QRESYNC (RFC 7162) and NOTIFY (RFC 5465) on the wire: in one process, in shares, and when hints are lost."""
+# Covers: frontend/imap/notify
 
 import os
 import random

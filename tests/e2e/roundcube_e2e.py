@@ -1,5 +1,6 @@
 """deploy/docs/operating/roundcube.md, followed as it stands: Debian's Roundcube under PHP's own web server.
 `Webmail` uses it by HTTP as a browser does, `SingleSignOn` also with an OAuth issuer, and `InChromium` with the mouse."""
+# Covers: deploy/integrations/roundcube/** frontend/managesieve
 
 import email.message
 import http.client

@@ -1,4 +1,5 @@
 """Where mail goes: by MX records, by relay.smarthost and by the operator's routes."""
+# Covers: frontend/route frontend/dns frontend/relay
 
 import json
 import pathlib

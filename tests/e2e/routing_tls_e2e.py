@@ -1,4 +1,5 @@
 """What TLS an MX host must have: DANE, MTA-STS, REQUIRETLS, and the counts for TLS reports."""
+# Covers: frontend/route frontend/relay/client
 
 import hashlib
 import http.server

@@ -1,4 +1,5 @@
 """Mail from other servers is scanned by Debian's Rspamd, and users train it."""
+# Covers: frontend/filter deploy/integrations/rspamd/**
 
 import email
 import itertools

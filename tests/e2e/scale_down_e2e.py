@@ -3,6 +3,7 @@
 
 The test does the kubelet's part: it runs a pod's hook, and then sends SIGTERM. The pods' names are in a hosts file that only
 this process and its children see."""
+# Covers: deploy/program/scaling
 
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The storage side of the queue in the real program: gauges, large bodies, and what restores, recoveries and undelete do to waiting mail."""
+# Covers: storage/scheduler storage/queue
 
 import os
 import shutil

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`pillarbox setup` on a server that runs as a package leaves it: no host name, no certificate, no domain."""
+# Covers: deploy/program/setup
 
 import glob
 import imaplib

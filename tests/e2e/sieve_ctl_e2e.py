@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`ctl sieve`, and how scripts follow their account."""
+# Covers: deploy/program/verbs/sieve
 
 import json
 import os

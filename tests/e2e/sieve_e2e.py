@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Users' scripts run on mail from SMTP, LMTP and submission. The examples are those of deploy/docs/operating/sieve.md."""
+# Covers: frontend/sieve/** frontend/sieve_host
 
 import concurrent.futures
 import email

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Getting disk space back, as operating/trouble.md describes it."""
+# Covers: storage/kv replication/offline
 
 import os
 import time

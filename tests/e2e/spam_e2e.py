@@ -1,4 +1,5 @@
 """deploy/docs/operating/spam.md, followed as it stands, with the stock configuration of Debian's Rspamd."""
+# Covers: frontend/filter deploy/integrations/rspamd/**
 
 import machine
 from machine import add_lines, eventually, sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The manual's table of standards says what the program announces, and an operator can hide each IMAP capability."""
+# Covers: frontend/imap
 
 import os
 import re

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What frontend/mail decides for the mail of scripts: whose key signs it, whose limits count it, and who its sender is. And mail
 between our own users where nothing sends to other servers."""
+# Covers: frontend/mail frontend/sieve_host
 
 import email
 import re

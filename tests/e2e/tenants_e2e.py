@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tenants through the API: limits under parallel requests, suspension, domains that change hands, removal and claims."""
+# Covers: deploy/program/verbs/tenants deploy/program/api
 
 import concurrent.futures
 import http.server

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Expunged messages are kept for storage.undelete_retention, come back by `ctl account undelete`, and free their space after it."""
+# Covers: storage/apply/op storage/mailbox
 
 import re
 import time

@@ -1,5 +1,6 @@
 // What needs helm and kustomize: the base is what the chart renders, each switch works, the schema refuses bad values, an
 // upgrade keeps CAs and numbers of pods, and overlays build. An argument chooses the tests that have it in their name.
+// Covers: deploy/kubernetes/** deploy/integrations/prometheus deploy/integrations/rspamd/**
 
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';

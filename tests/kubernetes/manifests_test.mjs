@@ -1,5 +1,6 @@
 // The base and its overlay, without helm and kustomize: types of the Kubernetes API, our own rules, and the configuration by the
 // program itself. Then mistakes are planted, one at a time: each has to be found.
+// Covers: deploy/kubernetes/** deploy/container
 
 import assert from 'node:assert/strict';
 import fs from 'node:fs';

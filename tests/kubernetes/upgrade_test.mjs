@@ -1,4 +1,5 @@
 // The base, applied over the running cluster of the version that tests/data/upgrade_from names. It needs the project's history.
+// Covers: deploy/kubernetes/base/**
 
 import { execFileSync } from 'node:child_process';
 import { isDeepStrictEqual } from 'node:util';

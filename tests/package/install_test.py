@@ -1,4 +1,5 @@
 """`cmake --install` with other prefixes than the package's, and the package's version."""
+# Covers: deploy/cmake deploy/package/** deploy/ldap/**
 
 import glob
 import gzip

@@ -1,6 +1,7 @@
 """The package on a plain Debian with systemd: an operator's first day, by the commands of the pages as they stand.
 
 Each test has a new container. README.md in this folder says what they are made of."""
+# Covers: deploy/package/** deploy/program/service deploy/program/setup
 
 import json
 import os

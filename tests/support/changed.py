@@ -2,30 +2,24 @@
 """Finds the tests that a change can affect: `changed.py BUILD` prints the targets to build in one line, and the names of the tests to run in the next.
 
 The change is what the working tree has and the trunk has not: since the merge base with origin/main; since HEAD~ where HEAD is on the
-trunk. An #include by path leads from a changed header to the sources, and ninja's graph from these to the test programs. Where the
-program itself changed, AREAS says which clients try it: not all of them, so that it takes minutes."""
+trunk. An #include by path leads from a changed header to the sources, and ninja's graph from these to the test programs. Of the
+suites with real processes it takes those that name a changed folder in their line `Covers:` (tests/tidy/covers.py)."""
 
-import json
 import os
 import re
 import subprocess
 import sys
 
+from ctest_merge import labels_of, tests_of
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(os.path.join(ROOT, "tests", "tidy"))
+import covers  # noqa: E402
+
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.M)
 IMPORT = re.compile(r"^(?:import|from) (\w+)", re.M)
+SCRIPTS = (".py", ".js", ".mjs")
 ALWAYS = ("tidy_text", "tidy_measures", "tidy_layout", "support_selftest")
-# A folder of the program, and the tests with real clients that have most to do with it.
-AREAS = (("frontend/imap/", "e2e_(imap|two_sessions|corpus)"), ("frontend/pop3/", "e2e_(pop3|two_sessions|corpus)"),
-         ("frontend/managesieve/", "e2e_(managesieve|roundcube)"),
-         ("frontend/smtp/", "e2e_(smtp|corpus|swaks)"), ("frontend/net/", "e2e_(tls|corpus|hostile_(slow|connections))"),
-         ("frontend/auth/", "e2e_(logins|hostile_logins)"), ("frontend/limits/", "e2e_(logins|hostile_logins)"),
-         ("frontend/external/", "e2e_(oauth|ldap)$"), ("deploy/ldap/", "e2e_ldap"),
-         ("frontend/backend/", "e2e_(roles|smtp)"), ("frontend/admin/", "e2e_operate"),
-         ("storage/backup/", "cluster_backup"), ("storage/", "e2e_(disk|undelete|imap_io)|cluster_crash_kill9"),
-         ("replication/", "e2e_members|cluster_nodes_undelete"), ("deploy/program/import/", "e2e_import"),
-         ("deploy/console/", "console_(lint|qr|tasks)$"), ("deploy/program/api/", "console_tasks$"),
-         ("deploy/program/", "e2e_(operate|members|node|tls)"), ("proto/", "e2e_(imap_io|smtp|roles)"))
 
 
 def output(*argv: str) -> str:
@@ -93,8 +87,19 @@ def built_from(build: str, target: str) -> set[str]:
 
 
 def script_of(test: dict) -> str | None:
-    """The Python file that a test runs, if it is one."""
-    return next((os.path.relpath(word, ROOT) for word in test.get("command", []) if word.endswith(".py")), None)
+    """The script that a test runs, if it is one."""
+    return next((os.path.relpath(word, ROOT) for word in test.get("command", []) if word.endswith(SCRIPTS)), None)
+
+
+def covering(changed: set[str], tests: list[dict], scripts: dict[str, str]) -> set[str]:
+    """The tests whose scripts name a changed folder. Those of the long run count only for a folder that no other names."""
+    named = {test["name"]: covers.names_in(scripts.get(script_of(test) or "", "")) for test in tests}
+    long = {test["name"] for test in tests if "long" in labels_of(test)}
+    found = set()
+    for folder in {os.path.dirname(path) for path in changed if not path.endswith(".md")}:
+        naming = {test for test, names in named.items() if any(covers.means(name, folder) for name in names)}
+        found |= naming - long or naming
+    return found
 
 
 def select(build: str) -> tuple[list[str], list[str]]:
@@ -102,23 +107,23 @@ def select(build: str) -> tuple[list[str], list[str]]:
     changed = changes()
     code = touched(changed, code_uses())
     scripts = touched(changed, script_uses())
-    program = bool(code & (built_from(build, "pillarbox") | built_from(build, "pillarbox-ldap")))
-    clients = "|".join(pattern for folder, pattern in AREAS if program and any(path.startswith(folder) for path in changed)) or "^$"
-    targets, names = [], []
-    for test in json.loads(output("ctest", "--test-dir", build, "--show-only=json-v1"))["tests"]:
-        name, script = test["name"], script_of(test)
-        target = name.replace("fuzz_replay_", "fuzz_")
+    tests = tests_of(build)
+    suites = covering(changed, tests, texts(SCRIPTS))
+    targets, names = set(), []
+    for test in tests:
+        name = test["name"]
         if re.match("unit_|sim_|fuzz_", name):
-            if code & built_from(build, target):
-                targets.append(target)
+            target = name.replace("fuzz_replay_", "fuzz_")
+            if "long" not in labels_of(test) and code & built_from(build, target):
+                targets.add(target)
                 names.append(name)
-        elif name in ALWAYS or script in scripts or re.match(clients, name):
+        elif name in ALWAYS or name in suites or script_of(test) in scripts:
             names.append(name)
-    if any(re.match("e2e_|cluster_|console_tasks", name) for name in names):
-        targets.append("pillarbox")
-    if {"e2e_ldap", "package_install"} & set(names):
-        targets.append("pillarbox-ldap")
-    return targets, names
+    if any(re.match("e2e_|cluster_|console_tasks|kubernetes_|package_", name) for name in names):
+        targets |= {"pillarbox", "pillarbox-ldap"}
+    if "e2e_bench_day" in names:
+        targets.add("pb_bench_load")
+    return sorted(targets), names
 
 
 def main() -> None:

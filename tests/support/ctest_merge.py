@@ -35,6 +35,10 @@ def tests_of(build):
     return json.loads(r.stdout)["tests"]
 
 
+def labels_of(test):
+    return set(next((p["value"] for p in test["properties"] if p["name"] == "LABELS"), []))
+
+
 def value_of(value):
     if isinstance(value, list):
         return ";".join(str(v) for v in value)
@@ -71,7 +75,7 @@ def main():
         build, _, only = spec.partition("=")
         only, _, names = only.partition(":")
         for test in tests_of(build):
-            labels = set(next((p["value"] for p in test["properties"] if p["name"] == "LABELS"), []))
+            labels = labels_of(test)
             if (only and only not in labels) or (wanted and not wanted & labels) or not re.search(names, test["name"]):
                 continue
             if "command" not in test:

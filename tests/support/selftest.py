@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import budgets
+import changed
 import ctest_merge
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -42,6 +43,23 @@ class Summary(unittest.TestCase):
         for minutes, named, failed in ((budget - 1, False, False), (budget + 1, True, False), (2 * budget + 1, True, True)):
             lines, far_over = budgets.compare(f"quick    = {minutes * 60 * 4:.2f} sec*proc (3 tests)\n")
             self.assertEqual((bool(lines), far_over), (named, failed), minutes)
+
+
+class Changed(unittest.TestCase):
+    SUITES = {"relay": ("full", "frontend/relay"), "relay_many": ("long", "frontend/relay deploy/integrations/**"), "imap": ("full", "frontend/imap")}
+
+    def chosen(self, *paths):
+        tests = [{"name": name, "command": ["python3", f"{HERE}/{name}.py"], "properties": [{"name": "LABELS", "value": [label]}]}
+                 for name, (label, _) in self.SUITES.items()]
+        return changed.covering(set(paths), tests, {f"tests/support/{name}.py": f"# Covers: {names}\n" for name, (_, names) in self.SUITES.items()})
+
+    def test_a_change_runs_the_suites_that_name_its_folder(self):
+        self.assertEqual(self.chosen("frontend/relay/relay.c"), {"relay"})
+        self.assertEqual(self.chosen("frontend/relay/relay.c", "frontend/imap/imap.h"), {"relay", "imap"})
+        self.assertEqual(self.chosen("frontend/relay/README.md", "frontend/pop3/pop3.c"), set())
+
+    def test_a_long_suite_runs_for_a_folder_that_no_short_one_names(self):
+        self.assertEqual(self.chosen("deploy/integrations/haproxy/haproxy.cfg"), {"relay_many"})
 
 
 class Merge(unittest.TestCase):

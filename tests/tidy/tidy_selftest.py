@@ -10,6 +10,7 @@ import unittest
 import unittest.mock
 
 import circles
+import covers
 import documented
 import measures
 import rules
@@ -281,6 +282,36 @@ class Schema(Case):
         for text in ["message A {}\n", "// ---- Part ----\nenum A {\n  B = 0; // B.\n}\n", "// A.\n\nmessage A {}\n",
                      "// A.\nmessage A {\n  bool a = 1; // A.\n  bool b = 2;\n}\n", "// A.\nenum A {\n  B = 0; //\n}\n"]:
             self.fails(schema.explained, self.PATH, self.HEAD + text, "without a comment")
+
+
+class Covers(Case):
+    SUITE = "tests/e2e/all_e2e.py"
+
+    def setUp(self):
+        super().setUp()
+        self.names = "# Covers: proto/base proto/rpc storage storage/kv\n# Covers: frontend/net frontend/imap/** deploy/program\n"
+        self.put(self.SUITE, self.names)
+        self.assertEqual(self.found(covers.covered), [])
+
+    def test_a_folder_that_no_suite_names_is_found_also_below_a_named_one(self):
+        for path in ("frontend/imap/sort/a.c", "storage/pages/README.md", "deploy/docs/picture.png"):
+            self.put(path, "")
+        self.assertEqual(self.found(covers.covered), [])
+        for path in ("storage/kv/more/a.c", "frontend/imap4/a.c"):
+            self.put(path, "")
+        self.assertEqual([problem.split(":")[0] for problem in self.found(covers.covered)], ["frontend/imap4", "storage/kv/more"])
+
+    def test_a_name_that_is_no_folder_is_found(self):
+        for name in ("frontend/gone", "frontend/gone/**", "frontend", "storage/store.c"):
+            self.fails(covers.covered, self.SUITE, f"{self.names}# Covers: {name}\n", f"names {name},")
+
+    def test_a_suite_that_names_nothing_is_found(self):
+        self.fails(covers.covered, "tests/e2e/new_e2e.py", "", "names no folder")
+        self.put("tests/e2e/new_e2e.py", self.names)
+        self.put("tests/cluster/nodes_rig.py", "")
+        for row in ("pb_cluster(nodes_new 300)\n", "pb_cluster(nodes_new_all 300 LONG RUN nodes_new.py all)\n"):
+            self.put(covers.CLUSTER_LIST, row)
+            self.fails(covers.covered, "tests/cluster/nodes_new.py", "", "names no folder")
 
 
 class Circles(Case):
