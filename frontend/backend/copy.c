@@ -226,22 +226,20 @@ enum err copy_call(struct backend *b, const struct copy_request *req, struct are
     return OK;
 }
 
-/* False: nothing is left, or the call has failed. An entry removes OP_UIDS_MAX messages. */
-static bool undo_step(struct backend *b, struct account_ref *target, const struct u128 *copy_id)
-{
-    Pb__OpCopy op = PB__OP_COPY__INIT;
-    const void *reply;
-    SCOPED_ARENA(scratch, SCRATCH_BYTES_MAX);
-    op.account = target->id.v;
-    op.copy_id = id_bytes(copy_id);
-    op.undo = true;
-    return account_call(b, target, METHOD_COPY, &op.base, &scratch, &reply) == OK &&
-           ((const Pb__OpCopyResult *)reply)->to_mailbox != 0;
-}
-
-void copy_undo(struct backend *b, const struct copy_request *req)
+enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
+                        const Pb__OpCopyResult **out)
 {
     struct account_ref target = without_actor(req->to);
-    while (undo_step(b, &target, req->copy_id)) {
+    Pb__OpCopy op = PB__OP_COPY__INIT;
+    const void *reply;
+    op.account = target.id.v;
+    op.copy_id = id_bytes(req->copy_id);
+    op.undo = true;
+    if (req->from->id.v == target.id.v) {
+        op.mailbox = req->mailbox.v;
+        op.uids = req->uids;
     }
+    TRY(account_call(b, &target, METHOD_COPY, &op.base, arena, &reply));
+    *out = reply;
+    return OK;
 }

@@ -25,9 +25,11 @@ struct copy_request {
  * or moved, unless storage has fallen silent. */
 MUST_CHECK enum err copy_call(struct backend *b, const struct copy_request *req, struct arena *arena,
                               const Pb__OpCopyResult **out);
-/* Removes what the steps have copied, whatever has become of a guest's rights. If that fails, storage does it after a
- * while. */
-void copy_undo(struct backend *b, const struct copy_request *req);
+/* Removes the last OP_UIDS_MAX copies that the steps have made, whatever has become of a guest's rights. The result's
+ * `to_mailbox` is 0 when none was left. req->uids covers the originals: within an account the call fails with ERR_STALE
+ * if one of them has gone since it was copied. */
+MUST_CHECK enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
+                                   const Pb__OpCopyResult **out);
 
 #ifdef __cplusplus
 }

@@ -101,7 +101,7 @@ enum err imap_copied_code(const struct imap_copied *c, struct arena *arena, cons
         return OK;
     }
     enum err e = code_text(c, arena, out);
-    if (e == ERR_LIMIT) { /* megabytes of UIDs: the copy is done, and goes without them */
+    if (e == ERR_LIMIT || e == ERR_NOMEM) { /* megabytes of UIDs: the copy is done, and goes without them */
         return OK;
     }
     return e;

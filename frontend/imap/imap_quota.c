@@ -106,12 +106,30 @@ static enum err add_sizes(struct imap_session *s, struct account_ref *account, s
     }
 }
 
-/* --- room for a MOVE --- */
+/* --- room for a COPY or MOVE --- */
 
 /* Trash may pass the quota by a tenth. */
-static bool exceeds(uint64_t used, uint64_t limit, const struct folder *to)
+static bool exceeds(uint64_t used, uint64_t limit, bool trash)
 {
-    return limit != 0 && u64_minus(used, limit) > (to->use == SPECIAL_USE_TRASH ? limit / 10 : 0);
+    return limit != 0 && u64_minus(used, limit) > (trash ? limit / 10 : 0);
+}
+
+/* Where no folder is marked as Trash, storage knows it by its name. */
+static enum err may_be_trash(struct imap_session *s, const struct account_ref *owner, const char *name,
+                             struct arena *arena, bool *out)
+{
+    struct folder folder;
+    TRY(folders_find_named(s->cfg->backend, owner, name, arena, &folder));
+    if (folder.use == SPECIAL_USE_TRASH) {
+        *out = true;
+        return OK;
+    }
+    enum err e = folders_find_use(s->cfg->backend, owner, SPECIAL_USE_TRASH, arena, &folder);
+    *out = e == ERR_NOTFOUND;
+    if (e == ERR_NOTFOUND) {
+        return OK;
+    }
+    return e;
 }
 
 /* Storage tells a guest neither the quota nor the special use, so these are read as the owner. */
@@ -120,7 +138,7 @@ enum err imap_quota_check_room(struct imap_session *s, const struct imap_locatio
     struct account_ref owner = *to->account;
     const Pb__ReadAccountResult *account;
     Pb__MailboxInfo *info;
-    struct folder folder;
+    bool trash = false;
     SCOPED_ARENA(arena, IMAP_ARENA_BYTES_MAX);
     owner.actor = NULL;
     TRY(imap_mailbox_info(s, to, RIGHT_INSERT, &arena, &info));
@@ -129,10 +147,9 @@ enum err imap_quota_check_room(struct imap_session *s, const struct imap_locatio
         return OK;
     }
     struct usage after = {.messages = account->used_messages, .bytes = account->used_bytes};
-    TRY(folders_find_named(s->cfg->backend, &owner, to->name, &arena, &folder));
+    TRY(may_be_trash(s, &owner, to->name, &arena, &trash));
     TRY(add_sizes(s, imap_selected_account(s), s->view->mailbox, uids, &after));
-    if (exceeds(after.messages, account->quota_messages, &folder) ||
-        exceeds(after.bytes, account->quota_bytes, &folder)) {
+    if (exceeds(after.messages, account->quota_messages, trash) || exceeds(after.bytes, account->quota_bytes, trash)) {
         return ERR_QUOTA;
     }
     return OK;

@@ -14,7 +14,7 @@ extern "C" {
 MUST_CHECK enum err imap_quota_read(struct imap_session *s, struct arena *arena, const Pb__ReadAccountResult **out);
 /* "* QUOTA "" (STORAGE 10 512)" CRLF */
 void imap_out_quota(struct imap_out *o, const Pb__ReadAccountResult *account);
-/* ERR_QUOTA: these messages of the selected mailbox cannot all fit into another account. Storage still checks each
+/* ERR_QUOTA: these messages of the selected mailbox cannot all fit into the account of `to`. Storage still checks each
  * step. A guest who may not insert there is refused as by COPY. */
 MUST_CHECK enum err imap_quota_check_room(struct imap_session *s, const struct imap_location *to,
                                           const struct uidset *uids);

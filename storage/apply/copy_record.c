@@ -1,5 +1,6 @@
 #include "storage/apply/copy_record.h"
 
+#include "proto/base/scope.h"
 #include "storage/apply/rows.h"
 
 #define HEAD_BYTES 24
@@ -139,6 +140,47 @@ static enum err take_last(struct copy_record *r, struct uidset *out)
     return OK;
 }
 
+/* The MODSEQ at which the first copy was made that the next step would remove. ERR_NOTFOUND: it removes none. */
+static enum err first_copy_modseq(struct op_context *ox, struct op_account *a, const struct copy_record *r,
+                                  uint64_t *out)
+{
+    struct copy_record rest = *r;
+    struct op_mailbox *to;
+    struct message_row row;
+    uint32_t uid;
+    SCOPED_UIDSET(uids);
+    SCOPED(message_walk_close) struct message_walk walk = {.next = 0};
+    TRY(op_mailbox(ox, a, r->mailbox, &to));
+    TRY(take_last(&rest, &uids));
+    TRY(message_walk_open(&walk, &ox->store, a->id, to->id, &uids, 1));
+    TRY(message_walk_next(&walk, &uid, &row));
+    *out = row.created_modseq;
+    return OK;
+}
+
+enum err copy_undo_check(struct op_context *ox, struct op_account *a, const struct copy_record *r, uint64_t source,
+                         const struct uidset *originals)
+{
+    struct op_mailbox *from = NULL;
+    uint64_t since = 0;
+    SCOPED_UIDSET(expunged);
+    SCOPED_UIDSET(lost);
+    enum err e = first_copy_modseq(ox, a, r, &since);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    TRY(store_optional(op_mailbox(ox, a, source, &from)));
+    if (from == NULL || since < from->row.expunge_floor) {
+        return ERR_STALE;
+    }
+    TRY(history_read(&ox->store, a->id, from->id, since, from->row.modseq, &expunged));
+    TRY(uidset_intersect(&lost, &expunged, originals));
+    if (lost.n > 0) {
+        return ERR_STALE;
+    }
+    return OK;
+}
+
 static enum err remove_copies(struct op_context *ox, struct op_mailbox *m, const struct uidset *uids,
                               struct uidset *removed)
 {
@@ -176,6 +218,9 @@ enum err copy_undo_step(struct op_context *ox, struct op_account *a, const uint8
     }
     ox->changed = true;
     r->undoing = 1;
+    if (ox->head.level >= LEVEL_COPY_STEPS) {
+        r->entry_ms = ox->head.entry_ms;
+    }
     if (r->n == 0) {
         return copy_record_del(&ox->store, a->id, id);
     }

@@ -1,7 +1,10 @@
 /* The durable record of a COPY in several steps (RFC 3501, 6.4.7: all or nothing). Each step adds the UIDs it made; the
- * last one deletes the record. An undo, or ten minutes without a step (OpPurge), turns the record to undoing: then
- * steps are refused, and what was made is removed again, 1,000 messages an entry, until nothing is left and the record
- * goes. Rows: SHARD_COPIES account copy-id. */
+ * last one deletes the record. An undo turns the record to undoing: then steps are refused, and what was made is
+ * removed again, 1,000 messages an entry, until nothing is left and the record goes.
+ *
+ * After ten minutes without an entry OpPurge deletes the record, and the copies stay: users have seen them. Below
+ * LEVEL_COPY_STEPS it undoes the copy instead, and also goes on with an undo that has begun.
+ * Rows: SHARD_COPIES account copy-id. */
 #ifndef STORAGE_APPLY_COPY_RECORD_H
 #define STORAGE_APPLY_COPY_RECORD_H
 
@@ -20,7 +23,7 @@ struct copy_run {
 };
 
 struct copy_record {
-    uint64_t entry_ms; /* of the last step */
+    uint64_t entry_ms; /* of the last step, also of undoing */
     uint32_t mailbox;  /* destination */
     uint32_t undoing;
     uint32_t n;
@@ -35,10 +38,11 @@ MUST_CHECK enum err copy_record_put(const struct store *s, struct account_id a, 
                                     const struct copy_record *r);
 MUST_CHECK enum err copy_record_del(const struct store *s, struct account_id a, const uint8_t id[16]);
 MUST_CHECK enum err copy_record_decode(struct slice value, struct copy_record *out);
-/* Is it time for OpPurge to undo it? */
-static inline bool copy_record_due(const struct copy_record *r, uint64_t now_ms)
+/* Is it time for an OpPurge of this level to end it? */
+static inline bool copy_record_due(const struct copy_record *r, uint64_t now_ms, uint8_t level)
 {
-    return r->undoing != 0 || (now_ms > r->entry_ms && now_ms - r->entry_ms > COPY_IDLE_MS);
+    return (r->undoing != 0 && level < LEVEL_COPY_STEPS) ||
+           (now_ms > r->entry_ms && now_ms - r->entry_ms > COPY_IDLE_MS);
 }
 
 /* What a step of a COPY knows of the whole. */
@@ -60,6 +64,10 @@ MUST_CHECK enum err copy_step_commit(struct op_context *ox, struct copy_step *s,
 /* The next step is under way, and takes long: the copy does not count as idle. */
 MUST_CHECK enum err copy_step_touch(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id);
 
+/* For prepare. ERR_STALE: the source is deleted, or has lost a message with one of these UIDs since the copies were
+ * made that the next step of undoing would remove. One of them may be the only one left. */
+MUST_CHECK enum err copy_undo_check(struct op_context *ox, struct op_account *a, const struct copy_record *r,
+                                    uint64_t source, const struct uidset *originals);
 /* One step of undoing, in commit: removes up to OP_UIDS_MAX messages, the latest first, and puts or deletes the record.
  * removed gets their UIDs. */
 MUST_CHECK enum err copy_undo_step(struct op_context *ox, struct op_account *a, const uint8_t id[16],

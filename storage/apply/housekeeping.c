@@ -195,7 +195,7 @@ static enum err check_copy(struct due *d, struct slice rest, struct slice value)
         return ERR_CORRUPT;
     }
     TRY(copy_record_decode(value, &record));
-    if (!copy_record_due(&record, d->wall_ms)) {
+    if (!copy_record_due(&record, d->wall_ms, d->level)) {
         return OK;
     }
     enum err e = account_get_live(&d->store, (struct account_id){get_be64(rest.p)}, &row);

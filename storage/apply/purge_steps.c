@@ -414,7 +414,7 @@ struct copy_found {
     struct copy_record record;
 };
 
-/* Takes a copy that has to be undone. Copies of a removed account go with it. */
+/* Takes a copy that was given up. Copies of a removed account go with it. */
 static enum err take_copy(struct op_context *ox, struct slice rest, struct slice value, struct copy_found *out)
 {
     struct account_row row;
@@ -422,7 +422,7 @@ static enum err take_copy(struct op_context *ox, struct slice rest, struct slice
         return ERR_CORRUPT;
     }
     TRY(copy_record_decode(value, &out->record));
-    if (!copy_record_due(&out->record, ox->head.entry_ms)) {
+    if (!copy_record_due(&out->record, ox->head.entry_ms, ox->head.level)) {
         return OK;
     }
     struct account_id a = {get_be64(rest.p)};
@@ -438,7 +438,7 @@ static enum err take_copy(struct op_context *ox, struct slice rest, struct slice
     return OK;
 }
 
-/* The first copy that has to be undone; account 0 when there is none. */
+/* The first copy that was given up; account 0 when there is none. */
 static enum err find_copy(struct op_context *ox, struct copy_found *out)
 {
     struct key prefix;
@@ -457,7 +457,7 @@ static enum err find_copy(struct op_context *ox, struct copy_found *out)
     return OK;
 }
 
-static enum err undo_copy(struct op_context *ox)
+static enum err end_copy(struct op_context *ox)
 {
     struct op_account *a;
     struct copy_found *found = arena_zalloc(ox->arena, sizeof(*found));
@@ -467,6 +467,10 @@ static enum err undo_copy(struct op_context *ox)
     TRY(find_copy(ox, found));
     if (found->account == 0) {
         return OK;
+    }
+    if (ox->head.level >= LEVEL_COPY_STEPS) {
+        ox->changed = true;
+        return copy_record_del(&ox->store, (struct account_id){found->account}, found->id);
     }
     TRY(op_account(ox, found->account, &a));
     return copy_undo_step(ox, a, found->id, &found->record, op_set(ox));
@@ -478,7 +482,7 @@ enum err purge_shard(struct op_context *ox)
     size_t killed;
     TRY(op_account_any(ox, 0, &shard));
     TRY(kill_staged(ox, 0, &killed));
-    TRY(undo_copy(ox));
+    TRY(end_copy(ox));
     TRY(pending_expire(ox));
     shard->dirty = shard->dirty || dedupe_expiry_due(&shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT);
     return dedupe_expire(&ox->store, shard->id, &shard->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX);

@@ -1,14 +1,23 @@
 #!/usr/bin/env python3
-"""COPY and MOVE between accounts, and Sieve scripts that file into a share."""
-# Covers: storage/apply storage/node/jobs frontend/backend
+"""COPY and MOVE between accounts and in steps, and Sieve scripts that file into a share."""
+# Covers: storage/apply storage/node/jobs frontend/backend frontend/imap frontend/imap/cmd
 
 import concurrent.futures
+import contextlib
+import glob
+import itertools
 import os
 import re
 from collections import Counter
 
 import case
+import pillarbox
+import rpc_proxy
+import wire
 from queue_case import eventually
+
+CROSS_COPY_START = 75  # proto/rpc/method.h
+NUMBERS = itertools.count()
 
 
 def message(subject, body=b"Hello.\r\n"):
@@ -143,6 +152,167 @@ class Copies(Pair):
         self.server.restart()
         eventually(lambda: self.subjects(self.guest, "INBOX") == ["2"], "the end of the move")
         self.assertEqual(self.subjects(self.owner, "INBOX"), ["0", "1"])
+
+
+class InSteps(Pair):
+    """A proxy before storage holds back one request of a COPY or MOVE of 2,560 messages from INBOX."""
+
+    settings = {**case.NO_WARNINGS, "storage.undelete_retention": "1 h"}
+    COUNT = 2560
+    COPY, MOVE = 52, 53  # proto/rpc/method.h
+    THIRD_STEP = b"\x1a\x05\x01\xd1\x0f\xaf\x04"  # the field with the UIDs 2001:2560
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = pillarbox.Server(cls.settings, split=True)
+        cls.proxy = rpc_proxy.Proxy(int(cls.server.rpc.rsplit(":", 1)[1]))
+        cls.addClassCleanup(cls.proxy.stop)
+        cls.server.settings["frontend.storage"] = f"tcp://127.0.0.1:{cls.proxy.port}"
+        cls.server.start()
+        cls.server.add_domain()
+
+    def setUp(self):
+        self.user = self.empty_guest()
+        self.copier = self.filled(self.user, 5)
+        for _ in range(9):
+            self.copier.must("COPY 1:* INBOX")
+        self.other = self.wire_imap(self.user, "INBOX")
+
+    def count(self, folder, user=None):
+        return int(self.wire_imap(user or self.user).must(f"STATUS {folder} (MESSAGES)")[0].split()[-1][:-1])
+
+    def before_third_step(self, command="COPY 1:* Archive", method=COPY):
+        return self.proxy.holding(method, self.THIRD_STEP, lambda: self.copier.send(f"c {command}\r\n".encode()))
+
+    def use_up_quota(self, user=None):
+        self.server.ctl("user", "quota", user or self.user, "0", "1")
+
+    def expunge(self, uids):
+        self.other.must(f"UID STORE {uids} +FLAGS.SILENT (\\Deleted)")
+        self.other.must("EXPUNGE")
+
+    def answer(self):
+        """The tagged reply's status and code, or BYE if the session ends without one."""
+        try:
+            while (words := self.copier.line().decode().split())[:2] != ["*", "BYE"]:
+                if words[0] == "c":
+                    return " ".join(words[1:3])
+            self.fail(self.copier.line())
+        except wire.Closed:
+            return words[1]
+
+    def restart(self, **settings):
+        self.server.kill9()
+        self.server.settings.update(settings)
+        self.server.restart()
+
+
+class Failures(InSteps):
+    def test_a_copy_that_cannot_fit_shows_nothing(self):
+        self.server.ctl("user", "quota", self.user, "0", str(2 * self.COUNT - 1))
+        self.assertEqual(self.refusal(self.copier, "COPY 1:* Archive"), "[OVERQUOTA]")
+        self.assertIn(b"(UIDNEXT 1)", self.other.must("STATUS Archive (UIDNEXT)")[0])
+        for command in "DELETE Trash", "CREATE Bin":  # known by its name, it takes a tenth more
+            self.other.must(command)
+        self.copier.must("COPY 1:* Bin")
+
+    def test_a_refused_copy_is_undone_before_its_answer(self):
+        self.copier.must("STORE 7 +FLAGS (\\Deleted)")
+        with self.before_third_step():
+            self.assertEqual(self.count("Archive"), 2000)
+            self.other.must("UID MOVE 2001 Trash")
+            self.other.must("SELECT Archive")
+            self.other.must("UID MOVE 1 Trash")
+            self.use_up_quota()
+        self.assertEqual((self.answer(), self.count("Archive")), ("NO [OVERQUOTA]", 0))
+
+    def test_a_destination_that_is_renamed_or_deleted_keeps_nothing(self):
+        with self.before_third_step():
+            self.other.must("RENAME Archive Old")
+        self.assertEqual((self.answer(), self.count("Old")), ("NO [TRYCREATE]", 0))
+        with self.before_third_step("COPY 1:* Old"):
+            self.other.must("DELETE Old")
+        self.assertEqual((self.answer(), self.count("INBOX")), ("NO [TRYCREATE]", self.COUNT))
+
+    def test_the_copies_stay_if_an_original_is_marked_as_deleted(self):
+        with self.before_third_step():
+            self.other.must("STORE 1 +FLAGS (\\Deleted)")
+            self.use_up_quota()
+        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+        self.server.await_log(f"imap.copy_incomplete.*{self.user}")
+
+    def test_the_copies_stay_if_an_original_is_expunged_while_the_undo_is_on_its_way(self):
+        with contextlib.ExitStack() as step:
+            step.enter_context(self.before_third_step())
+            self.use_up_quota()
+            with self.proxy.holding(self.COPY, b"", step.close):
+                self.expunge("1:2000")
+        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+
+    def test_the_copies_stay_if_the_source_is_deleted(self):
+        self.other.must("RENAME INBOX Source")
+        self.copier = self.wire_imap(self.user, "Source")
+        with self.before_third_step():
+            self.other.must("DELETE Source")
+        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+
+    def test_the_copies_in_a_share_stay_if_an_original_is_expunged(self):
+        owner = self.new_user("sharer")
+        self.server.ctl("share", "add", owner, self.user, "--all", "--rights", "write")
+        second_step = b"\x22\x04\x01\xe9\x07\x00"  # of OpCrossCopyStart: the UID 1001
+        for first, answer, left in (None, "NO [OVERQUOTA]", 0), (1, "BYE", 1000):
+            self.server.ctl("user", "quota", owner, "0", "0")
+            command = f'c COPY 1:1001 "Other Users/{owner}/Archive"\r\n'.encode()
+            with self.proxy.holding(CROSS_COPY_START, second_step, lambda: self.copier.send(command)):
+                self.use_up_quota(owner)
+                if first:
+                    self.expunge(first)
+            self.assertEqual((self.answer(), self.count("Archive", owner)), (answer, left))
+
+    def test_a_copy_goes_on_without_its_client(self):
+        with self.before_third_step():
+            self.copier.close()
+        eventually(lambda: self.count("Archive") == self.COUNT, "the last step")
+
+    def test_a_refused_move_has_told_what_it_has_moved(self):
+        with self.before_third_step("MOVE 1:* Archive", self.MOVE):
+            self.other.must("RENAME Archive Old")
+        status, _, lines = self.copier.finish(b"c")
+        self.assertRegex(lines[0], rb"COPYUID \d+ 1:2000 1:2000")
+        self.assertEqual((status, lines.count(b"* 1 EXPUNGE"), self.count("Old"), self.count("INBOX")), ("NO", 2000, 2000, 560))
+
+
+class Crashes(InSteps):
+    settings = {**InSteps.settings, "cluster.level_max": "9"}
+
+    def purges_pass(self):
+        """The shard's purges have run to their end once when the messages of a second deleted folder are listed."""
+        c = self.wire_imap(self.user)
+        for _ in range(2):
+            name = f"Gone{next(NUMBERS)}"
+            c.must(f"CREATE {name}")
+            c.append(name, message(name))
+            c.must(f"DELETE {name}")
+            eventually(lambda: name in self.server.ctl("deleted", "list", self.user).stdout, "a purge")
+
+    def test_a_copy_that_a_crash_or_an_outage_has_cut_keeps_what_it_has_shown(self):
+        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        if not library:
+            self.skipTest("not installed: libfaketime")
+        self.server.environment = {"LD_PRELOAD": library[0], "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        for minutes, folder, level in (25, "Archive", "9"), (50, "Sent", "10"):
+            with self.before_third_step(f"COPY 1:* {folder}"):
+                self.server.environment["FAKETIME"] = f"+{minutes}m"
+                self.restart(**{"cluster.level_max": level})
+            self.purges_pass()
+            self.assertEqual(self.count(folder), 2000)
+            self.copier = self.wire_imap(self.user, "INBOX")
+
+        self.restart(**{"frontend.rpc_timeout": "5 s"})
+        self.copier = self.wire_imap(self.user, "INBOX")
+        with self.before_third_step("COPY 1:* Drafts"):
+            self.assertEqual((self.answer(), self.count("Drafts")), ("BYE", 2000))
 
 
 class Scripts(Pair):

@@ -1,6 +1,9 @@
-#include "frontend/imap/imap_copy.h"
+#include "frontend/imap/imap_copy_undo.h"
 #include "frontend/imap/imap_sieve_event.h"
 #include "frontend/imap/imap_junk.h"
+#include "frontend/imap/imap_quota.h"
+#include "frontend/imap/imap_select.h"
+#include "proto/base/log.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -22,20 +25,42 @@ static enum err copy_steps(struct imap_session *s, struct copy_request req, cons
     return OK;
 }
 
-/* RFC 3501, 6.4.7: COPY copies all or nothing. Up to OP_UIDS_MAX messages are one commit. More are copied in steps
- * under one id, which are undone if one fails. */
-static enum err copy_all(struct imap_session *s, struct copy_request req, const struct uidset *uids,
-                         struct imap_copied *copied)
+/* A NO would say that the destination is as it was. So the command gets no answer, as after a crash. */
+static void end_incomplete(struct imap_session *s, struct imap_command *cmd, const struct imap_failed_copy *c,
+                           enum err why)
+{
+    log_warn("imap.copy_incomplete", "a COPY has failed, and its copies stay", LOG_STR("user", s->account.name),
+             LOG_STR("mailbox", c->req.folder), LOG_U64("messages", uidset_count(&c->copied->dest)),
+             LOG_STR("step", err_text(c->error)), LOG_STR("ip", conn_peer_ip(s->conn)),
+             LOG_U64("conn", conn_id(s->conn)), LOG_ERR(why));
+    imap_bye(s, "[UNAVAILABLE] The COPY is incomplete: some of the messages may be in the destination", "unavailable");
+    cmd->reply = (struct imap_reply){.status = IMAP_STATUS_NO, .silent = true};
+}
+
+/* RFC 3501, 6.4.7: COPY copies all or nothing. More than OP_UIDS_MAX messages are copied in steps under one id, which
+ * are undone if one fails. The quota is checked first, so that the usual refusal shows no copies at all. */
+static enum err copy_large(struct imap_session *s, struct imap_command *cmd, struct copy_request req,
+                           const struct uidset *uids, struct imap_copied *copied)
 {
     const struct u128 id = rng_u128(rng_system());
-    if (uidset_count(uids) > OP_UIDS_MAX) {
-        req.copy_id = &id;
+    const Pb__MailboxInfo *source;
+    req.copy_id = &id;
+    enum err e = imap_selected_info(s, cmd->arena, &source);
+    if (e == ERR_NOTFOUND) { /* no reason for TRYCREATE */
+        return ERR_STALE;
     }
-    enum err e = copy_steps(s, req, uids, copied);
-    if (e != OK && req.copy_id != NULL) {
-        copy_undo(s->cfg->backend, &req);
+    TRY(e);
+    TRY(imap_quota_check_room(s, &(struct imap_location){req.to, req.folder}, uids));
+    struct imap_failed_copy failed = {.req = req, .copied = copied, .source_modseq = source->highestmodseq};
+    failed.error = copy_steps(s, req, uids, copied);
+    if (failed.error == OK) {
+        return OK;
     }
-    return e;
+    e = imap_copy_undo(s, &failed);
+    if (e != OK) {
+        end_incomplete(s, cmd, &failed, e);
+    }
+    return failed.error;
 }
 
 static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, const struct uidset *uids)
@@ -44,7 +69,11 @@ static enum err copy_messages(struct imap_session *s, struct imap_command *cmd, 
     SCOPED(imap_copied_fini) struct imap_copied copied = {0};
     struct copy_request req;
     TRY(imap_copy_request(s, cmd, &req));
-    TRY(copy_all(s, req, uids, &copied));
+    if (uidset_count(uids) > OP_UIDS_MAX) {
+        TRY(copy_large(s, cmd, req, uids, &copied));
+    } else {
+        TRY(copy_steps(s, req, uids, &copied));
+    }
     imap_junk_copied(s, &(struct imap_location){req.to, req.folder}, &copied);
     imap_sieve_event_copied(s, &copied);
     s->dirty = s->dirty || uidset_count(&copied.source) < uidset_count(uids); /* others have expunged some */

@@ -1,7 +1,7 @@
 /* OpCopy. Without copy_id the copy is one atomic step. With copy_id it is a step of a larger copy (copy_record.h):
- * `last` completes that, `undo` removes what was copied so far, up to 1,000 messages an entry (dest_uids names them;
- * OpPurge removes the rest). ERR_NOTFOUND (destination), ERR_STALE (source; or the copy is being undone), ERR_QUOTA,
- * ERR_LIMIT, ERR_INVAL. */
+ * `last` completes that, `undo` removes what was copied so far, up to 1,000 messages an entry (dest_uids names them).
+ * An undo that names the source and the originals is refused if one of these has gone. ERR_NOTFOUND (destination),
+ * ERR_STALE (source; or the copy is being undone), ERR_QUOTA, ERR_LIMIT, ERR_INVAL. */
 #include "storage/apply/copy_record.h"
 #include "storage/apply/copying.h"
 #include "storage/apply/remote_op.h"
@@ -12,6 +12,19 @@ struct plan {
     struct copy_step step;
 };
 
+static enum err undo_prepare(struct op_context *ox, const Pb__OpCopy *req, const struct plan *p)
+{
+    struct uidset *originals;
+    if (p->step.id == NULL) {
+        return ERR_INVAL;
+    }
+    if (!p->step.recorded || req->mailbox == 0 || req->uids.len == 0 || ox->head.level < LEVEL_COPY_STEPS) {
+        return OK;
+    }
+    TRY(op_uids(ox, req->uids, &originals));
+    return copy_undo_check(ox, p->account, &p->step.record, req->mailbox, originals);
+}
+
 static enum err copy_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpCopy *req = request;
@@ -19,7 +32,7 @@ static enum err copy_prepare(struct op_context *ox, const void *request, void *p
     TRY(op_own_account(ox, req->account, &p->account));
     TRY(copy_step_load(ox, p->account->id, req->copy_id, &p->step));
     if (req->undo) {
-        return p->step.id == NULL ? ERR_INVAL : OK;
+        return undo_prepare(ox, req, p);
     }
     TRY(remote_op_guard_mail(ox, p->account));
     TRY(op_copying_plan(ox, p->account, req->mailbox, req->uids, req->to, &p->copying));

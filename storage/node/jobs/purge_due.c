@@ -4,6 +4,7 @@
 #include "proto/base/minmax.h"
 #include "proto/schema/op.pb-c.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/idle_copies.h"
 #include "storage/node/jobs/propose_wait.h"
 
 #define STEPS_MAX 100
@@ -51,6 +52,7 @@ enum err purge_due_run(const struct worker *by, struct shard_id shard, struct pu
         if (!step.due) {
             return OK;
         }
+        TRY(idle_copies_complete(by, shard));
         struct proposal_spec spec = {.shard = shard, .account = {step.op.account}, .method = METHOD_PURGE};
         TRY(propose_op_and_wait(by, &spec, &step.op.base));
     }

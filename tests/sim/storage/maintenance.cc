@@ -383,7 +383,7 @@ void World::end()
     }
 }
 
-/* Ends what clients have begun and left: uploads are deleted after an hour, unfinished copies are undone after ten
+/* Ends what clients have begun and left: uploads are deleted after an hour, unfinished copies are ended after ten
  * minutes. */
 void World::end_unfinished()
 {
@@ -395,7 +395,7 @@ void World::end_unfinished()
     for (const ShardFacts &s : model.shards) {
         EXPECT_TRUE(s.staged.empty()) << "an upload stays";
         for (const auto &[id, a] : s.accounts) {
-            EXPECT_TRUE(!a->live || a->copies.empty()) << "a copy is not undone";
+            EXPECT_TRUE(!a->live || a->copies.empty()) << "a copy's record stays";
         }
     }
     node.check();

@@ -413,7 +413,14 @@ Outcome Model::purge(const Entry &e)
     }
     for (auto &[id, a] : s.accounts) {
         for (auto &[copy_id, c] : a->copies) {
-            if (a->live && (c.undoing || old(c.entry_ms, COPY_MS))) { /* a removed account's go with it */
+            if (!a->live) { /* a removed account's go with it */
+                break;
+            }
+            if (e.level >= 10 && old(c.entry_ms, COPY_MS)) { /* the copies stay */
+                a->copies.erase(std::string(copy_id));
+                return Outcome();
+            }
+            if (e.level < 10 && (c.undoing || old(c.entry_ms, COPY_MS))) {
                 copy_undo(e, *a, std::string(copy_id));
                 return Outcome();
             }

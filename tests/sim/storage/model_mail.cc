@@ -1,5 +1,8 @@
 #include "model.h"
 
+#include <algorithm>
+
+#include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
 namespace mail
@@ -355,6 +358,26 @@ Outcome Model::move(const Entry &e)
     return o;
 }
 
+/* Whether the source has lost one of the originals since the copies were made that an undo would remove next. */
+static bool lacks_original(const Account &a, const Copy &c, const Pb__OpCopy &req)
+{
+    auto there = [&c](uint32_t uid) { return c.to->messages.count(uid) != 0; };
+    auto first = std::find_if(c.made.end() - static_cast<long>(std::min(c.made.size(), MESSAGES)), c.made.end(), there);
+    if (c.to->deleted || first == c.made.end()) {
+        return false;
+    }
+    auto from = std::find_if(a.tree.begin(), a.tree.end(),
+                             [&req](const auto &at) { return at.second != nullptr && at.second->id == req.mailbox; });
+    if (from == a.tree.end()) {
+        return true;
+    }
+    const uint64_t since = c.to->messages.at(*first).created;
+    SCOPED_UIDSET(originals);
+    EXPECT_EQ(uidset_decode(&originals, slice_make(req.uids.data, req.uids.len), SIZE_MAX), OK);
+    return std::any_of(from->second->gone.begin(), from->second->gone.end(),
+                       [&](const auto &gone) { return gone.first > since && uidset_has(&originals, gone.second); });
+}
+
 Outcome Model::copy_undo(const Entry &e, Account &a, const std::string &copy_id)
 {
     Outcome o;
@@ -362,9 +385,8 @@ Outcome Model::copy_undo(const Entry &e, Account &a, const std::string &copy_id)
     if (it == a.copies.end() || e.dry) {
         return o;
     }
-    constexpr size_t STEP = 1000;
     std::vector<uint32_t> &made = it->second.made;
-    size_t keep = made.size() > STEP ? made.size() - STEP : 0;
+    size_t keep = made.size() > MESSAGES ? made.size() - MESSAGES : 0;
     o.mailbox = it->second.to;
     if (o.mailbox->deleted) {
         keep = 0;
@@ -380,6 +402,9 @@ Outcome Model::copy_undo(const Entry &e, Account &a, const std::string &copy_id)
     o.changed = true;
     made.resize(keep);
     it->second.undoing = true;
+    if (e.level >= 10) {
+        it->second.entry_ms = e.entry_ms;
+    }
     if (keep == 0) {
         a.copies.erase(it);
     }
@@ -397,11 +422,16 @@ Outcome Model::copy(const Entry &e)
         o.status = ERR_NOTFOUND;
         return o;
     }
+    auto it = a->copies.find(copy_id);
+    if (req->undo && e.level >= 10 && it != a->copies.end() && req->mailbox != 0 && req->uids.len > 0 &&
+        lacks_original(*a, it->second, *req)) {
+        o.status = ERR_STALE;
+        return o;
+    }
     if (req->undo) {
         return copy_undo(e, *a, copy_id);
     }
     o.status = plan_copy(e, *a, req->mailbox, req->uids, req->to, false, &from, &o.mailbox, &o.uids);
-    auto it = a->copies.find(copy_id);
     bool recorded = !copy_id.empty() && it != a->copies.end();
     if (o.status == OK && recorded && (it->second.undoing || it->second.to != o.mailbox)) {
         o.status = ERR_STALE;

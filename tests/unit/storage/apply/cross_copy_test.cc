@@ -401,8 +401,7 @@ TEST_F(CrossCopies, a_step_is_refused_when_the_earlier_ones_were_undone)
     last.opening.continues = last.opening.last = true;
     ASSERT_EQ(OK, first.begin(uids({1})));
     ASSERT_EQ(OK, first.finish());
-    two.now_ms += COPY_IDLE_MS + 1;
-    two.purge_all();
+    ASSERT_EQ(OK, two.copy(kBob, 0, "", "", copy_id, false, true).status);
     ASSERT_EQ(OK, last.begin(uids({2})));
     EXPECT_EQ(ERR_STALE, last.finish());
     expect_untouched();

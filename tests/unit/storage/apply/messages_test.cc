@@ -435,7 +435,48 @@ TEST_F(Messages, a_copy_that_fails_is_taken_back)
     EXPECT_EQ(2u, count("Sent"));
 }
 
-TEST_F(Messages, a_copy_that_nobody_finishes_is_taken_back_by_purge)
+TEST_F(Messages, a_copy_that_nobody_finishes_or_undoes_to_its_end_keeps_its_messages)
+{
+    fill_large(1500);
+    const std::string left(16, 'l');
+    const std::string undone(16, 'u');
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, 1000), "Sent", left).status); /* at an older level */
+    s.level = LEVEL_COPY_STEPS;
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, 1000), "Archive", undone).status);
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1001, 1500), "Archive", undone).status);
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, "", "Archive", undone, false, true).status);
+    EXPECT_EQ(0, s.purge_all()); /* the undo may go on */
+    s.now_ms += 700000;
+    s.purge_all();
+    EXPECT_EQ(1000u, count("Sent"));
+    EXPECT_EQ(500u, count("Archive"));
+    for (const auto &row : s.state()) {
+        EXPECT_NE('c', row.first[0]);
+    }
+}
+
+TEST_F(Messages, an_undo_is_refused_when_an_original_has_gone_since_it_was_copied)
+{
+    fill(4);
+    s.level = LEVEL_COPY_STEPS;
+    const std::string id(16, 'i');
+    auto undo = [&](uint64_t source) { return s.copy(kAlice, source, uid_range(1, 3), "", id, false, true).status; };
+    ASSERT_EQ(OK, s.move(kAlice, inbox, uids({2}), "Trash").status);
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, 3), "Sent", id).status);
+    ASSERT_EQ(OK, s.move(kAlice, inbox, uids({4}), "Trash").status);
+    EXPECT_EQ(OK, undo(inbox));
+    EXPECT_EQ(0u, count("Sent"));
+
+    ASSERT_EQ(OK, s.copy(kAlice, inbox, uid_range(1, 3), "Sent", id).status);
+    ASSERT_EQ(OK, s.move(kAlice, inbox, uids({3}), "Trash").status);
+    EXPECT_EQ(ERR_STALE, undo(inbox));
+    EXPECT_EQ(ERR_STALE, undo(999)); /* no such source */
+    EXPECT_EQ(2u, count("Sent"));
+    s.level = LEVEL_COPY_STEPS - 1; /* older nodes do not look */
+    EXPECT_EQ(OK, undo(inbox));
+}
+
+TEST_F(Messages, at_older_levels_a_copy_that_nobody_finishes_is_taken_back_by_purge)
 {
     fill_large(1200);
     std::string id(16, 'i');
