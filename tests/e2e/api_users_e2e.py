@@ -9,6 +9,7 @@ import imaplib
 import itertools
 import json
 import os
+import re
 import signal
 import sys
 import time
@@ -449,6 +450,33 @@ class Apply(TenantCase):
         eventually(lambda: {line["verb"] for line in own.items("/audit?subject=bob@acme.test")} >= verbs, "lines that say what was done")
         self.assertEqual(own.post("/apply?prune=true", {"tenant": "acme"})["kept"], 4)
         self.assertEqual(own.post("/apply", {"tenant": "acme", "users": []})["changes"], [])
+
+    def test_addresses_that_both_documents_have_take_mail_after_every_write(self):
+        first = {"tenant": "@", "domains": [{"domain": "@.test", "no_dkim": True}], "users": [{"user": "old%@.test"}],
+                 "aliases": [{"alias": "info%@.test", "targets": ["old%@.test"]}, {"alias": "%@.test", "targets": ["old%@.test"]}]}
+        second = {**first, "users": [{"user": "new%@.test"}],
+                  "aliases": [{"alias": "info%@.test", "targets": ["desk%@.test"]}, {"alias": "desk%@.test", "targets": ["new%@.test"]}]}
+        for n in range(1, 20):
+            before, after = (json.dumps(d).replace("@", f"step{n}").replace("%", "@") for d in (first, second))
+            self.provider.post("/apply", before.encode())
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+                done = self.server.ctl("apply", "-", "--write", "--prune", stdin=after, check=False)
+            client = self.lmtp()
+            for name in "info", "desk":
+                self.assertEqual(client.sendmail("", [f"{name}@step{n}.test"], b"Subject: a\r\n\r\n"), {})
+            if done.returncode == 0:
+                break
+        self.assertEqual((done.returncode, n > 7), (0, True))
+
+    def test_an_address_passes_between_a_user_and_an_alias_in_one_go(self):
+        own = self.tenant("turns", "turns.test")
+        a, b, c, d = (f"{name}@turns.test" for name in "abcd")
+
+        def document(users, alias):
+            return {"tenant": "turns", "users": [{"user": u} for u in users], "aliases": [{"alias": alias, "targets": ["x@far.test"]}]}
+        own.post("/apply", document([a, c], b))
+        lines = self.writes(lambda: own.post("/apply?prune=true", document([b, d], a)))
+        self.assertEqual([found[0] for line in lines if (found := re.search(r"\w@turns.test", line))], [d, c, a, a, b, b])
 
     def test_a_bad_document_changes_nothing(self):
         own = self.tenant("own", "own.test", users=3)
