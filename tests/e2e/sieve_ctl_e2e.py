@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import time
 from typing import Any
+from unittest import mock
 
 import case
 import pillarbox
@@ -246,6 +247,29 @@ class SieveCtl(QueueCase):
         self.assertEqual([a["action"] for a in said["actions"]], ["keep"])
 
     # --- backups ---
+
+    def test_a_restore_that_is_killed_at_any_write_is_finished_by_the_next(self) -> None:
+        user = self.new_user("cut")
+        self.deliver(user, PLAIN)
+        c = self.wire_imap(user)
+        for folder in "Archive", "Drafts", "Junk", "Sent", "Trash":
+            c.must(f"DELETE {folder}")
+        for name in "last", "active":
+            self.install(user, b"keep;", name)
+        backup = os.path.join(self.server.folder, "before")
+        self.server.ctl("backup", backup)
+        scripts = self.managesieve(user)
+        restore = "restore", "--from", backup, "--account", user, "--prefix", "Back"
+        for n in range(1, 20):
+            for command in ("SETACTIVE", ""), ("DELETESCRIPT", "active"), ("DELETESCRIPT", "last"):
+                scripts.must(*command)
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+                killed = self.server.ctl(*restore, check=False).returncode != 0
+            self.server.ctl(*restore)
+            self.assertEqual(self.names(user), ["active*", "last"])
+            if not killed:
+                break
+        self.assertEqual((killed, self.counts(user)), (False, {"INBOX": 1, "Back/INBOX": 1}))
 
     def test_scripts_come_back_from_a_backup(self) -> None:
         user, other = self.new_user("saved"), self.new_user("auditor")
