@@ -111,6 +111,22 @@ class Renames(Accounts):
         self.assertIn("no such domain", self.fails(1, "domain", "rename", "far.test", "near.test"))
         self.assertIn("same domain", self.fails(1, "domain", "rename", "example.test", "Example.TEST"))
 
+    def test_a_user_rename_that_is_killed_at_any_write_takes_mail_and_can_be_finished(self):
+        for n in range(1, 10):
+            old, alias = self.new_user(f"before{n}"), f"list{n}@example.test"
+            new = self.inherit(old, f"after{n}@example.test")
+            self.ctl("alias", "add", alias, old)
+            killed = self.killed_at_write(n, "user", "rename", old, new)
+            for address in old, alias:
+                self.deliver(address, MESSAGE)
+            if killed:
+                self.ctl("user", "rename", old, new)
+            self.stored(new, 2)
+            self.assertEqual(self.aliases("example.test")[alias], [new])
+            if not killed:
+                break
+        self.assertEqual((killed, n), (False, 4))
+
     def test_a_renamed_account_can_move(self):
         new = self.inherit(self.new_user("mover"), "moved@example.test")
         self.assertTrue(self.killed_at_write(2, "user", "rename", "mover@example.test", new), "only the directory knows")
@@ -258,6 +274,24 @@ class Removals(Accounts):
                 done = list(pool.map(lambda name: self.server.ctl("user", "restore", names[0], "--as", name, check=False), names))
                 user, = (name for name, r in zip(names, done) if r.returncode == 0)
                 self.assertEqual([x for x in self.names("example.test") if x.startswith("race")], [user])
+
+    def test_a_removal_that_is_cut_short_defers_mail_and_leaves_the_address_taken(self):
+        user = self.new_user("going")
+        self.assertTrue(self.killed_at_write(2, "user", "remove", user), "the name is left")
+        self.assertRegex(transact(self.smtp(), "", [user], MESSAGE), "^451 ")
+        self.assertEqual(self.server.ctl("user", "add", user, stdin="password\n", check=False).returncode, 1)
+        self.ctl("user", "remove", user)
+        self.new_user("going")
+
+    def test_a_new_user_does_not_get_the_forward_of_a_name_without_an_account(self):
+        """An interrupted removal leaves that, once the account's row has been purged."""
+        user = "heir@example.test"
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
+            self.server.ctl("user", "add", user, stdin="password\n", check=False)
+        self.ctl("alias", "add", "--forward", user, "former@far.test")
+        self.assertEqual(self.server.ctl("user", "add", user, stdin="password\n", check=False).returncode, 1)
+        self.ctl("user", "remove", user)
+        self.assertNotIn(self.new_user("heir"), self.aliases("example.test"))
 
     def test_a_removal_or_restore_that_is_killed_at_any_write_can_be_repeated(self):
         user = self.new_user("cut")

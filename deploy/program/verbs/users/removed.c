@@ -4,6 +4,7 @@
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/tenants/tenant.h"
+#include "deploy/program/verbs/users/account.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 
@@ -100,6 +101,22 @@ static enum err settings_save(struct verb *v, const char *name, Pb__UserDirector
             d->settings[d->n_settings++] = setting;
         }
     }
+    return OK;
+}
+
+/* The directory is read first: what it has while the account is missing was not set for a new one. */
+enum err verb_removed_is_unfinished(struct verb *v, const char *name, struct shard_id shard, struct account_id account,
+                                    bool *out)
+{
+    Pb__Setting *settings[USER_KINDS_MAX];
+    Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
+    struct verb_targets forward;
+    const Pb__ReadAccountResult *row = NULL;
+    d.settings = settings;
+    TRY(settings_save(v, name, &d));
+    TRY(verb_alias_get(v, name, &forward));
+    TRY(store_optional(verb_account_read(v, shard, account, &row)));
+    *out = row == NULL && d.n_settings + forward.n > 0;
     return OK;
 }
 

@@ -12,6 +12,10 @@ typedef enum err (*verb_removed_visit)(struct verb *v, struct shard_id shard, co
 MUST_CHECK enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user);
 /* Whether this one is kept. */
 MUST_CHECK enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out);
+/* Whether the directory has a forward or settings for a name whose account is gone, as an interrupted removal leaves.
+ */
+MUST_CHECK enum err verb_removed_is_unfinished(struct verb *v, const char *name, struct shard_id shard,
+                                               struct account_id account, bool *out);
 
 /* Packs the forward and the settings of a user, for OpAccountRemove; in the arena. */
 MUST_CHECK enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufCBinaryData *out);
