@@ -350,17 +350,17 @@ def only_a_nodes_certificate_joins():
 def joins_a_cluster_of_the_older_program():
     program, why = older.build()
     if program is None:
-        print(f"at level 8, but without the older program: {why}")
+        print(f"at level {older.LEVEL}, but without the older program: {why}")
     with site(nodes=3, seeds=3) as s:
         a, b, c = s.nodes
-        s.settings["cluster.level_max"] = 8
+        s.settings["cluster.level_max"] = older.LEVEL
         a.start(program, start="found"), b.start(), c.start()
         s.whole(a, b, c)
         lost = c.id()
         c.lose()
         c.start()
         s.whole(a, b, c)
-        assert a.states()[lost] == "removed" and c.id() == "4" and int(a.identity()["level"]) == 8
+        assert a.states()[lost] == "removed" and c.id() == "4" and int(a.identity()["level"]) == older.LEVEL
 
 
 def says_which_key_is_missing():

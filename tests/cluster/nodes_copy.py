@@ -128,7 +128,7 @@ def a_sole_node_keeps_its_log_for_backups():
 
 def older_programs_take_part():
     """An older source is upgraded during its copy, and then copies to an older receiver."""
-    program, why = older.build()
+    program, why = older.build(8)
     if program is None:
         skip(why)
     with Pods(3, **SETTINGS) as pods:

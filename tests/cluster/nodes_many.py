@@ -154,7 +154,7 @@ def map_bytes(nodes):
 
 
 def grows(count=18):
-    old, why = older.build()
+    old, why = older.build(8)
     if old is None:
         print(f"skipped: {why}")
         sys.exit(77)

@@ -151,7 +151,7 @@ def one_of_three_is_scaled_away():
 
 def an_upgrade():
     """Older leaders reach a node by its name only."""
-    program, why = older.build()
+    program, why = older.build(8)
     if program is None:
         skip(why)
     with Pods(3) as pods:

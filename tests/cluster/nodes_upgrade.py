@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""A whole cluster goes from an older version to this one under load, node by node: nodes_upgrade.py.
+"""A whole cluster goes from an older version to this one under load, node by node: nodes_upgrade.py [OLDER LEVEL].
 
 Three nodes and two frontends of the older program (tests/support/older.py). A frontend goes first; then each node is stopped by SIGTERM and started as
 the new program, while cluster.level_max holds the level; then all go back. The second time the nodes go first. Frontends and ctl of either version
-work with nodes of either, by nng where both are new. Mail for other domains leaves all the time. What needs the new level is refused until it has risen;
+work with nodes of either, by nng where both have it. Mail for other domains leaves all the time. What needs the new level is refused until it has risen;
 a large mail is half sent while the level rises; then the old program is refused.
 Every answer is kept, each message is there once, both frontends agree, and `ctl check` finds nothing on any node."""
 # Covers: proto/schema proto/rpc
@@ -32,7 +32,9 @@ FULL = "full@filtered.test"
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
 SCRIPT = f'require "fileinto";\nfileinto "Junk";\nredirect "{SPARE}";\n'
-NEEDS_LEVEL = ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim", "none")
+OLD_LEVEL = int(sys.argv[1]) if sys.argv[1:] else older.LEVEL
+NEEDS_LEVEL = {8: ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim", "none"),
+               9: ("domain", "add", "ordered.test", "--pending")}[OLD_LEVEL]
 
 
 def ended(pid):
@@ -72,8 +74,8 @@ class Upgrade:
 
     def callers(self, c):
         """Frontends use the wire of their version at new nodes, and hear the hints of all nodes. Either ctl reaches either node by either socket."""
-        new = sum(runs(c, f"frontend-{n}", self.new) for n in (1, 2))
-        c.must_have_callers(new, 2 - new)
+        with_nng = sum(OLD_LEVEL >= 9 or runs(c, f"frontend-{n}", self.new) for n in (1, 2))
+        c.must_have_callers(with_nng, 2 - with_nng)
         for door, before in [(door, hints(door.ports)) for door in self.rig.doors]:
             eventually(lambda: hints(door.ports) > before + 10, "hints at a frontend")
         tls = [w for key, name in (("certificate", "operator-1.pem"), ("key", "operator-1.key"), ("node_ca", "node-ca.pem"))
@@ -87,7 +89,7 @@ class Upgrade:
     def common(self, c, zone):
         """What both versions know works whoever is there."""
         status = c.run("ctl", "--", "cluster", "status", check=False).stdout  # it fails while a shard changes its leader
-        assert "level    8 " in status, status
+        assert f"level    {OLD_LEVEL} " in status, status
         c.ctl("cluster", "replicas", "3")
         c.ctl("node", "zone", "3", zone)
         c.ctl("shard", "transfer", "1", "2")
@@ -154,7 +156,7 @@ class Upgrade:
 
     def held(self, c):
         """The last node holds the level."""
-        os.environ["PILLARBOX_CLUSTER_LEVEL_MAX"] = "8"
+        os.environ["PILLARBOX_CLUSTER_LEVEL_MAX"] = str(OLD_LEVEL)
         self.restart(c, 3, self.new)
         del os.environ["PILLARBOX_CLUSTER_LEVEL_MAX"]
         self.callers(c)
@@ -217,7 +219,7 @@ class Upgrade:
 
 
 def main():
-    old, why = older.build()
+    old, why = older.build(OLD_LEVEL)
     if old is None:
         print(f"skipped: {why}")
         sys.exit(77)

@@ -65,7 +65,7 @@ def spread(c):
 def main(total=16, count=44, upgraded=False):
     rig = Rig(3)
     if upgraded:
-        rig.cluster.program, why = older.build()
+        rig.cluster.program, why = older.build(8)
         if rig.cluster.program is None:
             print(f"skipped: {why}")
             sys.exit(77)

@@ -27,7 +27,7 @@ class Names(case.ServerCase):
     settings = {"storage.undelete_retention": "1 h"}
 
     def setUp(self):
-        wait_level(self.server, 9)
+        wait_level(self.server, 10)
 
     def client(self, user):
         c = self.wire_imap(user)

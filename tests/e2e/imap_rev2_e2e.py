@@ -52,7 +52,7 @@ class Sessions(case.ServerCase):
         return c
 
     def wait_for(self, client, word):
-        wait_level(self.server, 9)
+        wait_level(self.server, 10)
         eventually(lambda: word.encode() in client.must("CAPABILITY")[0].split(), "the capability")
 
     # --- UTF8=ACCEPT ---

@@ -36,7 +36,7 @@ class Namespaced(case.ServerCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        wait_level(cls.server, 9)
+        wait_level(cls.server, 10)
 
     def user(self, name: str, *options: str) -> str:
         address = self.new_user(name)

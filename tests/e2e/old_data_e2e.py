@@ -82,7 +82,7 @@ class Level2(case.ServerCase):
         self.assertTrue(self.body_of(self.imap(ALICE, "Work"), 1).endswith(LARGE))
 
     def test_the_level_rises_and_mail_leaves(self) -> None:
-        wait_level(self.server, 9)
+        wait_level(self.server, 10)
         self.server.kill9()
         status, report = self.server.check()
         self.server.restart()
@@ -144,6 +144,10 @@ class Level7(Level2):
 
 class Level8(Level2):
     level = 8
+
+
+class Level9(Level2):
+    level = 9
 
 
 if __name__ == "__main__":

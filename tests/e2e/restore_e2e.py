@@ -87,6 +87,9 @@ class Older(unittest.TestCase):
     def test_level_8(self):
         self.both_ways(8)
 
+    def test_level_9(self):
+        self.both_ways(9)
+
 
 class Room(case.ServerCase):
     """Alice has little mail, in a shard that has much."""

@@ -1,23 +1,27 @@
 """The program as it was at an older commit, for tests of two versions beside each other: built once in build/older, by git and CMake.
 
-tests/data/upgrade_from names the commit: the last one before the cluster's level (proto/rpc/level.h) rose."""
+tests/data/upgrade_from names the commit: the last one before the cluster's level (proto/rpc/level.h) rose.
+The long run also upgrades from the release before that, which has level 8: `older.py 8` builds it."""
 
 import os
 import subprocess
+import sys
 
 import pillarbox
 
 # Its speed is not measured, and so it compiles in half the time.
 QUICK_BUILD = ["-DCMAKE_BUILD_TYPE=Plain", "-DCMAKE_C_FLAGS=-Og", "-DPB_WERROR=OFF", "-DPB_BENCH=OFF", "-DPB_MICRO=OFF"]
+LEVEL = 9
+LEVEL_8_COMMIT = "0e5753664d6ef728e1b3d5116be737bf61b3cc54"
 
 
-def build() -> tuple[str | None, str]:
+def build(level: int = LEVEL) -> tuple[str | None, str]:
     """Its path, or None and why not: without the project's history (an exported tree, a shallow clone) there is no older version."""
     given = os.environ.get("PB_OLDER_BIN")
-    if given:
+    if given and level == LEVEL:
         return given, ""
     with open(os.path.join(pillarbox.ROOT, "tests", "data", "upgrade_from")) as f:
-        commit = f.read().split()[0]
+        commit = {LEVEL: f.read().split()[0], 8: LEVEL_8_COMMIT}[level]
     folder = os.path.join(pillarbox.ROOT, "build", "older", commit)
     binary = os.path.join(folder, "build", "release", "program", "pillarbox")
     if os.path.exists(binary):
@@ -37,4 +41,4 @@ def build() -> tuple[str | None, str]:
 
 
 if __name__ == "__main__":  # tests/run.sh builds it beside nothing else
-    print(*build())
+    print(*build(*map(int, sys.argv[1:])))
