@@ -192,9 +192,8 @@ const struct config_key config_keys[] = {
           "A command waits while its connection has more unsent output than this."),
     BYTES("frontend.buffer_budget", buffer_budget_bytes, "0", 0, 1 * TIB,
           "Memory for FETCH, APPEND and RETR, and for output that clients are slow to read. Beyond it such commands "
-          "wait, "
-          "and silent clients are disconnected. 0: a quarter of the container's memory limit, or of the machine's "
-          "memory."),
+          "wait, and silent clients are disconnected. A user gets a quarter of it, and a tenant half. 0: a quarter of "
+          "the container's memory limit, or of the machine's memory."),
     MS("frontend.rpc_timeout", rpc_timeout_ms, "30 s", 100, 10 * MINUTE,
        "Time limit of a storage call, retries included. SMTP and LMTP wait four times as long, up to 4 minutes, for a "
        "delivery that storage may have committed."),

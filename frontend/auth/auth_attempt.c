@@ -121,7 +121,8 @@ enum err attempt_find(struct attempt *t)
     if (t->target->suspended && t->mode != RESOLVE_FRESH) { /* the suspension may have ended */
         return ERR_STALE;
     }
-    t->account = (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}};
+    t->account =
+        (struct account_ref){.id = {t->target->account}, .shard = {t->target->shard}, .tenant = t->target->tenant};
     memcpy(t->account.name, t->target->name, strlen(t->target->name) + 1);
     return OK;
 }

@@ -52,6 +52,7 @@ void imap_server_config_defaults(struct imap_server_config *cfg)
 void imap_session_login(struct imap_session *s, const struct account_ref *account)
 {
     s->account = *account;
+    conn_set_user(s->conn, account->id.v, account->tenant);
     if (account->names.dot_separator) {
         imap_session_enable(s, IMAP_ENABLED_DOTS);
     }

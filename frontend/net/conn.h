@@ -80,8 +80,10 @@ MUST_CHECK enum err conn_read(struct conn *c, uint64_t timeout_ms);
 
 /* --- memory --- */
 enum conn_transfer { CONN_DOWNLOAD, CONN_UPLOAD };
-/* Before a command moves mail: blocks until the server's budget has room for it. ERR_OVERLOAD: an upload has waited for
- * seconds, others need the fiber, or the connection is gone. */
+/* After a login: the connection counts in these two shares of the server's budget. tenant 0: the user has none. */
+void conn_set_user(struct conn *c, uint64_t user, uint64_t tenant);
+/* Before a command moves mail: blocks until the budget and the shares have room for it. ERR_OVERLOAD: an upload has
+ * waited for seconds, others need the fiber, or the connection is gone. */
 MUST_CHECK enum err conn_reserve(struct conn *c, enum conn_transfer transfer);
 /* After the command, if it has reserved. The fiber's end does that too. */
 void conn_release(struct conn *c);

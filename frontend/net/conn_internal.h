@@ -20,7 +20,7 @@ extern "C" {
 /* Memory for the transfers of one server. */
 struct conn_budget {
     uint64_t max_bytes;
-    uint64_t loop_bytes; /* each loop's share */
+    uint64_t loop_bytes; /* each loop's part */
     uint64_t used_bytes; /* atomic */
     uint64_t logged_ms;  /* atomic */
 };
@@ -105,9 +105,11 @@ struct conn {
     struct buf out;             /* plain output */
     struct buf wire;            /* what is being sent */
     size_t lingered_bytes;
-    size_t budget_bytes;   /* that it counts with */
-    size_t reserved_bytes; /* of those, for its fiber */
-    uint64_t heard_ms;     /* since when it has stood still, while it counts */
+    size_t budget_bytes;                         /* that it counts with */
+    size_t reserved_bytes;                       /* of those, for its fiber */
+    uint64_t heard_ms;                           /* since when it has stood still, while it counts */
+    uint64_t owners[CONN_SHARE_KINDS];           /* the ids of its user and tenant; 0: none */
+    struct conn_share *shares[CONN_SHARE_KINDS]; /* theirs, while it counts */
 
     struct loop_timer timer; /* header, handshake, idle, linger: by state */
     struct loop_timer stall;
@@ -160,7 +162,7 @@ void conn_heard(struct conn *c);
 
 /* conn_budget.c */
 struct conn_reservation {
-    struct list node; /* in the loop's line, until it is granted or refused */
+    struct list node; /* in a share's line or the loop's, until it is granted or refused */
     struct conn *conn;
     enum conn_transfer transfer;
     uint64_t since_ms;

@@ -34,6 +34,7 @@ enum err loop_new(const struct loop_config *cfg, struct loop **out_loop)
     list_init(&l->deferred);
     list_init(&l->budget.holding);
     list_init(&l->budget.waiting);
+    conn_shares_init(&l->budget.shares);
     wheel_init(&l->wheel, l->now_ms);
     fiber_pool_init(l, cfg->fibers_max);
     *out_loop = l;
@@ -50,6 +51,7 @@ void loop_free(struct loop *l)
         (void)sched_yield();
     }
     fiber_pool_fini(l);
+    conn_shares_fini(&l->budget.shares);
     io_free(l->io);
     mem_free(l);
 }

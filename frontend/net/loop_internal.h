@@ -2,6 +2,7 @@
 #ifndef FRONTEND_NET_LOOP_INTERNAL_H
 #define FRONTEND_NET_LOOP_INTERNAL_H
 
+#include "frontend/net/conn_share.h"
 #include "frontend/net/fiber.h"
 #include "frontend/net/fiber_switch.h"
 #include "frontend/net/io.h"
@@ -67,6 +68,7 @@ struct loop_budget {
     uint64_t bytes;
     struct list holding; /* connections that count; the one that has stood still for the longest first */
     struct list waiting; /* reservations */
+    struct conn_shares shares;
     struct loop_timer timer;
 };
 

@@ -116,6 +116,7 @@ enum err pop3_session_login(struct pop3_session *s, struct auth_request request)
         return pop3_pass_on(s, &proxy);
     }
     TRY(pop3_session_enter(s, POP3_STATE_TRANSACTION));
+    conn_set_user(s->conn, s->account.id.v, s->account.tenant);
     metric_inc(&metric_logins);
     log_info("pop3.login", "logged in", LOG_STR("user", s->account.name), LOG_STR("ip", conn_peer_ip(s->conn)),
              LOG_U64("messages", s->drop.n), LOG_U64("octets", s->drop.octets));

@@ -131,7 +131,10 @@ static enum err find_settings(const struct store *s, struct slice domain, struct
     TRY(dir_setting_exists(s, PB__SETTING_KIND__SETTING_SENDERS, io->name, &io->has_senders));
     TRY(find_sieve(s, io->name, domain, &io->has_sieve));
     io->has_sieve = io->has_sieve || io->has_vacation;
-    TRY(dir_domain_suspended(s, domain, &io->suspended));
+    struct dir_tenant tenant;
+    TRY(dir_domain_tenant(s, domain, &tenant));
+    io->tenant = tenant.id;
+    io->suspended = tenant.suspended;
     return dir_setting_exists(s, PB__SETTING_KIND__SETTING_LOGIN_URL, domain, &io->has_login_url);
 }
 

@@ -25,6 +25,7 @@ struct dir_target {
     struct slice detail;          /* after the '+', not folded; a view into the address */
     struct slice alias;           /* the alias that names it, empty without */
     struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
+    uint64_t tenant;              /* of the account's domain; 0: none */
     bool has_senders;             /* the account has lists of senders */
     bool has_login_url;           /* another server checks its password */
     bool has_sieve;               /* the account has had a Sieve script, has global ones, or has_vacation */

@@ -266,7 +266,7 @@ enum err dir_domain_del(const struct store *s, struct slice domain)
     return store_del_must(s, &k);
 }
 
-enum err dir_domain_suspended(const struct store *s, struct slice domain, bool *out)
+enum err dir_domain_tenant(const struct store *s, struct slice domain, struct dir_tenant *out)
 {
     struct dir_domain d = {.tenant = 0};
     struct dir_tenant t = {.suspended = false};
@@ -274,7 +274,7 @@ enum err dir_domain_suspended(const struct store *s, struct slice domain, bool *
     if (d.tenant != 0) {
         TRY(store_required(dir_tenant_get(s, d.tenant, &t)));
     }
-    *out = t.suspended;
+    *out = t;
     return OK;
 }
 

@@ -76,8 +76,8 @@ MUST_CHECK enum err dir_domain_put(const struct store *s, struct slice domain, c
 MUST_CHECK enum err dir_domain_del(const struct store *s, struct slice domain);
 /* The prefix of that list. The domains follow it. */
 void dir_tenant_domains_key(struct key *k, const struct store *s, uint64_t tenant);
-/* False for a domain that is not ours. */
-MUST_CHECK enum err dir_domain_suspended(const struct store *s, struct slice domain, bool *out);
+/* All zeros for a domain that has no tenant, or is not ours. */
+MUST_CHECK enum err dir_domain_tenant(const struct store *s, struct slice domain, struct dir_tenant *out);
 /* Counts from the rows of its names, aliases and reservations. Each name and alias lowers *io_budget. ERR_LIMIT: that
  * is used up. */
 MUST_CHECK enum err dir_domain_count(const struct store *s, struct slice domain, uint64_t *io_budget,

@@ -153,26 +153,46 @@ class DeafClients(hostile.HostileCase):
 class BufferBudget(hostile.HostileCase):
     settings = {"frontend.buffer_budget": "8 MiB", "frontend.threads": 2}
 
+    octets = mail.dense(1, 8 * hostile.MIB)
+    fetch = b"c FETCH 1 BODY.PEEK[]\r\n"
+
+    def give_mail(self, users):
+        self.lmtp().sendmail("sender@example.test", users, self.octets)
+        for user in users:
+            self.wire_imap(user)  # later logins need no hash
+
+    def stand_still(self, users, command, part):
+        """Sixty clients of these users send the command. What they hold comes down to that part of the budget."""
+        before, socks = self.metric("pillarbox_connections_evicted_total"), []
+        for user in users * (60 // len(users)):
+            socks.append(hostile.dial(self.server.ports["imap"], window=4096))
+            socks[-1].sendall(b'a LOGIN "%s" "%s"\r\nb EXAMINE INBOX\r\n' % (user.encode(), self.password(user).encode()) + command)
+        eventually(lambda: self.metric("pillarbox_connections_evicted_total") - before >= 10, "the slowest to be cut off")
+        allowed = self.metric("pillarbox_connection_buffer_budget_bytes") * part
+        eventually(lambda: 0 < self.metric("pillarbox_connection_buffer_bytes") <= allowed, "the others to fit")
+        self.let_go(socks)
+        eventually(lambda: self.metric("pillarbox_connection_buffer_bytes") == 0, "the budget to be free")
+
     def test_downloads_and_uploads_that_stand_still_keep_to_it(self):
-        n = 60
-        octets = mail.dense(1, 8 * hostile.MIB)
-        self.deliver("bob", octets)
-        self.wire_imap("bob")  # later logins need no hash
-        login = b'a LOGIN "%s" "%s"\r\nb EXAMINE INBOX\r\n' % (self.address("bob").encode(), self.password("bob").encode())
-        for command in (b"c FETCH 1 BODY.PEEK[]\r\n", b"c APPEND INBOX {%d+}\r\n" % len(octets) + octets[:300000]):
-            before, socks = self.metric("pillarbox_connections_evicted_total"), []
-            for _ in range(n):
-                socks.append(hostile.dial(self.server.ports["imap"], window=4096))
-                socks[-1].sendall(login + command)
-            eventually(lambda before=before: self.metric("pillarbox_connections_evicted_total") - before >= n // 3, "the slowest to be cut off")
-            budget = self.metric("pillarbox_connection_buffer_budget_bytes")
-            eventually(lambda budget=budget: 0 < self.metric("pillarbox_connection_buffer_bytes") <= budget, "the others to fit")
-            self.let_go(socks)
-            eventually(lambda: self.metric("pillarbox_connection_buffer_bytes") == 0, "the budget to be free")
+        octets = self.octets
+        users = [self.address("bob")] + [self.new_user(f"slow{i}") for i in range(5)]
+        self.give_mail(users)
+        for command in (self.fetch, b"c APPEND INBOX {%d+}\r\n" % len(octets) + octets[:300000]):
+            self.stand_still(users, command, 1)
         self.server.await_log("net.buffer_budget")
         c = self.imap("bob", "INBOX")
         self.assertEqual(len(self.uids(c)), 1)
         self.assertTrue(self.body_of(c, 1).endswith(octets))
+
+    def test_one_user_or_tenant_takes_only_a_share(self):
+        self.server.ctl("tenant", "set", "large")
+        self.server.ctl("domain", "set", "large.test", "--tenant", "large", "--no-dkim")
+        of_tenant = [f"u{i}@large.test" for i in range(5)]
+        for user in of_tenant:
+            self.server.add_user(user)
+        self.give_mail(of_tenant)
+        self.stand_still(of_tenant[:1], self.fetch, 1 / 4)
+        self.stand_still(of_tenant, self.fetch, 1 / 2)
 
     def test_the_first_append_is_answered_though_the_one_behind_it_stands_still(self):
         octets = mail.made(1)

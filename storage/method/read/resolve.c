@@ -41,6 +41,7 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
         out->has_vacation = t->has_vacation;
         out->has_login_url = t->has_login_url;
         out->suspended = t->suspended;
+        out->tenant = t->tenant;
         out->other_owner = t->other_owner;
     } else {
         out->relayed = t->relayed;

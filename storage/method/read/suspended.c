@@ -17,11 +17,11 @@ static enum err suspended_run(struct read_context *rc, const ProtobufCMessage *r
         return ERR_LIMIT;
     }
     for (size_t i = 0; i < req->n_domains; i++) {
-        bool is = false;
+        struct dir_tenant tenant = {.suspended = false};
         if (strlen(req->domains[i]) <= DIR_DOMAIN_BYTES_MAX) {
-            TRY(dir_domain_suspended(&s, slice_str(req->domains[i]), &is));
+            TRY(dir_domain_tenant(&s, slice_str(req->domains[i]), &tenant));
         }
-        suspended[i] = is;
+        suspended[i] = tenant.suspended;
     }
     TRY(dir_serials_get(&s, &serials));
     answer.suspended = suspended;

@@ -166,6 +166,53 @@ TEST_P(ConnWaitTest, an_upload_that_trickles_gives_way_to_a_download_but_not_to_
     EXPECT_EQ(s.shared.last_err, ERR_CLOSED);
 }
 
+TEST_P(ConnWaitTest, a_user_or_a_tenant_takes_only_its_share_of_the_budget)
+{
+    /* With a reservation, and by output alone. */
+    for (const char *what : {"RESERVE\r\nCHUNKS 8000000 10000\r\n", "CHUNKS 8000000 10000\r\n"}) {
+        for (const bool one_user : {true, false}) {
+            Server::Options o;
+            o.stall_ms = 60000;
+            o.budget = 8 << 20;
+            Server s(GetParam(), o);
+            /* It is silent for longer than any of the others, and would be the first to be evicted. */
+            std::vector<Client> other = crowd(s.port(), 1, "USER 1 1\r\nRESERVE UP\r\nLIT 3\r\n");
+            EXPECT_EQ(other[0].line(), "OK");
+            EXPECT_EQ(other[0].line(), "+");
+            std::vector<std::vector<Client>> stalled;
+            for (int i = 0; i < 30; i++) {
+                const std::string who = one_user ? "2 0" : std::to_string(2 + i) + " 2";
+                stalled.push_back(crowd(s.port(), 1, "USER " + who + "\r\n" + what, 4096));
+            }
+            const int64_t share = static_cast<int64_t>(o.budget) / (one_user ? 4 : 2);
+            EXPECT_TRUE(eventually([&] {
+                return s.shared.closed >= 5 &&
+                       __atomic_load_n(&net_metric_buffer_bytes.value, __ATOMIC_RELAXED) <= share + (512 << 10);
+            })) << what;
+            other[0].send("abc");
+            EXPECT_EQ(other[0].line().substr(0, 5), "LIT 3") << what;
+            stalled.clear();
+            other.clear();
+            s.stop();
+            EXPECT_EQ(net_metric_buffer_bytes.value, 0);
+        }
+    }
+}
+
+TEST_P(ConnWaitTest, commands_that_wait_for_their_share_hold_up_no_other_user)
+{
+    Server::Options o;
+    o.budget = 4 << 20;
+    Server s(GetParam(), o);
+    std::vector<Client> busy = crowd(s.port(), 20, "USER 1 1\r\nRESERVE\r\nSLEEP 200\r\n");
+    EXPECT_EQ(crowd(s.port(), 1, "USER 2 1\r\nRESERVE\r\n")[0].line(), "OK");
+    EXPECT_LE(__atomic_load_n(&net_metric_buffer_bytes.value, __ATOMIC_RELAXED), 3 * (384 << 10));
+    for (Client &c : busy) {
+        EXPECT_EQ(c.line(), "OK");
+        EXPECT_EQ(c.line(), "slept");
+    }
+}
+
 TEST_P(ConnWaitTest, a_pause_ends_after_its_time_or_when_others_need_the_fiber)
 {
     Server::Options o;

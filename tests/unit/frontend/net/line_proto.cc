@@ -130,6 +130,12 @@ static enum err run_line(struct conn *c, const std::string &l)
         size_t n = strtoul(arg.c_str(), &end, 10);
         return do_big(c, n, strtoul(end, nullptr, 10));
     }
+    if (cmd == "USER") { /* USER id tenant, without a reply */
+        char *end;
+        uint64_t user = strtoul(arg.c_str(), &end, 10);
+        conn_set_user(c, user, strtoul(end, nullptr, 10));
+        return OK;
+    }
     if (cmd == "RESERVE") {
         return conn_printf(c, "%s\r\n", err_name(conn_reserve(c, arg == "UP" ? CONN_UPLOAD : CONN_DOWNLOAD)));
     }

@@ -71,6 +71,9 @@ err conn_write(conn *c, const void *p, size_t n)
     c->out.append(static_cast<const char *>(p), n);
     return OK;
 }
+void conn_set_user(conn *, uint64_t, uint64_t)
+{
+}
 void conn_release(conn *)
 {
 }
