@@ -98,6 +98,14 @@ class Billing(Customers):
         for secret in (PASSWORD, own.token, self.provider.token, "$argon2"):
             self.assertNotIn(secret, shown)
 
+    def test_a_body_that_would_take_much_memory_is_refused_unparsed(self):
+        own = self.order("m")
+        for method, path, body in (("POST", "/apply", {"tenant": "m", "users": [{}] * 400000}),
+                                   ("PUT", "/aliases/all@m.test", {"targets": [{}] * 400000})):
+            self.assertEqual(self.problem(own, method, path, body)[:2], (413, "too_large"))
+        line = json.dumps({"address": "second@m.test", "aliases": [{}] * 400000})
+        self.assertIn("the line has too many values", own.call("POST", "/user-imports", {"file": line, "dry_run": True}).text)
+
     def test_a_tenant_neither_sees_nor_changes_another(self):
         own, other = self.order("b"), self.order("c")
         other.put("/aliases/info@c.test", {"targets": ["first@b.test"]}, 201)

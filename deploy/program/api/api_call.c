@@ -3,11 +3,14 @@
 #include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/verb.h"
 #include "frontend/http/http_field.h"
+#include "proto/base/json_outline.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define ARGS_BYTES_MAX (64 * 1024 * 1024) /* a body of empty strings takes twenty times its size */
+#define FILE_FACTOR 16                    /* a file within a string grows so much when its lines are read */
 
 /* --- what a verb asks for --- */
 
@@ -80,6 +83,7 @@ static enum err request_copy(struct api_call *call, const struct api_route *rout
     TRY(parts_copy(&call->bytes, parts));
     call->request =
         (struct api_request){route, parts[PART_PATH], parts[PART_QUERY], parts[PART_TYPE], parts[PART_BODY]};
+    call->work_bytes = u64_max(json_outline_of(parts[PART_BODY]).tree_bytes, FILE_FACTOR * parts[PART_BODY].n);
     condition_take(call, parts[PART_IF_MATCH], &call->caller.if_match);
     condition_take(call, parts[PART_IF_NONE_MATCH], &call->caller.if_none_match);
     if (api_route_is(route, "PUT")) {

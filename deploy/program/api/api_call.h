@@ -11,6 +11,7 @@ struct api_call {
     struct api *api;
     struct buf bytes; /* of the request */
     struct api_request request;
+    uint64_t work_bytes; /* about what its body takes once it is parsed */
     char client[INET6_ADDRSTRLEN];
     struct verb_caller caller;
 

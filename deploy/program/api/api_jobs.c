@@ -17,8 +17,11 @@
 #define WAIT_MS 2000
 #define POLL_MS_MAX 100
 #define SLOT_WAIT_MS 3000
-#define JOBS_MAX 256       /* and as many again of clients that have no other */
-#define CLIENT_JOBS_MAX 32 /* that have not ended */
+#define JOBS_MAX 256                    /* and as many again of clients that have no other */
+#define CLIENT_JOBS_MAX 32              /* that have not ended */
+#define SMALL_REQUEST_BYTES (64 * 1024) /* the next two limits refuse only larger ones */
+#define REQUESTS_BYTES_MAX (128 * 1024 * 1024)
+#define CLIENT_REQUESTS_BYTES_MAX (32 * 1024 * 1024)
 #define KEPT_BYTES_MAX (64 * 1024 * 1024)
 #define PROGRESS_BYTES_MAX 4096
 
@@ -125,7 +128,8 @@ static enum err job_begin(struct api_jobs *all, struct api_call **io_call, uint6
         return ERR_NOMEM;
     }
     *j = (struct api_job){.all = all, .request = request, .call = *io_call};
-    j->work = (struct api_work){.client = api_client_of_principal(who).key, .run = job_work};
+    j->work =
+        (struct api_work){.client = api_client_of_principal(who).key, .bytes = j->call->work_bytes, .run = job_work};
     api_job_state_init(&j->state, who);
     list_push_back(&all->jobs, &j->node);
     enum err e = api_queue_add(all->queue, &j->work);
@@ -137,6 +141,21 @@ static enum err job_begin(struct api_jobs *all, struct api_call **io_call, uint6
     *io_call = NULL;
     *out = j;
     return OK;
+}
+
+/* A job keeps its request while it waits for its turn. */
+static bool request_fits(const struct api_jobs *all, const struct api_call *call, uint64_t client)
+{
+    size_t bytes = call->bytes.len;
+    size_t client_bytes = call->bytes.len;
+    LIST_FOREACH (it, &all->jobs) {
+        const struct api_job *j = job_of(it);
+        const size_t n = j->call == NULL ? 0 : j->call->bytes.len;
+        bytes += n;
+        client_bytes += j->work.client == client ? n : 0;
+    }
+    return call->bytes.len <= SMALL_REQUEST_BYTES ||
+           (bytes <= REQUESTS_BYTES_MAX && client_bytes <= CLIENT_REQUESTS_BYTES_MAX);
 }
 
 static enum err job_join(struct api_jobs *all, struct api_call **io_call, struct api_job **out)
@@ -152,7 +171,8 @@ static enum err job_join(struct api_jobs *all, struct api_call **io_call, struct
         }
         of_client += j->call != NULL && j->work.client == client;
     }
-    if (of_client >= CLIENT_JOBS_MAX || jobs_trim(all) >= (of_client == 0 ? 2 * JOBS_MAX : JOBS_MAX)) {
+    if (of_client >= CLIENT_JOBS_MAX || !request_fits(all, *io_call, client) ||
+        jobs_trim(all) >= (of_client == 0 ? 2 * JOBS_MAX : JOBS_MAX)) {
         return ERR_THROTTLED;
     }
     return job_begin(all, io_call, request, out);

@@ -7,6 +7,9 @@
 #include "proto/base/pool.h"
 
 #define NICENESS 10
+#define SMALL_BYTES ((uint64_t)1 << 20)   /* work that takes less is not counted: the threads bound that */
+#define CLIENT_BYTES ((uint64_t)32 << 20) /* a client's work together; one piece alone may take more */
+#define BUDGET_BYTES (API_QUEUE_WORK_BYTES_MAX + CLIENT_BYTES)
 
 METRIC_GAUGE(metric_waiting, "pillarbox_api_waiting", "Requests and jobs of the API that wait for a thread");
 
@@ -17,6 +20,7 @@ struct api_client_queue {
     struct list work;
     uint32_t waiting;
     uint32_t running;
+    uint64_t bytes; /* of the work that runs */
     bool stranger;
 };
 
@@ -27,6 +31,7 @@ struct api_queue {
     uint32_t half;
     uint32_t idle; /* threads */
     uint32_t strangers_running;
+    uint64_t bytes; /* of the work that runs */
 };
 
 /* The more threads a client has, the more it leaves idle. So two clients with long work do not hold them all. */
@@ -35,12 +40,37 @@ static bool client_may_run(const struct api_queue *q, const struct api_client_qu
     return c->running < u32_min(q->half, q->idle) && !(c->stranger && q->strangers_running == q->half);
 }
 
+static uint64_t counted_bytes(const struct api_work *w)
+{
+    return w->bytes < SMALL_BYTES ? 0 : w->bytes;
+}
+
+/* Work that lacks room in the budget keeps later turns from taking what becomes free. */
+static bool memory_take(struct api_queue *q, struct api_client_queue *c, bool *io_awaited)
+{
+    const uint64_t bytes = counted_bytes(LIST_ENTRY(c->work.next, struct api_work, node));
+    if (bytes == 0) {
+        return true;
+    }
+    if (c->bytes > 0 && c->bytes + bytes > CLIENT_BYTES) {
+        return false;
+    }
+    *io_awaited = *io_awaited || q->bytes + bytes > BUDGET_BYTES;
+    if (*io_awaited) {
+        return false;
+    }
+    c->bytes += bytes;
+    q->bytes += bytes;
+    return true;
+}
+
 static void *turn_take(void *owner)
 {
     struct api_queue *q = owner;
+    bool is_memory_awaited = false;
     LIST_FOREACH (it, &q->turns) {
         struct api_client_queue *c = LIST_ENTRY(it, struct api_client_queue, turn);
-        if (!client_may_run(q, c)) {
+        if (!client_may_run(q, c) || !memory_take(q, c, &is_memory_awaited)) {
             continue;
         }
         q->idle--;
@@ -49,6 +79,9 @@ static void *turn_take(void *owner)
         list_remove(&c->turn);
         if (--c->waiting > 0) {
             list_push_back(&q->turns, &c->turn);
+        }
+        if (!list_empty(&q->turns)) { /* the end of one piece of work can make room for several */
+            pool_wake(q->pool);
         }
         metric_add(&metric_waiting, -1);
         return LIST_ENTRY(list_pop_front(&c->work), struct api_work, node);
@@ -61,14 +94,17 @@ static void turn_work(void *owner, void *memory, void *work)
     struct api_queue *q = owner;
     struct api_work *w = work;
     struct api_client_queue *c = w->queue;
+    const uint64_t bytes = counted_bytes(w);
     (void)memory;
     w->run(w);
+    if (bytes > 0) { /* or each thread's heap would keep as much */
+        mem_trim();
+    }
     pool_lock(q->pool);
+    c->bytes -= bytes;
+    q->bytes -= bytes;
     q->idle++;
     q->strangers_running -= c->stranger;
-    if (c->waiting > 0) { /* this thread may go to another client */
-        pool_wake(q->pool);
-    }
     if (--c->running == 0 && c->waiting == 0) {
         hmap_remove(&q->clients, &c->node);
         mem_free(c);

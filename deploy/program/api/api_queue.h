@@ -1,6 +1,6 @@
 /* Threads for work that blocks, at a low priority. Each client has a queue of its own, and the queues take turns. A
  * client gets a further thread only while more are idle than it has. All strangers together get half of the threads at
- * most. Any thread. */
+ * most. Work also waits for the memory that it will take, of which a client has a share. Any thread. */
 #ifndef DEPLOY_PROGRAM_API_API_QUEUE_H
 #define DEPLOY_PROGRAM_API_API_QUEUE_H
 
@@ -10,6 +10,7 @@
 #include "proto/base/list.h"
 
 #define API_QUEUE_WAITING_MAX 256 /* of one client */
+#define API_QUEUE_WORK_BYTES_MAX ((uint64_t)64 << 20)
 
 struct api_queue;
 struct api_client_queue;
@@ -19,6 +20,7 @@ struct api_work {
     bool stranger;
     /* On one of the threads. The queue does not look at the work again. */
     void (*run)(struct api_work *w);
+    uint64_t bytes; /* that it takes while it runs; at most API_QUEUE_WORK_BYTES_MAX */
 
     struct list node;
     struct api_client_queue *queue;

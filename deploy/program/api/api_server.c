@@ -107,9 +107,10 @@ static void verb_work(struct api_work *w)
     loop_post(t->loop, &t->task);
 }
 
-static enum err work_await(struct visit *t, void (*run)(struct api_work *w))
+static enum err work_await(struct visit *t, void (*run)(struct api_work *w), uint64_t bytes)
 {
-    t->work = (struct api_work){.client = t->client.key, .stranger = t->client.role == ROLE_ANYONE, .run = run};
+    t->work = (struct api_work){
+        .client = t->client.key, .stranger = t->client.role == ROLE_ANYONE, .bytes = bytes, .run = run};
     t->task.fn = visit_wake;
     t->fiber = fiber_self();
     TRY(api_queue_add(t->api->queue, &t->work));
@@ -167,7 +168,7 @@ static enum err visit_identify(struct visit *t)
         return ERR_UNAVAILABLE;
     }
     TRY(api_call_new(t->api, t->route, &t->x->request, &t->address, &t->call));
-    TRY(work_await(t, identify_work));
+    TRY(work_await(t, identify_work, 0));
     if (t->call->identified != OK) {
         return stranger_admit(t, credentials);
     }
@@ -278,10 +279,14 @@ static enum err visit_run(struct visit *t)
         return no_route_fail(t);
     }
     TRY(visit_identify(t));
+    if (t->call->work_bytes > API_QUEUE_WORK_BYTES_MAX) {
+        api_answer_fail(&t->answer, API_TOO_LARGE, "the body has too many values: parsing it would take over 64 MiB");
+        return ERR_LIMIT;
+    }
     if ((t->route->def->traits & VERB_LONG) != 0) {
         return visit_job(t);
     }
-    TRY(work_await(t, verb_work));
+    TRY(work_await(t, verb_work, t->call->work_bytes));
     t->answer = t->call->answer;
     api_answer_init(&t->call->answer);
     return OK;

@@ -3,7 +3,10 @@
 
 #include "deploy/program/import/reader.h"
 #include "deploy/program/import/vacation.h"
+#include "proto/base/json_outline.h"
 #include "proto/base/scope.h"
+
+#define LINE_TREE_BYTES_MAX (16 * 1024 * 1024) /* enough for 100,000 addresses */
 
 static void json_release(json_t **value)
 {
@@ -143,6 +146,9 @@ static enum err object_add(struct import_set *s, uint32_t line, struct slice tex
 {
     struct import_row row = {.line = line, .exact = true, .json = true};
     json_error_t error;
+    if (json_outline_of(text).tree_bytes > LINE_TREE_BYTES_MAX) {
+        return import_bad(s, line, "the line has too many values");
+    }
     SCOPED(json_release) json_t *object = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     if (object == NULL) {
         return syntax_refuse(s, line, &error);

@@ -1,1 +1,1 @@
-set(LINK pb_base)
+set(LINK pb_base PkgConfig::JANSSON)

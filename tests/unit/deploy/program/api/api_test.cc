@@ -46,9 +46,9 @@ class ApiQueue : public testing::Test
         t->may_end--;
     }
 
-    enum err add(uint64_t client, bool stranger = false)
+    enum err add(uint64_t client, bool stranger = false, uint64_t mib = 0)
     {
-        works.push_back({{client, stranger, work_run}, this});
+        works.push_back({{client, stranger, work_run, mib << 20}, this});
         return api_queue_add(queue, &works.back().work);
     }
 
@@ -100,6 +100,30 @@ TEST_F(ApiQueue, ClientsTakeTurnsAndEachHasABound)
     ASSERT_EQ(add(2), OK);
     ASSERT_EQ(add(2), OK);
     EXPECT_EQ(begun_after(5, 6), (Clients{1, 1, 2, 1, 2, 1}));
+}
+
+TEST_F(ApiQueue, AClientHasAShareOfTheMemory)
+{
+    ASSERT_EQ(api_queue_open("pb-api", 16, &queue), OK);
+    for (int i = 0; i < 4; i++) {
+        ASSERT_EQ(add(1, false, 16), OK);
+    }
+    EXPECT_EQ(begun_after(0, 2), (Clients{1, 1}));
+    ASSERT_EQ(add(2, false, 64), OK);
+    EXPECT_EQ(begun_after(0, 3), (Clients{1, 1, 2}));
+    EXPECT_EQ(begun_after(3, 5).size(), 5u);
+}
+
+TEST_F(ApiQueue, LargeWorkThatWaitsForMemoryIsPassedOnlyBySmallWork)
+{
+    ASSERT_EQ(api_queue_open("pb-api", 16, &queue), OK);
+    ASSERT_EQ(add(1, false, 64), OK);
+    begun_after(0, 1);
+    ASSERT_EQ(add(2, false, 64), OK);
+    ASSERT_EQ(add(3, false, 8), OK);
+    ASSERT_EQ(add(4), OK);
+    EXPECT_EQ(begun_after(0, 2), (Clients{1, 4}));
+    EXPECT_EQ(begun_after(2, 4).size(), 4u);
 }
 
 /* --- a request without storage --- */

@@ -1,0 +1,25 @@
+/* What parsing a JSON text would take, found in one pass without allocating. Pure. */
+#ifndef PROTO_BASE_JSON_OUTLINE_H
+#define PROTO_BASE_JSON_OUTLINE_H
+
+#include <stdint.h>
+
+#include "proto/base/slice.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct json_outline {
+    size_t depth;        /* of the deepest value */
+    uint64_t tree_bytes; /* an estimate of Jansson's memory, which can be eighty times the text's size */
+};
+
+/* The text need not be valid. */
+struct json_outline json_outline_of(struct slice text);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_JSON_OUTLINE_H */
