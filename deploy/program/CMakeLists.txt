@@ -1,5 +1,5 @@
 pb_library(pb_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/config.c ${CMAKE_CURRENT_SOURCE_DIR}/config_file.c ${CMAKE_CURRENT_SOURCE_DIR}/config_keys.c
-           ${CMAKE_CURRENT_SOURCE_DIR}/config_load.c
+           ${CMAKE_CURRENT_SOURCE_DIR}/config_load.c ${CMAKE_CURRENT_SOURCE_DIR}/config_effect.c
            ${CMAKE_CURRENT_SOURCE_DIR}/config_edit.c ${CMAKE_CURRENT_SOURCE_DIR}/local_time.c
            ${CMAKE_CURRENT_SOURCE_DIR}/memory_limit.c LINK pb_base PkgConfig::YAML)
 
@@ -33,7 +33,7 @@ pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)
 file(GLOB program_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c ${CMAKE_CURRENT_SOURCE_DIR}/ctl/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/join/*.c ${CMAKE_CURRENT_SOURCE_DIR}/manual/*.c ${CMAKE_CURRENT_SOURCE_DIR}/scaling/*.c
      ${CMAKE_CURRENT_SOURCE_DIR}/service/*.c ${CMAKE_CURRENT_SOURCE_DIR}/setup/*.c)
-list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_file|config_keys|config_load|local_time|memory_limit|cluster_tls|kubernetes|public_profile|public_site|reports|routing|ctl_words)\.c$") # libraries of their own
+list(FILTER program_sources EXCLUDE REGEX "/(config|config_edit|config_effect|config_file|config_keys|config_load|local_time|memory_limit|cluster_tls|kubernetes|public_profile|public_site|reports|routing|ctl_words)\.c$") # libraries of their own
 add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 pb_table(pillarbox deploy/program/ctl/cmd verb_def ctl)

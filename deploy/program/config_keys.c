@@ -85,7 +85,7 @@ const struct config_key config_keys[] = {
          "false deletes the index at the next start."),
     MS("storage.dedupe_window", storage_dedupe_ms, "15 min", 6 * MINUTE, DAY,
        "How long the result of a write is remembered, so that a retry gets the same answer and is not carried out "
-       "again."),
+       "again. More than 15 min counts as 15 min. Set the same on all nodes."),
     MS("storage.backup_age_max", storage_backup_age_max_ms, "0", 0, 365 * DAY,
        "An alert fires when `ctl backup rotate` has not succeeded for this long, or never has. 0: no backups are "
        "expected."),

@@ -93,6 +93,7 @@ static enum err all_load(struct config_loader *l, const char *file, const struct
         return ERR_NOMEM;
     }
     config_defaults_set(l->c);
+    const struct config defaults = *l->c; /* its texts stay in the arena */
     if (file != NULL) {
         TRY(config_file_load(l, file));
     }
@@ -102,6 +103,7 @@ static enum err all_load(struct config_loader *l, const char *file, const struct
     if (l->problems > 0) {
         return ERR_INVAL;
     }
+    config_effect_check(l, &defaults);
     return OK;
 }
 

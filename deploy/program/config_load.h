@@ -26,6 +26,8 @@ void config_defaults_set(struct config *c);
 void config_assign(struct config_loader *l, const char *where, const char *key, const char *value);
 void config_problem(struct config_loader *l, const char *where, const char *text);
 void config_warn(struct config_loader *l, const char *where, const char *text);
+/* Warns of each value that is not honoured (config_effect.c). */
+void config_effect_check(struct config_loader *l, const struct config *defaults);
 
 /* Appends a YAML double-quoted scalar (YAML 1.1, 5.7). */
 MUST_CHECK enum err config_text_print(const char *text, struct buf *out);

@@ -141,7 +141,8 @@ static enum err api_listeners_make(struct api_role *r, struct buf *why)
 static enum err api_server_start(struct api_role *r, struct buf *why)
 {
     const struct config *c = r->config;
-    const unsigned connections = (unsigned)u64_min(c->api_connections_max, files_limit_raise() - FILES_RESERVED);
+    const unsigned connections = (unsigned)server_config_within_files("api.connections_max", c->api_connections_max,
+                                                                      files_limit_raise() - FILES_RESERVED);
     struct server_config sc = {.threads = 1,
                                .connections_max = connections,
                                .connections_per_ip_max = connections / 4 + 1,

@@ -6,6 +6,7 @@
 
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
+#include "deploy/program/server_config.h"
 #include "frontend/relay/relay.h"
 #include "frontend/sieve_host/script_deliver.h"
 #include "proto/base/explain.h"
@@ -64,26 +65,28 @@ enum err sending_start(const struct config *c, const struct script_config *scrip
     TRY(warning_text_read("quota.warn_file", c->quota_warn_file, &s->warn_text, why));
     TRY(warning_text_read("quota.full_file", c->quota_full_file, &s->full_text, why));
     TRY(lock_dir_choose(c, has_store, &s->lock_dir));
-    struct relay_config config = {.backend = scripts->backend,
-                                  .router = s->router,
-                                  .sources = sources,
-                                  .hostname = c->hostname,
-                                  .scripts = scripts,
-                                  .submit = scripts->submit,
-                                  .warn_text = buf_slice(&s->warn_text),
-                                  .full_text = buf_slice(&s->full_text),
-                                  .io = io,
-                                  .lock_dir = (const char *)buf_slice(&s->lock_dir).p,
-                                  .lock_dir_in_store = has_store,
-                                  .threads = c->relay_enabled ? (unsigned)c->relay_threads : 1,
-                                  .connections_max = sending_connections_max(c),
-                                  .site_connections_max = (uint32_t)c->relay_site_connections_max,
-                                  .lease_ms = (uint32_t)c->relay_lease_ms,
-                                  .retry_first_ms = c->relay_retry_first_ms,
-                                  .retry_max_ms = c->relay_retry_max_ms,
-                                  .connect_timeout_ms = c->relay_connect_timeout_ms,
-                                  .timeout_ms = c->relay_timeout_ms,
-                                  .drain_ms = c->drain_ms};
+    struct relay_config config = {
+        .backend = scripts->backend,
+        .router = s->router,
+        .sources = sources,
+        .hostname = c->hostname,
+        .scripts = scripts,
+        .submit = scripts->submit,
+        .warn_text = buf_slice(&s->warn_text),
+        .full_text = buf_slice(&s->full_text),
+        .io = io,
+        .lock_dir = (const char *)buf_slice(&s->lock_dir).p,
+        .lock_dir_in_store = has_store,
+        .threads = c->relay_enabled ? (unsigned)c->relay_threads : 1,
+        .connections_max = (uint32_t)server_config_within_files(
+            "relay.connections_max", c->relay_enabled ? c->relay_connections_max : 0, sending_connections_max(c)),
+        .site_connections_max = (uint32_t)c->relay_site_connections_max,
+        .lease_ms = (uint32_t)c->relay_lease_ms,
+        .retry_first_ms = c->relay_retry_first_ms,
+        .retry_max_ms = c->relay_retry_max_ms,
+        .connect_timeout_ms = c->relay_connect_timeout_ms,
+        .timeout_ms = c->relay_timeout_ms,
+        .drain_ms = c->drain_ms};
     return relays_start(&config, &s->relays);
 }
 

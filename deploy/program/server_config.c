@@ -28,6 +28,18 @@ void server_config_warn(struct slice warnings)
     }
 }
 
+uint64_t server_config_within_files(const char *key, uint64_t wanted, uint64_t room)
+{
+    char text[160];
+    if (wanted <= room) {
+        return wanted;
+    }
+    snprintf(text, sizeof(text), "%s: the limit of open files allows only %llu (LimitNOFILE=, ulimit -Hn)", key,
+             (unsigned long long)room);
+    server_config_warn(slice_str(text));
+    return room;
+}
+
 static enum err note_write(const struct config *c, const char *path)
 {
     SCOPED_BUF(text, NOTE_BYTES_MAX);

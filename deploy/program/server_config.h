@@ -19,6 +19,8 @@ struct config_options {
 void server_config_level_set(const struct config *c);
 /* Logs the warnings of config_load, one a line. */
 void server_config_warn(struct slice warnings);
+/* A key's number of connections, or with a warning the lower one that the limit of open files leaves room for. */
+uint64_t server_config_within_files(const char *key, uint64_t wanted, uint64_t room);
 /* Logs a warning if it cannot. */
 void server_config_note(const struct config *c);
 /* As config_load. Without --config it takes the file that was noted in data_dir, if there is one, else the

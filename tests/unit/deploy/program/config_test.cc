@@ -46,6 +46,26 @@ Loaded load(const char *yaml, std::vector<const char *> sets = {})
 }
 } // namespace
 
+TEST(Config, AValueThatIsNotHonouredIsWarnedOfAndTaken)
+{
+    const std::pair<std::vector<const char *>, const char *> cases[] = {
+        {{"storage.dedupe_window=1d"}, "storage.dedupe_window: more than 15 min counts as 15 min"},
+        {{"storage.sole_log=4KiB"}, "storage.sole_log: less than 1 MiB"},
+        {{"relay.retry_first=5h"}, "relay.retry_first: it is above relay.retry_max"},
+        {{"relay.user=me"}, "relay.user: it has no effect without relay.smarthost"},
+        {{"milter.on_failure=accept"}, "milter.on_failure: it has no effect without milter.servers"},
+        {{"auth.cache_lifetime=1h", "auth.cache_entries=0"}, "auth.cache_lifetime: it has no effect without"},
+        {{"storage.dedupe_window=10min", "relay.lifetime=1h", "relay.smarthost=a.test", "relay.tls=may"}, ""},
+    };
+    for (const auto &[sets, warning] : cases) {
+        Loaded l = load(nullptr, sets);
+        ASSERT_EQ(l.e, OK) << l.why;
+        EXPECT_EQ(l.why.rfind(warning, 0), 0u) << l.why;
+        EXPECT_EQ(l.why.empty(), warning[0] == '\0') << l.why;
+        config_fini(&l.c);
+    }
+}
+
 TEST(Config, DefaultsAreComplete)
 {
     Loaded l = load(nullptr);
@@ -133,7 +153,7 @@ TEST(Config, EveryKeyIsRefusedOutsideItsRangeAndTakenAtItsEnds)
             if (l.e == OK) {
                 config_fini(&l.c);
             }
-            EXPECT_EQ(l.e == OK, l.why.empty()) << set;
+            EXPECT_TRUE(l.e == OK || !l.why.empty()) << set;
             return l.e;
         };
         EXPECT_EQ(with(k->min), OK) << k->key;
