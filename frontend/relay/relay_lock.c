@@ -206,7 +206,7 @@ bool relay_lock_dir_scan(struct relay_lock_dir *dir, uint64_t mono_ms)
 {
     bool found = false;
     for (size_t i = dir->n_dead; i-- > 0;) {
-        if (mono_ms >= dir->dead[i].found_ms + RELAY_DEAD_KEPT_MS) {
+        if (dir->dead[i].n_deliveries == 0 && mono_ms >= dir->dead[i].found_ms + RELAY_DEAD_KEPT_MS) {
             dead_forget(dir, i);
         }
     }

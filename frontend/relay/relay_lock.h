@@ -20,7 +20,7 @@ extern "C" {
 #endif
 
 #define RELAY_BOOT_ID_BYTES 40
-#define RELAY_DEAD_KEPT_MS (UINT64_C(24) * 3600 * 1000) /* storage may be down for long */
+#define RELAY_DEAD_KEPT_MS (UINT64_C(24) * 3600 * 1000) /* and until its deliveries are committed */
 #define RELAY_LOCK_SLOTS 16384                          /* for deliveries; slot 0 has the file's header */
 
 /* Recipients of a parcel that another server has taken. */

@@ -58,6 +58,17 @@ TEST_F(RelayLock, a_relay_is_dead_once_its_lock_is_gone_and_forgotten_a_day_late
     EXPECT_TRUE(fs::is_empty(path));
 }
 
+TEST_F(RelayLock, deliveries_that_storage_has_not_taken_outlast_an_outage_of_days)
+{
+    uint32_t slot = 0;
+    relay_lock_delivered_note(&lock, relay_delivered{}, &slot);
+    relay_lock_release(&lock, true);
+    ASSERT_TRUE(relay_lock_dir_scan(&dir, 0));
+    EXPECT_FALSE(relay_lock_dir_scan(&dir, 10 * RELAY_DEAD_KEPT_MS));
+    ASSERT_EQ(1u, dir.n_dead);
+    EXPECT_EQ(1u, dir.dead[0].n_deliveries);
+}
+
 TEST_F(RelayLock, the_file_lists_the_deliveries_that_are_neither_cleared_nor_damaged)
 {
     uint32_t slots[100] = {};
