@@ -15,7 +15,7 @@
 #define OUTCOME_BYTES_MAX (48 * 1024) /* beside a body and a record in one frame */
 #define REQUEST_BYTES_MAX (1024 * 1024)
 #define ANSWERED_AUTOMATIC_S (7 * 24 * 3600) /* longer than servers try a message before they bounce it */
-#define FALLBACK_S (2 * 24 * 3600)           /* longer than a copy waits for room */
+#define FALLBACK_S (60 * 24 * 3600)          /* the posts of a message may be refused weeks apart, if a shard is down */
 
 enum err script_pending_pack(const Pb__Outcome *outcome, struct arena *arena, ProtobufCBinaryData *out)
 {
