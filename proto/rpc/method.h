@@ -58,6 +58,7 @@
     X(COPY, copy, 52, OpCopy, RESULT(copy))                                                                            \
     X(MOVE, move, 53, OpMove, RESULT(copy))                                                                            \
     X(HANDOFF_DONE, handoff_done, 54, OpHandoffDone, NONE)                                                             \
+    X(HANDOFF_RELEASE, handoff_release, 55, OpHandoffRelease, NONE)                                                    \
     X(TENANT_SET, tenant_set, 56, OpTenantSet, NONE)                                                                   \
     X(QUOTA_RESERVE, quota_reserve, 57, OpQuotaReserve, NONE)                                                          \
     X(SCOPE_REVOKE, scope_revoke, 58, OpScopeRevoke, RESULT(scope_revoke))                                             \
@@ -66,6 +67,7 @@
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
+    X(ACCOUNT_FORWARD, account_forward, 69, OpAccountForward, NONE)                                                    \
     X(CROSS_COPY_OPEN, cross_copy_open, 72, OpCrossCopyOpen, NONE)                                                     \
     X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end))                                      \
     X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end))                                      \
@@ -140,6 +142,8 @@
     X(SORT_KEYS, sort_keys, 166, ReadSortKeys, ReadSortKeysResult)                                                     \
     X(KEPT, kept, 170, ReadKept, ReadKeptResult)                                                                       \
     X(CROSS_COPY, cross_copy, 171, ReadCrossCopy, ReadCrossCopyResult)                                                 \
+    X(HANDOFFS_ENDED, handoffs_ended, 172, ReadHandoffsEnded, ReadHandoffsEndedResult)                                 \
+    X(ACCOUNT_SHARD, account_shard, 173, ReadAccountShard, ReadAccountShardResult)                                     \
     X(POP3_LOCK, pop3_lock, 176, ReadPop3Lock, ReadPop3LockResult)                                                     \
     X(WATCH, watch, 177, ReadWatch, ReadWatchResult)                                                                   \
     X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \

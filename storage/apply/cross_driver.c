@@ -337,9 +337,9 @@ static enum err make_batch(struct driving *x, const struct account_row *account,
     return make_end(x, end, PB__OP_CROSS_COPY_END__HOW__CANCEL);
 }
 
-/* A shard remembers for MOVED_KEEP_MS where an account has gone. After that the target and its receipt may be in any
- * shard, so each is asked. The last one is asked for a while, in which this node hears of shards that were added. Only
- * then does the target count as erased. */
+/* Below LEVEL_HANDOFF_RECEIPTS a shard forgot after MOVED_KEEP_MS where an account had gone. So the target and its
+ * receipt may be in any shard, and each is asked. The last one is asked for a while, in which this node hears of shards
+ * that were added. Only then does the target count as erased. */
 static enum err target_search(const struct driving *x, uint32_t shards, uint64_t now_ms)
 {
     Pb__OpCrossCopyEndResult erased = PB__OP_CROSS_COPY_END_RESULT__INIT;

@@ -43,6 +43,38 @@ enum err dedupe_find(const struct store *s, struct account_id a, const struct ac
     return OK;
 }
 
+/* The first bucket with records, from this one on. ERR_NOTFOUND. */
+static enum err bucket_seek(const struct store *s, struct account_id a, uint32_t *io_bucket)
+{
+    struct key at;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_account(&at, s, a, ACCOUNT_DEDUPE);
+    TRY(scan_open(&sc, s, &at));
+    key_u32(&at, *io_bucket);
+    TRY(scan_seek(&sc, &at, &rest, &value));
+    if (rest.n < 4) {
+        return ERR_CORRUPT;
+    }
+    *io_bucket = get_be32(rest.p);
+    return OK;
+}
+
+enum err dedupe_find_any(const struct store *s, struct account_id a, const struct u128 *request_id, struct buf *result)
+{
+    for (uint32_t bucket = 1; bucket != 0; bucket++) {
+        struct key k;
+        TRY(bucket_seek(s, a, &bucket));
+        record_key(&k, s, a, bucket, request_id);
+        enum err e = store_get_long(s, &k, result);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
+    return ERR_NOTFOUND;
+}
+
 enum err dedupe_put(const struct store *s, struct account_id a, struct account_row *row, uint64_t entry_ms,
                     const struct u128 *request_id, struct slice value)
 {

@@ -23,6 +23,9 @@ extern "C" {
 MUST_CHECK enum err dedupe_find(const struct store *s, struct account_id a, const struct account_row *row,
                                 uint64_t entry_ms, uint64_t dedupe_ms, const struct u128 *request_id,
                                 struct buf *result, bool *out_found);
+/* The same for a record of any age, as long as it has not been dropped. ERR_NOTFOUND. */
+MUST_CHECK enum err dedupe_find_any(const struct store *s, struct account_id a, const struct u128 *request_id,
+                                    struct buf *result);
 /* Changes row's bucket bounds. */
 MUST_CHECK enum err dedupe_put(const struct store *s, struct account_id a, struct account_row *row, uint64_t entry_ms,
                                const struct u128 *request_id, struct slice value);

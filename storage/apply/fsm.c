@@ -6,6 +6,7 @@
 #include "storage/apply/audit_stamp.h"
 #include "storage/apply/dedupe.h"
 #include "storage/apply/event_log.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/restoring.h"
 #include "storage/apply/staging.h"
@@ -104,6 +105,32 @@ static enum err fsm_record(struct storage_fsm *f, struct op_context *ox, struct 
     return OK;
 }
 
+/* An older handoff gets a dedupe record too: a leader that has not heard of the level yet tries it without a name. */
+static enum err fsm_answer_keep(struct storage_fsm *f, struct op_context *ox, const ProtobufCMessage *req,
+                                struct op_account *owner)
+{
+    const Pb__HandoffAttempt *attempt = handoff_attempt_of(&ox->head, req);
+    if (attempt != NULL) {
+        TRY(handoff_receipt_put(&ox->store, attempt, buf_slice(&f->value)));
+    }
+    if (attempt != NULL && !attempt->older) {
+        return OK;
+    }
+    return fsm_record(f, ox, owner);
+}
+
+/* Leaves it in f->value. */
+static enum err fsm_answer_find(struct storage_fsm *f, struct op_context *ox, const ProtobufCMessage *req,
+                                const struct op_account *owner, bool *out_found)
+{
+    const Pb__HandoffAttempt *attempt = handoff_attempt_of(&ox->head, req);
+    buf_reset(&f->value);
+    if (attempt != NULL) {
+        return handoff_receipt_find(&ox->store, attempt, &f->value, out_found);
+    }
+    return op_dedupe_find(ox, owner, f->cfg.dedupe_ms, &f->value, out_found);
+}
+
 /* ERR_MOVED comes with the shard where the account lives now: the frontend asks there. */
 static enum err put_moved(struct buf *value, enum err status, const struct op_account *owner)
 {
@@ -155,7 +182,7 @@ static enum err fsm_execute(struct storage_fsm *f, struct op_context *ox, const 
     }
     TRY(warnings_update(ox));
     if (!ox->unrecorded) {
-        TRY(fsm_record(f, ox, owner));
+        TRY(fsm_answer_keep(f, ox, req, owner));
     }
     return op_context_flush(ox);
 }
@@ -169,9 +196,13 @@ struct fsm_front {
 static enum err fsm_answer_new(struct storage_fsm *f, struct op_context *ox, const struct storage_op *op,
                                const ProtobufCMessage *req, struct op_account *owner, const Pb__ScopeCheck *check)
 {
+    const Pb__HandoffAttempt *attempt = handoff_attempt_of(&ox->head, req);
     enum err refused = OK;
     if (check != NULL) { /* first, since the account's next shard may have no revocation */
         refused = revocations_verify(&ox->store, check, ox->head.entry_ms);
+    }
+    if (refused == OK && attempt != NULL) {
+        refused = handoff_receipt_admit(&ox->store, attempt);
     }
     if (refused == OK) {
         refused = fsm_gate(ox, op, owner);
@@ -215,8 +246,7 @@ static enum err fsm_run(struct storage_fsm *f, struct op_context *ox, struct sli
     }
     TRY(e);
     TRY(op_dedupe_owner(ox, &owner));
-    buf_reset(&f->value);
-    TRY(op_dedupe_find(ox, owner, f->cfg.dedupe_ms, &f->value, &found));
+    TRY(fsm_answer_find(f, ox, req, owner, &found));
     if (!found) {
         TRY(fsm_answer_new(f, ox, op, req, owner, front.check));
     } else if (f->value.len < APPLY_RESULT_HEAD_BYTES) {

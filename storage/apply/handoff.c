@@ -62,6 +62,9 @@ static enum err handoff_store(struct op_context *ox, const struct key *k, struct
     if (body->ref.blob) {
         head.flags |= HANDOFF_BLOB;
     }
+    if (ox->head.level >= LEVEL_HANDOFF_RECEIPTS) {
+        head.flags |= HANDOFF_RECEIPT;
+    }
     ox->changed = true;
     TRY(op_body_use(ox, body));
     TRY(buf_append(&value, &head, sizeof(head)));

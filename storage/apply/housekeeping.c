@@ -88,6 +88,7 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
     io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
     io->activated = (head.flags & HANDOFF_ACTIVATED) != 0;
+    io->older = (head.flags & HANDOFF_RECEIPT) == 0;
     io->to.v = io->slot;
     if (io->activated) {
         io->to.v &= HANDOFF_SHARD_MAX;
@@ -238,11 +239,15 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
     uint64_t first_ms = UINT64_MAX;
     bool lives = row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD || row->state == ACCOUNT_RESTORABLE;
     bool away = row->state == ACCOUNT_MOVED || row->state == ACCOUNT_CANCELLED;
-    if (row->state == ACCOUNT_LIVE) {
+    if (row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD) {
         TRY(dup_records_first_end(&d->store, a, &first_ms));
     }
+    if (away && d->level < LEVEL_HANDOFF_RECEIPTS && d->wall_ms >= row->created_ms + MOVED_KEEP_MS) {
+        *out = false; /* a step of this level would delete the forwarding row */
+        return OK;
+    }
     *out = ((lives || away) && dedupe_expiry_due(row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
-           (away && moved_over(row, d->wall_ms)) || u64_minus(d->wall_ms, first_ms) > DUP_RECORDS_LINGER_MS;
+           u64_minus(d->wall_ms, first_ms) > DUP_RECORDS_LINGER_MS;
     if (*out || !lives) {
         return OK;
     }

@@ -24,6 +24,7 @@ struct handoff_due {
     enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
     bool postponed;     /* it must not be delivered before entry_ms */
     bool activated;     /* it was a pending delivery */
+    bool older;         /* it was made below LEVEL_HANDOFF_RECEIPTS */
 };
 
 /* Whether a handoff of the shard `from` has found full mailboxes, and waits for room in them. */
@@ -33,15 +34,16 @@ static inline bool handoff_due_waits(const struct handoff_due *due, struct shard
 }
 
 /* The first handoff after (index, slot); (0, 0) begins. op gets the packed request for the target shard (its body's
- * staged_index is 0: attach the body, or stage it there, set the index and clear PACKED_BODY). ERR_NOTFOUND: none. When
- * it is delivered or finally refused, propose what housekeeping_handoff_done gives. */
+ * staged_index is 0: attach the body, or stage it there, set the index and clear PACKED_BODY). ERR_NOTFOUND: none.
+ * handoff_driver.h completes the request. When it is delivered or finally refused, propose what
+ * housekeeping_handoff_done gives. */
 MUST_CHECK enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint32_t slot,
                                               struct handoff_due *out, struct buf *op);
 /* Appends the packed OpHandoffDone for a handoff whose target has answered so. */
 MUST_CHECK enum err housekeeping_handoff_done(const struct handoff_due *due, enum err status, struct slice result,
                                               struct buf *out);
-/* The request id that every attempt of a handoff must carry, so that it is delivered once. `from` is the shard that
- * holds it. */
+/* The request id that every attempt of a handoff must carry: backups and the dedupe records of older
+ * handoffs go by it. `from` is the shard that holds it. */
 struct u128 housekeeping_handoff_id(struct shard_id from, uint64_t index, uint32_t slot);
 
 struct housekeeping {

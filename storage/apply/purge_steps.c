@@ -248,9 +248,9 @@ static enum err remove_row(struct op_context *ox, struct op_account *a)
 }
 
 /* For an account that lives in another shard, and has no rows here but its own and its records of requests. Its row
- * says for a day where it lives: created_ms becomes the time from which the day counts. The account leaves the queue at
- * once, as thousands of such accounts would hide work that is due. The walk over accounts (housekeeping.c) finds it
- * again. */
+ * stays as the forwarding row. Below LEVEL_HANDOFF_RECEIPTS that goes after a day, which counts from created_ms. The
+ * account leaves the queue at once, as thousands of such accounts would hide work that is due. The walk over accounts
+ * (housekeeping.c) finds it again. */
 static enum err remove_away(struct op_context *ox, struct op_account *a)
 {
     struct key k;
@@ -262,7 +262,7 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     }
     TRY(store_optional(e));
     TRY(dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX));
-    if (!moved_over(&a->row, ox->head.entry_ms)) {
+    if (ox->head.level >= LEVEL_HANDOFF_RECEIPTS || !moved_over(&a->row, ox->head.entry_ms)) {
         return OK;
     }
     a->dirty = false;

@@ -26,7 +26,7 @@ static inline bool purge_takes_idle(uint32_t state)
 MUST_CHECK enum err purge_mailbox(struct op_context *ox, struct op_account *a, uint32_t mailbox, bool *out_done);
 /* Purges an account that was removed or has moved: its copies, mailboxes, kept messages and other rows. Of a removed
  * one also its uploads; its own row goes when its dedupe records are too old to matter. The row of one that has moved
- * stays for a day, to say where the account lives. Of a removed one that is kept only uploads and queued mail go. */
+ * stays, to say where the account lives. Of a removed one that is kept only uploads and queued mail go. */
 MUST_CHECK enum err purge_account(struct op_context *ox, struct op_account *a);
 /* Purges a copy of an account that was given up: deletes rows without looking into them, and frees bodies. */
 MUST_CHECK enum err purge_cancelled(struct op_context *ox, struct op_account *a);

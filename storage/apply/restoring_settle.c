@@ -1,9 +1,9 @@
 #include "storage/apply/restoring_settle.h"
 
 #include "proto/base/scope.h"
-#include "storage/apply/dedupe.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/account_next.h"
 #include "storage/mailbox/email.h"
@@ -159,32 +159,17 @@ static enum err handoffs_list(const struct store *s, struct shard_id shard, stru
     return OK;
 }
 
-/* Whether the shard has a record of the handoff's request: from the time of the handoff, or among its latest. */
-static enum err is_delivered(const struct store *s, const struct account_row *shard, const struct restoring_handoff *h,
-                             bool *out)
-{
-    const struct u128 id = housekeeping_handoff_id((struct shard_id){h->from}, h->index, h->slot);
-    const uint64_t times[] = {h->entry_ms, (uint64_t)shard->dedupe_to * DEDUPE_BUCKET_MS};
-    SCOPED_BUF(answer, SIZE_MAX / 2);
-    *out = false;
-    for (size_t i = 0; !*out && i < sizeof(times) / sizeof(times[0]); i++) {
-        TRY(dedupe_find(s, (struct account_id){0}, shard, times[i], DEDUPE_MS_DEFAULT, &id, &answer, out));
-    }
-    return OK;
-}
-
 static enum err delivered_list(const struct store *s, struct slice handoffs, struct buf *out)
 {
     struct restoring_handoff h;
-    struct account_row shard;
-    enum err e = account_get(s, (struct account_id){0}, &shard);
-    if (e != OK) {
-        return store_optional(e);
-    }
+    SCOPED_BUF(answer, SIZE_MAX / 2);
     for (size_t at = 0; at < handoffs.n; at += sizeof(h)) {
         bool delivered;
         memcpy(&h, handoffs.p + at, sizeof(h));
-        TRY(is_delivered(s, &shard, &h, &delivered));
+        const struct handoff_due due = {.index = h.index, .slot = h.slot, .older = true};
+        const Pb__HandoffAttempt attempt = handoff_driver_attempt((struct shard_id){h.from}, &due);
+        buf_reset(&answer);
+        TRY(handoff_receipt_find(s, &attempt, &answer, &delivered));
         if (delivered) {
             TRY(buf_append(out, &h, sizeof(h)));
         }

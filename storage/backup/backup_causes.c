@@ -7,6 +7,7 @@
 #include "proto/base/scope.h"
 #include "replication/offline/load.h"
 #include "storage/apply/cross_cause.h"
+#include "storage/apply/handoff_receipt.h"
 
 #define RECORD_KEY_BYTES 32 /* table, account, table, bucket, request id, piece */
 #define RECORD_ID_AT 14
@@ -165,15 +166,20 @@ static enum err logs_read(struct search *x, const struct backup_plan *plan, stru
 
 /* --- bases --- */
 
-/* The shard's own dedupe records have the handoffs that it has taken lately. */
+/* The shard's receipts and its own dedupe records have the handoffs that it has taken lately. */
 static enum err arrival_record(struct search *x, struct slice key)
 {
-    struct step_seen seen = {.shard = x->shard, .index = x->out->spans[x->shard].least};
-    if (key.n != RECORD_KEY_BYTES || key.p[0] != SHARD_ACCOUNTS || get_be64(key.p + 1) != 0 ||
-        key.p[9] != ACCOUNT_DEDUPE) {
+    struct step_seen seen = {
+        .step.kind = BACKUP_MOVE_ARRIVES, .shard = x->shard, .index = x->out->spans[x->shard].least};
+    struct handoff_receipt_place receipt;
+    if (handoff_receipt_key_decode(key, &receipt)) {
+        seen.step.move = backup_handoff_move(receipt.from, receipt.index, receipt.slot);
+    } else if (key.n == RECORD_KEY_BYTES && key.p[0] == SHARD_ACCOUNTS && get_be64(key.p + 1) == 0 &&
+               key.p[9] == ACCOUNT_DEDUPE) {
+        seen.step.move = get_le64(key.p + RECORD_ID_AT);
+    } else {
         return OK;
     }
-    seen.step = (struct backup_move_step){.kind = BACKUP_MOVE_ARRIVES, .move = get_le64(key.p + RECORD_ID_AT)};
     return buf_append(&x->steps, &seen, sizeof(seen));
 }
 

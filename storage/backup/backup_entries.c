@@ -3,6 +3,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/method.h"
 #include "proto/schema/cross_copy.pb-c.h"
+#include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/op.pb-c.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/handoff.h"
@@ -103,13 +104,14 @@ enum err backup_entry_move_step(const struct repl_entry *entry, struct backup_mo
 enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause *out)
 {
     const Pb__EntryPosition *cause = NULL;
+    Pb__EntryPosition last_end = PB__ENTRY_POSITION__INIT;
     struct entry_head head;
     struct slice op;
     ProtobufCMessage *m;
     *out = (struct backup_cause){.index = 0};
     if (!backup_entry_command(entry, &head, &op) ||
         (head.method != METHOD_CROSS_COPY_END && head.method != METHOD_CROSS_COPY_FINISH &&
-         head.method != METHOD_ARRIVE_END)) {
+         head.method != METHOD_ARRIVE_END && head.method != METHOD_HANDOFF_RELEASE)) {
         return OK;
     }
     SCOPED_ARENA(arena, ARENA_BYTES);
@@ -123,6 +125,10 @@ enum err backup_entry_cause(const struct repl_entry *entry, struct backup_cause 
         cause = ((const Pb__OpArriveEnd *)(const void *)m)->fence;
     } else if (head.method == METHOD_CROSS_COPY_END) {
         cause = ((const Pb__OpCrossCopyEnd *)(const void *)m)->after;
+    } else if (head.method == METHOD_HANDOFF_RELEASE) {
+        last_end.shard = ((const Pb__OpHandoffRelease *)(const void *)m)->from;
+        last_end.index = ((const Pb__OpHandoffRelease *)(const void *)m)->last_end;
+        cause = &last_end;
     } else if (finish->decision != NULL) {
         cause = finish->decision->at;
     }

@@ -35,8 +35,9 @@ MUST_CHECK enum err backup_entry_move_step(const struct repl_entry *entry, struc
 /* The `move` of the handoff that this entry has made. The slot of one that passes another on is its target. */
 uint64_t backup_handoff_move(struct shard_id from, uint64_t index, uint32_t slot);
 
-/* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018), and the copy of an
- * account that arrives from its fence. Without that entry a restore would lose or double messages. */
+/* A step of a cross copy follows from an entry in the other account's shard (deploy/docs/adr/0018), the copy of an
+ * account that arrives from its fence, and the release of receipts from the ends of their handoffs. Without that entry
+ * a restore would lose or double messages. */
 struct backup_cause {
     uint32_t shard;
     uint64_t index; /* 0: the entry has none */

@@ -25,7 +25,7 @@ static enum backup_relevance shared_if(bool concerns)
     return concerns ? BACKUP_RELEVANCE_SHARED : BACKUP_RELEVANCE_NONE;
 }
 
-/* The record of a handoff's request lies in account 0, which comes along. Its reservation may be anybody's. Outcomes
+/* The receipt or record of a handoff is the shard's own, and comes along. Its reservation may be anybody's. Outcomes
  * activate pending deliveries and queue mail. */
 static enum backup_relevance deliver_relevance(const struct entry_head *head, const Pb__OpDeliver *op, uint64_t account)
 {
@@ -77,7 +77,8 @@ static enum backup_relevance op_relevance(const struct entry_head *head, const v
     case METHOD_MOVE_START: /* only so many accounts leave at a time */
     case METHOD_QUEUE_CHANGE:
         return shared_if(named);
-    case METHOD_SCOPE_REVOKE: /* later writes were refused for it */
+    case METHOD_SCOPE_REVOKE: /* later writes were refused for these */
+    case METHOD_HANDOFF_RELEASE:
         return BACKUP_RELEVANCE_OWN;
     default:
         break;

@@ -4,6 +4,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/backup/backup_input.h"
 #include "storage/backup/backup_shard.h"
 #include "storage/directory/cluster.h"
@@ -144,6 +145,9 @@ enum err backup_shard_ahead(struct backup_shard *x)
             return e;
         }
         more = e != ERR_NOTFOUND;
+        if (!more) {
+            TRY(handoff_fences_drop(&s));
+        }
         TRY(restore_commit(x->r));
     }
     return OK;

@@ -20,6 +20,7 @@ static bool is_shard_table(uint8_t table)
     case SHARD_DOMAIN_REMOVALS:
     case SHARD_ABUSE:
     case SHARD_HANDOFFS:
+    case SHARD_RECEIPTS:
     case SHARD_PENDING:
     case SHARD_ARRIVALS:
     case SHARD_KEPT:

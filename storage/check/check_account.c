@@ -118,9 +118,11 @@ static enum err check_rows(struct check_account *a, const struct key *row_key)
         TRY(check_cross_copies(a));
         TRY(check_emails(a));
     }
+    if (check_is_whole(a) || a->row.state == ACCOUNT_SHARD) {
+        TRY(check_dup_records(a));
+    }
     if (check_is_whole(a)) {
         TRY(check_tree(a));
-        TRY(check_dup_records(a));
         TRY(check_annotations(a));
         TRY(check_folder_log(a));
         TRY(check_rights(a));

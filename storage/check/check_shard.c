@@ -2,6 +2,7 @@
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_copy.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/staging.h"
 #include "storage/check/check_internal.h"
 #include "storage/directory/cluster.h"
@@ -72,6 +73,14 @@ static enum err handoff_row(void *ctx, const struct key *prefix, struct slice re
         return check_handoff(r, prefix, rest);
     }
     return check_handoff_piece(r, prefix, rest);
+}
+
+static enum err receipt_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    if (!handoff_receipt_row_is_valid(rest, value)) {
+        check_problem_row(ctx, prefix, rest, "a receipt of a handoff that cannot be read");
+    }
+    return OK;
 }
 
 /* --- other rows --- */
@@ -376,6 +385,7 @@ enum err check_shard_rows(struct check_run *r)
         {SHARD_HANDOFFS, handoff_row}, {SHARD_PENDING, handoff_row},         {SHARD_STAGED, staged_row},
         {SHARD_COPIES, copy_row},      {SHARD_ARRIVALS, arrival_row_check},  {SHARD_MOVES, move_row_check},
         {SHARD_PURGE, purge_row},      {SHARD_STAGED_MAIL, staged_mail_row}, {SHARD_CROSS_COPIES, cross_copies_row},
+        {SHARD_RECEIPTS, receipt_row},
     };
     for (size_t i = 0; i < sizeof(walks) / sizeof(walks[0]); i++) {
         struct key prefix;

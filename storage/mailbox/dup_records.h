@@ -1,7 +1,7 @@
 /* An account's duplicate records, as in Pigeonhole's duplicate database: what its Sieve scripts remember for a time,
- * such as whom a vacation reply has gone to. Quota warnings use them too. A record is found by its key, and an index
- * lists the records by expiry. An expired one counts as missing, also while its rows are still there. Keys have
- * OUTCOME_KEY_BYTES. */
+ * such as whom a vacation reply has gone to. Quota warnings use them too, and in account 0 OpSend. A record is found by
+ * its key, and an index lists the records by expiry. An expired one counts as missing, also while its rows are still
+ * there. Keys have OUTCOME_KEY_BYTES. */
 #ifndef STORAGE_MAILBOX_DUP_RECORDS_H
 #define STORAGE_MAILBOX_DUP_RECORDS_H
 

@@ -11,7 +11,8 @@ extern "C" {
 
 #define MOVE_ID_BYTES 16
 #define MOVES_MAX 64 /* accounts that leave a shard at a time */
-/* How long the old shard says where an account has moved, after it has purged the account's rows. Entry time. */
+/* Below LEVEL_HANDOFF_RECEIPTS: how long the old shard says where an account has moved, after it has purged the
+ * account's rows. Entry time. From that level on the forwarding row stays. */
 #define MOVED_KEEP_MS (24u * 3600 * 1000)
 
 /* Also on the wire (OpMoveStep.state). */
@@ -67,7 +68,7 @@ MUST_CHECK enum err arrival_del(const struct store *s, struct account_id a);
 
 /* Whether an account has no rows but its own and its records of requests. */
 MUST_CHECK enum err moving_account_bare(const struct store *s, struct account_id a, bool *out);
-/* Whether the row of such an account, which lives in another shard, can go. */
+/* Whether the row of such an account, which lives in another shard, can go at such a level. */
 static inline bool moved_over(const struct account_row *row, uint64_t now_ms)
 {
     return row->dedupe_to == 0 && row->uploads == 0 && now_ms >= row->created_ms + MOVED_KEEP_MS;

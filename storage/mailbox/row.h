@@ -18,7 +18,7 @@ enum account_state {
     /* Moves (deploy/docs/adr/0010). */
     ACCOUNT_FENCED = 4,     /* read, not written: the last of it is being copied */
     ACCOUNT_ARRIVING = 5,   /* being copied into this shard; lives in shard `inbox` until then */
-    ACCOUNT_MOVED = 6,      /* lives in shard `inbox`; rows go by OpPurge, this one a day later */
+    ACCOUNT_MOVED = 6,      /* lives in shard `inbox`; rows go by OpPurge, this one stays: the forwarding row */
     ACCOUNT_CANCELLED = 7,  /* a copy that was given up; the same, whatever the rows refer to */
     ACCOUNT_ARRIVED = 8,    /* all of it is here; it goes live when its source is sealed */
     ACCOUNT_RESTORABLE = 9, /* removed and hidden, but kept (restorable.h) */

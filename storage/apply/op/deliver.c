@@ -5,6 +5,7 @@
 #include "storage/apply/delivery.h"
 #include "storage/apply/delivery_trace.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/sending.h"
 
 static enum err deliver_prepare(struct op_context *ox, const void *request, void *plan)
@@ -13,7 +14,12 @@ static enum err deliver_prepare(struct op_context *ox, const void *request, void
     if (req->n_recipients + req->n_handoffs == 0) {
         return ERR_INVAL;
     }
-    return delivery_prepare(ox, req, plan);
+    enum err e = delivery_prepare(ox, req, plan);
+    if (e == ERR_NOTFOUND && handoff_attempt_of(&ox->head, &req->base) != NULL) {
+        ox->unrecorded = true; /* the reservation has expired, and the next attempt makes another one */
+        return ERR_UNAVAILABLE;
+    }
+    return e;
 }
 
 /* For a message that nobody got: the recipients' error, when it is the same for all. */
@@ -108,6 +114,9 @@ static enum err deliver_commit(struct op_context *ox, const void *request, void 
 static uint8_t deliver_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
+    if (field >= 16) { /* attempt */
+        return LEVEL_HANDOFF_RECEIPTS;
+    }
     if (field >= 11) { /* outcomes, pending */
         return LEVEL_SIEVE;
     }

@@ -7,7 +7,8 @@
 #include "storage/apply/dedupe.h"
 #include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
-#include "storage/apply/housekeeping.h"
+#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/sending.h"
 
 struct plan {
@@ -69,21 +70,31 @@ static enum err answer_differs(struct op_context *ox, struct slice answer, bool 
     return OK;
 }
 
-/* Records the refusal under the handoff's request id, so that a late try cannot deliver what is given up.
- * Sets *io_overtaken if such a try came first: its recorded answer counts instead. */
-static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, bool *io_overtaken)
+/* Records the refusal as the handoff's answer, so that a late try cannot deliver what is given up.
+ * Sets *io_overtaken if such a try came first: its answer counts instead. */
+static enum err refusal_record(struct op_context *ox, const Pb__OpHandoffDone *req, const struct plan *p,
+                               bool *io_overtaken)
 {
     const struct u128 id = housekeeping_handoff_id(ox->head.shard, req->index, req->shard);
+    const struct handoff_due due = {.index = req->index, .slot = req->shard};
+    const Pb__HandoffAttempt attempt = handoff_driver_attempt(ox->head.shard, &due);
     struct op_account *owner;
     uint8_t refusal[APPLY_RESULT_HEAD_BYTES];
     bool found;
     SCOPED_BUF(answer, SIZE_MAX / 2);
     TRY(op_account_any(ox, 0, &owner));
-    TRY(dedupe_find(&ox->store, owner->id, &owner->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, &id, &answer, &found));
+    TRY(handoff_receipt_find(&ox->store, &attempt, &answer, &found));
+    if (!found) {
+        TRY(dedupe_find(&ox->store, owner->id, &owner->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, &id, &answer,
+                        &found));
+    }
     if (found) {
         return answer_differs(ox, buf_slice(&answer), io_overtaken);
     }
     put_le32(refusal, ERR_QUOTA);
+    if (ox->head.level >= LEVEL_HANDOFF_RECEIPTS || (p->head.flags & HANDOFF_RECEIPT) != 0) {
+        TRY(handoff_receipt_put(&ox->store, &attempt, slice_make(refusal, sizeof(refusal))));
+    }
     owner->dirty = true;
     return dedupe_put(&ox->store, owner->id, &owner->row, ox->head.entry_ms, &id, slice_make(refusal, sizeof(refusal)));
 }
@@ -125,7 +136,7 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
     }
     bool overtaken = false;
     if (p->refused != NULL && wait_expired(ox, req, p)) {
-        TRY(refusal_record(ox, req, &overtaken));
+        TRY(refusal_record(ox, req, p, &overtaken));
     }
     if (overtaken) {
         return OK; /* the row stays, and its next try gets that answer */
@@ -135,6 +146,7 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
     }
     handoff_key(&k, &ox->store, req->index, req->shard);
     TRY(store_del_long(&ox->store, &k));
+    TRY(handoff_last_end_put(ox));
     return body_ref_drop(&ox->store, p->head.body_index, (uint16_t)p->head.body_ordinal, ox->head.entry_ms);
 }
 

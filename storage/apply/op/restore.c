@@ -5,6 +5,7 @@
 #include "proto/base/scope.h"
 #include "replication/offline/load.h"
 #include "storage/apply/growth_op.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/restoring_load.h"
 #include "storage/apply/restoring_settle.h"
 #include "storage/directory/cluster.h"
@@ -249,6 +250,7 @@ static enum err restore_ahead(struct op_context *ox, struct restoring_row *row)
         enum err e = ahead_accounts(&ox->store, 1, &last);
         if (e == ERR_NOTFOUND) {
             row->phase = RESTORING_READY;
+            TRY(handoff_fences_drop(&ox->store));
             return queue_stop(ox);
         }
         TRY(e);

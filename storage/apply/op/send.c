@@ -11,6 +11,7 @@
 #include "proto/base/plant.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
+#include "storage/mailbox/dup_records.h"
 #include "storage/queue/future_release.h"
 
 /* A handoff is a little longer than the request that it is cut from, and has to fit into a frame. */
@@ -270,10 +271,9 @@ static enum err change_queue(struct op_context *ox, struct sending *s)
     return queue_work_end(&q);
 }
 
-static enum err send_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+static enum err send_now(struct op_context *ox, struct sending *s, struct buf *result)
 {
-    const Pb__OpSend *req = request;
-    struct sending *s = plan;
+    const Pb__OpSend *req = s->req;
     TRY(count_scheduled(ox, s));
     TRY(delivery_store(ox, &s->delivery));
     if (room_may_come(ox, req)) {
@@ -292,9 +292,35 @@ static enum err send_commit(struct op_context *ox, const void *request, void *pl
     return pb_pack(&s->answer.base, result);
 }
 
+/* A duplicate record of account 0 has the request's id for longer than its dedupe record does. */
+static enum err send_once(struct op_context *ox, struct sending *s, struct buf *result)
+{
+    const struct account_id shard = {0};
+    struct dup_record_row sent;
+    TRY(dup_record_get(&ox->store, shard, ox->head.request_id.b, ox->head.entry_ms, &sent));
+    if (sent.count > 0) {
+        return op_body_decline(ox, shard.v, s->req->body);
+    }
+    TRY(send_now(ox, s, result));
+    sent = (struct dup_record_row){.expires_ms = ox->head.entry_ms + s->req->remember_s * UINT64_C(1000), .count = 1};
+    return dup_record_put(&ox->store, shard, ox->head.request_id.b, &sent);
+}
+
+static enum err send_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
+{
+    const Pb__OpSend *req = request;
+    if (req->remember_s != 0 && ox->head.account.v == 0 && ox->head.level >= LEVEL_HANDOFF_RECEIPTS) {
+        return send_once(ox, plan, result);
+    }
+    return send_now(ox, plan, result);
+}
+
 static uint8_t send_level(struct slice request)
 {
     uint32_t field = op_highest_field(request);
+    if (field >= 18) { /* attempt, remember_s */
+        return LEVEL_HANDOFF_RECEIPTS;
+    }
     if (field >= 16) { /* outcomes */
         return LEVEL_SIEVE;
     }

@@ -6,14 +6,15 @@
 #include "proto/rpc/frame.h"
 #include "replication/log/body.h"
 #include "storage/apply/fsm.h"
-#include "storage/apply/handoff.h"
-#include "storage/apply/precheck.h"
+#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/sending.h"
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/remote.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/jobs/handoff_forwarding.h"
 
 #define OP_BYTES_MAX (512 * 1024)
 #define REMOTE_ARENA_BYTES (16 * 1024)
@@ -39,7 +40,7 @@ void handoff_delivery_fini(struct handoff_delivery *d)
 
 void handoff_delivery_reset(struct handoff_delivery *d)
 {
-    d->tried = d->settled = false;
+    d->tried = d->settled = d->unverified = false;
     d->staged_index = 0;
     buf_reset(&d->op);
     buf_reset(&d->body);
@@ -52,29 +53,19 @@ static enum err pack(const ProtobufCMessage *m, struct buf *out)
     return pb_pack(m, out);
 }
 
-/* Whether another try may bring another answer. ERR_UNSUPPORTED: the target's leader has not heard yet of the level at
- * which the mail was accepted. ERR_CORRUPT: the damage may be repaired, also from a backup. */
-static bool temporary(enum err e)
+static uint64_t now_ms_of(const struct handoff_delivery *d)
 {
-    return e == ERR_CORRUPT || e == ERR_NOMEM || e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT ||
-           e == ERR_FULL || e == ERR_IO || e == ERR_OVERLOAD || e == ERR_SHUTDOWN || e == ERR_CLOSED ||
-           e == ERR_UNSUPPORTED;
+    return clock_wall_ms(d->by->node->clock);
 }
 
-/* A full mailbox may be emptied: the handoff is tried for a day, as a queue would. It waits longer while the
- * cluster could not tell anybody of its failure. */
-static bool room_may_come(const struct handoff_delivery *d)
+static uint8_t level_of(const struct handoff_delivery *d)
 {
-    return clock_wall_ms(d->by->node->clock) < d->due.entry_ms + HANDOFF_ROOM_WAIT_MS ||
-           (d->due.method == METHOD_DELIVER && node_table_level(d->by->cluster->table) < LEVEL_NOTICES);
+    return node_table_level(d->by->cluster->table);
 }
 
 bool handoff_delivery_may_retry(const struct handoff_delivery *d, enum err e)
 {
-    if (d->due.method == METHOD_SEND) {
-        return e != OK;
-    }
-    return temporary(e) || (e == ERR_QUOTA && room_may_come(d));
+    return handoff_driver_may_retry(&d->due, e, now_ms_of(d), level_of(d));
 }
 
 static struct store store_of(const struct handoff_delivery *d, struct kv_txn *t)
@@ -172,18 +163,20 @@ static enum err stage_or_abort(struct handoff_delivery *d, uint64_t account, uin
 }
 
 /* A large body goes to the target shard as a staged one, in the name of the first recipient that may have it.
- * *out_refused: none may. */
+ * *out_refused: none may. An attempt goes on in the shard's own name then, since its receipt may have another answer.
+ */
 static enum err stage_body(struct handoff_delivery *d, const Pb__OpDeliver *op, uint64_t *out_index, bool *out_refused)
 {
     enum err e = ERR_NOTFOUND;
-    for (size_t i = 0; i < op->n_recipients; i++) {
+    for (size_t i = 0; i < op->n_recipients + (op->attempt != NULL); i++) {
         /* A post needs its body also when the share's owner is gone. */
-        uint64_t account = op->recipients[i]->post != NULL ? 0 : op->recipients[i]->account;
+        uint64_t account = i == op->n_recipients || op->recipients[i]->post != NULL ? 0 : op->recipients[i]->account;
         e = stage_begin(d, account, out_index);
         if (e == OK) {
+            d->staged_index = account == 0 ? *out_index : 0;
             return stage_or_abort(d, account, *out_index);
         }
-        if (temporary(e) || e == ERR_LIMIT) {
+        if (handoff_driver_is_temporary(e) || e == ERR_LIMIT) {
             return e; /* a full budget frees itself when older uploads expire */
         }
     }
@@ -197,7 +190,7 @@ static bool lacks_room(const struct handoff_delivery *d, const struct store *s, 
 {
     struct account_row row;
     Pb__Remote *remote;
-    const uint64_t now_ms = clock_wall_ms(d->by->node->clock);
+    const uint64_t now_ms = now_ms_of(d);
     SCOPED_ARENA(arena, REMOTE_ARENA_BYTES);
     if (remote_get(s, (struct account_id){r->account}, now_ms, &arena, &remote) != OK || !remote_served_here(remote)) {
         return false;
@@ -212,7 +205,7 @@ static bool lacks_room(const struct handoff_delivery *d, const struct store *s, 
  * mailboxes are still full, and it may wait on. */
 static enum err check_room(const struct handoff_delivery *d, const Pb__OpDeliver *op)
 {
-    if (!handoff_due_waits(&d->due, d->from) || !room_may_come(d)) {
+    if (!handoff_due_waits(&d->due, d->from) || !handoff_driver_room_may_come(&d->due, now_ms_of(d), level_of(d))) {
         return OK;
     }
     SCOPED_TXN(t);
@@ -285,41 +278,50 @@ static enum err body_stage(struct handoff_delivery *d, bool *out_refused)
     return pack(op, &d->op);
 }
 
-/* Before a large body is staged once more: the target may have taken the mail, and only the answer was lost. Then
- * *out_done is true, and d->result is that answer. */
-static enum err answered_before(struct handoff_delivery *d, const struct u128 *id, bool *out_done, enum err *out_status)
+/* Looks for the answer in this node's replica of the target, if it has one. Sets *out_known if it is there: then the
+ * step has its status, and d->result is the answer. */
+static enum err answered_before(struct handoff_delivery *d, bool *out_known)
 {
-    uint8_t prefix[5];
-    uint64_t now = clock_wall_ms(d->by->node->clock);
-    struct entry_head h = {
-        .method = (uint16_t)d->due.method, .shard = d->due.to, .entry_ms = now, .issue_ms = now, .request_id = *id};
-    buf_reset(&d->result);
-    if (volume_state_prefix(d->by->node->volume, d->due.to, prefix) != OK) {
-        return OK; /* this node has no replica of the target, which will know a repetition by its id */
-    }
+    const Pb__HandoffAttempt attempt = handoff_driver_attempt(d->from, &d->due);
+    struct store s;
+    bool found = false;
     SCOPED_TXN(t);
+    if (volume_state_prefix(d->by->node->volume, d->due.to, s.prefix) != OK) {
+        return OK;
+    }
     TRY(kv_begin(d->by->node->kv, false, &t));
-    enum err e = storage_precheck(t, prefix, &h, buf_slice(&d->op), 0, out_done, &d->result);
-    if (temporary(e) && e != ERR_CORRUPT) { /* the target's leader may have a sound replica */
-        return e;
+    s.t = t;
+    enum err e = handoff_receipt_find(&s, &attempt, &d->result, &found);
+    if (e == ERR_CORRUPT || (e == OK && d->result.len < APPLY_RESULT_HEAD_BYTES)) {
+        buf_reset(&d->result); /* the target's leader may have a sound replica */
+        return OK;
     }
-    if (e == OK && *out_done) {
-        *out_status = err_from_wire(get_le32(buf_slice(&d->result).p));
-        buf_consume(&d->result, APPLY_RESULT_HEAD_BYTES);
-    }
-    return OK; /* if the check refuses it, the proposal will be told */
+    TRY(e);
+    d->step.status = err_from_wire(get_le32(buf_slice(&d->result).p));
+    buf_consume(&d->result, APPLY_RESULT_HEAD_BYTES);
+    *out_known = true;
+    return OK;
 }
 
-enum err handoff_delivery_prepare(struct handoff_delivery *d, const struct u128 *id, bool *out_known)
+/* A large body is not staged again if only the answer was lost. The dedupe record of an older handoff may be there,
+ * though apply would no longer look for it. */
+enum err handoff_delivery_prepare(struct handoff_delivery *d, bool *out_known)
 {
+    const bool may_lack_record = handoff_driver_may_lack_record(&d->due, now_ms_of(d));
     bool refused = false;
     bool attached;
     TRY(body_attach(d, &attached));
-    if (attached) {
+    if (!attached || may_lack_record) {
+        TRY(answered_before(d, out_known));
+    }
+    if (*out_known) {
         return OK;
     }
-    TRY(answered_before(d, id, out_known, &d->step.status));
-    if (*out_known) {
+    d->unverified = may_lack_record;
+    if (handoff_driver_may_lack_forwarding(&d->due, now_ms_of(d), level_of(d))) {
+        TRY(handoff_forwarding_repair(d->by, &d->due, buf_slice(&d->op)));
+    }
+    if (attached) {
         return OK;
     }
     enum err e = body_stage(d, &refused);

@@ -6,6 +6,8 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
+#include "storage/apply/handoff_driver.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/handoff_delivery.h"
 #include "storage/node/jobs/handoffs_log.h"
 #include "storage/node/jobs/propose_wait.h"
@@ -79,11 +81,14 @@ bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due,
 static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struct handoff_due *last)
 {
     const struct node_common *n = b->at[0].by->node;
+    const uint8_t level = node_table_level(b->at[0].by->cluster->table);
     uint64_t bytes = 0;
     uint64_t now_ms = clock_wall_ms(n->clock);
     b->n = 0;
     SCOPED_TXN(t);
     TRY(kv_begin(n->kv, false, &t));
+    struct store source = {.t = t};
+    memcpy(source.prefix, b->at[0].prefix, sizeof(source.prefix));
     while (b->n < BATCH && bytes < BATCH_BODY_BYTES) {
         struct handoff_delivery *d = &b->at[b->n];
         handoff_delivery_reset(d);
@@ -95,6 +100,7 @@ static enum err batch_collect(struct batch *b, struct handoffs_walk *walk, struc
         if (handoffs_put_off(walk, &d->due, now_ms)) {
             continue;
         }
+        TRY(handoff_driver_attempt_add(&source, d->from, &d->due, level, &d->op));
         b->n++;
         if (d->due.body.bytes <= BODY_INLINE_MAX) { /* larger ones leave no copy here */
             bytes += d->due.body.bytes;
@@ -107,7 +113,7 @@ static enum err deliver_propose(struct batch *b, struct handoff_delivery *d)
 {
     struct u128 id = housekeeping_handoff_id(d->from, d->due.index, d->due.slot);
     bool known = false;
-    TRY(handoff_delivery_prepare(d, &id, &known));
+    TRY(handoff_delivery_prepare(d, &known));
     if (!known) {
         struct proposal_spec spec = {.shard = d->due.to,
                                      .method = d->due.method,
@@ -127,7 +133,8 @@ static void delivery_settle(struct handoff_delivery *d)
                                            .due = &d->due,
                                            .op = buf_slice(&d->op),
                                            .result = buf_slice(&d->result),
-                                           .status = d->step.status});
+                                           .status = d->step.status,
+                                           .unverified = d->unverified});
     metric_inc(&metric_delivered);
     d->settled = true;
 }
@@ -148,9 +155,11 @@ static enum err batch_deliver(struct batch *b)
         if (!d->tried) {
             continue;
         }
+        if (d->step.status != OK) {
+            handoff_delivery_unstage(d);
+        }
         if (handoff_delivery_may_retry(d, d->step.status)) {
             failed = d->step.status;
-            handoff_delivery_unstage(d);
         } else {
             delivery_settle(d);
         }

@@ -51,6 +51,12 @@ static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *
                  LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                  LOG_STR("from", op->reverse_path));
     }
+    if (e == OK && c->unverified) {
+        struct slice id = message_id(op, &scratch);
+        log_warn("handoff.unverified", "late mail without a receipt is delivered, perhaps for the second time",
+                 LOG_STR("id", op->id), LOG_SLICE("message_id", id), LOG_STR("recipient", r->address),
+                 LOG_U64("account_id", r->account), LOG_STR("from", op->reverse_path));
+    }
 }
 
 static enum err log_recipients(const struct handoff_outcome *c, struct arena *arena)

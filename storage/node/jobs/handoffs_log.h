@@ -15,10 +15,11 @@ struct handoff_outcome {
     struct slice op;     /* the packed request */
     struct slice result; /* the packed result, empty when status is none for each */
     enum err status;
+    bool unverified; /* an earlier try may have delivered it, and left no evidence */
 };
 
-/* Names each recipient that was refused for good, and those whose copy had waited for room and is in their mailbox now.
- */
+/* Names each recipient that was refused for good, those whose copy had waited for room and is in their mailbox now, and
+ * those who may have got it twice. */
 void handoffs_log(const struct handoff_outcome *c);
 
 #ifdef __cplusplus

@@ -3,26 +3,42 @@
 #include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/audit_collect.h"
+#include "storage/node/jobs/handoff_receipts.h"
 #include "storage/node/jobs/purge_due.h"
 #include "storage/node/jobs/retention.h"
 #include "storage/node/jobs/summaries.h"
 #include "storage/node/jobs/trace_prune.h"
 
 #define REST_MS 1000
+/* After an outage below LEVEL_HANDOFF_RECEIPTS only expired dedupe records show which handoffs were delivered. Purges
+ * wait so long after the start, while the handoffs are compared with them. */
+#define OLDER_RECORDS_MS 10000
 
 struct housekeeper {
     struct worker worker;
     struct job job;
-    struct purge_walk *purge;         /* by shard */
-    struct summaries_pass *summaries; /* by shard */
-    struct audit_sent *audit;         /* by shard */
+    struct purge_walk *purge;               /* by shard */
+    struct summaries_pass *summaries;       /* by shard */
+    struct audit_sent *audit;               /* by shard */
+    struct handoff_receipts_walk *receipts; /* by shard */
+    uint64_t purge_from_ms;                 /* monotonic */
 };
+
+static enum err purge_one(struct housekeeper *h, struct shard_id shard)
+{
+    TRY(purge_due_run(&h->worker, shard, &h->purge[shard.v]));
+    return handoff_receipts_run(&h->worker, shard, &h->receipts[shard.v]);
+}
 
 static void purge_all(struct housekeeper *h)
 {
+    if (clock_mono_ms(h->worker.node->clock) < h->purge_from_ms) {
+        return;
+    }
     for (uint32_t i = 0; i < node_n_shards(h->worker.node) && !job_stopping(&h->job); i++) {
-        enum err e = purge_due_run(&h->worker, (struct shard_id){i}, &h->purge[i]);
+        enum err e = purge_one(h, (struct shard_id){i});
         if (e != OK && e != ERR_UNAVAILABLE) {
             log_warn("courier.purge", "housekeeping will be tried again", LOG_U64("shard", i), LOG_ERR(e));
         }
@@ -46,6 +62,7 @@ static void housekeeper_free(struct housekeeper *h)
     mem_sparse_free(h->purge);
     mem_sparse_free(h->summaries);
     mem_sparse_free(h->audit);
+    mem_sparse_free(h->receipts);
     mem_free(h);
 }
 
@@ -59,7 +76,12 @@ enum err housekeeper_open(const struct worker *by, struct housekeeper **out)
     h->purge = mem_sparse(SHARDS_MAX + 1, sizeof(*h->purge));
     h->summaries = mem_sparse(SHARDS_MAX + 1, sizeof(*h->summaries));
     h->audit = mem_sparse(SHARDS_MAX + 1, sizeof(*h->audit));
-    if (h->purge == NULL || h->summaries == NULL || h->audit == NULL ||
+    h->receipts = mem_sparse(SHARDS_MAX + 1, sizeof(*h->receipts));
+    const uint8_t level = node_table_level(by->cluster->table);
+    if (level > LEVEL_FIRST && level < LEVEL_HANDOFF_RECEIPTS) { /* a new node has the first */
+        h->purge_from_ms = clock_mono_ms(by->node->clock) + OLDER_RECORDS_MS;
+    }
+    if (h->purge == NULL || h->summaries == NULL || h->audit == NULL || h->receipts == NULL ||
         job_start(&h->job, "pb-housekeeper", housekeeper_run, h) != OK) {
         housekeeper_free(h);
         return ERR_NOMEM;

@@ -2,6 +2,9 @@
 #ifndef STORAGE_NODE_JOBS_WORKER_H
 #define STORAGE_NODE_JOBS_WORKER_H
 
+#include <protobuf-c/protobuf-c.h>
+
+#include "proto/base/arena.h"
 #include "storage/node/cluster/cluster.h"
 #include "storage/node/requests/propose.h"
 
@@ -20,6 +23,10 @@ struct worker {
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
 /* Key prefix of the state of a shard whose background jobs this node runs. ERR_UNAVAILABLE: it does not. */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
+/* Asks a shard's leader, which may be this node, by a method that needs nothing but a snapshot. It blocks for some
+ * seconds at most. The answer lies in the arena. */
+MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, enum method method,
+                                const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
 
 #ifdef __cplusplus
 }

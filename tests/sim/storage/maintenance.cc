@@ -464,6 +464,7 @@ void World::check_empty()
                          (s == 0 && key.compare(0, 2, "Sd") == 0 && strchr("wWxk", key[2]) != nullptr);
             noted =
                 noted || key == "SQ" || key.compare(0, 2, "St") == 0; /* the queue's totals and traces of warnings */
+            noted = noted || key == "Sj";                             /* the last end of a handoff */
             EXPECT_FALSE(body) << "a body of shard " << s << " stays";
             EXPECT_TRUE(key[0] != 'S' || shard_account || directory || noted)
                 << "a row of shard " << s << " stays, table " << key[1] << (key.size() > 10 ? key[10] : ' ');

@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
 #define TESTS_UNIT_STORAGE_APPLY_FAILURE_CASES_HH
 
+#include "proto/schema/handoff_receipt.pb-c.h"
 #include "tests/unit/storage/apply/failure_states.hh"
 #include "tests/unit/storage/operate/audit_requests.hh"
 
@@ -22,6 +23,35 @@ inline std::vector<Entry> script_entries()
             {METHOD_SCRIPT_ACTIVATE, activation(kAlice, ""), kAlice, ""},
             {METHOD_SCRIPT_RENAME, renaming(kAlice, "on", "new"), kAlice, ""},
             {METHOD_SCRIPT_DELETE, deletion(kAlice, "off"), kAlice, ""}};
+}
+
+inline std::vector<Entry> receipt_entries()
+{
+    const Mail m = simple_mail(9);
+    const std::string names(24, '\1');
+    Pb__OpDeliver deliver = PB__OP_DELIVER__INIT;
+    Pb__BodySource body = PB__BODY_SOURCE__INIT;
+    Pb__Recipient recipient = PB__RECIPIENT__INIT, *recipients = &recipient;
+    Pb__HandoffAttempt attempt = PB__HANDOFF_ATTEMPT__INIT;
+    Pb__OpHandoffDone done = PB__OP_HANDOFF_DONE__INIT;
+    Pb__OpHandoffRelease release = PB__OP_HANDOFF_RELEASE__INIT;
+    Pb__OpAccountForward forward = PB__OP_ACCOUNT_FORWARD__INIT;
+    recipient.account = kAlice;
+    body.size = static_cast<uint32_t>(m.raw.size());
+    attempt.from = done.shard = release.from = forward.shard = 9;
+    attempt.older = deliver.handoff = true;
+    deliver.recipients = &recipients;
+    deliver.n_recipients = 1;
+    deliver.body = &body;
+    deliver.record = bin(m.record);
+    deliver.attempt = &attempt;
+    done.index = release.last_end = 150;
+    release.handoffs = bin(names);
+    forward.account = 999;
+    return {{METHOD_DELIVER, pack(deliver), 0, m.raw},
+            {METHOD_HANDOFF_DONE, pack(done), 0, ""},
+            {METHOD_HANDOFF_RELEASE, pack(release), 0, ""},
+            {METHOD_ACCOUNT_FORWARD, pack(forward), 999, ""}};
 }
 
 inline std::vector<Entry> shard_entries()
@@ -262,6 +292,10 @@ inline std::vector<Entry> shard_entries()
         done.n_statuses = 1;
         e.push_back({METHOD_HANDOFF_DONE, pack(done), 0, ""});
         e.back().level = LEVEL_NOTICES;
+    }
+    for (Entry &entry : receipt_entries()) {
+        entry.level = LEVEL_HANDOFF_RECEIPTS;
+        e.push_back(entry);
     }
     return e;
 }

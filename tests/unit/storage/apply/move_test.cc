@@ -265,7 +265,7 @@ TEST(Move, is_given_up_when_the_fence_takes_too_long_and_can_be_made_again)
     EXPECT_GE(given_up, 3); /* what is dropped, rows, ready */
 }
 
-TEST(Move, there_and_back_again_and_a_day_later_nothing_tells_of_it)
+TEST(Move, there_and_back_again_and_a_day_later_only_the_forwarding_row_is_left)
 {
     Rig r;
     fill(r);
@@ -284,14 +284,16 @@ TEST(Move, there_and_back_again_and_a_day_later_nothing_tells_of_it)
     }
     r.two.purge_all();
     EXPECT_EQ(uint32_t(ACCOUNT_MOVED), r.account_state(2));
+    r.two.level = LEVEL_HANDOFF_RECEIPTS;
     r.two.now_ms += MOVED_KEEP_MS + 3600000;
     for (int i = 0; i < 20; i++) {
         r.two.purge_all();
     }
-    EXPECT_EQ(0u, r.account_state(2));
+    EXPECT_EQ(uint32_t(ACCOUNT_MOVED), r.account_state(2));
     expect_sound(r);
     for (const auto &[k, v] : r.two.state()) {
-        EXPECT_TRUE(k[0] == 'a' && get_be64(reinterpret_cast<const uint8_t *>(k.data()) + 1) == 0) << k[0];
+        EXPECT_TRUE(k[0] == 'a' && (get_be64(reinterpret_cast<const uint8_t *>(k.data()) + 1) == 0 || k[9] == 'A'))
+            << k[0];
     }
 }
 

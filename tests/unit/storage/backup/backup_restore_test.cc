@@ -335,6 +335,57 @@ TEST_F(Handoffs, OneWhoseRecordExpiresDuringTheBackupIsNotDoubled)
     EXPECT_EQ(Owners({{mail, 2}}), restored());
 }
 
+TEST_F(Handoffs, OneThatWasDeliveredAMonthBeforeTheBackupIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    handoff_step(1);
+    tick(30 * 24 * UINT64_C(3600000));
+    at(2).purge_all();
+    take(false);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
+TEST_F(Handoffs, OneWhoseReceiptIsReleasedDuringTheBackupIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    handoff_step(1);
+    take(false);
+    before_reading(2, [this] {
+        handoff_step(1);
+        receipts_release(2);
+    });
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
+TEST_F(Handoffs, ATimeBetweenItsEndAndTheReleaseOfItsReceiptDoesNotDoubleIt)
+{
+    const uint32_t mail = accept(1, 2);
+    handoff_step(1);
+    take(false);
+    tick(3600000);
+    at(1).now_ms += 5000;
+    handoff_step(1);
+    receipts_release(2);
+    const uint64_t until_ms = at(2).now_ms;
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
+}
+
+/* `cluster recover` can find a source whose last end is below what its target has heard. */
+TEST_F(Handoffs, ASourceThatIsRestoredToBeforeItsFenceStillDelivers)
+{
+    const uint32_t mail = accept(1, 2);
+    Pb__OpHandoffRelease release = PB__OP_HANDOFF_RELEASE__INIT;
+    take(false);
+    release.from = 1;
+    release.last_end = at(1).index - 1;
+    ASSERT_EQ(OK, send(2, METHOD_HANDOFF_RELEASE, 0, packed(&release.base)).status);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
+}
+
 TEST_F(Handoffs, OneThatIsPassedOnToAMovedAccountIsNotDoubled)
 {
     const uint32_t mail = accept(1, 2);

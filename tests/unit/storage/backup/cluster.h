@@ -9,10 +9,13 @@
 #include <utility>
 
 #include "proto/base/clock.h"
+#include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/restore.pb-c.h"
 #include "source.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_driver.h"
+#include "storage/apply/handoff_driver.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/mover.h"
 #include "storage/apply/restoring.h"
 #include "storage/backup/backup_account.h"
@@ -138,6 +141,7 @@ class Cluster
         }
         const enum err e = look(shard, [&](const struct store *s) {
             TRY(housekeeping_handoff_next(s->t, s->prefix, 0, 0, &due, &op.b));
+            TRY(handoff_driver_attempt_add(s, {shard}, &due, at(shard).level, &op.b));
             return repl_body_read(s->t, s->prefix, due.body.index, due.body.ordinal, 0, due.body.bytes, &body.b);
         });
         if (e != OK) {
@@ -151,6 +155,22 @@ class Cluster
             handoff_ends[shard] = done.str();
         }
         return true;
+    }
+    /* Of the first source that has receipts in the shard. */
+    void receipts_release(uint32_t shard)
+    {
+        struct handoff_receipt_place place = {};
+        packed_mail::Buffer names;
+        Pb__ReadHandoffsEnded question = PB__READ_HANDOFFS_ENDED__INIT;
+        Pb__OpHandoffRelease op = PB__OP_HANDOFF_RELEASE__INIT;
+        ASSERT_EQ(OK, look(shard, [&](const struct store *s) { return handoff_receipts_next(s, &place, &names.b); }));
+        question.handoffs = {names.b.len, const_cast<uint8_t *>(buf_slice(&names.b).p)};
+        const Result r = at(place.from.v).read(METHOD_HANDOFFS_ENDED, &question.base);
+        auto ended = UNPACK(Pb__ReadHandoffsEndedResult, pb__read_handoffs_ended_result, r);
+        op.from = place.from.v;
+        op.handoffs = ended->handoffs;
+        op.last_end = ended->last_end;
+        ASSERT_EQ(OK, send(shard, METHOD_HANDOFF_RELEASE, 0, packed(&op.base)).status);
     }
 
     std::vector<shard_test::Shard *> shards;

@@ -6,6 +6,7 @@
 #include "log_rows.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/sort_row.h"
+#include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
@@ -457,6 +458,13 @@ class MethodFailure : public ::testing::Test
         locate.n_accounts = 1;
         locate.domain = const_cast<char *>("example.test");
         add(METHOD_LOCATE, ask(&directory, METHOD_LOCATE, locate));
+        Pb__ReadAccountShard by_id = PB__READ_ACCOUNT_SHARD__INIT;
+        by_id.account = 1;
+        add(METHOD_ACCOUNT_SHARD, ask(&directory, METHOD_ACCOUNT_SHARD, by_id));
+        static const std::string names(24, '\0');
+        Pb__ReadHandoffsEnded ended = PB__READ_HANDOFFS_ENDED__INIT;
+        ended.handoffs = bin(names);
+        add(METHOD_HANDOFFS_ENDED, ask(&s, METHOD_HANDOFFS_ENDED, ended));
     }
 
     void add_tenants(Add add)

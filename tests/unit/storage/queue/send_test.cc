@@ -23,6 +23,25 @@ TEST_F(Sending, one_entry_queues_and_delivers_and_its_retry_does_nothing)
     EXPECT_EQ(1u, messages(kAlice, "Sent"));
 }
 
+TEST_F(Sending, a_report_is_queued_once_though_its_retry_comes_days_later)
+{
+    Options o;
+    Pb__OpSend remembered = PB__OP_SEND__INIT;
+    o.request_id = "0123456789abcdef";
+    remembered.remember_s = 14 * 86400;
+    one.level = LEVEL_HANDOFF_RECEIPTS;
+    const std::string op = send_op({{{0, {{"a@x"}}}}}, mail.raw, mail.record) + wire(remembered.base);
+    for (int i = 0; i < 3; i++) {
+        EXPECT_EQ(OK, apply(METHOD_SEND, op, 0, mail.raw, o).status);
+        one.now_ms += 6 * UINT64_C(86400000);
+        one.purge_all();
+    }
+    EXPECT_EQ("ready a@x", queue());
+    for (const auto &[key, value] : one.state()) {
+        EXPECT_FALSE(key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_DUP_RECORD_TIMES) << "the record stays";
+    }
+}
+
 TEST_F(Sending, a_full_account_sends_without_its_copy)
 {
     EXPECT_EQ(OK, send({{{kFull, {{"a@x"}}}}, {{kFull, "", 0, 0, "Sent"}}}));

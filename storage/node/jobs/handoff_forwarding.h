@@ -1,0 +1,22 @@
+/* Below LEVEL_HANDOFF_RECEIPTS a shard forgot after a day where an account had moved, so a handoff of that time may
+ * name a shard that knows nothing of its recipient. Before such a handoff is delivered, the directory is asked and the
+ * forwarding row is put back. The maintenance thread only; blocks. */
+#ifndef STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H
+#define STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H
+
+#include "storage/apply/housekeeping.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* op: the handoff's packed request. After an error the handoff has to wait. ERR_UNSUPPORTED: a row is missing, and the
+ * cluster's level is too low to put it back. */
+MUST_CHECK enum err handoff_forwarding_repair(const struct worker *by, const struct handoff_due *due, struct slice op);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HANDOFF_FORWARDING_H */

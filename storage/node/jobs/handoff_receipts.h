@@ -1,0 +1,28 @@
+/* Releases the receipts of handoffs (storage/apply/handoff_receipt.h). Every ten minutes a shard's leader asks the
+ * sources of its receipts which handoffs have ended. The housekeeping thread. */
+#ifndef STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H
+#define STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H
+
+#include "storage/apply/handoff_receipt.h"
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* A shard's walk over its receipts. It begins as all zero. */
+struct handoff_receipts_walk {
+    struct handoff_receipt_place at;
+    uint64_t ended_wall_ms; /* of the last walk; 0: one is due, or under way */
+};
+
+/* Goes on with the walk, for some pages at most. The receipts of a source that does not answer stay for the next walk.
+ * ERR_UNAVAILABLE: this node does not lead the shard. */
+MUST_CHECK enum err handoff_receipts_run(const struct worker *by, struct shard_id shard,
+                                         struct handoff_receipts_walk *walk);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HANDOFF_RECEIPTS_H */
