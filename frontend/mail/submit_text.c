@@ -70,6 +70,7 @@ static enum err commit_text(const struct submit *s, const struct submit_text *t,
     op.n_mails = s->n_mails;
     op.settles = t->settles;
     op.n_settles = t->n_settles;
+    op.remember_s = backend_has(s->cfg->backend, FEATURE_SEND_ONCE) ? t->remember_s : 0;
     return upload_whole(s->cfg->backend, &t->commit_shard, text, &req, s->arena);
 }
 

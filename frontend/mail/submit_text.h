@@ -26,7 +26,8 @@ struct submit_text {
     uint32_t flags; /* QUEUE_FLAG_* about TLS */
 
     struct upload_commit_shard commit_shard; /* whose shard queues it */
-    const struct u128 *request_id;           /* storage takes it once within its dedupe window; NULL: a fresh one */
+    const struct u128 *request_id;           /* NULL: a fresh one */
+    uint32_t remember_s;                     /* storage takes that id once for so long, if its level allows */
     Pb__QueueRef **settles;                  /* notices that the same entry removes */
     size_t n_settles;
 };

@@ -30,6 +30,7 @@ enum err report_queue_put(const struct report_queue *q, const Pb__Report *head, 
                                   .text = mail,
                                   .flags = head->kind == PB__REPORT__KIND__TLS ? QUEUE_FLAG_TLS_OPTIONAL : 0,
                                   .commit_shard = {.shard = any_shard_for(q->backend, get_be64(key.b)), .stays = true},
-                                  .request_id = &key};
+                                  .request_id = &key,
+                                  .remember_s = REPORT_REMEMBERED_S};
     return submit_text(q->submit, &t, arena);
 }

@@ -10,6 +10,8 @@
 extern "C" {
 #endif
 
+/* So long storage knows that a report's mail was queued. An older report is not sent. */
+#define REPORT_REMEMBERED_S (14u * 24 * 3600)
 #define REPORT_MAIL_ID_BYTES 17
 
 struct report_queue {

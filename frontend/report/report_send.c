@@ -102,6 +102,10 @@ static enum err queue_mail(struct attempt *a)
     const struct report_source directory = report_source_of(q->backend);
     struct report report;
     SCOPED_BUF(mail, REPORT_DOCUMENT_BYTES);
+    a->why = "it is too old";
+    if (backend_wall_ms(q->backend) >= report_due_ms(a->which->day) + REPORT_REMEMBERED_S * UINT64_C(1000)) {
+        return ERR_NOTFOUND;
+    }
     TRY(find_addresses(a));
     enum err e = report_read(&directory, a->which, a->arena, &report);
     a->why = e == ERR_NOTFOUND ? "another frontend has sent it" : "it cannot be read";
