@@ -13,6 +13,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import account_view
+import dovecot
 import machine
 from machine import HOST, PASSWORD, eventually, sh
 from moving_case import letter
@@ -358,4 +359,5 @@ class Mdbox(Move):
 
 
 if __name__ == "__main__":
+    dovecot.skip_unless_available()
     machine.main(MaildirPlusPlus, Fs, Mdbox)

@@ -192,8 +192,8 @@ static enum err undelete_prepare(struct op_context *ox, const void *request, voi
 static void flags_of(const struct plan *p, const struct returning *c, struct flagset *out)
 {
     flagset_init(out, c->row.flags & ~FLAG_DELETED);
-    for (uint16_t i = 0; i < p->n_names; i++) {
-        if (flagset_has_keyword(&c->keywords, i)) {
+    for (size_t i = 0; i < p->n_names; i++) {
+        if (flagset_has_keyword(&c->keywords, (uint16_t)i)) {
             flagset_add_keyword(out, p->numbers.numbers[i]);
         }
     }

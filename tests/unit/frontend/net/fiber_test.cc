@@ -3,11 +3,16 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <utility>
 
 #include "net_fixture.h"
 #include "proto/base/mem.h"
 
 using namespace net_test;
+
+#ifdef __SANITIZE_ADDRESS__
+extern "C" int __asan_option_detect_stack_use_after_return;
+#endif
 
 namespace
 {
@@ -83,6 +88,18 @@ size_t mappings()
     std::ifstream maps("/proc/self/maps");
     return (size_t)std::count(std::istreambuf_iterator<char>(maps), {}, '\n');
 }
+
+/* To find uses after return, as it does by default in Debian 13, AddressSanitizer maps a "fake stack" for each fiber.
+ * These lie between our stacks, which then cannot merge. */
+struct WithoutFakeStacks {
+#ifdef __SANITIZE_ADDRESS__
+    int before = std::exchange(__asan_option_detect_stack_use_after_return, 0);
+    ~WithoutFakeStacks()
+    {
+        __asan_option_detect_stack_use_after_return = before;
+    }
+#endif
+};
 
 } // namespace
 
@@ -167,6 +184,7 @@ TEST_P(FiberTest, stacks_take_few_of_the_systems_mappings)
     ASSERT_EQ(uname(&system), 0);
     ASSERT_EQ(sscanf(system.release, "%d.%d", &major, &minor), 2);
     bool guards = major > 6 || (major == 6 && minor >= 13); /* MADV_GUARD_INSTALL */
+    [[maybe_unused]] WithoutFakeStacks without;
     start();
     Toil t;
     size_t before = mappings();
