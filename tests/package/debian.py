@@ -43,8 +43,9 @@ def older_package(deb, program):
     return made
 
 
-def mirror(suite):
-    """The first archive that this machine's apt uses for the suite."""
+def mirror():
+    """The first archive that this machine's apt uses for its own release."""
+    suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
     targets = output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: " + suite, "Component: main", "Created-By: Packages")
     assert targets, f"apt knows no archive for {suite}: run apt-get update"
     return targets.split()[0]
@@ -52,7 +53,7 @@ def mirror(suite):
 
 def bootstrap(tree, suite, deb):
     """Debian's main archive alone. What the tests install later waits in apt's cache."""
-    output("debootstrap", "--variant=minbase", "--include=" + INSTALLED, suite, tree, mirror(suite))
+    output("debootstrap", "--variant=minbase", "--include=" + INSTALLED, suite, tree, mirror())
     shutil.copy(deb, tree + "/tmp/p.deb")
     output("chroot", tree, "sh", "-ec", "apt-get clean; apt-get update; apt-get install -dy /tmp/p.deb; rm /tmp/p.deb;"
            "apt-get install -dy --no-install-recommends " + " ".join(FETCHED))
