@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and runs the tests; works in a fresh clone on a fresh Debian 12 or 13.
 #
-#   tests/run.sh                  the short run, as CI does it
-#   tests/run.sh long             the rest: larger sizes, fuzzing, other programs at length
-#   tests/run.sh LABEL...         those with some labels, of quick full fuzz e2e cluster sim
+#   tests/run.sh                  the basic tests (tests/support/basic.py); installs no server and no browser
+#   tests/run.sh rest             the rest of the short run; CI runs both. Like those below, it installs other mail servers and Chromium
+#   tests/run.sh long             larger sizes, fuzzing, other programs at length
+#   tests/run.sh LABEL...         those with some labels, of basic rest quick full fuzz e2e cluster sim
 #   tests/run.sh --changed        only those that the change can affect, in minutes (tests/support/changed.py)
 #
 # tests/README.md says what is tested, and how to run one test or some for hours.
 #
-# Builds, all below build/: asan (gcc, address + undefined), release (what the crash rounds kill and the micro-benchmarks count) and
-# older (what upgrades begin with); for the long run tsan (the unit tests of what has threads, again), fuzz (clang libFuzzer) and the
-# simulators of release.
+# Builds, all below build/: asan (gcc, address + undefined), the only one that the basic tests need; release (what the crash rounds kill
+# and the micro-benchmarks count) and older (what upgrades begin with); for the long run tsan (the unit tests of what has threads,
+# again), fuzz (clang libFuzzer) and the simulators of release.
 #
-# Then all tests run in one ctest, whose summary comes last. One that fails is run once more; what passes then is named as
-# unsteady. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed, but for kubernetes_chart.
+# Then all tests run in one ctest (tests/support/summary.py), and the last line counts them. The logs of those that fail stay in
+# build/log. A test that cannot run exits 77 and counts as skipped; with CI=true it counts as failed, but for kubernetes_chart.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -23,6 +24,8 @@ export CCACHE_BASEDIR="$PWD" CCACHE_NOHASHDIR=true CCACHE_MAXSIZE=${CCACHE_MAXSI
 export CCACHE_DEPEND=true CCACHE_INODECACHE=true # a miss then costs no run of the preprocessor, and no header is hashed twice
 started=$SECONDS
 timing=""
+
+took() { timing+=$(printf '%5d s  %s' $((SECONDS - $1)) "$2")$'\n'; } # took SINCE NAME
 
 phase() { # phase NAME COMMAND...: runs it and remembers what it took; its output only matters when it fails (and -e is off in it)
   local name=$1 before=$SECONDS log=build/log/${1// /-}.log
@@ -34,7 +37,7 @@ phase() { # phase NAME COMMAND...: runs it and remembers what it took; its outpu
     echo "run.sh: $name failed; the whole output is in $log" >&2
     exit 1
   fi
-  timing+=$(printf '%5d s  %s' $((SECONDS - before)) "$name")$'\n'
+  took "$before" "$name"
 }
 
 want() { # want LABEL...: whether one of them was asked for
@@ -59,6 +62,11 @@ build() { # build PRESET TARGET...
 }
 
 build_asan() { configure asan && build asan all; }
+build_basic() {
+  local targets
+  # shellcheck disable=SC2086 # targets are words
+  configure asan && targets=$(python3 tests/support/basic.py build/asan) && build asan $targets
+}
 build_release() { configure release -DPB_TESTS=ON && build release "$@"; }
 # clang warns of more than gcc does; our warnings are errors in the builds by gcc.
 build_fuzz() { configure fuzz -DPB_WERROR=OFF && build fuzz fuzzers; }
@@ -93,19 +101,30 @@ helm_install() { # Debian has no helm; conda-forge has
   fi
 }
 
-# What the tests of the labels need, and in `lists` one list of tests for each build (ctest_merge.py).
+other_programs() { # what suites with real processes run beside the program of asan
+  phase "build release" build_release pillarbox micro_count
+  phase "build older" python3 tests/support/older.py
+  # Only here, where they cannot be stale.
+  export PB_RELEASE_BIN="$PWD/build/release/program/pillarbox" PB_RELEASE_MICRO="$PWD/build/release/bench/micro/micro_count"
+  export PB_ARRANGE_BIN=$PB_RELEASE_BIN
+}
+
+# Each prepare_ installs and builds what its tests need, and puts into `lists` one list of tests for each build (ctest_merge.py).
+prepare_basic() {
+  phase "install packages" ./deploy/scripts/install_deps.sh basic
+  phase "build asan" build_basic
+  lists=(build/asan)
+}
+
 prepare_labels() {
-  if want full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
-  if want full e2e long; then phase "install console tests" npm_packages tests/console build/npm-console; fi
-  if want full; then phase "install API types" api_types; fi
-  if want full; then helm_install; fi
+  phase "install packages" ./deploy/scripts/install_deps.sh test
+  if want rest full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
+  if want rest full e2e long; then phase "install console tests" npm_packages tests/console build/npm-console; fi
+  if want rest full; then phase "install API types" api_types; fi
+  if want rest full; then helm_install; fi
   phase "build asan" build_asan
   lists=(build/asan)
-  if want full cluster long; then
-    phase "build release" build_release pillarbox micro_count
-    export PB_ARRANGE_BIN="$PWD/build/release/program/pillarbox" # only here, where it cannot be stale
-  fi
-  if want full cluster e2e long; then phase "build older" python3 tests/support/older.py; fi
+  if want rest full cluster e2e long; then other_programs; fi
   if want long; then
     phase "unpack Cyrus" python3 tests/support/cyrus.py
     phase "build tsan" build_tsan
@@ -120,6 +139,7 @@ prepare_labels() {
 
 prepare_changed() {
   local targets names
+  phase "install packages" ./deploy/scripts/install_deps.sh test
   phase "install npm clients" npm_packages tests/e2e build/npm
   phase "install console tests" npm_packages tests/console build/npm-console
   phase "configure asan" configure asan
@@ -127,33 +147,31 @@ prepare_changed() {
   echo "tests: $names"
   # shellcheck disable=SC2086 # targets are words
   if [ -n "$targets" ]; then phase "build asan" build asan $targets; fi
+  if [[ $names = *kubernetes_* ]]; then phase "install API types" api_types && helm_install; fi
+  if [[ $names =~ (^| )(e2e|cluster|bench|package)_ ]]; then other_programs; fi
   lists=("build/asan=:^(${names// /|})\$")
 }
 
+if [ $# -eq 0 ]; then set -- basic; fi
 labels=("$@")
-if [ $# -eq 0 ]; then labels=(quick full); fi
-prepare=prepare_labels
-if [ "$*" = --changed ]; then
-  labels=()
-  prepare=prepare_changed
-fi
+case $* in
+  basic) prepare=prepare_basic ;;
+  --changed) prepare=prepare_changed labels=() ;;
+  *) prepare=prepare_labels ;;
+esac
 for label in "${labels[@]}"; do
   case $label in
-    quick | full | fuzz | e2e | cluster | sim | long) ;;
-    *) echo "usage: tests/run.sh [--changed | long | quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
+    basic | rest | quick | full | fuzz | e2e | cluster | sim | long) ;;
+    *) echo "usage: tests/run.sh [--changed | long | basic|rest|quick|full|fuzz|e2e|cluster|sim...]" >&2 && exit 2 ;;
   esac
 done
 
-phase "install packages" ./deploy/scripts/install_deps.sh test
+run=$(IFS=- && echo "${*#--}")
+count=build/log/count-$run.txt # .ci/run adds these up
+rm -f "$count"
 $prepare
 python3 tests/support/ctest_merge.py --out build/tests --labels "${labels[*]}" "${lists[@]}"
 
-echo
-echo "Time so far:"
-printf '%s%5d s  in all; the tests follow\n\n' "$timing" $((SECONDS - started))
-
-export PB_RELEASE_BIN="$PWD/build/release/program/pillarbox"
-export PB_RELEASE_MICRO="$PWD/build/release/bench/micro/micro_count"
 # With the default quarantine of 256 MiB, tests that allocate much spend a quarter of their time on fresh pages.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1:quarantine_size_mb=32:malloc_context_size=12}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
@@ -164,6 +182,12 @@ if setarch "$(uname -m)" -R true 2>/dev/null; then plain=(setarch "$(uname -m)" 
 
 # ctest_merge.py counts halves of a processor, and tests seldom use all that they ask for.
 status=0
-"${plain[@]}" ctest --test-dir build/tests -j $((jobs * 3)) --output-on-failure --timeout 600 --repeat until-pass:2 2>&1 |
-  python3 tests/support/summary.py | tee build/log/ctest.log || status=$?
+before=$SECONDS
+echo "== tests"
+"${plain[@]}" python3 tests/support/summary.py --logs "build/log/$run-$(date +%Y%m%d-%H%M%S)" --count "$count" build/tests -j $((jobs * 3)) --timeout 600 2>&1 |
+  tee "build/log/ctest-$run.log" || status=$?
+took "$before" tests
+took "$started" "in all"
+printf '\n%s\n' "$timing"
+cat "$count"
 exit "$status"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that Pillarbox needs: `install_deps.sh build` to compile and run it,
-# `install_deps.sh test` for the test suite as well, `install_deps.sh desktop` for the graphical clients that tests/README.md names,
+# `install_deps.sh basic` for the basic tests as well, `install_deps.sh test` for all tests, which need other servers and a browser,
+# `install_deps.sh desktop` for the graphical clients that tests/README.md names,
 # `install_deps.sh bench` for what bench/compare.sh compares with. Works as root and with sudo, on Debian 12 and 13.
 # Installs only what is missing, so a second run costs a fraction of a second.
 set -euo pipefail
@@ -10,9 +11,10 @@ build_pkgs=(build-essential cmake ninja-build ccache pkg-config liburing-dev lib
   protobuf-c-compiler libraft-dev android-libboringssl-dev libutf8proc-dev libargon2-dev libcrypt-dev libidn2-dev
   libyaml-dev libzstd-dev liblz4-dev zlib1g-dev libc-ares-dev libjansson-dev libbz2-dev libldap-dev ca-certificates openssl file)
 text_pkgs=(fortunes fortunes-de fortunes-ru fortunes-zh wamerican) # the words of generated mail (bench/corpus.py)
-test_pkgs=(libgtest-dev mold clang clang-format clang-tidy llvm libclang-rt-14-dev git python3 curl swaks isync fetchmail
+basic_pkgs=(libgtest-dev mold python3 python3-dkim python3-authres python3-nacl) # no server and no browser
+test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-dev git curl swaks isync fetchmail
   neomutt libnet-ssleay-perl netcat-openbsd procps time valgrind strace nbdkit libnbd-bin fuse3 e2fsprogs mount nftables faketime
-  shellcheck flake8 mypy iproute2 msmtp python3-dkim python3-authres python3-nacl knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
+  shellcheck flake8 mypy iproute2 msmtp knot knot-dnsutils knot-dnssecutils unbound dns-root-data postfix
   libsasl2-modules mandoc pebble debootstrap systemd systemd-container rspamd fail2ban haproxy python3-systemd prometheus "${text_pkgs[@]}"
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
   chromium fonts-liberation
@@ -66,6 +68,7 @@ add_backports() {
 }
 
 pkgs=("${build_pkgs[@]}")
+if [ "$want" = basic ]; then pkgs+=("${basic_pkgs[@]}"); fi
 if [ "$want" = test ]; then
   pkgs+=("${test_pkgs[@]}")
   command -v npm >/dev/null 2>&1 || pkgs+=(nodejs npm)
@@ -87,7 +90,7 @@ done
 echo "install_deps: installing ${missing[*]}"
 export DEBIAN_FRONTEND=noninteractive
 # Tests and benchmarks start other servers by themselves, on loopback. Their packages must not start them.
-if [ "$want" != build ] && [ ! -e /usr/sbin/policy-rc.d ]; then
+if [ "$want" != build ] && [ "$want" != basic ] && [ ! -e /usr/sbin/policy-rc.d ]; then
   printf '#!/bin/sh\nexit 101\n' | as_root tee /usr/sbin/policy-rc.d >/dev/null
   as_root chmod 755 /usr/sbin/policy-rc.d
   trap 'as_root rm -f /usr/sbin/policy-rc.d' EXIT

@@ -5,6 +5,7 @@ everything that both frontends show is compared with what the clients were told 
 a majority may not refuse anything: sessions wait and go on. A client sits in IDLE all the time and must hear of every message.
 """
 
+import glob
 import json
 import os
 import random
@@ -17,6 +18,7 @@ import threading
 import time
 import urllib.request
 
+import kept_logs
 import pillarbox
 from crash_disk import need
 from crash_ledger import Ledger
@@ -169,6 +171,8 @@ class Cluster:
         for n in range(1, self.nodes + 1):
             self.run("resume", str(n), check=False)
         self.run("stop", check=False)
+        for path in glob.glob(os.path.join(self.dir, "*", "log")):
+            kept_logs.copy(path, f"{os.path.basename(self.folder)}-{os.path.basename(os.path.dirname(path))}.log")
         subprocess.run(["umount", "-l", os.path.join(self.dir, "node-2")], check=False)
         if os.environ.get("PB_KEEP") == "1":
             print(f"kept: {self.folder}")

@@ -29,7 +29,7 @@ def answer(world: World, line: str) -> dict:
 def main() -> int:
     chromium = shutil.which("chromium")
     if chromium is None or shutil.which("node") is None or dns_lab.missing():
-        print("skipped: chromium, node, knot or unbound is not installed (tests/run.sh installs them)")
+        print("skipped: chromium, node, knot or unbound is not installed (tests/run.sh rest installs them)")
         return pillarbox.SKIP
     with World() as world:
         with subprocess.Popen(["node", os.path.join(HERE, "run.js"), world.api.url, *(sys.argv[1:] or ["short", "long"])], text=True,

@@ -9,6 +9,6 @@ export const require = createRequire(resolve(process.env.PB_NPM_CONSOLE || join(
 try {
   require.resolve('playwright-core');
 } catch {
-  console.error('skipped: the packages of tests/console are not installed (tests/run.sh installs them)');
+  console.error('skipped: the packages of tests/console are not installed (tests/run.sh rest installs them)');
   process.exit(77);
 }

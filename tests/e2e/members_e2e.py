@@ -40,8 +40,8 @@ class Node:
     def start_waiting(self, seed=None):
         return self.start(**{"cluster.start": "wait", **({"cluster.seeds": seed.rpc} if seed else {})})
 
-    def ctl(self, *argv, check=True):
-        r = subprocess.run([pillarbox.binary(), "ctl", "--data", self.data] + list(argv), stdout=subprocess.PIPE,
+    def ctl(self, *argv, stdin=None, check=True):
+        r = subprocess.run([pillarbox.binary(), "ctl", "--data", self.data] + list(argv), input=stdin, stdout=subprocess.PIPE,
                            stderr=subprocess.PIPE, text=True, timeout=pillarbox.CTL_S)
         if check and r.returncode != 0:
             raise AssertionError(f"ctl {' '.join(argv)}: {r.returncode}\n{r.stdout}{r.stderr}\n{self.process and self.process.log()[-4000:]}")
@@ -68,7 +68,7 @@ class Node:
         return json.loads(self.ctl("cluster", "status", "--json", "--shards", check=False).stdout or "{}")
 
 
-class Members(unittest.TestCase):
+class NodesCase(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="pb-members-")
         self.nodes = []
@@ -107,6 +107,8 @@ class Members(unittest.TestCase):
         self.eventually(lambda: b.identity() is not None, "claimed")
         return b
 
+
+class Members(NodesCase):
     def refused(self, n, words):
         """Starts it: it must end at once, with these words in its log."""
         n.start()

@@ -36,6 +36,6 @@ class Node(case.ServerCase):
 
 if __name__ == "__main__":
     if shutil.which("node") is None or not os.path.isdir(os.path.join(MODULES, "imapflow")):
-        print("skipped: node, imapflow or nodemailer is not installed (tests/run.sh installs them)")
+        print("skipped: node, imapflow or nodemailer is not installed (tests/run.sh rest installs them)")
         sys.exit(pillarbox.SKIP)
     case.main()

@@ -71,6 +71,6 @@ class Generated(Tools, api.ApiCase):
 
 if __name__ == "__main__":
     if shutil.which("node") is None or not (MODULES / "openapi-fetch").is_dir():
-        print("skipped: node or the tools for OpenAPI are not installed (tests/run.sh installs them)")
+        print("skipped: node or the tools for OpenAPI are not installed (tests/run.sh rest installs them)")
         sys.exit(pillarbox.SKIP)
     case.main()

@@ -20,7 +20,7 @@ process.env.PATH = `${process.env.PB_HELM}/bin:${process.env.PATH}`;
 process.env.KUBECONFIG = path.join(scratch, 'kubeconfig');
 process.env.KUBECACHEDIR = scratch;
 const has = (program) => !spawnSync(program, ['help']).error;
-if (!has('helm')) skip('helm is not installed; tests/run.sh installs it where micromamba is there');
+if (!has('helm')) skip('helm is not installed; tests/run.sh rest installs it where micromamba is there');
 
 const cluster = await apiServer(process.env.KUBECONFIG);
 const run = async (program, ...args) => (await promisify(execFile)(program, args, { maxBuffer: 1 << 24 })).stdout;

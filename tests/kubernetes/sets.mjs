@@ -22,7 +22,7 @@ function modulesOrSkip() {
   try {
     return loadModules(process.env.PB_NPM_KUBERNETES || skip('PB_NPM_KUBERNETES is not set'));
   } catch (e) {
-    return skip(`npm packages are missing (tests/run.sh installs them): ${e.message.split('\n')[0]}`);
+    return skip(`npm packages are missing (tests/run.sh rest installs them): ${e.message.split('\n')[0]}`);
   }
 }
 

@@ -4,7 +4,7 @@
     ctest_merge.py --out DIR [--labels "quick full"] BUILD[=LABEL[:NAMES]]...
 
 BUILD=LABEL takes only that label's tests of the build (of them those whose names match NAMES), and names them build/test. With --labels only tests with one of
-them are taken. What each asks of the machine is in load.py; PROCESSORS are halves of them here, which `ctest -j` has to know.
+them are taken; basic.py adds two labels. What each asks of the machine is in load.py; PROCESSORS are halves of them here, which `ctest -j` has to know.
 With CI=true nothing but MAY_SKIP may be skipped: exit 77 is a failure then, and so is a test that Google Test skips.
 """
 
@@ -15,6 +15,7 @@ import re
 import subprocess
 import sys
 
+import basic
 import load
 
 KEPT = {"LABELS", "TIMEOUT", "RUN_SERIAL", "RESOURCE_LOCK", "ENVIRONMENT", "WORKING_DIRECTORY",
@@ -36,7 +37,8 @@ def tests_of(build):
 
 
 def labels_of(test):
-    return set(next((p["value"] for p in test["properties"] if p["name"] == "LABELS"), []))
+    labels = set(next((p["value"] for p in test["properties"] if p["name"] == "LABELS"), []))
+    return labels | {basic.part_of(test["name"])} if labels & {"quick", "full"} else labels
 
 
 def value_of(value):
@@ -50,6 +52,8 @@ def value_of(value):
 def render(test, prefix, strict):
     properties = {p["name"]: p["value"] for p in test["properties"] if p["name"] in KEPT}
     properties["PROCESSORS"], properties["COST"] = load.of(test["name"])
+    properties["LABELS"] = sorted(labels_of(test))
+    properties["ENVIRONMENT"] = properties.get("ENVIRONMENT", []) + [f"PB_TEST={prefix}{test['name']}"]  # for kept_logs.py
     if strict and test["name"] not in MAY_SKIP:
         properties.pop("SKIP_RETURN_CODE", None)
         properties.pop("SKIP_REGULAR_EXPRESSION", None)

@@ -22,7 +22,7 @@ REDIRECT = "http://127.0.0.1:8080/index.php/login/oauth"  # of the client "webma
 
 def skip_unless_available() -> None:
     if shutil.which("node") is None or not os.path.isdir(os.path.join(MODULES, "oidc-provider")):
-        print("skipped: node or oidc-provider is not installed (tests/run.sh installs them)")
+        print("skipped: node or oidc-provider is not installed (tests/run.sh rest installs them)")
         sys.exit(pillarbox.SKIP)
 
 

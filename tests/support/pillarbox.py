@@ -21,6 +21,7 @@ import time
 import urllib.error
 import urllib.request
 
+import kept_logs
 import ports
 from certificates import Authority
 
@@ -96,6 +97,7 @@ class Process:
     def __init__(self, name, argv, folder, env=None):
         self.name = name
         self.log_path = os.path.join(folder, name + ".log")
+        kept_logs.redirect(self.log_path)
         self.log_start = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=folder,
