@@ -3,14 +3,17 @@
 # Covers: deploy/program/verbs/users deploy/program/verbs/directory deploy/program/verbs/domains storage/directory
 
 import concurrent.futures
+import contextlib
 import imaplib
 import itertools
 import os
 import re
 import signal
+import subprocess
 from unittest import mock
 
 import case
+import pillarbox
 from queue_case import eventually
 from sending import SendingCase, make_message, transact
 
@@ -283,12 +286,51 @@ class Removals(Accounts):
         self.ctl("user", "remove", user)
         self.new_user("going")
 
-    def test_a_new_user_does_not_get_the_forward_of_a_name_without_an_account(self):
+    @contextlib.contextmanager
+    def stopped_at_write(self, n, *argv):
+        """The block runs while the command waits before its n-th write."""
+        command = subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, *argv], stdout=subprocess.DEVNULL,
+                                   stderr=subprocess.DEVNULL, env=dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}:stop"))
+        self.addCleanup(command.kill)
+        self.assertTrue(os.WIFSTOPPED(os.waitpid(command.pid, os.WUNTRACED)[1]))
+        yield
+        command.send_signal(signal.SIGCONT)
+        command.wait(pillarbox.CTL_S)
+
+    def test_a_slow_removal_leaves_the_next_holder_of_the_address_its_name(self):
+        user = self.new_user("slow")
+        with self.stopped_at_write(2, "user", "remove", user):
+            self.ctl("user", "remove", user)
+            self.deliver(self.new_user("slow"), MESSAGE)
+        self.assertIn(user, self.names("example.test"))
+        self.stored(user, 1)
+
+    def test_a_restore_within_a_slow_removal_leaves_no_account_without_a_name(self):
+        user = self.new_user("between")
+        self.ctl("alias", "add", "--forward", user, user, "between@far.test")
+        with self.stopped_at_write(2, "user", "remove", user):
+            self.ctl("user", "restore", user)
+        self.assertIn(user, self.removed())
+        self.ctl("user", "restore", user)
+        self.assertIn(user, self.aliases("example.test"))
+
+        user = self.new_user("late")
+        with contextlib.ExitStack() as removal:
+            removal.enter_context(self.stopped_at_write(2, "user", "remove", user))
+            with self.stopped_at_write(3, "user", "restore", user):
+                removal.close()
+        self.assertIn(user, self.names("example.test"))
+
+    def test_a_new_user_does_not_get_the_forward_or_tokens_of_a_name_without_an_account(self):
         """An interrupted removal leaves that, once the account's row has been purged."""
         user = "heir@example.test"
         with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
             self.server.ctl("user", "add", user, stdin="password\n", check=False)
         self.ctl("alias", "add", "--forward", user, "former@far.test")
+        self.assertEqual(self.server.ctl("user", "add", user, stdin="password\n", check=False).returncode, 1)
+        self.assertIn("exists", self.server.ctl("account", "import", "-", stdin=f"address,password\n{user},*\n", check=False).stderr)
+        self.ctl("token", "add", "left", "--role", "user", "--scope", user)
+        self.ctl("alias", "remove", user)
         self.assertEqual(self.server.ctl("user", "add", user, stdin="password\n", check=False).returncode, 1)
         self.ctl("user", "remove", user)
         self.assertNotIn(self.new_user("heir"), self.aliases("example.test"))

@@ -1,5 +1,5 @@
 /* OpDirAccountRemove: frees a name and removes its settings. The account itself is removed by OpAccountRemove in its
- * shard. ERR_NOTFOUND. */
+ * shard. ERR_NOTFOUND, also if the entry's head names an account, and the name has passed to another. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/departures.h"
 
@@ -16,6 +16,10 @@ static enum err dir_account_remove_prepare(struct op_context *ox, const void *re
     struct plan *p = plan;
     TRY(dir_op_name(ox, req->name, &p->name));
     TRY(dir_account_get(&ox->store, &p->name, &p->account));
+    const uint64_t meant = ox->head.account.v;
+    if (meant != 0 && meant != p->account.account.v && ox->head.level >= LEVEL_COPY_STEPS) {
+        return ERR_NOTFOUND;
+    }
     p->ledger = dir_op_ledger(ox);
     TRY(dir_ledger_sub_user(&p->ledger, &p->name));
     return dir_counts_get(&ox->store, ox->head.level, &p->counts);

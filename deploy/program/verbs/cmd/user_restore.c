@@ -73,7 +73,8 @@ static enum err name_drop(struct verb *v, const struct restoring *r)
     }
     op.name = r->name;
     op.name_only = true;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
+    return verb_call(v, (struct shard_id){0}, (struct account_id){r->found->account}, METHOD_DIR_ACCOUNT_REMOVE,
+                     &op.base, NULL);
 }
 
 /* It replaces a name that was put before. */
@@ -148,6 +149,20 @@ static enum err revival_missed(struct verb *v, struct restoring *r)
     return same ? OK : ERR_NOTFOUND;
 }
 
+/* The second step of the account's removal may have come late, and taken the name away again. */
+static enum err name_confirm(struct verb *v, struct restoring *r)
+{
+    const Pb__ReadAccountResult *row = NULL;
+    bool own;
+    TRY(name_is_own(v, r, r->name, &own));
+    if (own) {
+        return OK;
+    }
+    TRY(verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row));
+    r->name = row->name;
+    return name_give(v, r);
+}
+
 /* Only who names the account may give one tenant's mail to another. */
 static enum err kept_owner_check(struct verb *v, const struct restoring *r)
 {
@@ -192,7 +207,8 @@ static enum err user_restore(struct verb *v, const char *address, const char *as
     if (e == ERR_NOTFOUND) {
         return revival_missed(v, r);
     }
-    return e;
+    TRY(e);
+    return name_confirm(v, r);
 }
 
 /* Its rights have come back with it. The domain may have dropped its pointer meanwhile. */

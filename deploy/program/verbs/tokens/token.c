@@ -137,11 +137,11 @@ enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secr
     return OK;
 }
 
-enum err verb_grant_find(struct verb *v, const char *address, const Pb__TokenState **out)
+enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address, const Pb__TokenState **out)
 {
     Pb__ReadTokens req = PB__READ_TOKENS__INIT;
     const Pb__ReadTokensResult *r;
-    req.kind = PB__TOKEN_KIND__TOKEN_GRANT;
+    req.kind = kind;
     req.role = PB__TOKEN_ROLE__TOKEN_USER;
     req.scope = (char *)(uintptr_t)address;
     TRY(tokens_read(v, &req, &r));
@@ -150,6 +150,11 @@ enum err verb_grant_find(struct verb *v, const char *address, const Pb__TokenSta
         *out = r->tokens[0];
     }
     return OK;
+}
+
+enum err verb_grant_find(struct verb *v, const char *address, const Pb__TokenState **out)
+{
+    return verb_token_find_of_user(v, PB__TOKEN_KIND__TOKEN_GRANT, address, out);
 }
 
 /* --- lists --- */

@@ -24,7 +24,10 @@ MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct
                                       const Pb__TokenState **out);
 /* ERR_AUTH: its user is disabled or suspended, or has had a new password since. A call for each user that it names. */
 MUST_CHECK enum err verb_token_users_check(struct verb *v, const Pb__TokenState *state);
-/* The grant of a user, by the stored address. *out is NULL if there is none. */
+/* A user's first token of this kind, by the stored address. *out is NULL if there is none. */
+MUST_CHECK enum err verb_token_find_of_user(struct verb *v, Pb__TokenKind kind, const char *address,
+                                            const Pb__TokenState **out);
+/* The same for the grant, of which a user has one at most. */
 MUST_CHECK enum err verb_grant_find(struct verb *v, const char *address, const Pb__TokenState **out);
 
 /* Visits one page of those that the caller covers, by the verb's VERB_PAGE_PARAMS. user: NULL, or a stored address in

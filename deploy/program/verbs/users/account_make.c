@@ -9,8 +9,7 @@
 #include "proto/message/mail_address.h"
 
 /* Reserves the name and the quota. An attempt that died before the account was made, or one that runs beside this, may
- * have reserved both. Its quota counts then. A name that an interrupted removal has left is not taken, since the new
- * user would get the former one's forward and settings. */
+ * have reserved both. Its quota counts then. */
 static enum err name_reserve(struct verb *v, Pb__OpAccountCreate *io, struct shard_id *out_shard)
 {
     Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
@@ -21,11 +20,7 @@ static enum err name_reserve(struct verb *v, Pb__OpAccountCreate *io, struct sha
     TRY(verb_shards(v, &add.shards));
     enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD, &add.base, &reply);
     if (e == ERR_EXISTS && verb_account(v, io->name, out_shard, &account) == OK) {
-        bool unfinished = false;
-        TRY(verb_removed_is_unfinished(v, io->name, *out_shard, account, &unfinished));
-        if (unfinished) {
-            return ERR_EXISTS;
-        }
+        TRY(verb_removed_name_check(v, io->name));
         io->account = account.v;
         return verb_quota_reserved(v, io->name, account, &io->quota_bytes);
     }

@@ -12,6 +12,7 @@
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/default_namespace.h"
 #include "deploy/program/verbs/users/quota.h"
+#include "deploy/program/verbs/users/removed.h"
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -142,6 +143,7 @@ static enum err reserved_make(struct verb *v, size_t i, void *user)
     row.quota_bytes = quota.bytes;
     row.quota_messages = quota.messages;
     TRY(stored_name(v, r->job, r->reserved[i].entry, &row.name));
+    TRY(verb_removed_name_check(v, row.name));
     TRY(verb_quota_reserved(v, row.name, found->account, &row.quota_bytes));
     TRY(row_fill(v, r->job, &r->reserved[i], &row));
     TRY(verb_namespace_inherit(v, NULL, &row));

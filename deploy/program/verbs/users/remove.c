@@ -52,7 +52,9 @@ static const char *account_words(struct verb *v, uint64_t account, uint64_t mess
     return arena_printf(&v->arena, "account=%" PRIu64 " messages=%" PRIu64 " bytes=%" PRIu64, account, messages, bytes);
 }
 
-static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r)
+/* io_directory: the forward and the settings that are kept with it; they are read if it is empty. */
+static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r,
+                            ProtobufCBinaryData *io_directory)
 {
     Pb__OpAccountRemove op = PB__OP_ACCOUNT_REMOVE__INIT;
     struct shard_id shard = {t->shard};
@@ -71,7 +73,10 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     if (e != ERR_UNSUPPORTED) {
         TRY(e);
     }
-    TRY(verb_removed_directory_save(v, t->name, &op.directory));
+    if (io_directory->data == NULL) {
+        TRY(verb_removed_directory_save(v, t->name, io_directory));
+    }
+    op.directory = *io_directory;
     op.account = t->account;
     op.erase = r->erase;
     verb_audit(v, t->name, account_words(v, t->account, row->used_messages, row->used_bytes), "");
@@ -80,14 +85,32 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     return verb_removed_is_kept(v, shard, account, &r->kept);
 }
 
+/* A `user restore` between the two steps has revived the account, whose name the second one has then taken away. */
+static enum err nameless_remove(struct verb *v, const Pb__ResolvedTarget *t, struct verb_removal *r,
+                                ProtobufCBinaryData *io_directory)
+{
+    const Pb__ReadAccountResult *row = NULL;
+    const Pb__ResolvedTarget *named = NULL;
+    TRY(store_optional(verb_account_read(v, (struct shard_id){t->shard}, (struct account_id){t->account}, &row)));
+    if (row == NULL || !verb_name_same(v, row->name, t->name)) {
+        return OK;
+    }
+    TRY(store_optional(verb_account_find(v, t->name, &named)));
+    if (named != NULL && named->account == t->account) {
+        return OK;
+    }
+    return store_optional(mail_remove(v, t, r, io_directory));
+}
+
 /* The account with its mail goes first, then the name. If the second step fails, the name refuses mail, and the command
  * can be repeated. */
 static enum err user_remove(struct verb *v, const char *address, struct verb_removal *r)
 {
     const Pb__ResolvedTarget *t;
     Pb__OpDirAccountRemove op = PB__OP_DIR_ACCOUNT_REMOVE__INIT;
+    ProtobufCBinaryData directory = {.data = NULL};
     TRY(verb_account_find(v, address, &t));
-    enum err e = mail_remove(v, t, r);
+    enum err e = mail_remove(v, t, r, &directory);
     if (e == ERR_NOTFOUND) { /* only the name is left */
         op.name_only = true;
         verb_audit(v, t->name, account_words(v, t->account, 0, 0), "");
@@ -95,7 +118,8 @@ static enum err user_remove(struct verb *v, const char *address, struct verb_rem
         TRY(e);
     }
     op.name = t->name;
-    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL);
+    TRY(verb_call(v, (struct shard_id){0}, (struct account_id){t->account}, METHOD_DIR_ACCOUNT_REMOVE, &op.base, NULL));
+    return nameless_remove(v, t, r, &directory);
 }
 
 static enum err kept_erase(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)

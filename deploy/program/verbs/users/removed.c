@@ -4,7 +4,7 @@
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/tenants/tenant.h"
-#include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/tokens/token.h"
 #include "storage/directory/settings.h"
 #include "storage/mailbox/pb.h"
 
@@ -104,20 +104,30 @@ static enum err settings_save(struct verb *v, const char *name, Pb__UserDirector
     return OK;
 }
 
-/* The directory is read first: what it has while the account is missing was not set for a new one. */
-enum err verb_removed_is_unfinished(struct verb *v, const char *name, struct shard_id shard, struct account_id account,
-                                    bool *out)
+static enum err tokens_check(struct verb *v, const char *name)
+{
+    for (Pb__TokenKind kind = PB__TOKEN_KIND__TOKEN_BEARER; kind <= PB__TOKEN_KIND__TOKEN_GRANT; kind++) {
+        const Pb__TokenState *token = NULL;
+        TRY(verb_token_find_of_user(v, kind, name, &token));
+        if (token != NULL) {
+            return ERR_EXISTS;
+        }
+    }
+    return OK;
+}
+
+enum err verb_removed_name_check(struct verb *v, const char *name)
 {
     Pb__Setting *settings[USER_KINDS_MAX];
     Pb__UserDirectory d = PB__USER_DIRECTORY__INIT;
     struct verb_targets forward;
-    const Pb__ReadAccountResult *row = NULL;
     d.settings = settings;
     TRY(settings_save(v, name, &d));
     TRY(verb_alias_get(v, name, &forward));
-    TRY(store_optional(verb_account_read(v, shard, account, &row)));
-    *out = row == NULL && d.n_settings + forward.n > 0;
-    return OK;
+    if (d.n_settings + forward.n > 0) {
+        return ERR_EXISTS;
+    }
+    return tokens_check(v, name);
 }
 
 enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufCBinaryData *out)

@@ -12,10 +12,9 @@ typedef enum err (*verb_removed_visit)(struct verb *v, struct shard_id shard, co
 MUST_CHECK enum err verb_removed_list(struct verb *v, const char *name, verb_removed_visit visit, void *user);
 /* Whether this one is kept. */
 MUST_CHECK enum err verb_removed_is_kept(struct verb *v, struct shard_id shard, struct account_id account, bool *out);
-/* Whether the directory has a forward or settings for a name whose account is gone, as an interrupted removal leaves.
- */
-MUST_CHECK enum err verb_removed_is_unfinished(struct verb *v, const char *name, struct shard_id shard,
-                                               struct account_id account, bool *out);
+/* Before an account is made for a name that the directory has already. ERR_EXISTS: the name has a forward, settings or
+ * tokens, so it is no mere reservation. An interrupted removal may have left it, and a new user must not get those. */
+MUST_CHECK enum err verb_removed_name_check(struct verb *v, const char *name);
 
 /* Packs the forward and the settings of a user, for OpAccountRemove; in the arena. */
 MUST_CHECK enum err verb_removed_directory_save(struct verb *v, const char *name, ProtobufCBinaryData *out);
