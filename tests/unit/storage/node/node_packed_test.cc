@@ -1,6 +1,6 @@
 /* What the node does for compressed mail beside applying it: the level, the leader's check, and handoffs. */
 #include "proto/rpc/level.h"
-#include "storage/node/jobs/handoff_delivery.h"
+#include "storage/apply/handoff_driver.h"
 #include "tests/support/packed_mail.hh"
 #include "tests/unit/storage/node/node_fixture.hh"
 #include "tests/unit/storage/queue/queue_requests.h"
@@ -159,10 +159,10 @@ TEST_F(NodePackedTest, ACopyOfSentMailWaitsForRoomAsABlob)
 
 TEST(Handoff, IsNotDroppedWhenItsTargetHasNotHeardOfTheLevelYet)
 {
-    struct handoff_delivery d = {};
-    d.due.method = METHOD_DELIVER;
-    EXPECT_TRUE(handoff_delivery_may_retry(&d, ERR_UNSUPPORTED));
-    EXPECT_FALSE(handoff_delivery_may_retry(&d, ERR_NOTFOUND));
+    struct handoff_due due = {};
+    due.method = METHOD_DELIVER;
+    EXPECT_TRUE(handoff_driver_may_retry(&due, ERR_UNSUPPORTED, 0, LEVEL_NOW));
+    EXPECT_FALSE(handoff_driver_may_retry(&due, ERR_NOTFOUND, 0, LEVEL_NOW));
 }
 
 } // namespace
