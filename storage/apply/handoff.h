@@ -20,6 +20,7 @@ extern "C" {
 #define HANDOFF_BLOB 4u      /* the body is one, as PACKED_BODY of the operation says too */
 #define HANDOFF_ACTIVATED 8u /* it was a pending delivery (pending.h) */
 #define HANDOFF_RECEIPT 16u  /* made at LEVEL_HANDOFF_RECEIPTS: no try is without a receipt (handoff_receipt.h) */
+#define HANDOFF_RESTORED 32u /* it is from a backup, whose target may have been saved before the account arrived */
 
 /* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may activate several
  * pending deliveries for a shard, so their slots have a number from 1 on above these bits. */

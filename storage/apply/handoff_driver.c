@@ -74,5 +74,8 @@ bool handoff_driver_may_lack_record(const struct handoff_due *due, uint64_t now_
  */
 bool handoff_driver_may_lack_forwarding(const struct handoff_due *due, uint64_t now_ms, uint8_t level)
 {
+    if (due->restored) {
+        return true;
+    }
     return due->older && (level >= LEVEL_HANDOFF_RECEIPTS || due->postponed || age_ms(due, now_ms) > MOVED_KEEP_MS / 2);
 }

@@ -23,11 +23,11 @@ bool handoff_driver_room_may_come(const struct handoff_due *due, uint64_t now_ms
 /* Whether the handoff is tried again after this status. */
 bool handoff_driver_may_retry(const struct handoff_due *due, enum err status, uint64_t now_ms, uint8_t level);
 
-/* --- handoffs that were made below LEVEL_HANDOFF_RECEIPTS --- */
+/* --- handoffs that were made below LEVEL_HANDOFF_RECEIPTS, or restored --- */
 
 /* Whether the dedupe record of an earlier try may have expired. */
 bool handoff_driver_may_lack_record(const struct handoff_due *due, uint64_t now_ms);
-/* Whether the forwarding row of one of its accounts may have expired. */
+/* Whether the forwarding row of one of its accounts may be missing. */
 bool handoff_driver_may_lack_forwarding(const struct handoff_due *due, uint64_t now_ms, uint8_t level);
 
 #ifdef __cplusplus

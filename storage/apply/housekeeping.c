@@ -89,6 +89,7 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
     io->activated = (head.flags & HANDOFF_ACTIVATED) != 0;
     io->older = (head.flags & HANDOFF_RECEIPT) == 0;
+    io->restored = (head.flags & HANDOFF_RESTORED) != 0;
     io->to.v = io->slot;
     if (io->activated) {
         io->to.v &= HANDOFF_SHARD_MAX;

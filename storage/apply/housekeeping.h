@@ -25,6 +25,7 @@ struct handoff_due {
     bool postponed;     /* it must not be delivered before entry_ms */
     bool activated;     /* it was a pending delivery */
     bool older;         /* it was made below LEVEL_HANDOFF_RECEIPTS */
+    bool restored;      /* it is from a backup */
 };
 
 /* Whether a handoff of the shard `from` has found full mailboxes, and waits for room in them. */

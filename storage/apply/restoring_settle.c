@@ -138,6 +138,24 @@ static enum err accounts_settle(const struct store *s, struct shard_id shard, st
 
 /* --- handoffs --- */
 
+/* An older handoff is treated like a restored one in any case, and replicas of an older program would not mark it. */
+static enum err handoff_mark(const struct store *s, const struct handoff_due *due)
+{
+    struct handoff_head head;
+    struct slice op;
+    struct key k;
+    SCOPED_BUF(value, SIZE_MAX / 2);
+    if (due->older) {
+        return OK;
+    }
+    handoff_key(&k, s, due->index, due->slot);
+    TRY(store_required(store_get_long(s, &k, &value)));
+    TRY(handoff_decode(buf_slice(&value), &head, &op));
+    head.flags |= HANDOFF_RESTORED;
+    memcpy(value.base + value.off, &head, sizeof(head));
+    return store_put_long(s, &k, buf_slice(&value));
+}
+
 static enum err handoffs_list(const struct store *s, struct shard_id shard, struct slice after, struct buf *out)
 {
     struct restoring_handoff item = {.from = shard.v};
@@ -152,6 +170,7 @@ static enum err handoffs_list(const struct store *s, struct shard_id shard, stru
         if (e != OK) {
             return store_optional(e);
         }
+        TRY(handoff_mark(s, &due));
         item = (struct restoring_handoff){
             .index = due.index, .entry_ms = due.entry_ms, .slot = due.slot, .from = shard.v, .to = due.to.v};
         TRY(buf_append(out, &item, sizeof(item)));

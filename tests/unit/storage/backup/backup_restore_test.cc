@@ -303,6 +303,23 @@ TEST_F(Handoffs, MailThatItHasNotIsStillOwed)
     EXPECT_EQ(Owners({{mail, 2}}), restored());
 }
 
+TEST_F(Handoffs, TheDirectoryIsAskedForTheAccountsOfARestoredOne)
+{
+    auto asks = [](Cluster &c) {
+        struct handoff_due due = {};
+        packed_mail::Buffer op;
+        EXPECT_EQ(OK, c.look(1, [&](const struct store *s) {
+            return housekeeping_handoff_next(s->t, s->prefix, 0, 0, &due, &op.b);
+        }));
+        return handoff_driver_may_lack_forwarding(&due, due.entry_ms, LEVEL_NOW);
+    };
+    accept(1, 2);
+    take(false);
+    RestoredCluster later(dir, BACKUP_NOW);
+    EXPECT_FALSE(asks(*this));
+    EXPECT_TRUE(asks(later));
+}
+
 TEST_F(Handoffs, OneThatCameLateIsFoundToo)
 {
     const uint32_t mail = accept(1, 2);
