@@ -135,6 +135,8 @@ class Reports(unittest.TestCase):
         proxy.plan([REPORT_DONE], *[rpc_proxy.REFUSE] * 10000)
         self.set_clock(hours=25.1)
         self.remote.wait_messages(to="d@a.test")
+        self.set_clock(hours=26.1)  # the dedupe record of its request is gone by then
+        time.sleep(1.1)  # until the processes see the move
         first.processes.pop().kill()
         eventually(lambda: len(events(second, "report.sent")) == 2 and events(second, "report.unwanted"), "the second frontend takes over")
         self.assertEqual(self.waiting(first), [])
