@@ -103,6 +103,7 @@ enum err backend_session_begin(struct backend *b, const struct account_ref *a, s
     s->shard = a->shard;
     s->version = a->version;
     s->began_ms = clock_mono_ms(clock_system());
+    s->suspensions_before = nodes_suspensions(b->nodes);
     s->protocol = conn_proto(c)->name;
     char *at = text_put(s->text, a->name);
     s->address = at;

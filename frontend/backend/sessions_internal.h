@@ -31,7 +31,8 @@ struct session {
     uint64_t master;         /* these three as in struct login_grant */
     uint64_t app_password;
     int64_t expires_s;
-    uint64_t suspensions; /* of the cluster, when its tenant was last found not to be suspended */
+    uint64_t suspensions;        /* of the cluster, when its tenant was last found not to be suspended */
+    uint64_t suspensions_before; /* those that this frontend knew of at the login */
     bool ending;
     char text[]; /* the user's name first */
 };

@@ -1,7 +1,9 @@
 /* Ends the sessions of suspended tenants' users. The map says how many suspensions there have been. While that number
  * is 0 nothing is asked. Otherwise each session's domain is asked about once, in batches, and again after each further
- * suspension. That also finds a session that has logged in by a cached answer. */
+ * suspension. That also finds a session that has logged in by a cached answer, and one whose tenant was resumed before
+ * the question came. */
 #include "frontend/backend/sessions_internal.h"
+#include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/login.h"
@@ -19,6 +21,14 @@ struct suspension_batch {
     char *domains[ASK_SESSIONS];
 };
 
+/* Whether the session is older than the end of its domain's last suspension, if the answer was made at at_ms. The age
+ * comes from wall clocks, which may jump, so it counts only if the cluster has had a suspension since the login. */
+static bool outlasts_suspension(const struct session *s, const Pb__ReadSuspendedResult *r, size_t i, uint64_t at_ms)
+{
+    return i < r->n_resumed_ago_ms && r->resumed_ago_ms[i] != 0 && r->suspensions > s->suspensions_before &&
+           at_ms - s->began_ms > r->resumed_ago_ms[i];
+}
+
 static enum err suspension_ask(struct suspension_batch *b)
 {
     SCOPED_ARENA(arena, ANSWER_ARENA_BYTES);
@@ -27,12 +37,14 @@ static enum err suspension_ask(struct suspension_batch *b)
     const struct backend_request call = {.method = METHOD_SUSPENDED, .message = &req.base, .timeout_ms = ASK_MS};
     req.domains = b->domains;
     req.n_domains = b->n;
+    const uint64_t asked_ms = clock_mono_ms(clock_system());
     TRY(backend_call(b->backend, &call, &arena, &reply));
     const Pb__ReadSuspendedResult *r = (const Pb__ReadSuspendedResult *)(const void *)reply.message;
+    const uint64_t answered_ms = clock_mono_ms(clock_system());
     for (size_t i = 0; i < b->n && i < r->n_suspended; i++) {
-        if (r->suspended[i]) {
+        if (r->suspended[i] || outlasts_suspension(b->sessions[i], r, i, asked_ms)) {
             session_end(b->sessions[i]);
-        } else {
+        } else if (!outlasts_suspension(b->sessions[i], r, i, answered_ms)) { /* else the next round decides */
             b->sessions[i]->suspensions = r->suspensions;
         }
     }

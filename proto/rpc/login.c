@@ -49,3 +49,30 @@ uint64_t app_password_id(const Pb__AppPassword *p)
     }
     return get_le64(p->digest.data) | 1;
 }
+
+static bool has_app_password(const Pb__Credentials *c, uint64_t id)
+{
+    for (size_t i = 0; i < c->n_app_passwords; i++) {
+        if (app_password_id(c->app_passwords[i]) == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool began_before(struct login_session session, uint64_t version)
+{
+    return session.version != 0 && session.version < version;
+}
+
+bool login_session_goes_on(struct login_session session, const Pb__Credentials *c)
+{
+    const bool by_own = !session.by_master && session.app_password == 0;
+    if (began_before(session, c->since) || (by_own && began_before(session, c->password_since))) {
+        return false;
+    }
+    if (session.app_password != 0 && !has_app_password(c, session.app_password)) {
+        return false;
+    }
+    return (session.by_master && !session.submits) || !(c->disabled || began_before(session, c->disabled_since));
+}

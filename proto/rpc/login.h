@@ -4,7 +4,7 @@
 #define PROTO_RPC_LOGIN_H
 
 #include "proto/base/slice.h"
-#include "proto/schema/login.pb-c.h"
+#include "proto/schema/op.pb-c.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -37,6 +37,16 @@ bool login_name_valid(struct slice name);
 bool login_label_valid(struct slice name);
 /* How a session names its application password: by the first bytes of the digest. Never 0. */
 uint64_t app_password_id(const Pb__AppPassword *p);
+
+/* How a session has logged in. */
+struct login_session {
+    uint64_t version;      /* of the credentials; 0 counts as today's */
+    uint64_t app_password; /* 0: none */
+    bool by_master;
+    bool submits;
+};
+/* Whether it may go on under today's credentials (deploy/docs/operating/logins.md has the table). */
+bool login_session_goes_on(struct login_session session, const Pb__Credentials *c);
 
 #ifdef __cplusplus
 }

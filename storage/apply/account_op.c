@@ -236,6 +236,7 @@ enum err account_op_make(struct op_context *ox, const Pb__OpAccountCreate *req)
         first = *given;
         first.since = 0;
         first.password_since = 0;
+        first.disabled_since = 0;
         given = &first;
     }
     memset(&row, 0, sizeof(row));

@@ -10,7 +10,7 @@ static enum err token_verify(const struct store *s, struct slice rest)
     struct slice value;
     Pb__Token *t;
     Pb__TokenState *state;
-    uint64_t epoch;
+    struct dir_token_epoch epoch;
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     if (rest.n != sizeof(uint64_t)) {
         return ERR_CORRUPT;

@@ -110,7 +110,11 @@ enum err dir_tenant_get(const struct store *s, uint64_t id, struct dir_tenant *o
         return ERR_CORRUPT;
     }
     const uint8_t *p = numbers_get(v.p, head, 3);
-    *out = (struct dir_tenant){.id = id, .version = head[0], .created_s = (int64_t)head[1], .suspended = head[2] != 0};
+    *out = (struct dir_tenant){.id = id,
+                               .version = head[0],
+                               .created_s = (int64_t)head[1],
+                               .suspended = head[2] % 2 != 0,
+                               .resumed_ms = head[2] / 2};
     (void)numbers_get(numbers_get(p, out->limits, DIR_LIMITS), out->usage.of, DIR_MEASURES);
     memcpy(out->name, texts.p, name_bytes);
     memcpy(out->external_id, texts.p + name_bytes + 1, texts.n - name_bytes - 1);
@@ -133,7 +137,7 @@ enum err dir_tenant_update(const struct store *s, const struct dir_tenant *t)
 {
     struct key k;
     uint8_t v[TENANT_HEAD_BYTES + sizeof(t->name) + sizeof(t->external_id)];
-    const uint64_t head[3] = {t->version, (uint64_t)t->created_s, t->suspended};
+    const uint64_t head[3] = {t->version, (uint64_t)t->created_s, 2 * t->resumed_ms + t->suspended};
     const size_t name_bytes = strlen(t->name) + 1;
     const size_t id_bytes = strlen(t->external_id);
     uint8_t *p = numbers_put(numbers_put(numbers_put(v, head, 3), t->limits, DIR_LIMITS), t->usage.of, DIR_MEASURES);

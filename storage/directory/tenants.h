@@ -30,6 +30,7 @@ struct dir_tenant {
     uint64_t version;
     int64_t created_s;
     bool suspended;
+    uint64_t resumed_ms;         /* when its last suspension ended; 0: none has, from LEVEL_SECURE_ACCOUNT on */
     uint64_t limits[DIR_LIMITS]; /* 0: none */
     struct dir_usage usage;
     char name[DIR_TENANT_NAME_BYTES_MAX + 1];

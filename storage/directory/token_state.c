@@ -68,7 +68,7 @@ static enum err scope_look_up(const struct store *s, struct arena *a, Pb__TokenS
 }
 
 enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a, Pb__TokenState **out,
-                           uint64_t *out_epoch)
+                           struct dir_token_epoch *out_epoch)
 {
     struct dir_serials serials;
     struct owner of_scope;
@@ -92,7 +92,10 @@ enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a,
     state->tenant_id = of_scope.tenant.id;
     state->suspended = of_scope.tenant.suspended;
     *out = state;
-    *out_epoch = of_scope.generation + of_mailbox.generation;
+    *out_epoch = (struct dir_token_epoch){.epoch = of_scope.generation + of_mailbox.generation};
+    if (t->kind != PB__TOKEN_KIND__TOKEN_GRANT) {
+        out_epoch->resumed_ms = of_mailbox.tenant.resumed_ms;
+    }
     return OK;
 }
 
@@ -100,9 +103,9 @@ static enum err token_own_state(const struct store *s, Pb__Token *t, int64_t now
                                 Pb__TokenState **out)
 {
     Pb__TokenState *state;
-    uint64_t epoch;
-    TRY(dir_token_look_up(s, t, a, &state, &epoch));
-    if (epoch != t->epoch || (t->expires_s != 0 && t->expires_s <= now_s)) {
+    struct dir_token_epoch today;
+    TRY(dir_token_look_up(s, t, a, &state, &today));
+    if (today.epoch != t->epoch || today.resumed_ms != t->resumed_ms || (t->expires_s != 0 && t->expires_s <= now_s)) {
         return ERR_NOTFOUND;
     }
     *out = state;

@@ -10,10 +10,16 @@
 extern "C" {
 #endif
 
+/* As in a Token, which counts only while both are the same. */
+struct dir_token_epoch {
+    uint64_t epoch;
+    uint64_t resumed_ms;
+};
+
 /* Looks the token's names up, and gives their epoch of today. In the arena. ERR_NOTFOUND: one is not there. ERR_INVAL:
  * it is not spelled as the directory stores it. */
 MUST_CHECK enum err dir_token_look_up(const struct store *s, Pb__Token *t, struct arena *a, Pb__TokenState **out,
-                                      uint64_t *out_epoch);
+                                      struct dir_token_epoch *out_epoch);
 /* The state of a stored token. ERR_NOTFOUND: it has ended, or its parent has. */
 MUST_CHECK enum err dir_token_state(const struct store *s, Pb__Token *t, int64_t now_s, struct arena *a,
                                     Pb__TokenState **out);

@@ -21,6 +21,9 @@ static enum err account_disable_prepare(struct op_context *ox, const void *reque
     if (req->disabled && ox->head.level >= LEVEL_TOKENS) { /* the console's sessions must not return with the user */
         p->made.password_since = p->account->row.secret_version + 1;
     }
+    if (req->disabled && ox->head.level >= LEVEL_SECURE_ACCOUNT) {
+        p->made.disabled_since = p->made.password_since;
+    }
     p->secret.credentials = &p->made;
     return account_op_check_credentials(&p->made);
 }

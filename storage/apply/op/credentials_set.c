@@ -29,6 +29,9 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
         p->made.password_since = req->if_version != 0 ? old->password_since : p->made.since;
         p->made.since = old->since;
     }
+    if (ox->head.level >= LEVEL_SECURE_ACCOUNT) {
+        p->made.disabled_since = old->disabled_since;
+    }
     if (ox->head.level >= LEVEL_IMPORT_DIGEST && req->if_version != 0 && p->made.imported == NULL) {
         p->made.imported = old->imported;
     }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "proto/base/minmax.h"
 #include "storage/apply/op.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
@@ -76,6 +77,9 @@ static enum err tenant_set_commit(struct op_context *ox, const void *request, vo
     tenant_fill(req->tenant, &t);
     t.version = ox->pos.index;
     p->serials.suspensions += t.suspended && !p->old.suspended;
+    if (p->old.suspended && !t.suspended && ox->head.level >= LEVEL_SECURE_ACCOUNT) {
+        t.resumed_ms = u64_max(ox->head.entry_ms, t.resumed_ms + 1); /* sessions end by its change */
+    }
     TRY(dir_serials_put(&ox->store, &p->serials));
     return dir_tenant_put(&ox->store, &t);
 }

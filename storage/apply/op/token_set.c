@@ -61,7 +61,7 @@ static enum err grant_check(struct op_context *ox, const Pb__TokenState *grant)
 {
     Pb__Token user = PB__TOKEN__INIT;
     Pb__TokenState *state;
-    uint64_t epoch;
+    struct dir_token_epoch epoch;
     if (grant->mailbox == NULL || grant->token->role == PB__TOKEN_ROLE__TOKEN_USER) {
         return ERR_INVAL;
     }
@@ -74,10 +74,24 @@ static enum err grant_check(struct op_context *ox, const Pb__TokenState *grant)
     return OK;
 }
 
+static uint64_t maker_account(const Pb__TokenState *maker)
+{
+    if (maker == NULL || maker->mailbox == NULL) {
+        return 0;
+    }
+    return maker->mailbox->account;
+}
+
 static enum err token_names_check(struct op_context *ox, const Pb__OpTokenSet *req, struct plan *p)
 {
     Pb__TokenState *state;
-    TRY(dir_token_look_up(&ox->store, &p->made, ox->arena, &state, &p->made.epoch));
+    struct dir_token_epoch today;
+    TRY(dir_token_look_up(&ox->store, &p->made, ox->arena, &state, &today));
+    p->made.epoch = today.epoch;
+    if (ox->head.level >= LEVEL_SECURE_ACCOUNT) {
+        p->made.resumed_ms = today.resumed_ms;
+        p->made.maker_account = maker_account(p->maker);
+    }
     if (req->account != 0 && (state->mailbox == NULL || state->mailbox->account != req->account)) {
         return ERR_NOTFOUND;
     }

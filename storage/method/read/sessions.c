@@ -5,29 +5,13 @@
 #include "storage/method/read.h"
 #include "storage/method/session_table.h"
 
-static bool has_app_password(const Pb__Credentials *c, uint64_t id)
+static bool session_goes_on(const Pb__SessionRow *row, const Pb__Credentials *c)
 {
-    for (size_t i = 0; i < c->n_app_passwords; i++) {
-        if (app_password_id(c->app_passwords[i]) == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A version of 0 is one that the frontend does not say, and counts as today's. A new password ends only the sessions of
- * the old one. */
-static bool session_goes_on(const Pb__SessionRow *session, const Pb__Credentials *c)
-{
-    bool by_master = session->master[0] != '\0';
-    bool by_own = !by_master && session->app_password == 0;
-    if (session->version != 0 && (session->version < c->since || (by_own && session->version < c->password_since))) {
-        return false;
-    }
-    if (session->app_password != 0 && !has_app_password(c, session->app_password)) {
-        return false;
-    }
-    return !c->disabled || (by_master && strcmp(session->protocol, login_protocol_name(LOGIN_SUBMISSION)) != 0);
+    const struct login_session session = {.version = row->version,
+                                          .app_password = row->app_password,
+                                          .by_master = row->master[0] != '\0',
+                                          .submits = strcmp(row->protocol, login_protocol_name(LOGIN_SUBMISSION)) == 0};
+    return login_session_goes_on(session, c);
 }
 
 /* The version of an account's credentials, or 0 when the session is to end. */

@@ -4,6 +4,7 @@
 #include "storage/directory/revocations.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/tenant_requests.h"
+#include "tests/unit/storage/directory/token_op.hh"
 
 using namespace shard_test;
 using namespace tenant_requests;
@@ -94,6 +95,24 @@ class Tenants : public ::testing::Test
     Shard s{0};
     uint64_t a = 0, b = 0;
 };
+
+TEST_F(Tenants, ASuspensionEndsSessionsForGoodOnlyOnceAllReplicasKnowThat)
+{
+    const TokenOp session(1, PB__TOKEN_KIND__TOKEN_SESSION, PB__TOKEN_ROLE__TOKEN_USER, "ann@a.test", "ann@a.test");
+    ASSERT_EQ(OK, run(s, user_add("ann@a.test")));
+    ASSERT_EQ(OK, s.apply(METHOD_TOKEN_SET, &session.op.base, 0).status);
+    for (const uint32_t level : {LEVEL_TENANTS, LEVEL_SECURE_ACCOUNT}) {
+        Pb__ReadTokens q = PB__READ_TOKENS__INIT;
+        q.id = 1;
+        terms("a", {0, 0, 0, 0, true});
+        s.level = level;
+        terms("a", {});
+        const Result r = s.read(METHOD_TOKENS, &q.base);
+        auto found = UNPACK(Pb__ReadTokensResult, pb__read_tokens_result, r);
+        EXPECT_EQ(level == LEVEL_TENANTS, found->n_tokens == 1);
+        EXPECT_FALSE(suspension("a.test").first);
+    }
+}
 
 TEST_F(Tenants, EveryWayOfMakingAUserMeetsTheLimit)
 {
