@@ -160,6 +160,9 @@ void backend_watch_remove(struct backend_watch *w);
 /* The connection has logged in. From now on operators see it, and it ends within seconds when the login is not good any
  * more: conn_end. It ends with the connection, or before by conn_handle_detach. ERR_NOMEM. */
 MUST_CHECK enum err backend_session_begin(struct backend *b, const struct account_ref *a, struct conn *c);
+/* A session may take seconds to end. This asks at once, before a change that would pass the account's mail on after its
+ * end, such as a script. ERR_AUTH: the login is not good any more. A reference that no login has made passes. */
+MUST_CHECK enum err backend_session_confirm(struct backend *b, const struct account_ref *a);
 
 #ifdef __cplusplus
 }

@@ -87,6 +87,7 @@ enum err imap_acl_change(struct imap_session *s, struct imap_command *cmd)
     const struct share_change change = {
         .folder = at.name, .identifier = a->identifier, .mode = a->mode, .rights = a->rights};
     s->dirty = s->dirty || imap_is_shared(s, imap_selected_account(s)); /* a guest may change its own rights */
+    TRY(backend_session_confirm(s->cfg->backend, &s->account));
     enum err e = shares_set(s->cfg->backend, at.account, &change, cmd->arena);
     if (e == OK) {
         change_log(s, at.account, &change);

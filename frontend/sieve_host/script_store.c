@@ -191,6 +191,7 @@ static enum err pieces_put(struct backend *b, struct account_ref *a, Pb__OpScrip
         SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
         SCOPED_REPLY(reply);
         op.piece = (ProtobufCBinaryData){.len = piece.n, .data = (uint8_t *)(uintptr_t)piece.p};
+        TRY(backend_session_confirm(b, a));
         TRY(backend_account_call(b, a, METHOD_SCRIPT_PUT, &op.base, slice_str(""), &arena, &reply));
         op.version = ((const Pb__OpScriptPutResult *)(const void *)reply.message)->version;
         op.offset += (uint32_t)piece.n;
@@ -226,6 +227,7 @@ static enum err scripts_change(struct backend *b, struct account_ref *a, enum me
 {
     SCOPED_ARENA(arena, SCRIPT_CALL_ARENA_BYTES);
     SCOPED_REPLY(reply);
+    TRY(backend_session_confirm(b, a));
     return backend_account_call(b, a, m, op, slice_str(""), &arena, &reply);
 }
 
