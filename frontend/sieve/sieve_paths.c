@@ -44,9 +44,8 @@ static enum err paths_take_operation(struct paths *p)
 {
     uint8_t operation = reader_u8(&p->code);
     if (operation <= SIEVE_OP_BLOCK) {
-        bool copy;
-        struct slice name = sieve_program_skip_call(&p->code, "copy", &copy);
-        paths_take_command(p, name, copy);
+        const struct sieve_skipped_call call = sieve_program_skip_call(&p->code, "copy");
+        paths_take_command(p, call.name, call.tagged);
     }
     if (operation == SIEVE_OP_BLOCK || operation >= SIEVE_OP_JUMP) {
         uint32_t distance = reader_le32(&p->code);

@@ -184,28 +184,30 @@ enum err sieve_program_read_call(struct reader *code, struct sieve_read_call *io
     return OK;
 }
 
-static void skip_argument(struct reader *code)
+static void skip_argument(struct reader *code, struct sieve_skipped_call *io)
 {
     uint8_t form = reader_u8(code);
     uint64_t n = form == FORM_NUMBER || form == FORM_STRINGS ? reader_varint(code) : 0;
     for (; form == FORM_STRINGS && n > 0 && !code->failed; n--) {
-        (void)reader_bytes(code, reader_varint(code) / 2);
+        uint64_t head = reader_varint(code);
+        io->text = reader_bytes(code, head / 2);
+        io->has_variables = head % 2 != 0;
     }
 }
 
-struct slice sieve_program_skip_call(struct reader *code, const char *tag, bool *out_tagged)
+struct sieve_skipped_call sieve_program_skip_call(struct reader *code, const char *tag)
 {
-    struct slice name = reader_bytes(code, reader_u8(code));
-    *out_tagged = false;
+    struct sieve_skipped_call call = {.name = reader_bytes(code, reader_u8(code)), .text = slice_str("")};
+    struct sieve_skipped_call of_tags = call;
     for (int i = 0; i < 3; i++) { /* line, column and needs */
         (void)reader_varint(code);
     }
     for (uint8_t n = reader_u8(code); n > 0; n--) {
-        *out_tagged = slice_ieq_str(reader_bytes(code, reader_u8(code)), tag) || *out_tagged;
-        skip_argument(code);
+        call.tagged = slice_ieq_str(reader_bytes(code, reader_u8(code)), tag) || call.tagged;
+        skip_argument(code, &of_tags);
     }
     for (uint8_t n = reader_u8(code); n > 0; n--) {
-        skip_argument(code);
+        skip_argument(code, &call);
     }
-    return name;
+    return call;
 }

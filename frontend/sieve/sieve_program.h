@@ -55,8 +55,14 @@ struct sieve_read_call {
 /* Reads a call and expands its variables. The caller has zeroed `call` and set its `eval` and `scratch`. ERR_CORRUPT,
  * and the errors of sieve_variables_expand. */
 MUST_CHECK enum err sieve_program_read_call(struct reader *code, struct sieve_read_call *io);
-/* Passes over a call, and returns its name. *out_tagged: whether it has the tag. */
-struct slice sieve_program_skip_call(struct reader *code, const char *tag, bool *out_tagged);
+
+struct sieve_skipped_call {
+    struct slice name;
+    bool tagged;       /* it has the tag that was asked for */
+    struct slice text; /* its last positional string, as it was written */
+    bool has_variables;
+};
+struct sieve_skipped_call sieve_program_skip_call(struct reader *code, const char *tag);
 
 #ifdef __cplusplus
 }

@@ -144,6 +144,7 @@ SAMPLES = {
     r"DELETE /domain-claims/": lambda s: {"domain": s.claim},
     r"GET /certificates": lambda s: {"domain": s.domain},
     r"/domains/.*/rename": lambda s: {"to": s.second_domain},
+    r"/secure": lambda s: {"dry_run": True},
     r"/restore": lambda s: {"address": s.removed},
     r"/dkim/activate": lambda s: {"selector": s.selector, "force": True},
     r"DELETE .*/dkim/": lambda s: {"force": True},

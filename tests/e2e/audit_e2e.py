@@ -144,6 +144,7 @@ STEPS = [
     Step(f"sieve put {NEW} --name one", [(NEW, "bytes=200006 script=one", "bytes=6 script=one")], "keep;"),
     Step(f"sieve deactivate {NEW}", [(NEW, "active=one", "")]),
     Step(f"sieve delete {NEW} one", [(NEW, "bytes=6 script=one", "")]),
+    Step(f"user secure {NEW}", [(NEW, "scheme=*", "scheme=ARGON2ID password=new"), (NEW, "", "sessions=ended")], SECRET),
     Step("sieve put other.test --name after --no-wait", [("other.test", "", "bytes=6 script=after")], "keep;"),
     Step("sieve delete other.test after --no-wait", [("other.test", "bytes=6 script=after", "")]),
     Step("limit set example.test --messages-day 900", [("example.test", "", "messages_day=900")]),
@@ -214,7 +215,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "report list", "report print", "scrub status",
                    "claim list", "domain show", "tenant list", "tenant show", "tenant usage",
                    "deleted list", "forward show", "sender show", "vacation show",
-                   "sieve get", "sieve list", "sieve test", "source list",
+                   "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",
                    "shard status", "share list", "status", "tls results", "trace", "user list", "user removed", "user show", "user usage"}
 WITHOUT_A_NODE = {"backup receive", "cluster init", "cluster recover"}  # they work on files, so no node can write a line
 NEEDS_THE_CONSOLE = {"console kick", "totp remove"}  # tokens_e2e.py looks for their lines

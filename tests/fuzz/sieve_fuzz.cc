@@ -189,6 +189,8 @@ bool compile(const std::string &script, std::string *out)
     ASSERT(sieve_program_is_current(buf_slice(&program)));
     bool redirects;
     ASSERT(sieve_program_may_only_redirect(buf_slice(&program), &redirects) != ERR_CORRUPT);
+    const auto ignore = [](void *, const sieve_send *) { return OK; };
+    ASSERT(sieve_program_sends(buf_slice(&program), ignore, nullptr) != ERR_CORRUPT);
     *out = text_of(buf_slice(&program));
     return true;
 }

@@ -2,7 +2,6 @@
 #include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/change.h"
 #include "deploy/program/verbs/users/credentials.h"
-#include "frontend/auth/auth.h"
 
 static const struct verb_param params[] = {
     {"address", PARAM_USER, PARAM_SUBJECT, "the user"},
@@ -12,12 +11,11 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-/* A password of our own would outlast the user's removal from the server that checks it now. */
 static enum err external_password_refuse(struct verb *v, const struct verb_user_row *user)
 {
     const Pb__ResolvedTarget *found;
     TRY(verb_account_find(v, user->name, &found));
-    if (found->has_login_url && strcmp(credentials_scheme_of(user->row->credentials).name, "none") == 0) {
+    if (verb_password_is_external(found, user->row->credentials)) {
         verb_code(v, "external_password");
         return verb_fail(v, ERR_PERM, NULL, "another server checks this password; change it there");
     }

@@ -114,6 +114,12 @@ extern const struct verb_cell verb_queue_change_fields[];
 /* All of hold, release, retry, drop or bounce. */
 MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how);
 
+#define VERB_QUEUE_STOLEN_REASON "the account was stolen, and has been secured"
+/* Holds what the user has sent, scheduled or forwarded, but not the account: later mail leaves, and no sending limit
+ * starts anew. *out_recipients: of that mail, also where it was held before. */
+MUST_CHECK enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run,
+                                           uint64_t *out_recipients);
+
 /* --- held accounts (queue_release.c) --- */
 
 /* Releases the held accounts that `from` names: a user, a domain or, when empty, all. Gives the list "released", and

@@ -4,6 +4,7 @@
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "proto/rpc/queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
 #define STATES_OF_MAIL (STATE(READY) | STATE(WAITING) | STATE(SENDING) | STATE(HELD))
@@ -56,12 +57,25 @@ struct change {
     uint64_t busy;    /* parcels */
 };
 
+/* A customer can cause this hold itself, so it may also drop such mail. */
+static bool is_held_as_stolen(const Pb__QueueItem *item)
+{
+    return !item->account_held && strcmp(item->held, VERB_QUEUE_STOLEN_REASON) == 0;
+}
+
+/* What came for the account itself, or is on its way into a mailbox here, is not the user's to send. */
+static bool is_outgoing(const Pb__QueueItem *item)
+{
+    return (item->message->flags & (QUEUE_FLAG_REMOTE | QUEUE_FLAG_LOCAL)) == 0 &&
+           item->state != PB__QUEUE_ITEM__STATE__NOTICE;
+}
+
 static bool change_takes(const struct change *ch, const Pb__QueueItem *item)
 {
     if (item->account_held && ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE) {
         return false;
     }
-    if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD) {
+    if (ch->by_customer && item->state == PB__QUEUE_ITEM__STATE__HELD && !is_held_as_stolen(item)) {
         return false;
     }
     return (unsigned)item->state < VERB_QUEUE_STATES && (ch->action->states & (1u << item->state)) != 0;
@@ -220,4 +234,64 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     TRY(changed);
     TRY(verb_fail_quietly(v, released));
     return change_advise(v, &ch);
+}
+
+/* --- the mail of a stolen account --- */
+
+struct stolen {
+    const struct account_ref *user;
+    struct change change;
+    bool dry_run;
+    uint64_t recipients;
+};
+
+/* While an account is held, what it forwards is queued under account 0. */
+static bool stolen_takes(const struct stolen *s, const Pb__QueueItem *item)
+{
+    if (s->change.filter.account == 0) {
+        return item->ref->account == 0 && strcmp(item->message->originator, s->user->name) == 0 && is_outgoing(item);
+    }
+    return is_outgoing(item);
+}
+
+/* The hold of a whole account is its provider's, and stays as it is. ERR_EXISTS ends the walk of account 0. */
+static enum err stolen_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    Pb__ReadQueueListResult leaving = *(const Pb__ReadQueueListResult *)page;
+    struct stolen *s = user;
+    const size_t n = leaving.n_items;
+    const bool passed = s->change.filter.account == 0 && n > 0 && leaving.items[n - 1]->ref->account != 0;
+    leaving.n_items = 0;
+    for (size_t i = 0; i < n; i++) {
+        Pb__QueueItem *item = leaving.items[i];
+        if (stolen_takes(s, item)) {
+            s->recipients += item->parcel->n_rcpts;
+            leaving.items[leaving.n_items] = item;
+            leaving.n_items += !s->dry_run && item->state != PB__QUEUE_ITEM__STATE__HELD;
+        }
+    }
+    TRY(change_page(v, shard, &leaving, &s->change));
+    return passed ? ERR_EXISTS : OK;
+}
+
+enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run, uint64_t *out_recipients)
+{
+    struct stolen s = {.user = user,
+                       .change = {.how = PB__OP_QUEUE_CHANGE__HOW__HOLD,
+                                  .action = &actions[PB__OP_QUEUE_CHANGE__HOW__HOLD],
+                                  .reason = VERB_QUEUE_STOLEN_REASON,
+                                  .selection = user->name,
+                                  .filter = PB__QUEUE_FILTER__INIT},
+                       .dry_run = dry_run};
+    const enum err e = verb_queue_parcels(v, user->shard, &s.change.filter, stolen_page, &s);
+    if (e != ERR_EXISTS) {
+        TRY(e);
+    }
+    s.change.filter.account = user->id.v;
+    TRY(verb_queue_parcels(v, user->shard, &s.change.filter, stolen_page, &s));
+    if (s.change.busy > 0) {
+        return verb_fail(v, ERR_UNAVAILABLE, NULL, "the account's queued mail is being moved: repeat the command");
+    }
+    *out_recipients = s.recipients;
+    return OK;
 }

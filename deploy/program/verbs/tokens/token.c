@@ -222,6 +222,30 @@ enum err verb_tokens_page(struct verb *v, Pb__TokenKind kind, const char *user, 
     return verb_next(v, next);
 }
 
+enum err verb_tokens_visit(struct verb *v, struct verb_tokens_query query,
+                           enum err (*visit)(struct verb *v, const Pb__TokenState *state, void *user), void *user)
+{
+    Pb__ReadTokens req = PB__READ_TOKENS__INIT;
+    SCOPED_BUF(cursor, VERB_CURSOR_BYTES);
+    req.kind = query.kind;
+    req.role = (Pb__TokenRole)query.role;
+    req.scope = (char *)(uintptr_t)query.scope;
+    do {
+        const Pb__ReadTokensResult *r;
+        req.after = pb_bytes(buf_slice(&cursor));
+        TRY(tokens_read(v, &req, &r));
+        for (size_t i = 0; i < r->n_tokens; i++) {
+            if (verb_token_covered(v, r->tokens[i])) {
+                TRY(visit(v, r->tokens[i], user));
+            }
+        }
+        buf_reset(&cursor);
+        TRY(buf_append_slice(&cursor, pb_slice(r->next)));
+        arena_reset(&v->arena);
+    } while (cursor.len > 0);
+    return OK;
+}
+
 /* --- writes --- */
 
 static enum err token_set(struct verb *v, const Pb__OpTokenSet *op)

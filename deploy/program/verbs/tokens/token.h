@@ -35,6 +35,16 @@ MUST_CHECK enum err verb_grant_find(struct verb *v, const char *address, const P
 typedef enum err (*verb_token_visit)(struct verb *v, const Pb__TokenState *state);
 MUST_CHECK enum err verb_tokens_page(struct verb *v, Pb__TokenKind kind, const char *user, verb_token_visit visit);
 
+/* Visits all of a kind that the caller covers, within a role and its scope. Resets the arena. */
+struct verb_tokens_query {
+    Pb__TokenKind kind;
+    enum verb_role role;
+    const char *scope; /* NULL if the role has none; it lies outside the arena */
+};
+MUST_CHECK enum err verb_tokens_visit(struct verb *v, struct verb_tokens_query query,
+                                      enum err (*visit)(struct verb *v, const Pb__TokenState *state, void *user),
+                                      void *user);
+
 /* Gives op->add its id and its secret, and writes it. */
 MUST_CHECK enum err verb_token_add(struct verb *v, const Pb__OpTokenSet *op, struct token_secret *out);
 MUST_CHECK enum err verb_token_remove(struct verb *v, uint64_t id);

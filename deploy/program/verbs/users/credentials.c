@@ -189,3 +189,8 @@ enum err verb_password_make(struct verb *v, const struct verb_password *p, Pb__C
     }
     return credentials_digest_make(&key, p->text, rng_system(), &v->arena, &out->imported);
 }
+
+bool verb_password_is_external(const Pb__ResolvedTarget *user, const Pb__Credentials *has)
+{
+    return user->has_login_url && strcmp(credentials_scheme_of(has).name, "none") == 0;
+}

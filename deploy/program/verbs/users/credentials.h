@@ -35,5 +35,7 @@ MUST_CHECK enum err verb_hash_take(struct verb *v, const char *param, const char
 MUST_CHECK enum err verb_password_is_set(const struct verb_password *p, const Pb__Credentials *has, bool *out);
 /* What is stored for it; in the arena. */
 MUST_CHECK enum err verb_password_make(struct verb *v, const struct verb_password *p, Pb__Credentials *out);
+/* Whether only a login URL has the password. One of our own would outlast the user's removal from that server. */
+bool verb_password_is_external(const Pb__ResolvedTarget *user, const Pb__Credentials *has);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_CREDENTIALS_H */

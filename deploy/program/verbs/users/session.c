@@ -1,6 +1,10 @@
 #include "deploy/program/verbs/users/session.h"
 
+#include "deploy/program/verbs/audit.h"
 #include "proto/base/clock.h"
+
+#define WAIT_MS 10000
+#define POLL_MS 250
 
 const struct verb_cell verb_session_cells[] = {
     {"user", CELL_TEXT, "who is logged in"},
@@ -47,6 +51,37 @@ enum err verb_sessions_end(struct verb *v, bool partial)
     if (partial) {
         return verb_fail(v, ERR_LIMIT, NULL,
                          "there are more sessions than a node keeps in mind, which is 64 MiB of them");
+    }
+    return OK;
+}
+
+/* Ends the sessions that began before begun_ms. *out: how many of them still run. */
+static enum err session_kick_once(struct verb *v, struct shard_id shard, struct account_id account, uint64_t begun_ms,
+                                  uint32_t *out)
+{
+    Pb__ReadSessionKick req = PB__READ_SESSION_KICK__INIT;
+    ProtobufCMessage *reply = NULL;
+    req.account = account.v;
+    req.ago_ms = clock_mono_ms(clock_system()) - begun_ms;
+    TRY(verb_call(v, shard, account, METHOD_SESSION_KICK, &req.base, &reply));
+    *out = ((const Pb__ReadSessionKickResult *)(const void *)reply)->sessions;
+    return OK;
+}
+
+enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct account_id account, const char *user)
+{
+    const uint64_t begun_ms = clock_mono_ms(clock_system());
+    uint64_t spent_ms;
+    uint32_t left;
+    verb_audit(v, user, "", "sessions=ended");
+    do {
+        TRY(session_kick_once(v, shard, account, begun_ms, &left));
+        backend_pause(POLL_MS);
+        spent_ms = clock_mono_ms(clock_system()) - begun_ms;
+    } while ((left > 0 || spent_ms < VERB_SESSIONS_UPDATE_MS) && spent_ms < WAIT_MS);
+    if (left > 0) {
+        return verb_fail(v, ERR_TIMEOUT, NULL, "%s: %u sessions still run; does their frontend answer?",
+                         verb_subject(v), left);
     }
     return OK;
 }

@@ -1,8 +1,10 @@
-/* Who is logged in, for `session list` and `user show`. */
+/* Who is logged in with a mail program. */
 #ifndef DEPLOY_PROGRAM_VERBS_USERS_SESSION_H
 #define DEPLOY_PROGRAM_VERBS_USERS_SESSION_H
 
 #include "deploy/program/verbs/verb.h"
+
+#define VERB_SESSIONS_UPDATE_MS 2500 /* by then every frontend has sent its sessions of before */
 
 extern const struct verb_cell verb_session_cells[];
 
@@ -12,5 +14,9 @@ MUST_CHECK enum err verb_session_rows(struct verb *v, struct shard_id shard, str
                                       bool *io_partial);
 /* Ends the result, and fails if sessions are missing from it. */
 MUST_CHECK enum err verb_sessions_end(struct verb *v, bool partial);
+/* Ends the account's sessions, with a line in the audit log, and waits for that. ERR_TIMEOUT, which it reports: some
+ * still run. A command that is under way is cut up to VERB_SESSIONS_UPDATE_MS later. */
+MUST_CHECK enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct account_id account,
+                                       const char *user);
 
 #endif /* DEPLOY_PROGRAM_VERBS_USERS_SESSION_H */

@@ -5,6 +5,8 @@
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
+#include "deploy/program/verbs/directory/scope.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 /* These words come first, since each is also made of letters that are rights. */
@@ -269,4 +271,39 @@ void verb_unshared_warn(struct verb *v, const char *address, const struct verb_u
                  "the rights of anyone were meant for its old domain, and are removed [%s%s]; `pillarbox ctl share add "
                  "%s anyone FOLDER` shares with the users of %s",
                  u->text, rest, address, mail_address_domain(address));
+}
+
+/* --- lists --- */
+
+const struct verb_cell verb_share_cells[] = {
+    {"owner", CELL_TEXT, "whose folder it is"},
+    {"folder", CELL_TEXT, "its full name; empty for the rights that new folders at the top get"},
+    {"grantee", CELL_TEXT, "a user, or anyone"},
+    {"rights", CELL_TEXT, "as the letters of RFC 4314"},
+    {NULL},
+};
+
+enum err verb_share_rows(struct verb *v, struct account_ref owner, const char *only)
+{
+    struct share_right *rights;
+    size_t n;
+    SCOPED_ARENA(arena, v->arena.limit_bytes);
+    bool seen; /* a rename can leave rights in another domain, where they do not count */
+    TRY(verb_in_view(v, owner.name, &seen));
+    if (!seen) {
+        return OK;
+    }
+    owner.actor = NULL;
+    TRY(shares_get(v->backend, &owner, NULL, &arena, &rights, &n));
+    for (const struct share_right *r = rights; r < rights + n; r++) {
+        char letters[RIGHTS_TEXT_BYTES];
+        const bool anyone = strcmp(r->identifier, GRANTEE_ANYONE_NAME) == 0;
+        TRY(verb_in_view(v, r->identifier, &seen));
+        if (anyone || (seen && (only == NULL || strcmp(r->identifier, only) == 0))) {
+            VERB_ROW(v, {"owner", .text = owner.name},
+                     {"folder", .text = r->folder, .shown = r->folder[0] == '\0' ? "(new folders)" : NULL},
+                     {"grantee", .text = r->identifier}, {"rights", .text = rights_format(r->rights, false, letters)});
+        }
+    }
+    return OK;
 }

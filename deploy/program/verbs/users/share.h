@@ -26,6 +26,10 @@ MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const 
 /* Replaces rights, with a line in the audit log. */
 MUST_CHECK enum err verb_share_set(struct verb *v, struct account_ref *owner, const struct share_change *change);
 
+extern const struct verb_cell verb_share_cells[];
+/* Gives a row for each right on the owner's folders; unless `only` is NULL, of those that may count for that user. */
+MUST_CHECK enum err verb_share_rows(struct verb *v, struct account_ref owner, const char *only);
+
 /* --- owners who change their domain --- */
 
 /* For a user who is back: lets its domain find what it shares with anyone. A refusal is only a warning. */

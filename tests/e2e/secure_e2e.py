@@ -1,0 +1,261 @@
+#!/usr/bin/env python3
+"""`user secure` takes a stolen account back; and sessions that were ended stay so (deploy/docs/operating/limits.md)."""
+# Covers: deploy/program/verbs/users deploy/program/verbs/sieve
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+from unittest import mock
+
+import case
+import login_ways_e2e
+import pillarbox
+import tokens_e2e
+from queue_case import QueueCase, eventually, send
+from remote import Rule
+from tokens_e2e import PASSWORD
+
+NEW = "the owner's new words"
+ENTRY = "/shared/imapsieve/script"
+
+
+class Case(tokens_e2e.Case, login_ways_e2e.Ways, QueueCase):
+    def setUp(self):
+        super().setUp()
+        self.at = f"/users/{self.ann}"
+        self.server.passwords[self.ann] = PASSWORD
+        self.admin = self.token("tenant", self.tenant)
+
+    def script(self, name, text):
+        self.server.ctl("sieve", "put", self.ann, "--name", name, "--no-wait", stdin=text)
+
+    def activate(self, name):
+        self.server.ctl("sieve", "activate", self.ann, name, "--no-wait")
+
+    def redirects(self, by=None):
+        return {s.pop("name"): s for s in (by or self.admin).items(f"{self.at}/redirects")}
+
+    def imap_session(self, user, password):
+        return login_ways_e2e.Ways.session(self, user, password)
+
+    def assert_clean(self):
+        found = self.admin.post(f"{self.at}/secure", {"dry_run": True})
+        self.assertEqual([found[name] for name in ("tokens", "application_passwords", "totp", "forward", "vacation", "scripts")],
+                         [[], [], False, [], None, []])
+
+
+class Secure(Case):
+    def test_all_that_a_thief_has_left_is_shown_and_ended(self):
+        bob = self.user_add(f"bob@{self.domain}")
+        self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
+        browser, token = self.sign_in(self.ann), self.token("user", self.ann)
+        link = self.admin.post("/login-links", {"role": "user", "scope": self.ann, "valid": "1h"})["link"]
+        phone = browser.post(f"{self.at}/app-passwords", {"name": "phone"})["password"]
+        browser.post("/me/totp/confirm", {"code": tokens_e2e.code_of(browser.post("/me/totp", {"password": PASSWORD})["secret"])})
+        browser.put(f"{self.at}/forward", {"targets": ["fence@one.test"]})
+        self.admin.put(f"{self.at}/shares/{bob}", {"folder": "INBOX", "rights": "lr"})
+        self.deliver(self.ann, b"Subject: forwarded\r\n\r\n")
+        browser.put(f"{self.at}/vacation", {"text": "Pay elsewhere."})
+        self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')
+        self.activate("rules")
+        imap, smtp = self.imap_session(self.ann, phone), self.submission(self.ann)
+        imap.must(f'SETMETADATA Sent ({ENTRY} "rules")')
+        programs = [imap, self.wire_pop3(self.ann), self.managesieve(self.ann)]
+        send(smtp, "victim@two.test")
+        smtp.sendmail(self.ann, ["later@two.test"], f"From: {self.ann}\r\n\r\n", ["HOLDFOR=86400"])
+        eventually(lambda: len(self.admin.items(f"{self.at}/sessions")) == 4, "the sessions to be listed")
+        queued = ["fence@one.test", "later@two.test", "victim@two.test"]
+        self.wait_queued(queued, "--state", "waiting")
+
+        shown = self.admin.post(f"{self.at}/secure", {"dry_run": True})
+        self.assertEqual(sorted(s["protocol"] for s in shown["sessions"]), sorted(login_ways_e2e.PROTOCOLS))
+        self.assertEqual([t["kind"] for t in shown["tokens"]], ["session", "link", "token"])
+        self.assertEqual([shown[name] for name in ("application_passwords", "totp", "forward", "vacation", "held_recipients")],
+                         [["phone"], True, ["fence@one.test"], "Pay elsewhere.", 3])
+        self.assertEqual([(s["name"], s["folders"], s["redirects"]) for s in shown["scripts"]], [("rules", ["Sent"], ["thief@one.test"])])
+        self.assertEqual([(s["folder"], s["grantee"]) for s in shown["shares"]], [("INBOX", bob)])
+        self.assertEqual((self.alive(browser, token), self.queued("--state", "held")), ([True, True], []))
+
+        done = self.admin.post(f"{self.at}/secure", {"password": NEW})
+        self.assertEqual({**done, "sessions": len(done["sessions"])}, {**shown, "sessions": 4, "dry_run": False})
+        self.only_end(programs, [])
+        with self.assertRaises(OSError):
+            send(smtp, "late@two.test")
+        self.assertEqual(self.alive(browser, token), [False, False])
+        self.stranger.post("/login", {"link": link}, 401)
+        self.assertEqual([self.enters("imap", self.ann, password) for password in (PASSWORD, phone)], [False, False])
+        self.assert_clean()
+        owner = self.sign_in(self.ann, NEW)
+        self.assertEqual([(s["name"], s["active"]) for s in owner.items(f"{self.at}/scripts")], [("rules", False)])
+        self.assertEqual((owner.get(f"{self.at}/vacation")["text"], len(owner.items(f"{self.at}/shares"))), ("Pay elsewhere.", 1))
+        self.assertEqual(self.queued("--state", "held"), queued)
+        said = " ".join(f"{line['before']} {line['after']}" for line in self.operator.items("/audit") if line["verb"] == "user secure")
+        for words in "password=new", "name=phone", "totp=on", "fence@one.test", "active=rules", "imapsieve=rules mailbox=Sent", "held reason=":
+            self.assertIn(words, said)
+
+        # New mail is neither passed on nor held; the held mail can be dropped by the customer, and released by the provider.
+        self.remote.rules = []
+        self.server.passwords[self.ann] = NEW
+        self.deliver(self.ann, b"Subject: private\r\n\r\n")
+        send(self.submission(self.ann), "friend@three.test")
+        self.remote.wait_messages(1, to="friend@three.test")
+        self.assertEqual(self.admin.post("/queue/drop", {"to": "fence@one.test"})["recipients"], 1)
+        self.provider.post("/queue/release", {"from": self.ann})
+        self.remote.wait_messages(1, to="victim@two.test")
+        self.wait_queued(["later@two.test"])
+        self.assertEqual([self.remote.messages_to(f"{name}@one.test") for name in ("fence", "thief")], [[], []])
+        self.server.ctl("queue", "drop", "--all")
+
+    def test_what_is_put_back_meanwhile_does_not_stay(self):
+        self.script("rules", 'redirect "thief@one.test";')
+        self.activate("rules")
+        sieve, imap = self.managesieve(self.ann), self.wire_imap(self.ann)
+        where = ["--node", self.server.rpc] if self.server.split else ["--data", self.server.data]
+        with subprocess.Popen([self.server.program, "ctl", *where, "user", "secure", self.ann], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              stderr=subprocess.PIPE, env=dict(os.environ, PILLARBOX_FAULT="ctl.write:2:stop")) as ctl:
+            try:
+                ctl.stdin.write(NEW + "\n")
+                ctl.stdin.flush()
+                self.assertTrue(os.WIFSTOPPED(os.waitpid(ctl.pid, os.WUNTRACED)[1]))  # the password is set, and the script is next
+                for attempt in (lambda: sieve.must("PUTSCRIPT", "late", b'redirect "thief@one.test";'), lambda: imap.must(f'SETMETADATA "" ({ENTRY} "rules")'),
+                                lambda: imap.must("SETACL INBOX anyone lr")):
+                    with contextlib.suppress(AssertionError, EOFError, OSError):  # it is refused, or the session has ended
+                        attempt()
+                self.assertEqual([s["name"] for s in self.admin.items(f"{self.at}/scripts")], ["rules"])
+                self.assertEqual((self.redirects()["rules"]["folders"], self.admin.items(f"{self.at}/shares")), ([], []))
+                # As requests would that had been let in before.
+                self.admin.put(f"{self.at}/forward", {"targets": ["fence@one.test"]})
+                self.admin.patch(self.at, {"password": "the thief's own words"})
+                self.admin.post(f"{self.at}/app-passwords", {"name": "late"})
+            finally:
+                ctl.send_signal(signal.SIGCONT)
+            warnings = ctl.communicate(timeout=pillarbox.CTL_S)[1]
+        self.assertEqual(ctl.returncode, 0, warnings)
+        self.assertIn("set again meanwhile", warnings)
+        self.assert_clean()
+        self.assertTrue(self.enters("imap", self.ann, NEW))
+
+    def test_scripts_are_followed_through_includes_variables_notify_and_imapsieve(self):
+        self.server.ctl("sieve", "put", self.domain, "--name", "common", "--no-wait", stdin='redirect "archive@provider.test";')
+        self.script("main", 'require "include"; include "a"; include :optional "gone"; include :global "common";')
+        self.script("a", 'require ["include", "enotify"]; include :once "main"; if false { notify "mailto:n%40one.test?bcc=b@one.test&reply-to=r@one.test"; }')
+        self.script("made", 'require "variables"; set "to" "thief@one.test"; redirect "${to}";')
+        self.script("coded", 'require "encoded-character"; redirect "T <${hex:74}hief@one.test>";')
+        self.script("many", "".join(f'if false {{ redirect "r{n}@one.test"; }}' for n in range(101)))
+        self.script("files", 'require "fileinto"; # redirect "no@one.test";\nfileinto "redirect";')
+        self.script("away", 'require "vacation"; vacation "Pay elsewhere.";')
+        self.script("unused", 'redirect "unused@one.test";')
+        self.activate("main")
+        imap = self.wire_imap(self.ann)
+        for folder, name in ('""', "made"), ("Sent", "coded"), ("Junk", "coded"), ("Trash", "many"), ("Drafts", "files"), ("Archive", "away"):
+            imap.must(f'SETMETADATA {folder} ({ENTRY} "{name}")')
+        found = self.redirects()
+        self.assertEqual({name: (sorted(s["folders"]), s["redirects"][:3], s["unlisted"], s["replies"]) for name, s in found.items()}, {
+            "main": ([], ["n@one.test", "b@one.test"], True, False), "made": ([""], ["${to}"], True, False),
+            "coded": (["Junk", "Sent"], ["thief@one.test"], False, False), "away": (["Archive"], [], False, True),
+            "many": (["Trash"], ["r0@one.test", "r1@one.test", "r2@one.test"], True, False)})
+        self.assertIn("archive@provider.test", self.redirects(self.provider)["main"]["redirects"])
+        self.activate("files")
+        self.admin.post(f"{self.at}/secure", {"password": NEW})
+        self.assertEqual({name: s["active"] for name, s in self.redirects().items()}, {"files": True})
+        self.assertEqual(len(self.admin.items(f"{self.at}/scripts")), 8)
+
+    def test_who_may_and_the_tokens_of_an_administrator(self):
+        self.provider.put(f"/administrators/{self.ann}", {"role": "tenant", "scope": self.tenant})
+        made = self.token("tenant", self.tenant, by=self.sign_in(self.ann))
+        route = f"{self.at}/secure"
+        self.token("user", self.ann).post(route, {"password": NEW}, 403)
+        self.token("tenant", self.order()[0]).post(route, {"dry_run": True}, 404)
+        self.assertEqual(self.token("domain", self.domain).post(route, {"dry_run": True}, 403)["code"], "stronger_administrator")
+        self.assertEqual([self.admin.post(route, body, 422)["field"] for body in ({}, {"password": "short"})], ["password"] * 2)
+        self.assertEqual(self.alive(made), [True])
+        done = self.admin.post(route, {"password": NEW})
+        self.assertEqual((done["administrator"], self.alive(made, self.admin)), ("tenant", [False, True]))
+        self.assertIn("audit log", done["warnings"][0])
+
+
+class Elsewhere(Case):
+    def test_a_user_whom_another_server_signs_in_is_disabled(self):
+        self.operator.patch(f"/domains/{self.domain}/login", {"url": "http://127.0.0.1:9"})
+        bob = f"bob@{self.domain}"
+        self.provider.put(f"/users/{bob}", {})
+        self.assertIn("secure the account there", self.server.ctl("user", "secure", bob).stderr)
+        self.assertEqual([self.provider.get(f"/users/{bob}")[name] for name in ("disabled", "password_scheme")], [True, "none"])
+        self.server.ctl("user", "passwd", self.ann, "--none")
+        found = self.admin.post(f"{self.at}/secure", {})
+        self.assertEqual((found["disables"], found["new_password"], self.admin.get(self.at)["password_off"]), (False, False, True))
+        _, domain, user = self.order()
+        self.server.ctl("issuer", "add", "sso", "--issuer", "http://127.0.0.1:9", "--audience", "mail", "--domains", domain)
+        found = self.provider.post(f"/users/{user}/secure", {"password": NEW})
+        self.assertEqual((found["new_password"], self.provider.get(f"/users/{user}")["disabled"]), (True, True))
+
+    def test_a_providers_hold_stays_and_what_a_held_account_forwards_is_held(self):
+        self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
+        self.admin.put(f"{self.at}/forward", {"targets": ["fence@one.test"]})
+        self.provider.post("/queue/hold", {"account": self.ann, "reason": "too much"})
+        send(self.submission(self.ann), "victim@two.test")
+        self.deliver(self.ann, b"Subject: forwarded\r\n\r\n")
+        self.wait_queued(["fence@one.test"], "--state", "waiting")
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"password": NEW})["held_recipients"], 2)
+        self.assertEqual((self.queued("--state", "held"), self.held_accounts()), (["fence@one.test", "victim@two.test"], {self.ann: "too much"}))
+        self.assertEqual(self.admin.post("/queue/drop", {"from": self.ann})["recipients"], 0)
+        self.server.ctl("queue", "drop", "--all")
+
+    def test_a_run_that_is_killed_at_each_write_is_finished_by_the_next(self):
+        self.token("user", self.ann)
+        self.app_password(self.ann, "phone")
+        self.admin.put(f"{self.at}/forward", {"targets": ["fence@one.test"]})
+        self.admin.put(f"{self.at}/vacation", {"text": "Pay elsewhere."})
+        self.script("rules", 'redirect "thief@one.test";')
+        self.activate("rules")
+        for write in 1, 2, 2, 3, 3, 3:  # each run sets the password anew
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+                self.assertEqual(self.server.ctl("user", "secure", self.ann, stdin=NEW + "\n", check=False).returncode, -signal.SIGKILL)
+        self.assertEqual(len(json.loads(self.server.ctl("user", "secure", self.ann, "--json", stdin=NEW + "\n").stdout)["scripts"]), 1)
+        self.assert_clean()
+        self.assertTrue(self.enters("imap", self.ann, NEW))
+
+
+class StaysEnded(Case):
+    def test_after_the_shortest_suspension(self):
+        other = self.order()[2]
+        self.provider.put(f"/administrators/{self.ann}", {"role": "domain", "scope": self.domain})
+        browser = self.sign_in(self.ann)
+        link = browser.post("/login-links", {"role": "domain", "valid": "1h"})["link"]
+        ended = [browser, self.sign_in_as(browser, "domain", self.domain)]
+        kept = [self.admin, self.token("user", self.ann), self.token("domain", self.domain, by=browser), self.sign_in(other),
+                self.sign_in_as(self.provider, "tenant", self.tenant)]
+        for _ in range(2):
+            programs, others = [self.wire_imap(self.ann), self.wire_pop3(self.ann), self.managesieve(self.ann)], self.imap_session(other, PASSWORD)
+            for suspended in True, False:
+                self.provider.patch(f"/tenants/{self.tenant}", {"suspended": suspended})
+            later, later_program = self.sign_in(self.ann), self.wire_imap(self.ann)
+            self.assertEqual((self.alive(*ended), self.alive(later, *kept)), ([False] * len(ended), [True] * 6))
+            self.assertEqual(later.me["role"], "domain")
+            self.only_end(programs, [others, later_program])
+            ended.append(later)
+        self.stranger.post("/login", {"link": link}, 401)
+
+    def test_after_a_user_was_disabled_for_a_moment(self):
+        master = self.master("support")
+        phone = self.imap_session(self.ann, self.app_password(self.ann, "phone"))
+        supported, browser = login_ways_e2e.Ways.session(self, master, login_ways_e2e.MASTER, self.ann), self.sign_in(self.ann)
+        for change in {"disabled": True}, {"disabled": False, "password": NEW}:
+            self.admin.patch(self.at, change)
+        self.only_end([phone], [supported])
+        self.assertEqual(self.alive(browser), [False])
+
+    def test_after_the_domain_has_left_a_suspended_tenant_and_come_back(self):
+        browser = self.sign_in(self.ann)
+        self.provider.patch(f"/tenants/{self.tenant}", {"suspended": True})
+        for tenant in self.order()[0], self.tenant:
+            self.provider.patch(f"/domains/{self.domain}", {"tenant": tenant})
+            self.assertEqual(self.alive(browser), [False])
+        self.provider.patch(f"/tenants/{self.tenant}", {"suspended": False})
+        self.assertEqual(self.alive(browser, self.sign_in(self.ann)), [False, True])
+
+
+if __name__ == "__main__":
+    case.main()
