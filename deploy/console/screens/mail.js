@@ -8,6 +8,7 @@ import { live } from '../lib/live.js';
 import { myAddress } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/ui.js';
+import { scriptsCard } from './scripts.js';
 
 /**
  * @typedef {object} User
@@ -22,6 +23,7 @@ import { card, columns, facts, meter, muted, notice, page, stats } from '../lib/
  * @property {number} queued_recipients
  * @property {string | null} held
  * @property {string[]} forward
+ * @property {string | null} sieve_script
  * @property {string[]} identities
  * @property {{mailbox: string, messages: number, unseen: number, bytes: number}[]} mailboxes
  * @property {{alias: string}[]} aliases
@@ -67,7 +69,7 @@ export function addressesCard(user) {
     ['Mailbox', text(user.user)],
     ['Also receives for', user.aliases.length ? texts(user.aliases.map((a) => a.alias)) : muted('No aliases')],
     user.identities.length > 0 && ['May also send as', texts(user.identities)],
-    ['Forwards to', user.forward.length ? texts(user.forward) : muted('Nobody')],
+    ['Forwards to', user.forward.length ? texts(user.forward) : muted(user.sieve_script ? 'No forward is set, but a filter script is active' : 'Nobody')],
   ]));
 }
 
@@ -107,5 +109,6 @@ export default async function () {
       `Your away message is on${vacation.until ? ` until ${date(vacation.until - 1)}` : ''}. `, h('a', { href: '#/away' }, 'Change it')),
     userStats(user),
     settingsCard(address),
-    columns(foldersCard(user), addressesCard(user)));
+    columns(foldersCard(user), addressesCard(user)),
+    scriptsCard(address));
 }

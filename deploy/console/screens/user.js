@@ -10,6 +10,8 @@ import { signInAs } from './access.js';
 import { awayCards } from './away.js';
 import { deletedMail } from './deleted.js';
 import { addressesCard, foldersCard, settingsCard, userNotices, userStats } from './mail.js';
+import { scriptsCard } from './scripts.js';
+import { secureButton } from './secure.js';
 import { appPasswordsCard, sessionsCard } from './security.js';
 
 /** @typedef {import('./mail.js').User} User */
@@ -28,7 +30,7 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
       title: ['Reset the password of ', text(address)], submit: 'Reset password', message: 'The password is reset.', done,
       save: (values) => api.patch(route, { password: values.raw('password') }),
     }, newPasswordField(), muted('The user is signed out.'),
-    application_passwords > 0 && notice('warn', 'Application passwords go on working. To shut a stranger out, also revoke them under “Mail programs”.')),
+    application_passwords > 0 && notice('warn', 'Application passwords go on working. To shut a stranger out, use “Secure account”.')),
 
     totp: () => formDialog({
       title: 'Turn off two-step sign-in?', submit: 'Turn off', message: 'Two-step sign-in is off.', danger: true, done,
@@ -64,7 +66,8 @@ function accountCard(user, changed) {
   const change = changes(user, changed);
   return card({ title: 'Account' }, h('div', {},
     setting('Space', user.quota_bytes ? bytes(user.quota_bytes) : 'No limit', button('Change space', change.space)),
-    setting('Password', 'Give the user a new one, if it is forgotten or known to others.', button('Reset password', change.password)),
+    setting('Password', 'Give the user a new one, if it is forgotten.', button('Reset password', change.password)),
+    setting('Stolen account', 'Shut a stranger out, and end what that stranger may have set up.', secureButton(user.user, changed)),
     setting('Two-step sign-in', user.totp ? 'On. Turn it off if the device is lost.' : 'Off. Only the user can turn it on.',
       user.totp && button('Turn off', change.totp)),
     setting('Address', 'Mail, password and settings stay.', button('Rename', change.rename)),
@@ -80,7 +83,8 @@ export async function userScreen({ params: [name, part = ''], reload }) {
   const address = user.user;
   /** @type {[part: string, title: string, content: () => import('../lib/dom.js').Child | Promise<HTMLElement>][]} */
   const parts = [
-    ['', 'Overview', () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user))]],
+    ['', 'Overview', () => [userNotices(user), userStats(user), accountCard(user, reload), columns(foldersCard(user), addressesCard(user)),
+      scriptsCard(address)]],
     ['programs', 'Mail programs', () => [settingsCard(address), appPasswordsCard(address), sessionsCard(address)]],
     ['away', 'Away and forward', () => awayCards(address)],
     ['deleted', 'Deleted mail', () => deletedMail(address)],
