@@ -242,7 +242,8 @@ class StaysEnded(Case):
         master = self.master("support")
         phone = self.imap_session(self.ann, self.app_password(self.ann, "phone"))
         supported, browser = login_ways_e2e.Ways.session(self, master, login_ways_e2e.MASTER, self.ann), self.sign_in(self.ann)
-        for change in {"disabled": True}, {"disabled": False, "password": NEW}:
+        eventually(lambda: len(self.admin.items(f"{self.at}/sessions")) == 2, "a report, after which the next is seconds away")
+        for change in {"disabled": True}, {"disabled": False}, {"password": NEW}:
             self.admin.patch(self.at, change)
         self.only_end([phone], [supported])
         self.assertEqual(self.alive(browser), [False])
