@@ -81,11 +81,25 @@ static enum err answer_check(const struct attempt *t, const Pb__ReadResolveResul
     return OK;
 }
 
+/* Nobody can tell users which of their two addresses they have while their domain is renamed, so both log in. */
+static bool is_other_address(struct attempt *t, const Pb__ReadResolveResult *r)
+{
+    const struct slice local = mail_address_split(t->address).local;
+    if (t->mode != RESOLVE_FRESH || r->other_domain[0] == '\0') {
+        return false;
+    }
+    const char *other = arena_printf(&t->arena, "%.*s@%s", (int)local.n, (const char *)local.p, r->other_domain);
+    return other != NULL && mail_address_same(&t->arena, slice_str(r->targets[0]->name), slice_str(other));
+}
+
 static enum err find_by_address(struct attempt *t)
 {
     const Pb__ReadResolveResult *r;
     TRY(backend_resolve_with(t->auth->cfg.backend, t->address, t->mode, &t->arena, &r));
     enum err e = answer_check(t, r);
+    if (e == OK && is_other_address(t, r)) {
+        t->address = slice_str(r->targets[0]->name);
+    }
     if (e == OK && !mail_address_same(&t->arena, slice_str(r->targets[0]->name), t->address)) {
         e = ERR_NOTFOUND;
     }

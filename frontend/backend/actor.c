@@ -1,5 +1,6 @@
 /* Gives a call its actor. Whether the rights of `anyone` count is a setting of the directory, which the owner's shard
- * cannot read. So it is looked up here, in the cache of settings, for each call of a guest. */
+ * cannot read. So is an unfinished rename of the guest's domain. Both are looked up here, in the cache of settings, for
+ * each call of a guest. */
 #include "frontend/backend/backend_internal.h"
 #include "frontend/backend/settings.h"
 #include "frontend/backend/shares.h"
@@ -10,21 +11,22 @@
 #define SETTINGS_ARENA_BYTES (64 * 1024)
 
 /* Without a last answer it waits as long as any call. */
-static enum err sharing_get(struct backend *b, const char *name, struct arena *arena, const Pb__Setting **out)
+static enum err setting_await(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
+                              const Pb__Setting **out)
 {
-    enum err e = settings_get_or_last(b, PB__SETTING_KIND__SETTING_SHARING, name, arena, out);
+    enum err e = settings_get_or_last(b, kind, name, arena, out);
     if (e != ERR_UNAVAILABLE) {
         return e;
     }
-    return settings_get(b, PB__SETTING_KIND__SETTING_SHARING, name, arena, out);
+    return settings_get(b, kind, name, arena, out);
 }
 
 enum err shares_anyone_limit(struct backend *b, const char *domain, struct arena *arena, uint32_t *out)
 {
     const Pb__Setting *setting;
-    TRY(sharing_get(b, domain, arena, &setting));
+    TRY(setting_await(b, PB__SETTING_KIND__SETTING_SHARING, domain, arena, &setting));
     if (setting == NULL) {
-        TRY(sharing_get(b, "*", arena, &setting));
+        TRY(setting_await(b, PB__SETTING_KIND__SETTING_SHARING, "*", arena, &setting));
     }
     *out = SHARE_ANYONE_DEFAULT;
     if (setting != NULL && setting->sharing != NULL) {
@@ -36,9 +38,16 @@ enum err shares_anyone_limit(struct backend *b, const char *domain, struct arena
 enum err backend_actor(struct backend *b, const struct account_ref *guest, struct arena *arena, Pb__Actor *out)
 {
     uint32_t limit;
+    const Pb__Setting *rename = NULL;
     const char *domain = mail_address_domain(guest->name);
     TRY(shares_anyone_limit(b, domain, arena, &limit));
+    if (backend_has(b, FEATURE_DOMAIN_RENAME)) {
+        TRY(setting_await(b, PB__SETTING_KIND__SETTING_DOMAIN_RENAME, domain, arena, &rename));
+    }
     pb__actor__init(out);
+    if (rename != NULL) {
+        out->domain_rename = rename->domain_rename;
+    }
     out->account = guest->id.v;
     out->domain = (char *)(uintptr_t)domain;
     out->anyone = limit > 0;

@@ -38,30 +38,27 @@ static bool absence_refuses(Pb__SettingKind kind)
            kind == PB__SETTING_KIND__SETTING_SRS_SENDER;
 }
 
-static enum err settings_query(struct backend *b, Pb__SettingKind kind, const char *name, bool briefly,
-                               struct arena *arena, const Pb__Setting **out)
+static enum err settings_query(struct backend *b, const Pb__ReadSettings *req, bool briefly, struct arena *arena,
+                               const Pb__Setting **out)
 {
     uint8_t scratch[KEY_BYTES_MAX];
-    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    req.kind = kind;
-    req.name = (char *)(uintptr_t)name;
-    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req.base};
+    struct backend_request call = {.method = METHOD_SETTINGS, .message = &req->base};
     SCOPED_REPLY(reply);
     uint64_t as_of_ms = clock_mono_ms(clock_system());
     if (briefly) {
         TRY(directory_try(b, &call, arena, &reply, &as_of_ms));
-    } else if (absence_refuses(kind)) {
+    } else if (absence_refuses(req->kind)) {
         TRY(backend_call_as(b, &call, NULL, arena, &reply));
     } else {
         TRY(directory_read(b, &call, arena, &reply, &as_of_ms));
     }
-    reply_cache_put(b->settings, cache_key(kind, name, scratch), reply.raw.meta,
+    reply_cache_put(b->settings, cache_key(req->kind, req->name, scratch), reply.raw.meta,
                     (uint32_t)u64_minus(as_of_ms + SETTINGS_KEEP_MS, clock_mono_ms(clock_system())));
     *out = only_setting((const Pb__ReadSettingsResult *)(const void *)reply.message);
     return OK;
 }
 
-static enum err settings_find(struct backend *b, Pb__SettingKind kind, const char *name, bool or_last,
+static enum err settings_find(struct backend *b, Pb__SettingKind kind, const char *name, uint64_t account, bool or_last,
                               struct arena *arena, const Pb__Setting **out)
 {
     uint8_t scratch[KEY_BYTES_MAX];
@@ -72,7 +69,11 @@ static enum err settings_find(struct backend *b, Pb__SettingKind kind, const cha
         return OK;
     }
     if (!reply_cache_get(b->settings, key, arena, &hit)) {
-        enum err e = settings_query(b, kind, name, or_last, arena, out);
+        Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+        req.kind = kind;
+        req.name = (char *)(uintptr_t)name;
+        req.account = account;
+        enum err e = settings_query(b, &req, or_last, arena, out);
         if (!or_last || e != ERR_UNAVAILABLE || !reply_cache_get_last(b->settings, key, arena, &hit)) {
             return e;
         }
@@ -89,14 +90,20 @@ static enum err settings_find(struct backend *b, Pb__SettingKind kind, const cha
 enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                       const Pb__Setting **out)
 {
-    return settings_find(b, kind, name, false, arena, out);
+    return settings_find(b, kind, name, 0, false, arena, out);
+}
+
+enum err settings_get_of_user(struct backend *b, Pb__SettingKind kind, const char *name, struct account_id account,
+                              struct arena *arena, const Pb__Setting **out)
+{
+    return settings_find(b, kind, name, account.v, false, arena, out);
 }
 
 /* A verb has a gateway, and reports what the directory says now. */
 enum err settings_get_or_last(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                               const Pb__Setting **out)
 {
-    return settings_find(b, kind, name, b->nodes != NULL, arena, out);
+    return settings_find(b, kind, name, 0, b->nodes != NULL, arena, out);
 }
 
 enum err settings_set(struct backend *b, const Pb__OpSettingSet *op)

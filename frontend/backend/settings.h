@@ -15,6 +15,9 @@ extern "C" {
 /* *out is NULL when there is none. */
 MUST_CHECK enum err settings_get(struct backend *b, Pb__SettingKind kind, const char *name, struct arena *arena,
                                  const Pb__Setting **out);
+/* A user's, also if the user has been renamed since the name was looked up. */
+MUST_CHECK enum err settings_get_of_user(struct backend *b, Pb__SettingKind kind, const char *name,
+                                         struct account_id account, struct arena *arena, const Pb__Setting **out);
 /* Writes one, and forgets what the cache has of it, also when that fails. */
 MUST_CHECK enum err settings_set(struct backend *b, const Pb__OpSettingSet *op);
 

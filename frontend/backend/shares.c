@@ -35,10 +35,10 @@ static enum err identifiers_find(struct backend *b, const struct account_ref *ow
     if (users.n == 0) {
         return OK;
     }
-    TRY(shares_locate(b, users, "", arena, &found));
+    TRY(shares_locate(b, owner, users, "", arena, &found));
     for (size_t i = 0; i < users.n; i++) {
         const Pb__AccountPointer *user = found->accounts[i];
-        if (user->shard != 0 && shares_in_domain(user->address, mail_address_domain(owner->name))) {
+        if (user->shard != 0 && shares_in_domain(found, user->address, mail_address_domain(owner->name))) {
             names[i] = user->address;
         }
     }
@@ -52,6 +52,7 @@ struct changing {
     struct account_ref *owner;
     const struct share_change *change;
     struct account_ref user;
+    bool eligible; /* the user can be given rights */
     struct share_grantee grantee;
     uint64_t generation; /* the owner's */
 };
@@ -84,7 +85,7 @@ static enum err grantee_find(struct changing *c, struct arena *arena)
     if (address == NULL) {
         return ERR_NOMEM;
     }
-    enum err e = shares_user_find(c->backend, slice_str(address), arena, &c->user);
+    enum err e = shares_grantee_find(c->backend, c->owner, slice_str(address), arena, &c->user, &c->eligible);
     if (e == ERR_NOTFOUND) {
         return ERR_NOPARENT;
     }
@@ -118,10 +119,29 @@ static enum err rights_write(struct changing *c)
     return OK;
 }
 
+/* Until a rename is finished, some of the users who are `anyone` look for pointers in the other domain. */
+static enum err pointers_put(struct changing *c)
+{
+    const Pb__ReadLocateResult *found;
+    SCOPED_ARENA(arena, SCRATCH_BYTES);
+    TRY(shares_pointer_put(c->backend, &c->grantee, c->owner, c->generation));
+    if (c->grantee.user != NULL) {
+        return OK;
+    }
+    TRY(shares_locate(c->backend, c->owner, (struct pointer_list){.n = 0}, "", &arena, &found));
+    for (size_t i = 0; found->whole && i < found->n_domains; i++) {
+        const struct share_grantee there = {.domain = found->domains[i]};
+        if (strcmp(there.domain, c->grantee.domain) != 0) {
+            TRY(shares_pointer_put(c->backend, &there, c->owner, c->generation));
+        }
+    }
+    return OK;
+}
+
 static enum err grant(struct changing *c)
 {
     for (unsigned tries = 0; tries < GRANT_TRIES; tries++) {
-        enum err e = shares_pointer_put(c->backend, &c->grantee, c->owner, c->generation);
+        enum err e = pointers_put(c);
         if (e == ERR_NOTFOUND) {
             return ERR_NOPARENT;
         }
@@ -172,7 +192,7 @@ enum err shares_set(struct backend *b, struct account_ref *owner, const struct s
     if (!gives) {
         return rights_write(&c);
     }
-    if (c.grantee.user != NULL && !shares_in_domain(c.user.name, c.grantee.domain)) {
+    if (c.grantee.user != NULL && !c.eligible) {
         return ERR_NOPARENT;
     }
     e = grant(&c);

@@ -22,6 +22,9 @@ MUST_CHECK enum err shares_owners(struct backend *b, const struct account_ref *g
  * no actor. ERR_NOTFOUND. */
 MUST_CHECK enum err shares_owner(struct backend *b, const struct account_ref *guest, struct slice address,
                                  struct arena *arena, struct account_ref *out);
+/* The guest under today's address, if it has come into another domain since its name was looked up. ERR_NOTFOUND. */
+MUST_CHECK enum err shares_guest_renamed(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                                         struct account_ref **out);
 /* One of shares_owners has answered ReadMailboxes with ERR_NOTFOUND: drops its pointers if they lead to nothing. */
 void shares_prune(struct backend *b, const struct account_ref *owner, struct arena *arena);
 

@@ -20,15 +20,16 @@ struct share_grantee {
 
 /* --- shares_owners.c --- */
 
-/* domain: as in ReadLocate. The result has as many accounts as were given. */
-MUST_CHECK enum err shares_locate(struct backend *b, struct pointer_list accounts, const char *domain,
-                                  struct arena *arena, const Pb__ReadLocateResult **out);
+/* user, which may be NULL, and domain: as in ReadLocate. The result has as many accounts as were given. */
+MUST_CHECK enum err shares_locate(struct backend *b, const struct account_ref *user, struct pointer_list accounts,
+                                  const char *domain, struct arena *arena, const Pb__ReadLocateResult **out);
 /* False: the account does not exist, and only its id is of use. */
 bool shares_ref(const Pb__AccountPointer *located, struct account_ref *out);
-bool shares_in_domain(const char *address, const char *domain);
-/* The user who has the address, in whatever domain. ERR_NOTFOUND. */
-MUST_CHECK enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena,
-                                     struct account_ref *out);
+/* Whether rights count between the address and the domain, which is that of the user for whom `found` was asked. */
+bool shares_in_domain(const Pb__ReadLocateResult *found, const char *address, const char *domain);
+/* The user who has the address, in whatever domain. *out_eligible: the owner can give it rights. ERR_NOTFOUND. */
+MUST_CHECK enum err shares_grantee_find(struct backend *b, const struct account_ref *owner, struct slice address,
+                                        struct arena *arena, struct account_ref *out, bool *out_eligible);
 MUST_CHECK enum err shares_pointers_read(struct backend *b, const struct account_ref *guest, struct arena *arena,
                                          struct pointer_list *out);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "frontend/backend/backend_internal.h"
+#include "frontend/backend/directory_read.h"
 #include "frontend/backend/reply_cache.h"
 #include "frontend/backend/shares_internal.h"
 #include "proto/base/scope.h"
@@ -11,7 +12,8 @@
 /* --- the directory --- */
 
 struct locating {
-    Pb__ReadLocate req;
+    Pb__ReadLocate req;             /* without its user, so that all guests share its last answer */
+    const struct account_ref *user; /* may be NULL */
     enum locate_mode {
         LOCATE_FRESH,
         LOCATE_AND_KEEP, /* the answer is kept as the last one */
@@ -21,9 +23,10 @@ struct locating {
     bool is_old; /* it has got the last answer */
 };
 
-static struct locating locating_make(struct pointer_list accounts, const char *domain, enum locate_mode mode)
+static struct locating locating_make(const struct account_ref *user, struct pointer_list accounts, const char *domain,
+                                     enum locate_mode mode)
 {
-    struct locating l = {.req = PB__READ_LOCATE__INIT, .mode = mode};
+    struct locating l = {.req = PB__READ_LOCATE__INIT, .user = user, .mode = mode};
     l.req.accounts = accounts.list;
     l.req.n_accounts = accounts.n;
     l.req.domain = (char *)(uintptr_t)domain;
@@ -46,11 +49,18 @@ static enum err last_answer(struct backend *b, struct slice key, struct arena *a
 
 static enum err locate(struct backend *b, struct locating *l, struct arena *arena, const Pb__ReadLocateResult **out)
 {
-    const struct backend_request call = {.method = METHOD_LOCATE, .message = &l->req.base};
+    Pb__ReadLocate req = l->req;
+    Pb__AccountPointer user = PB__ACCOUNT_POINTER__INIT;
+    const struct backend_request call = {.method = METHOD_LOCATE, .message = &req.base};
     struct slice key;
     SCOPED_REPLY(reply);
     SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
     TRY(backend_request_pack(&l->req.base, &scratch, &key));
+    if (l->user != NULL) {
+        user.account = l->user->id.v;
+        user.address = (char *)(uintptr_t)l->user->name;
+        req.user = &user;
+    }
     if (l->mode == LOCATE_OR_LAST) {
         enum err e = directory_try(b, &call, arena, &reply, NULL);
         l->is_old = e == ERR_UNAVAILABLE;
@@ -72,10 +82,10 @@ static enum err locate(struct backend *b, struct locating *l, struct arena *aren
     return OK;
 }
 
-enum err shares_locate(struct backend *b, struct pointer_list accounts, const char *domain, struct arena *arena,
-                       const Pb__ReadLocateResult **out)
+enum err shares_locate(struct backend *b, const struct account_ref *user, struct pointer_list accounts,
+                       const char *domain, struct arena *arena, const Pb__ReadLocateResult **out)
 {
-    struct locating l = locating_make(accounts, domain, LOCATE_FRESH);
+    struct locating l = locating_make(user, accounts, domain, LOCATE_FRESH);
     return locate(b, &l, arena, out);
 }
 
@@ -86,35 +96,58 @@ bool shares_ref(const Pb__AccountPointer *located, struct account_ref *out)
            located->shard != 0;
 }
 
-bool shares_in_domain(const char *address, const char *domain)
+static bool has_domain(const char *address, const char *domain)
 {
     return slice_ieq_str(slice_str(mail_address_domain(address)), domain);
 }
 
-static enum err user_find(struct backend *b, struct slice address, enum locate_mode mode, struct arena *arena,
-                          struct account_ref *out)
+/* A last answer may have been given for a user of another domain, so both must be in its list. */
+bool shares_in_domain(const Pb__ReadLocateResult *found, const char *address, const char *domain)
+{
+    bool theirs = false;
+    bool own = false;
+    for (size_t i = 0; i < found->n_domains; i++) {
+        theirs = theirs || has_domain(address, found->domains[i]);
+        own = own || slice_ieq_str(slice_str(domain), found->domains[i]);
+    }
+    return (theirs && own) || has_domain(address, domain);
+}
+
+struct found_user {
+    struct account_ref ref;
+    const Pb__ReadLocateResult *answer; /* that has named it */
+};
+
+static enum err user_find(struct backend *b, const struct account_ref *requester, struct slice address,
+                          enum locate_mode mode, struct arena *arena, struct found_user *out)
 {
     Pb__AccountPointer wanted = PB__ACCOUNT_POINTER__INIT;
     Pb__AccountPointer *one = &wanted;
-    const Pb__ReadLocateResult *found;
-    if (address.n >= sizeof(out->name) || slice_find(address, 0) < address.n) {
+    if (address.n >= sizeof(out->ref.name) || slice_find(address, 0) < address.n) {
         return ERR_NOTFOUND;
     }
     wanted.address = arena_slice_str(arena, address);
     if (wanted.address == NULL) {
         return ERR_NOMEM;
     }
-    struct locating l = locating_make((struct pointer_list){&one, 1}, "", mode);
-    TRY(locate(b, &l, arena, &found));
-    if (!shares_ref(found->accounts[0], out)) {
+    struct locating l = locating_make(requester, (struct pointer_list){&one, 1}, "", mode);
+    TRY(locate(b, &l, arena, &out->answer));
+    if (!shares_ref(out->answer->accounts[0], &out->ref)) {
         return l.is_old ? ERR_UNAVAILABLE : ERR_NOTFOUND;
     }
     return OK;
 }
 
-enum err shares_user_find(struct backend *b, struct slice address, struct arena *arena, struct account_ref *out)
+enum err shares_grantee_find(struct backend *b, const struct account_ref *owner, struct slice address,
+                             struct arena *arena, struct account_ref *out, bool *out_eligible)
 {
-    return user_find(b, address, LOCATE_FRESH, arena, out);
+    const char *domain = mail_address_domain(owner->name);
+    struct found_user found;
+    TRY(user_find(b, owner, address, LOCATE_FRESH, arena, &found));
+    *out = found.ref;
+    *out_eligible =
+        has_domain(out->name, domain) || (found.answer->whole && shares_in_domain(found.answer, out->name, domain));
+    return OK;
 }
 
 /* --- owners --- */
@@ -138,13 +171,13 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct account_ref *)a)->name, ((const struct account_ref *)b)->name);
 }
 
-static void owners_add(const struct account_ref *guest, struct pointer_list located, struct account_ref *all,
-                       size_t *io_n)
+static void owners_add(const struct account_ref *guest, const Pb__ReadLocateResult *found, struct pointer_list located,
+                       struct account_ref *all, size_t *io_n)
 {
     for (size_t i = 0; i < located.n; i++) {
         struct account_ref *owner = &all[*io_n];
         if (shares_ref(located.list[i], owner) && owner->id.v != guest->id.v &&
-            shares_in_domain(owner->name, mail_address_domain(guest->name))) {
+            shares_in_domain(found, owner->name, mail_address_domain(guest->name))) {
             owner->actor = guest;
             ++*io_n;
         }
@@ -159,8 +192,8 @@ static enum err owners_of(const struct account_ref *guest, const Pb__ReadLocateR
     if (all == NULL) {
         return ERR_NOMEM;
     }
-    owners_add(guest, (struct pointer_list){found->accounts, found->n_accounts}, all, &n);
-    owners_add(guest, (struct pointer_list){found->anyone, found->n_anyone}, all, &n);
+    owners_add(guest, found, (struct pointer_list){found->accounts, found->n_accounts}, all, &n);
+    owners_add(guest, found, (struct pointer_list){found->anyone, found->n_anyone}, all, &n);
     qsort(all, n, sizeof(*all), by_name);
     for (size_t i = 0; i < n; i++) {
         if (*out_n == 0 || all[*out_n - 1].id.v != all[i].id.v) {
@@ -217,7 +250,7 @@ static enum err owners_locate(struct backend *b, const struct account_ref *guest
     if (own.n == 0 && anyone.n == 0) {
         return OK;
     }
-    struct locating l = locating_make(own, anyone.n > 0 ? domain : "", LOCATE_OR_LAST);
+    struct locating l = locating_make(guest, own, anyone.n > 0 ? domain : "", LOCATE_OR_LAST);
     enum err e = locate(b, &l, arena, out);
     if (!waits || !l.is_old || (e == OK && has_all(*out, anyone))) {
         return e;
@@ -243,14 +276,14 @@ enum err shares_owners(struct backend *b, const struct account_ref *guest, bool 
 
 /* Among the owners of the guest's last folder list. ERR_UNAVAILABLE: it is not. */
 static enum err listed_owner_find(struct backend *b, const struct account_ref *guest, struct slice address,
-                                  struct account_ref *out)
+                                  struct arena *arena, struct found_user *out)
 {
     const Pb__ReadLocateResult *found = NULL;
-    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
-    TRY(owners_locate(b, guest, true, false, &scratch, &found));
+    TRY(owners_locate(b, guest, true, false, arena, &found));
+    out->answer = found;
     for (size_t i = 0; found != NULL && i < found->n_accounts + found->n_anyone; i++) {
         const Pb__AccountPointer *p = i < found->n_accounts ? found->accounts[i] : found->anyone[i - found->n_accounts];
-        if (slice_ieq_str(address, p->address) && shares_ref(p, out)) {
+        if (slice_ieq_str(address, p->address) && shares_ref(p, &out->ref)) {
             return OK;
         }
     }
@@ -260,23 +293,47 @@ static enum err listed_owner_find(struct backend *b, const struct account_ref *g
 enum err shares_owner(struct backend *b, const struct account_ref *guest, struct slice address, struct arena *arena,
                       struct account_ref *out)
 {
-    struct account_ref found;
+    struct found_user found;
+    SCOPED_ARENA(scratch, RPC_RECV_BYTES_MAX);
     if (!backend_has(b, FEATURE_SHARES)) {
         return ERR_NOTFOUND;
     }
-    enum err e = user_find(b, address, LOCATE_OR_LAST, arena, &found);
+    enum err e = user_find(b, guest, address, LOCATE_OR_LAST, arena, &found);
     if (e == ERR_UNAVAILABLE) {
-        e = listed_owner_find(b, guest, address, &found);
+        e = listed_owner_find(b, guest, address, &scratch, &found);
     }
     if (e == ERR_UNAVAILABLE) {
-        e = user_find(b, address, LOCATE_AND_KEEP, arena, &found);
+        e = user_find(b, guest, address, LOCATE_AND_KEEP, arena, &found);
     }
     TRY(e);
-    if (!shares_in_domain(found.name, mail_address_domain(guest->name))) {
+    if (!shares_in_domain(found.answer, found.ref.name, mail_address_domain(guest->name))) {
         return ERR_NOTFOUND;
     }
-    found.actor = found.id.v == guest->id.v ? NULL : guest;
-    *out = found;
+    *out = found.ref;
+    out->actor = out->id.v == guest->id.v ? NULL : guest;
+    return OK;
+}
+
+enum err shares_guest_renamed(struct backend *b, const struct account_ref *guest, struct arena *arena,
+                              struct account_ref **out)
+{
+    Pb__AccountPointer known = PB__ACCOUNT_POINTER__INIT;
+    Pb__AccountPointer *one = &known;
+    const Pb__ReadLocateResult *found;
+    if (!backend_has(b, FEATURE_DOMAIN_RENAME) || directory_is_down(b)) {
+        return ERR_NOTFOUND;
+    }
+    known.account = guest->id.v;
+    known.address = (char *)(uintptr_t)guest->name;
+    TRY(shares_locate(b, NULL, (struct pointer_list){&one, 1}, "", arena, &found));
+    struct account_ref *today = arena_alloc(arena, sizeof(*today));
+    if (today == NULL) {
+        return ERR_NOMEM;
+    }
+    if (!shares_ref(found->accounts[0], today) || has_domain(today->name, mail_address_domain(guest->name))) {
+        return ERR_NOTFOUND;
+    }
+    *out = today;
     return OK;
 }
 
@@ -284,7 +341,7 @@ enum err shares_anyone_owners(struct backend *b, const char *domain, struct aren
                               size_t *out_n)
 {
     const Pb__ReadLocateResult *found;
-    TRY(shares_locate(b, (struct pointer_list){.n = 0}, domain, arena, &found));
+    TRY(shares_locate(b, NULL, (struct pointer_list){.n = 0}, domain, arena, &found));
     struct account_ref *all = arena_calloc(arena, found->n_anyone + 1, sizeof(*all));
     if (all == NULL) {
         return ERR_NOMEM;

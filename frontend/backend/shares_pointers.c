@@ -89,13 +89,14 @@ static enum err generation_raise(struct backend *b, const struct account_ref *ow
     return OK;
 }
 
-static enum err pointer_sweep(struct backend *b, const struct share_grantee *g, const Pb__AccountPointer *located)
+static enum err pointer_sweep(struct backend *b, const struct share_grantee *g, const Pb__ReadLocateResult *found,
+                              const Pb__AccountPointer *located)
 {
     struct account_ref owner;
     const Pb__ReadRightsResult *rights;
     uint64_t generation;
     SCOPED_ARENA(arena, SCRATCH_BYTES);
-    if (!shares_ref(located, &owner) || !shares_in_domain(owner.name, g->domain)) {
+    if (!shares_ref(located, &owner) || !shares_in_domain(found, owner.name, g->domain)) {
         return shares_pointer_drop(b, g, &owner, UINT64_MAX);
     }
     TRY(shares_grantees_read(b, &owner, shares_grantee_id(g), &arena, &rights));
@@ -107,7 +108,7 @@ static enum err pointer_sweep(struct backend *b, const struct share_grantee *g, 
 }
 
 /* Drops the pointers to owners who are removed, are in another domain, or share nothing with the grantee. */
-static enum err pointers_sweep(struct backend *b, const struct share_grantee *g)
+static enum err pointers_sweep(struct backend *b, const struct share_grantee *g, const struct account_ref *requester)
 {
     struct pointer_list stored = {.n = 0};
     const Pb__ReadLocateResult *found;
@@ -115,10 +116,10 @@ static enum err pointers_sweep(struct backend *b, const struct share_grantee *g)
     if (g->user != NULL) {
         TRY(shares_pointers_read(b, g->user, &arena, &stored));
     }
-    TRY(shares_locate(b, stored, g->user == NULL ? g->domain : "", &arena, &found));
+    TRY(shares_locate(b, requester, stored, g->user == NULL ? g->domain : "", &arena, &found));
     for (size_t i = 0; i < found->n_accounts + found->n_anyone; i++) {
-        enum err e =
-            pointer_sweep(b, g, i < found->n_accounts ? found->accounts[i] : found->anyone[i - found->n_accounts]);
+        enum err e = pointer_sweep(b, g, found,
+                                   i < found->n_accounts ? found->accounts[i] : found->anyone[i - found->n_accounts]);
         if (e != ERR_NOTFOUND) { /* an owner who is just being removed */
             TRY(e);
         }
@@ -134,7 +135,7 @@ enum err shares_pointer_put(struct backend *b, const struct share_grantee *g, co
     if (e != ERR_LIMIT) {
         return e;
     }
-    TRY(pointers_sweep(b, g));
+    TRY(pointers_sweep(b, g, owner));
     return pointer_call(b, g, owner, generation, &op);
 }
 

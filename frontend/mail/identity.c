@@ -44,29 +44,39 @@ static bool grant_covers(struct arena *arena, const char *grant, const char *add
            slice_eq(granted_domain, domain);
 }
 
+/* domain: the address's, or the one that is one with it during a rename. */
+static enum err grants_apply(const Pb__Identities *identities, const char *address, const char *domain,
+                             struct arena *arena, enum identity *io)
+{
+    struct slice ascii;
+    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
+    for (size_t i = 0; i < identities->n_grants && *io != IDENTITY_OWN; i++) {
+        if (grant_covers(arena, identities->grants[i], address, ascii)) {
+            *io = IDENTITY_OWN;
+        }
+    }
+    return OK;
+}
+
 static enum err identity_look_up(struct backend *b, const struct account_ref *a, const char *address, enum identity *io)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
     const Pb__ReadResolveResult *r = NULL;
     const Pb__Setting *setting = NULL;
-    struct slice domain;
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
     *io = identity_by_targets(r, a->id);
     if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
         return OK;
     }
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_IDENTITIES, a->name, &arena, &setting));
+    TRY(settings_get_of_user(b, PB__SETTING_KIND__SETTING_IDENTITIES, a->name, a->id, &arena, &setting));
     if (setting == NULL || setting->identities == NULL) {
         return OK;
     }
-    TRY(idn_to_ascii(&arena, slice_str(mail_address_domain(address)), &domain));
-    for (size_t i = 0; i < setting->identities->n_grants; i++) {
-        if (grant_covers(&arena, setting->identities->grants[i], address, domain)) {
-            *io = IDENTITY_OWN;
-            break;
-        }
+    TRY(grants_apply(setting->identities, address, mail_address_domain(address), &arena, io));
+    if (r->other_domain[0] == '\0') {
+        return OK;
     }
-    return OK;
+    return grants_apply(setting->identities, address, r->other_domain, &arena, io);
 }
 
 enum err identity_find(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)

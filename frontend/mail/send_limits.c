@@ -35,11 +35,12 @@ struct send_ticket {
 
 /* --- settings --- */
 
-static enum err apply_setting(struct backend *b, const char *name, struct arena *arena, Pb__QueueLimits *io_each,
-                              Pb__QueueLimits *out_total)
+/* account: of a name that is a user's. */
+static enum err apply_setting(struct backend *b, const char *name, struct account_id account, struct arena *arena,
+                              Pb__QueueLimits *io_each, Pb__QueueLimits *out_total)
 {
     const Pb__Setting *setting;
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_LIMITS, name, arena, &setting));
+    TRY(settings_get_of_user(b, PB__SETTING_KIND__SETTING_LIMITS, name, account, arena, &setting));
     pb__queue_limits__init(out_total);
     if (setting != NULL && setting->limits != NULL) {
         limit_override(io_each, setting->limits->each);
@@ -59,8 +60,8 @@ static enum err policy_load(struct backend *b, const char *user, struct arena *a
     if (p->count.domain == NULL) {
         return ERR_NOMEM;
     }
-    TRY(apply_setting(b, LIMIT_CLUSTER, arena, &p->each, &p->cluster_total));
-    TRY(apply_setting(b, p->count.domain, arena, &p->each, &p->domain_total));
+    TRY(apply_setting(b, LIMIT_CLUSTER, (struct account_id){0}, arena, &p->each, &p->cluster_total));
+    TRY(apply_setting(b, p->count.domain, (struct account_id){0}, arena, &p->each, &p->domain_total));
     if (limit_any(&p->cluster_total)) {
         p->count.cluster_limits = &p->cluster_total;
     }
@@ -70,8 +71,8 @@ static enum err policy_load(struct backend *b, const char *user, struct arena *a
     return OK;
 }
 
-static enum err user_policy_load(struct backend *b, const struct send_limits_config *cfg, const char *user,
-                                 struct arena *arena, struct policy *p)
+static enum err user_policy_load(struct backend *b, const struct send_limits_config *cfg,
+                                 const struct account_ref *user, struct arena *arena, struct policy *p)
 {
     Pb__QueueLimits no_total;
     pb__queue_limits__init(&p->each);
@@ -80,8 +81,8 @@ static enum err user_policy_load(struct backend *b, const struct send_limits_con
     p->each.recipients_hour = cfg->recipients_hour;
     p->each.recipients_day = cfg->recipients_day;
     p->each.failed_percent = cfg->failed_percent;
-    TRY(policy_load(b, user, arena, p));
-    return apply_setting(b, user, arena, &p->each, &no_total);
+    TRY(policy_load(b, user->name, arena, p));
+    return apply_setting(b, user->name, user->id, arena, &p->each, &no_total);
 }
 
 /* --- totals --- */
@@ -184,7 +185,7 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
     pb__queue_message__init(&t->message);
     t->message.id = mails[0]->message->id;
     t->message.originator = t->user.name;
-    TRY(user_policy_load(b, cfg, user->name, arena, &t->policy));
+    TRY(user_policy_load(b, cfg, user, arena, &t->policy));
     t->policy.count.recipients = recipients;
     TRY(totals_take(b, t, arena));
     for (size_t i = 0; i < n_mails; i++) {

@@ -2,6 +2,7 @@
 
 #include "frontend/backend/metadata.h"
 #include "frontend/backend/share_name.h"
+#include "frontend/backend/shares.h"
 #include "frontend/mail/identity.h"
 #include "frontend/sieve_host/script_dup_records.h"
 #include "frontend/sieve_host/script_slot.h"
@@ -86,27 +87,41 @@ static enum err find_shared(struct script_host *h, const struct account_ref *own
 }
 
 /* A script keeps the address that a share's owner had when it was written. e: of the search by today's addresses. */
-static enum err or_by_alias(struct script_host *h, enum err e, const char *name, struct account_ref **out_account,
-                            const char **out_folder)
+static enum err or_by_alias(struct script_host *h, const struct account_ref *user, enum err e, const char *name,
+                            struct account_ref **out_account, const char **out_folder)
 {
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    return share_name_locate_alias(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, out_folder);
+    return share_name_locate_alias(h->backend, user, h->shared_prefix, name, h->arena, out_account, out_folder);
 }
 
-enum err script_host_find_folder(struct script_host *h, struct slice name, struct account_ref **out_account,
-                                 struct folder *out)
+static enum err find_as(struct script_host *h, struct account_ref *user, char *name, struct account_ref **out_account,
+                        struct folder *out)
 {
     struct account_ref *account;
     const char *within;
+    enum err e = share_name_locate(h->backend, user, h->shared_prefix, name, h->arena, &account, &within);
+    TRY(or_by_alias(h, user, e, name, &account, &within));
+    TRY(account == user ? find_own(h, name, out) : find_shared(h, account, within, out));
+    *out_account = account == user ? h->account : account;
+    return OK;
+}
+
+/* The account's name is as old as the look-up of the recipient, and its domain may have been renamed since. */
+enum err script_host_find_folder(struct script_host *h, struct slice name, struct account_ref **out_account,
+                                 struct folder *out)
+{
+    struct account_ref *renamed;
+    struct share_name parts;
     char *text;
     TRY(question_begin(h, name, &text));
-    enum err e = share_name_locate(h->backend, h->account, h->shared_prefix, text, h->arena, &account, &within);
-    TRY(or_by_alias(h, e, text, &account, &within));
-    TRY(account == h->account ? find_own(h, text, out) : find_shared(h, account, within, out));
-    *out_account = account;
-    return OK;
+    enum err e = find_as(h, h->account, text, out_account, out);
+    if (e != ERR_NOTFOUND || !share_name_split(h->shared_prefix, text, &parts)) {
+        return e;
+    }
+    TRY(shares_guest_renamed(h->backend, h->account, h->arena, &renamed));
+    return find_as(h, renamed, text, out_account, out);
 }
 
 enum err script_host_create_shared(struct script_host *h, const char *name, bool may_share, bool *out_shared,
@@ -116,7 +131,7 @@ enum err script_host_create_shared(struct script_host *h, const char *name, bool
     const char *within;
     SCOPED_REPLY(reply);
     enum err e = share_name_locate_new(h->backend, h->account, h->shared_prefix, name, h->arena, out_account, &within);
-    TRY(or_by_alias(h, e, name, out_account, &within));
+    TRY(or_by_alias(h, h->account, e, name, out_account, &within));
     *out_shared = *out_account != h->account;
     if (!*out_shared) {
         return OK;

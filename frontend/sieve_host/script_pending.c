@@ -186,10 +186,10 @@ static enum err fallback_pack(const struct script_pending *pending_ids, uint32_t
     return script_pending_pack(&outcome, p->host->arena, out);
 }
 
-static enum err actor_of(const struct script_host *h, ProtobufCBinaryData *out)
+static enum err actor_of(const struct script_host *h, const struct account_ref *owner, ProtobufCBinaryData *out)
 {
     Pb__Actor actor = PB__ACTOR__INIT;
-    TRY(backend_actor(h->backend, h->account, h->arena, &actor));
+    TRY(backend_actor(h->backend, owner->actor, h->arena, &actor));
     out->data = arena_alloc(h->arena, pb__actor__get_packed_size(&actor));
     if (out->data == NULL) {
         return ERR_NOMEM;
@@ -207,7 +207,7 @@ enum err script_pending_commit_posts(const struct script_pending *pending_ids)
         outcome.copies = &p->posts[i].copy;
         outcome.n_copies = 1;
         post.shard = p->host->account->shard.v;
-        TRY(actor_of(p->host, &post.actor));
+        TRY(actor_of(p->host, p->posts[i].owner, &post.actor));
         TRY(fallback_pack(pending_ids, i, &post.fallback));
         TRY(commit_with_version(pending_ids, (struct outcome_owner){p->posts[i].owner, &post}, &outcome,
                                 p->posts[i].version));

@@ -50,7 +50,7 @@ enum err script_vacation_insert(struct backend *b, const struct account_ref *a, 
 {
     const Pb__Setting *setting;
     struct sieve_script script = {.location = SIEVE_VACATION, .name = "vacation"};
-    TRY(settings_get(b, PB__SETTING_KIND__SETTING_VACATION, a->name, arena, &setting));
+    TRY(settings_get_of_user(b, PB__SETTING_KIND__SETTING_VACATION, a->name, a->id, arena, &setting));
     if (setting == NULL || setting->vacation == NULL ||
         !script_vacation_is_active(setting->vacation, (int64_t)(backend_wall_ms(b) / 1000))) {
         return OK;

@@ -185,12 +185,12 @@ enum err smtp_lists_match(const Pb__Senders *lists, const char *reverse_path, st
 
 /* --- a session's message --- */
 
-static enum err check_for(struct smtp_session *s, const char *account, struct slice header,
+static enum err check_for(struct smtp_session *s, const char *name, struct account_id account, struct slice header,
                           const struct verdicts *verdicts, enum smtp_listed *out)
 {
     const Pb__Setting *setting;
     SCOPED_ARENA(arena, ARENA_BYTES);
-    TRY(settings_get(s->cfg->backend, PB__SETTING_KIND__SETTING_SENDERS, account, &arena, &setting));
+    TRY(settings_get_of_user(s->cfg->backend, PB__SETTING_KIND__SETTING_SENDERS, name, account, &arena, &setting));
     if (setting == NULL || setting->senders == NULL) {
         *out = SMTP_LISTED_NOT;
         return OK;
@@ -204,7 +204,8 @@ static enum err check_all(struct smtp_session *s, const Pb__ReadResolveResult *r
     for (size_t i = 0; i < r->n_targets; i++) {
         enum smtp_listed listed = SMTP_LISTED_NOT;
         if (r->targets[i]->has_senders) {
-            TRY(check_for(s, r->targets[i]->name, slice_str(""), NULL, &listed));
+            TRY(check_for(s, r->targets[i]->name, (struct account_id){r->targets[i]->account}, slice_str(""), NULL,
+                          &listed));
         }
         if (listed != SMTP_LISTED_BLOCKED) {
             return OK;
@@ -229,7 +230,7 @@ struct smtp_status smtp_lists_rcpt(struct smtp_session *s, const Pb__ReadResolve
 enum err smtp_sender_lists_check(struct smtp_session *s, const struct smtp_target *t, struct slice header,
                                  const struct verdicts *verdicts, enum smtp_listed *out)
 {
-    TRY(check_for(s, t->name, header, verdicts, out));
+    TRY(check_for(s, t->name, t->account, header, verdicts, out));
     if (*out == SMTP_LISTED_BLOCKED) {
         smtp_metric_add(s->role, SMTP_METRIC_SENDERS_BLOCKED, 1);
     }

@@ -161,12 +161,25 @@ enum err account_op_secret_renewed(struct op_context *ox, const struct op_accoun
 }
 
 enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
-                                   struct account_secret *out)
+                                   Pb__DomainRename *by, struct account_secret *out)
 {
     TRY(check_name(name));
     TRY(account_op_secret_renewed(ox, a, out));
+    const struct slice old_domain = mail_address_split(out->name).domain;
+    if (ox->head.level >= LEVEL_DOMAIN_RENAME && !slice_ieq_str(old_domain, mail_address_domain(name))) {
+        const bool applies = by != NULL && slice_ieq_str(old_domain, by->other);
+        account_op_note_domain_rename(applies ? by : NULL, (Pb__Credentials *)(uintptr_t)out->credentials);
+    }
     out->name = slice_str(name);
     return OK;
+}
+
+void account_op_note_domain_rename(Pb__DomainRename *rename, Pb__Credentials *io)
+{
+    io->domain_rename = rename;
+    if (account_op_check_credentials(io) != OK) {
+        io->domain_rename = NULL;
+    }
 }
 
 enum err account_op_restorable(struct op_context *ox, uint64_t account, struct op_account **out)

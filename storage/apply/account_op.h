@@ -28,9 +28,11 @@ MUST_CHECK enum err account_op_secret_put(struct op_context *ox, struct op_accou
 /* What to store so that no session goes on: the same name and password. ERR_LIMIT. */
 MUST_CHECK enum err account_op_secret_renewed(struct op_context *ox, const struct op_account *a,
                                               struct account_secret *out);
-/* The same with a new name. ERR_INVAL, ERR_LIMIT. */
+/* The same with a new name. by: the rename of a domain that gives it, or NULL. ERR_INVAL, ERR_LIMIT. */
 MUST_CHECK enum err account_op_secret_renamed(struct op_context *ox, const struct op_account *a, const char *name,
-                                              struct account_secret *out);
+                                              Pb__DomainRename *by, struct account_secret *out);
+/* Sets Credentials.domain_rename, unless the credentials would be too large with it. `rename` may be NULL. */
+void account_op_note_domain_rename(Pb__DomainRename *rename, Pb__Credentials *io);
 
 /* The account that the request is about, if it was removed and is kept. ERR_NOTFOUND, ERR_INVAL. */
 MUST_CHECK enum err account_op_restorable(struct op_context *ox, uint64_t account, struct op_account **out);

@@ -1,6 +1,7 @@
 #include "storage/apply/dir_op.h"
 
 #include "proto/base/minmax.h"
+#include "storage/directory/domain_rename.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tokens.h"
@@ -60,6 +61,18 @@ enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const 
     return store_optional(e);
 }
 
+/* A user who has not moved yet has the name in both domains of a rename. ERR_NOTFOUND. */
+static enum err namesake_find(struct op_context *ox, const struct dir_name *n)
+{
+    struct dir_domain_rename rename;
+    struct dir_account namesake;
+    TRY(dir_domain_rename_get(&ox->store, ox->arena, n->domain, &rename));
+    if (!rename.whole) {
+        return ERR_NOTFOUND;
+    }
+    return dir_account_get(&ox->store, &(struct dir_name){.local = n->local, .domain = rename.other}, &namesake);
+}
+
 enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
 {
     struct dir_account taken;
@@ -67,6 +80,9 @@ enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
     enum err e = dir_account_get(&ox->store, n, &taken);
     if (e == ERR_NOTFOUND) {
         e = dir_alias_get(&ox->store, n, ox->arena, &targets);
+    }
+    if (e == ERR_NOTFOUND) {
+        e = namesake_find(ox, n);
     }
     if (e != OK) {
         return store_optional(e);

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/domain_rename.h"
 #include "storage/directory/relayed.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/tenants.h"
@@ -285,6 +286,21 @@ static enum err look_up(struct resolver *r, const struct work *w, const struct d
     return e;
 }
 
+/* The other domain of a rename counts as a last spelling. */
+static enum err other_domain_add(struct resolver *r, const struct work *w, struct dir_spellings *io)
+{
+    struct dir_domain_rename rename;
+    TRY(dir_domain_rename_get(r->store, r->arena, io->list[0], &rename));
+    if (!rename.whole || io->n == sizeof(io->list) / sizeof(io->list[0])) {
+        return OK;
+    }
+    io->list[io->n++] = rename.other;
+    if (w->parent == NULL) {
+        r->out->other_domain = rename.other;
+    }
+    return OK;
+}
+
 /* out_domain: as it is stored, empty when it is not ours. ERR_NOTFOUND when nobody has the name there. */
 static enum err resolve_one(struct resolver *r, const struct work *w, struct slice *out_domain)
 {
@@ -300,6 +316,7 @@ static enum err resolve_one(struct resolver *r, const struct work *w, struct sli
         return OK;
     }
     *out_domain = ours.list[0];
+    TRY(other_domain_add(r, w, &ours));
     return look_up(r, w, &ours, address.local);
 }
 

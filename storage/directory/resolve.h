@@ -5,6 +5,9 @@
  * detail goes along through aliases. A domain is found in both its spellings. "postmaster" without a domain is that of
  * the first domain that has one and is no tenant's.
  *
+ * While a domain is renamed as a whole (domain_rename.h), a name that one of the two domains lacks is looked up in the
+ * other.
+ *
  * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
 #ifndef STORAGE_DIRECTORY_RESOLVE_H
 #define STORAGE_DIRECTORY_RESOLVE_H
@@ -37,10 +40,11 @@ struct dir_target {
 
 struct dir_resolved {
     enum dir_kind kind;
-    bool no_domains;     /* there is no domain at all */
-    bool missed;         /* some name or domain was looked for in vain: adding it would change the result */
-    bool forwards;       /* one of the accounts has a forward */
-    struct slice domain; /* of the address, as it is stored; empty when it is not ours */
+    bool no_domains;           /* there is no domain at all */
+    bool missed;               /* some name or domain was looked for in vain: adding it would change the result */
+    bool forwards;             /* one of the accounts has a forward */
+    struct slice domain;       /* of the address, as it is stored; empty when it is not ours */
+    struct slice other_domain; /* that is one with it until a rename is finished; empty: none */
     struct dir_target targets[DIR_WORK_MAX];
     size_t n;
     struct slice aliases[DIR_WORK_MAX]; /* that were expanded */

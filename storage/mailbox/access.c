@@ -1,7 +1,9 @@
 #include "storage/mailbox/access.h"
 
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/actor.h"
+#include "proto/schema/op.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/rights.h"
@@ -19,25 +21,51 @@ static enum err is_grantee(const struct store *s, struct account_id owner, uint6
     return store_optional(e);
 }
 
+/* The owner's memory of its old domain serves the requests that have not heard of the rename, or come after its end. It
+ * yields to a setting that keeps the two domains apart, since the old name may be another customer's by now. */
+static enum err guest_domain_counts(const struct secret *owner, const Pb__Actor *actor, bool *out, bool *out_anyone)
+{
+    const struct slice domain = mail_address_split(owner->name).domain;
+    const Pb__DomainRename *begun = actor->domain_rename;
+    ProtobufCMessage *credentials;
+    *out = *out_anyone = slice_ieq_str(domain, actor->domain);
+    if (*out) {
+        return OK;
+    }
+    if (begun != NULL && (!begun->whole || slice_ieq_str(domain, begun->other))) {
+        *out = slice_ieq_str(domain, begun->other);
+        *out_anyone = begun->whole;
+        return OK;
+    }
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(pb_unpack_stored(&pb__credentials__descriptor, owner->credentials, &arena, &credentials));
+    const Pb__DomainRename *past = ((const Pb__Credentials *)(const void *)credentials)->domain_rename;
+    *out = past != NULL && slice_ieq_str(slice_str(past->other), actor->domain);
+    *out_anyone = *out && past->whole;
+    return OK;
+}
+
 static enum err guest_fill(const struct store *s, struct guest *g)
 {
     struct account_row row;
     struct secret secret;
     bool remote;
+    bool anyone;
     enum err e = account_get_live(s, g->owner, &row);
     if (e != OK) {
         return store_optional(e);
     }
     TRY(store_required(secret_get(s, g->owner, &secret)));
-    if (g->actor->account == 0 || g->actor->account == GRANTEE_ANYONE ||
-        !slice_ieq_str(mail_address_split(secret.name).domain, g->actor->domain)) {
+    TRY(guest_domain_counts(&secret, g->actor, &g->in_domain, &anyone));
+    g->anyone_counts = anyone && g->actor->anyone;
+    if (g->actor->account == 0 || g->actor->account == GRANTEE_ANYONE || !g->in_domain) {
         return OK;
     }
     TRY(remote_is_remote(s, g->owner, &remote));
     if (remote) { /* the source serves its folders, and those here are a copy */
         return OK;
     }
-    if (g->actor->anyone) {
+    if (g->anyone_counts) {
         TRY(is_grantee(s, g->owner, GRANTEE_ANYONE, &g->as_anyone));
     }
     return is_grantee(s, g->owner, g->actor->account, &g->by_name);

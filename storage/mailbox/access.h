@@ -35,6 +35,8 @@ struct access_rule {
 struct guest {
     const Pb__Actor *actor;
     struct account_id owner;
+    bool in_domain;                    /* of the owner; the two names of a domain that is renamed count as one */
+    bool anyone_counts;                /* the rights of anyone would be the guest's */
     bool by_name;                      /* some folder has rights for this user */
     bool as_anyone;                    /* some folder has rights for anyone, and they count */
     uint32_t rights[ACCESS_NEEDS_MAX]; /* on the folders of the rule's needs */

@@ -4,6 +4,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -154,6 +155,132 @@ class Usual(Shares):
         self.ctl("restore", "--from", backup, "--account", owner, "--prefix", "Old/Mail")
         c.must("CREATE Zoo")
         self.assertEqual(self.shared_with(guest), before + [f"{owner}/Zoo"])
+
+
+class DomainRename(Shares):
+    settings = {**Shares.settings, "auth.failures_per_minute_ip": "1000"}
+
+    def killed(self, write, *verb):
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{write}"):
+            done = self.server.ctl(*verb, check=False)
+        self.assertIn(done.returncode, (0, -signal.SIGKILL), done.stderr)
+        return done.returncode != 0
+
+    def users_of(self, *domains):
+        return {row["user"] for row in json.loads(self.ctl("user", "list", "--json")) if row["user"].split("@")[1] in domains}
+
+    def session(self, address, password):
+        c = self.wire_imap()
+        c.login(address, password)
+        return c
+
+    def shares(self, c):
+        """As OWNER'S LOCAL PART/FOLDER, and the names in full."""
+        names = [re.search(r'"(Other Users/.*)"$', line.decode())[1] for line in c.must('LIST "" "Other Users/*"') if b"\\noselect" not in line.lower()]
+        return {re.sub(r"Other Users/|@[^/]*", "", name): name for name in names}
+
+    def count(self, c, folder):
+        return int(re.search(rb"MESSAGES (\d+)", c.must(f'STATUS "{folder}" (MESSAGES)')[-1])[1])
+
+    def test_all_works_after_each_step(self):
+        info, zoe = self.domain("d0.test", "info", "zoe")
+        password, orders, others = self.password(zoe), 0, 0
+        self.ctl("team", "add", info, "zoe", "--folder", "Orders")
+        self.ctl("share", "remove", info, zoe, "Junk")
+        self.ctl("share", "add", info, "anyone", "Junk")
+        self.ctl("alias", "add", "sales@d0.test", zoe)
+        self.ctl("alias", "add", "@d0.test", info)
+        self.ctl("domain", "add", "also.test", "--no-dkim")
+        self.ctl("domain", "alias", "also.test", "d0.test")
+        halves = set()
+        for n in itertools.count(1):
+            old, new = f"d{n - 1}.test", f"d{n}.test"
+            script = f'require "fileinto"; fileinto "Other Users/info@{old}/Orders";'
+            self.server.ctl("sieve", "put", f"zoe@{old}", "--activate", stdin=script)
+            if not self.killed(n, "domain", "rename", old, new, "--no-alias"):
+                break
+            halves.add(len(self.users_of(new)))
+            domains = (old, new) if n > 2 else (old,)  # the second write begins the rename
+            for address in [f"{local}@{domain}" for domain in domains for local in ("zoe", "sales")] + ["zoe@also.test"]:
+                self.deliver(address, MESSAGE)
+                orders += 1
+            for domain in domains:
+                self.deliver(f"anybody@{domain}", MESSAGE)
+                others += 1
+            with self.subTest(write=n), self.session(f"zoe@{domains[n % len(domains)]}", password) as c:
+                shares = self.shares(c)
+                self.assertLessEqual({"info/Orders", "info/Junk"}, set(shares))
+                eventually(lambda: self.count(c, "INBOX") + self.count(c, shares["info/Orders"]) >= orders, "the copies for the share")
+                self.assertEqual([self.count(c, name) for name in ("INBOX", shares["info/Orders"], shares["info/INBOX"])], [0, orders, others])
+                for domain in domains:
+                    c.must(f'EXAMINE "Other Users/info@{domain}/Junk"')
+                with self.submission() as sender:
+                    sender.login(f"zoe@{domains[-1 - n % len(domains)]}", password)
+                    for address in [f"{local}@{domain}" for domain in domains for local in ("zoe", "info")]:
+                        # The frontend may have looked the old address up before the rename began.
+                        eventually(lambda: sender.rset() and sender.mail(address)[0] == 250, f"she may send as {address}")
+            self.ctl("domain", "rename", old, new, "--no-alias")
+        self.assertGreater(n, 15)
+        self.assertLessEqual({0, 2}, halves)
+
+    def test_a_recipient_that_was_accepted_before_two_renames_keeps_its_rules(self):
+        info, zoe = self.domain("slow.test", "info", "zoe")
+        self.ctl("team", "add", info, "zoe", "--folder", "Orders")
+        self.server.ctl("sieve", "put", zoe, "--activate", stdin=f'require "fileinto"; fileinto "Other Users/{info}/Orders";')
+        client = self.lmtp()
+        client.ehlo()
+        self.assertEqual((client.mail("shop@example.test")[0], client.rcpt(zoe)[0]), (250, 250))
+        self.ctl("domain", "rename", "slow.test", "slower.test")
+        self.ctl("domain", "rename", "slower.test", "slowest.test")
+        self.assertEqual(client.data(MESSAGE)[0], 250)
+        owner = self.session("info@slowest.test", self.password(info))
+        eventually(lambda: self.count(owner, "Orders") == 1, "the message in the share")
+
+    def test_rights_are_read_and_given_between_the_halves_until_one_gets_another_owner(self):
+        old, new = "half.test", "other-half.test"
+        info, zoe = self.domain(old, "info", "zoe")
+        self.ctl("share", "add", info, zoe, "Sent")
+        self.assertTrue(self.killed(3, "domain", "rename", old, new))
+        self.ctl("user", "rename", info, f"info@{new}")  # as the next step would
+        owner, guest = self.session(info, self.password(info)), self.session(f"zoe@{new}", self.password(zoe))
+        self.assertIn(zoe.encode(), b" ".join(owner.must("GETACL Sent")))
+        owner.must("SETACL Drafts zoe lr")
+        owner.must("SETACL Junk anyone lr")
+        self.assertEqual(set(self.shares(guest)), {"info/Sent", "info/Drafts", "info/Junk"})
+        self.ctl("team", "add", f"info@{new}", "zoe", "--rights", "read")
+        self.assertIn("info/INBOX", self.shares(guest))
+        self.assertIn("is not finished", self.refusal("domain", "rename", new, "third.test"))
+        self.server.ctl("user", "add", f"zoe@{new}", stdin="pw\n", check=False)
+        self.assertEqual(self.users_of(old, new), {zoe, f"info@{new}"})
+
+        guest.must(f'SELECT "Other Users/info@{new}/Sent"')
+        self.ctl("tenant", "set", "buyer")
+        self.ctl("domain", "set", old, "--tenant", "buyer")
+
+        def lost():
+            with contextlib.suppress(OSError, Closed):
+                return guest.ask("SEARCH ALL")[0] != "OK"
+            return True
+        eventually(lost, "the open share ends when the two domains have different owners")
+        self.assertEqual(self.shares(self.wire_imap(zoe)), {})
+        self.assertEqual(self.wire_imap().ask(f"LOGIN zoe@{new} {self.password(zoe)}")[0], "NO")
+
+    def test_a_merge_keeps_named_rights_and_opens_nothing_to_strangers(self):
+        old, new = "from.test", "into.test"
+        (info, zoe), (stranger,) = self.domain(old, "info", "zoe"), self.domain(new, "stranger")
+        self.ctl("share", "add", info, zoe, "Sent")
+        self.ctl("share", "add", zoe, info, "Sent")
+        for owner in info, zoe, stranger:
+            self.ctl("share", "add", owner, "anyone", "Junk")
+        self.assertTrue(self.killed(2, "domain", "rename", old, new))
+        self.ctl("user", "rename", info, self.renamed(info, f"info@{new}"))  # as the next step would
+        eventually(lambda: f"info@{new}/Sent" in self.shared_with(zoe), "the frontend knows of the rename")
+        eventually(lambda: f"{zoe}/Sent" in self.shared_with(f"info@{new}"), "also for the new domain")
+        for user, share in (zoe, f"{stranger}/Junk"), (stranger, f"{zoe}/Junk"), (stranger, f"{zoe}/Sent"):
+            self.assertEqual(self.wire_imap(user).ask(f'EXAMINE "Other Users/{share}"')[0], "NO", share)
+        self.assertEqual(self.wire_imap(zoe).ask(f"SETACL Sent {stranger} lr")[0], "NO")
+        with self.assertRaises(smtplib.SMTPRecipientsRefused):
+            self.deliver(f"zoe@{new}", MESSAGE)
 
 
 class Limits(Shares):

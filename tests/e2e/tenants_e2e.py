@@ -6,10 +6,13 @@ import concurrent.futures
 import http.server
 import json
 import os
+import re
 import signal
 import smtplib
+import subprocess
 import threading
 import time
+from pathlib import Path
 from unittest import mock
 
 import api
@@ -188,6 +191,106 @@ class Owners(Tenants):
         new.post("/users/ann@twice.test/restore", {}, 404)
         self.provider.post("/users/ann@twice.test/restore", {}, (403, 404, 409))
         self.assertIn("ann@twice.test", self.ctl("user", "removed"))
+
+
+class Orders(Tenants):
+    def billing(self, **members):
+        return self.api.client(self.operator.post("/tokens", {"name": "billing", "role": "provider", "domain_moves": False, **members})["token"])
+
+    def recipe(self):
+        """Runs the manual's order as it stands, against the API that runs already."""
+        page = (Path(__file__).parents[2] / "deploy/docs/operating/api.md").read_text()
+        begin, order = re.findall(r"(?:^    .*\n)+", page.split("## An order")[1], re.M)[:2]
+        script = f'pillarbox() {{ [ "$1" = api ] || "{self.server.program}" ctl --data "{self.server.data}" "${{@:2}}"; }}\n'
+        script += (begin + order).replace("127.0.0.1:2088", f"127.0.0.1:{self.api.port}")
+        return subprocess.run(["bash", "-c", script], capture_output=True, text=True, timeout=300, env={**os.environ, "no_proxy": "*"})
+
+    def test_the_manuals_order_takes_no_domain_and_replaces_no_user(self):
+        ann = "ann@acme.example"
+        self.user(self.order("earlier", "acme.example"), ann)
+        for owner, code in ("earlier", "domain_taken"), (None, "domain_taken"), ("acme", "precondition_failed"):
+            self.provider.patch("/domains/acme.example", {"tenant": owner})
+            done = self.recipe()
+            self.assertNotEqual(done.returncode, 0)
+            self.assertEqual(re.findall(r'"code": ?"(\w+)"', done.stdout), [code])
+            self.assertEqual(self.provider.get("/domains/acme.example")["tenant"], owner)
+            self.assertTrue(self.enters("imap", ann, PASSWORD))
+        self.provider.delete("/tenants/acme?recursive=true")
+        done = self.recipe()
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.assertTrue(self.enters("imap", ann, "a long password"))
+
+    def test_a_token_without_moves_gives_nothing_to_another_owner(self):
+        billing, mine = self.billing(), self.order("mine", "bücher.test", "gone.test")
+        self.order("theirs")
+        billing.put("/domains/nobodys.test", {"no_dkim": True}, 201)
+        for address in "ann@mine.test", "bob@gone.test", "cat@nobodys.test":
+            self.user(billing, address)
+        bob = billing.get("/users/bob@gone.test")["account"]
+        billing.delete("/domains/gone.test?recursive=true")
+        billing.put("/domains/gone.test", {"tenant": "theirs", "no_dkim": True}, 201)
+        before = self.provider.items("/domains"), self.provider.items("/users")
+        for method, path, body in (
+            ("PUT", "/domains/mine.test", {"tenant": "theirs"}), ("PATCH", "/domains/MINE.test", {"tenant": None}),
+            ("PUT", "/domains/xn--bcher-kva.test", {"tenant": "theirs"}), ("PUT", "/domains/nobodys.test", {"tenant": "theirs"}),
+            ("POST", "/domains/mine.test/rename", {"to": "theirs.test"}), ("POST", "/domains/mine.test/rename", {"to": "nobodys.test"}),
+            ("POST", "/domains/nobodys.test/rename", {"to": "theirs.test"}), ("POST", "/users/ann@mine.test/rename", {"to": "ann@theirs.test"}),
+            ("POST", "/users/bob@gone.test/restore", {"account": bob}), ("POST", "/users/bob@gone.test/restore", {}),
+        ):
+            self.assertEqual(billing.expect(method, path, body, 409, None)["code"], "domain_taken", path)
+        billing.post("/apply", {"tenant": "theirs", "domains": [{"domain": "mine.test"}]}, 409)
+        self.assertEqual((self.provider.items("/domains"), self.provider.items("/users")), before)
+        self.assertNotIn("warnings", billing.put("/domains/mine.test", {"tenant": "mine"}, 200))
+        self.assertNotIn("warnings", billing.post("/domains/mine.test/rename", {"to": "mine2.test"}))
+        billing.post("/users/bob@gone.test/restore", {"to": "bob@mine2.test"})
+        self.assertEqual([row["user"] for row in mine.items("/users")], ["ann@mine2.test", "bob@mine2.test"])
+
+    def test_of_orders_at_the_same_moment_one_gets_the_domain(self):
+        billing, names = self.billing(), [f"rival{i}" for i in range(6)]
+        for name in names:
+            billing.put(f"/tenants/{name}", {})
+        answers = together([lambda name=name: billing.call("PUT", "/domains/wanted.test", {"tenant": name, "no_dkim": True}) for name in names])
+        self.assertEqual(self.outcomes(answers), ["domain_taken"] * 5 + ["done"])
+        self.assertEqual([name for name, a in zip(names, answers) if a.status == 201], [billing.get("/domains/wanted.test")["tenant"]])
+
+    def test_what_such_a_token_makes_cannot_move_domains_either(self):
+        def session(**body):
+            answer = self.api.client(headers={"X-Pillarbox-Console": "1"}).call("POST", "/login", body)
+            return self.api.client(headers={"Cookie": answer.headers["Set-Cookie"].split(";")[0], "X-Pillarbox-Console": "1"})
+        billing = self.billing(role="operator")
+        self.order("kept")
+        for address in "clerk@kept.test", "chief@kept.test":
+            self.user(billing, address)
+        self.provider.put("/administrators/chief@kept.test", {"role": "provider"})
+        self.assertFalse(billing.put("/administrators/clerk@kept.test", {"role": "provider"})["domain_moves"])
+        for made in (billing, self.api.client(billing.post("/tokens", {"name": "child", "role": "provider"})["token"]),
+                     session(link=billing.post("/login-links", {"role": "provider"})["link"]), session(address="clerk@kept.test", password=PASSWORD)):
+            self.assertFalse(made.get("/me")["domain_moves"])
+            made.patch("/domains/kept.test", {"tenant": None}, 409)
+            for method, path in ("POST", "/tokens"), ("POST", "/login-links"), ("PUT", "/administrators/clerk@kept.test"):
+                body = {"role": "provider", "domain_moves": True, **({"name": "free"} if path == "/tokens" else {})}
+                self.assertEqual(made.expect(method, path, body, 403, None)["code"], "stronger_than_caller")
+            self.assertEqual(made.patch("/users/chief@kept.test", {"password": "a known password"}, 403)["code"], "stronger_administrator")
+        self.assertTrue(self.provider.get("/me")["domain_moves"])
+
+    def test_each_move_warns_with_both_owners_and_the_number_of_mailboxes(self):
+        seller, _ = self.order("seller", "given.test", "merged.test"), self.order("buyer")
+        for address in "ann@given.test", "bob@given.test", "cat@merged.test", "dan@seller.test", "eve@seller.test":
+            self.user(seller, address)
+        self.assertRegex(" ".join(self.provider.put("/domains/given.test", {"tenant": "buyer"})["warnings"]), "seller to .* buyer, with 2 mailboxes")
+        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--tenant", "").stderr, "buyer to no tenant, with 2 mailboxes")
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
+            self.assertEqual(self.server.ctl("domain", "set", "given.test", "--tenant", "seller", check=False).returncode, -signal.SIGKILL)
+        self.assertRegex(self.server.ctl("domain", "set", "given.test", "--tenant", "seller").stderr, "no tenant to .* seller, with 2 mailboxes")
+        self.ctl("identity", "add", "dan@seller.test", "@merged.test")
+        self.ctl("identity", "add", "cat@merged.test", "@seller.test")
+        self.ctl("domain", "alias", "given.test", "merged.test")
+        self.assertEqual(self.provider.post("/domains/merged.test/rename", {"to": "buyer.test"}, 409)["code"], "alias_domain")
+        self.provider.patch("/domains/given.test", {"alias_of": None})
+        for verb in ("domain", "rename", "merged.test", "buyer.test"), ("user", "rename", "eve@seller.test", "eve@buyer.test"):
+            self.assertRegex(self.server.ctl(*verb).stderr, "seller to .* buyer, with 1 mailbox")
+        self.assertNotIn("buyer.test", self.ctl("identity", "list", "dan@seller.test"))
+        self.assertNotIn("seller.test", self.ctl("identity", "list", "cat@buyer.test"))
 
 
 class UnderWay(Tenants):

@@ -14,6 +14,7 @@ const ROLES = /** @type {const} */ (['user', 'domain', 'tenant', 'provider', 'op
  * @property {boolean} totp
  * @property {boolean} by_link
  * @property {boolean} read_only
+ * @property {boolean} domain_moves
  * @property {boolean} suspended
  */
 

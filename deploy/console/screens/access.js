@@ -10,7 +10,7 @@ import { pagedTable } from '../lib/table.js';
 import { badge, card, empty, muted, page, row, tabs, when } from '../lib/ui.js';
 
 /** @typedef {import('../lib/session.js').Role} Role */
-/** @typedef {{role: Role, scope: string | null, read_only: boolean, networks: string[], created: number, expires: number | null}} Grant */
+/** @typedef {{role: Role, scope: string | null, read_only: boolean, domain_moves: boolean, networks: string[], created: number, expires: number | null}} Grant */
 /** @typedef {{time: number, who: string, client: string, verb: string, subject: string, before: string, after: string}} AuditLine */
 
 /** @type {Record<Role, {label: string, scope?: string}>} */
@@ -38,32 +38,48 @@ export function signInAs(role, scope) {
   checkbox('read_only', 'Only look, and change nothing', false));
 }
 
-/** The fields for role, scope and read-only. @param {Role[]} roles from the weakest */
-function grantFields(roles) {
+/** The roles that can give a domain to another tenant. @param {string} role */
+const movesDomains = (role) => role === 'provider' || role === 'operator';
+
+/**
+ * The fields for role, scope, moves and read-only.
+ * @param {Role[]} roles from the weakest
+ * @param {Role[]} moving those that may move domains unless that is turned off
+ */
+function grantFields(roles, moving) {
   const scope = h('div', { class: 'optional' });
+  const moves = h('div', { class: 'optional' });
   /** @param {Role} role */
   function choose(role) {
     const label = ROLES[role].scope;
     fill(scope, label && role !== me.role && field('scope', label, { required: true }));
+    fill(moves, movesDomains(role) && me.domain_moves && checkbox('domain_moves', 'May move domains between tenants', moving.includes(role),
+      'Leave this off for a billing system, so that an order cannot take another customer’s domain.'));
   }
   const allowed = roles.filter(may);
   const first = may('provider') ? 'tenant' : me.role;
   choose(first);
   return [
     fieldRow(select('role', 'May manage', allowed.map((role) => [role, ROLES[role].label]), { value: first, onchange: (event) => choose(event.target.value) }), scope),
+    moves,
     checkbox('read_only', 'Read-only', false, 'Sees everything there, and changes nothing.'),
   ];
 }
 
 /** @param {import('../lib/form.js').Values} values */
 function grantOf(values) {
-  return { role: values.text('role'), scope: values.text('scope') || me.scope || undefined, read_only: values.flag('read_only') };
+  const role = values.text('role');
+  return {
+    role, scope: values.text('scope') || me.scope || undefined, read_only: values.flag('read_only'),
+    domain_moves: movesDomains(role) ? values.flag('domain_moves') : undefined,
+  };
 }
 
 /** @param {Grant} grant */
-function rights({ role, scope, read_only, networks }) {
+function rights({ role, scope, read_only, domain_moves, networks }) {
   return [
     row(h('span', {}, scope ? [`${ROLES[role].scope} `, text(scope)] : ROLES[role].label), read_only && badge('plain', 'Read-only')),
+    movesDomains(role) && !domain_moves && muted('Cannot move domains'),
     networks?.length > 0 && muted('Only from ', texts(networks)),
   ];
 }
@@ -73,7 +89,7 @@ function administratorsCard() {
     title: 'Add an administrator', submit: 'Add administrator', message: 'The administrator is added.', done: list.reload,
     save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
       'address', 'This mailbox has a role already. To give it another, remove that first.'),
-  }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }), grantFields(['domain', 'tenant', 'provider', 'operator']));
+  }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }), grantFields(['domain', 'tenant', 'provider', 'operator'], ['provider', 'operator']));
   /** @param {string} address */
   const remove = (address) => formDialog({
     title: ['Take the rights of ', text(address), ' away?'], submit: 'Take away', message: 'The rights are taken away.', done: list.reload, danger: true,
@@ -109,7 +125,7 @@ function tokensCard() {
     },
   },
   field('name', 'Name', { required: true, hint: 'The audit log shows it, such as “billing”.' }),
-  grantFields(['user', 'domain', 'tenant', 'provider', 'operator']),
+  grantFields(['user', 'domain', 'tenant', 'provider', 'operator'], ['operator']),
   fieldRow(expiryField(), field('networks', 'Only from these networks', { placeholder: '192.0.2.0/24', hint: 'If empty, from anywhere.' })));
   /** @param {{id: string, name: string}} token */
   const revoke = ({ id, name }) => formDialog({

@@ -32,6 +32,7 @@ static const struct verb_cell me_cells[] = {
     {"mailbox", CELL_TEXT, "the caller's own address, if it has one"},
     {"login", CELL_TEXT, "what the audit log calls the caller"},
     {"read_only", CELL_BOOL, "it can change nothing"},
+    {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
     {"suspended", CELL_BOOL, "its tenant is suspended"},
     {"totp", CELL_BOOL, "signing in to the mailbox needs a code"},
     {"by_link", CELL_BOOL, "a link has given the session"},
@@ -64,7 +65,8 @@ static enum err me_run(struct verb *v)
     VERB_FIELDS(v, {"role", .text = verb_role_name(id->principal.role)}, verb_text_value("scope", t->scope),
                 verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
                 {"login", .text = id->login}, {"read_only", .flag = t->read_only},
-                {"suspended", .flag = id->principal.suspended}, {"totp", .flag = totp}, {"by_link", .flag = t->by_link},
+                {"domain_moves", .flag = !t->no_domain_moves}, {"suspended", .flag = id->principal.suspended},
+                {"totp", .flag = totp}, {"by_link", .flag = t->by_link},
                 {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
     return OK;
 }

@@ -4,6 +4,9 @@
  * From LEVEL_SHARES on, an address in another domain ends the rights of anyone. The name "@domain" says that the whole
  * domain is renamed: the account keeps its local part and those rights.
  *
+ * From LEVEL_DOMAIN_RENAME on, an account remembers the domain whose rename has moved it. Requests of guests that were
+ * made under the old name may arrive at any later time (storage/mailbox/access.h).
+ *
  * A switched account forgets its source, which may have another customer under the new address. */
 #include "proto/message/mail_address.h"
 #include "storage/apply/account_op.h"
@@ -35,7 +38,7 @@ static enum err account_rename_prepare(struct op_context *ox, const void *reques
     }
     TRY(remote_get(&ox->store, p->account->id, ox->head.entry_ms, ox->arena, &p->remote));
     p->same = slice_eq_str(p->secret.name, name);
-    return account_op_secret_renamed(ox, p->account, name, &p->secret);
+    return account_op_secret_renamed(ox, p->account, name, req->domain_rename, &p->secret);
 }
 
 static enum err account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

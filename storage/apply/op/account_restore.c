@@ -20,7 +20,7 @@ static enum err account_restore_prepare(struct op_context *ox, const void *reque
         return ERR_LOCKED;
     }
     TRY(store_optional(e));
-    return account_op_secret_renamed(ox, p->account, req->name, &p->secret);
+    return account_op_secret_renamed(ox, p->account, req->name, NULL, &p->secret);
 }
 
 static enum err account_restore_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)

@@ -35,6 +35,9 @@ static void credentials_set_merge(const struct op_context *ox, const Pb__OpCrede
     if (ox->head.level >= LEVEL_IMPORT_DIGEST && req->if_version != 0 && p->made.imported == NULL) {
         p->made.imported = old->imported;
     }
+    if (ox->head.level >= LEVEL_DOMAIN_RENAME) {
+        account_op_note_domain_rename(old->domain_rename, &p->made);
+    }
     p->secret.credentials = &p->made;
 }
 

@@ -1,8 +1,9 @@
 /* OpDirAccountRename: a user's name, forward and settings move to a new name. The old name becomes an alias of it in
  * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only.
- * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA. */
+ * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA, ERR_PERM, ERR_STALE. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/departures.h"
+#include "storage/directory/domain_rename.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/directory/token_state.h"
@@ -37,6 +38,28 @@ static enum err check_new_name(struct op_context *ox, struct plan *p)
     return store_optional(e);
 }
 
+/* The caller has looked at the domains' owners before, and they may have changed since. */
+static enum err check_domains(struct op_context *ox, const Pb__OpDirAccountRename *req, const struct plan *p)
+{
+    struct dir_domain from;
+    struct dir_domain to;
+    struct dir_domain_rename begun;
+    if (req->same_owner && ox->head.level >= LEVEL_DOMAIN_MOVES) {
+        TRY(store_required(dir_domain_get(&ox->store, p->from.domain, &from)));
+        TRY(store_required(dir_domain_get(&ox->store, p->to.domain, &to)));
+        if (from.tenant != to.tenant) {
+            return ERR_PERM;
+        }
+    }
+    if (req->with_domain && ox->head.level >= LEVEL_DOMAIN_RENAME) {
+        TRY(dir_domain_rename_get(&ox->store, ox->arena, p->from.domain, &begun));
+        if (!slice_eq(begun.other, p->to.domain)) {
+            return ERR_STALE;
+        }
+    }
+    return OK;
+}
+
 static enum err rename_count(struct op_context *ox, const Pb__OpDirAccountRename *req, struct plan *p)
 {
     p->quota_bytes = req->quota_bytes;
@@ -66,6 +89,7 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
     if (p->account.account.v != req->account) {
         return ERR_NOTFOUND;
     }
+    TRY(check_domains(ox, req, p));
     TRY(store_optional(dir_alias_get(&ox->store, &p->from, ox->arena, &p->forward)));
     p->ledger = dir_op_ledger(ox);
     TRY(check_new_name(ox, p));

@@ -1,6 +1,6 @@
 /* OpDirAccountRestore: gives a name to an account that is about to be brought back. The name may be that account's
  * already. A name that an earlier one of these gave it goes, with its forward and settings, so it never has two.
- * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA. */
+ * ERR_NOTFOUND (domain), ERR_EXISTS, ERR_INVAL (also an id or a shard that was never given), ERR_QUOTA, ERR_PERM. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/renamed.h"
@@ -24,12 +24,26 @@ static enum err restore_count(struct op_context *ox, const Pb__OpDirAccountResto
     return dir_ledger_check(&p->ledger);
 }
 
+static enum err check_owner(struct op_context *ox, const Pb__DomainOwner *owner, struct slice domain)
+{
+    struct dir_domain row;
+    if (owner == NULL || ox->head.level < LEVEL_DOMAIN_MOVES) {
+        return OK;
+    }
+    TRY(store_required(dir_domain_get(&ox->store, domain, &row)));
+    if (row.tenant != owner->tenant) {
+        return ERR_PERM;
+    }
+    return OK;
+}
+
 static enum err dir_account_restore_prepare(struct op_context *ox, const void *request, void *plan)
 {
     const Pb__OpDirAccountRestore *req = request;
     struct plan *p = plan;
     struct dir_account there = {.account = {0}};
     TRY(dir_op_name(ox, req->name, &p->name));
+    TRY(check_owner(ox, req->owner, p->name.domain));
     TRY(dir_counts_get(&ox->store, ox->head.level, &p->counts));
     if (req->account == 0 || req->account >= p->counts.next_account || req->shard == 0 ||
         req->shard > p->counts.shards) {

@@ -3,6 +3,7 @@
  * aliases), ERR_NOPARENT (the tenant), ERR_EXISTS, ERR_QUOTA, ERR_INVAL. */
 #include "storage/apply/dir_op.h"
 #include "storage/directory/departures.h"
+#include "storage/directory/domain_rename.h"
 #include "storage/directory/revocations.h"
 #include "storage/directory/send_totals.h"
 #include "storage/directory/settings.h"
@@ -136,6 +137,17 @@ static enum err serials_commit(struct op_context *ox, bool remove, struct plan *
     return dir_serials_put(&ox->store, &p->serials);
 }
 
+static enum err renames_commit(struct op_context *ox, bool remove, const struct plan *p)
+{
+    if (remove) {
+        return dir_domain_rename_end(&ox->store, ox->arena, p->written[0].name);
+    }
+    for (size_t i = 0; i < p->n; i++) {
+        TRY(dir_domain_rename_cancel(&ox->store, ox->arena, p->written[i].name, ox->pos.index));
+    }
+    return OK;
+}
+
 static enum err domain_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpDomainSet *req = request;
@@ -149,6 +161,7 @@ static enum err domain_set_commit(struct op_context *ox, const void *request, vo
     if (ox->head.level >= LEVEL_TENANTS) {
         TRY(serials_commit(ox, req->remove, p));
     }
+    TRY(renames_commit(ox, req->remove, p));
     if (req->remove) {
         TRY(dir_settings_del_domain(&ox->store, p->written[0].name));
         TRY(dir_send_total_del(&ox->store, p->written[0].name));

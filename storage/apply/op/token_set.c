@@ -114,6 +114,9 @@ static enum err token_add_prepare(struct op_context *ox, const Pb__OpTokenSet *r
     }
     p->made = *req->add;
     p->made.created_s = op_wall_s(ox);
+    if (p->maker != NULL && p->maker->token->no_domain_moves && ox->head.level >= LEVEL_DOMAIN_MOVES) {
+        p->made.no_domain_moves = true;
+    }
     TRY(token_names_check(ox, req, p));
     TRY(store_optional(dir_token_get(&ox->store, p->made.id, ox->arena, &taken)));
     if (taken != NULL) {

@@ -49,6 +49,13 @@ static bool is_readable(uint32_t rights)
 
 /* --- events --- */
 
+static bool guest_sees(const struct guest *g, Pb__FolderEvent *io)
+{
+    Pb__Actor actor = *g->actor;
+    actor.anyone = g->anyone_counts;
+    return guest_event_mask(&actor, io);
+}
+
 /* *out is NULL for an event that is not for the caller. */
 static enum err event_unpack(const struct page *p, struct slice packed, Pb__FolderEvent **out)
 {
@@ -59,8 +66,7 @@ static enum err event_unpack(const struct page *p, struct slice packed, Pb__Fold
         return ERR_CORRUPT;
     }
     e->folder->rights = e->old_rights = RIGHTS_ALL;
-    bool told =
-        p->rc->guest == NULL ? e->kind != PB__FOLDER_EVENT__KIND__RIGHTS : guest_event_mask(p->rc->guest->actor, e);
+    bool told = p->rc->guest == NULL ? e->kind != PB__FOLDER_EVENT__KIND__RIGHTS : guest_sees(p->rc->guest, e);
     if (e->kind == PB__FOLDER_EVENT__KIND__CHILD) {
         e->kind = PB__FOLDER_EVENT__KIND__NAME;
     }
@@ -256,8 +262,9 @@ static uint64_t callers_floor(const struct page *p, const struct folder_log_head
     if (p->rc->guest == NULL) {
         return folder_log_floor(head, p->account.v);
     }
-    const Pb__Actor *actor = p->rc->guest->actor;
-    return u64_max(folder_log_floor(head, actor->account), actor->anyone ? folder_log_floor(head, GRANTEE_ANYONE) : 0);
+    const struct guest *g = p->rc->guest;
+    return u64_max(folder_log_floor(head, g->actor->account),
+                   g->anyone_counts ? folder_log_floor(head, GRANTEE_ANYONE) : 0);
 }
 
 static enum err read_page(struct page *p, uint64_t now)
@@ -294,7 +301,7 @@ static enum err owner_name(struct page *p)
 {
     struct secret secret;
     TRY(store_required(secret_get(&p->store, p->account, &secret)));
-    if (!slice_ieq_str(mail_address_split(secret.name).domain, p->rc->guest->actor->domain)) {
+    if (!p->rc->guest->in_domain) {
         return ERR_NOTFOUND;
     }
     if (!p->rc->guest->by_name && !p->rc->guest->as_anyone) {

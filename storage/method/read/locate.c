@@ -1,6 +1,8 @@
 /* ReadLocate: today's address and shard of accounts that rights and pointers name. Such a row has the address of the
  * time when it was written. If the account has another one by now, the directory has a row of that (renamed.h).
  * ERR_LIMIT, ERR_INVAL (the domain). */
+#include "proto/message/mail_address.h"
+#include "storage/directory/domain_rename.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/resolve.h"
 #include "storage/directory/settings.h"
@@ -81,12 +83,37 @@ static enum err anyone_read(const struct store *s, struct arena *arena, const ch
     return OK;
 }
 
+/* A session, or a recipient that was looked up, keeps its address for a while after the user has got another. */
+static enum err domains_find(const struct store *s, struct arena *arena, Pb__AccountPointer *user,
+                             Pb__ReadLocateResult *io)
+{
+    struct dir_domain_rename rename;
+    char *known = (char *)(uintptr_t)mail_address_domain(user->address);
+    TRY(locate_by_id(s, arena, user));
+    char *today = (char *)(uintptr_t)mail_address_domain(user->address);
+    TRY(dir_domain_rename_get(s, arena, slice_str(today), &rename));
+    if (rename.other.n == 0 && strcmp(known, today) == 0) {
+        return OK;
+    }
+    io->domains[io->n_domains++] = known;
+    io->domains[io->n_domains++] = today;
+    if (rename.other.n > 0) {
+        io->domains[io->n_domains] = arena_slice_str(arena, rename.other);
+        if (io->domains[io->n_domains++] == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    io->whole = rename.whole;
+    return OK;
+}
+
 static enum err locate_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
                            struct buf *attach)
 {
     const Pb__ReadLocate *req = (const Pb__ReadLocate *)request;
     const struct store s = method_store(rc);
     Pb__ReadLocateResult answer = PB__READ_LOCATE_RESULT__INIT;
+    char *domains[3];
     (void)attach;
     if (req->n_accounts > SHARE_POINTERS_MAX) {
         return ERR_LIMIT;
@@ -98,6 +125,13 @@ static enum err locate_run(struct read_context *rc, const ProtobufCMessage *requ
     }
     TRY(locate_all(&s, rc->arena, answer.accounts, answer.n_accounts));
     TRY(locate_all(&s, rc->arena, answer.anyone, answer.n_anyone));
+    answer.domains = domains;
+    if (req->user != NULL) {
+        enum err e = domains_find(&s, rc->arena, req->user, &answer);
+        if (e != ERR_INVAL) {
+            TRY(store_optional(e));
+        }
+    }
     return pb_pack(&answer.base, meta);
 }
 

@@ -89,7 +89,8 @@ static enum err fill_answer(struct arena *a, const struct dir_resolved *found, P
     TRY(copy_texts(a, found->aliases, found->n_aliases, &out->aliases));
     TRY(copy_texts(a, found->nobody, found->n_nobody, &out->nobody));
     out->domain = arena_slice_str(a, found->domain);
-    if (out->domain == NULL) {
+    out->other_domain = arena_slice_str(a, found->other_domain);
+    if (out->domain == NULL || out->other_domain == NULL) {
         return ERR_NOMEM;
     }
     out->n_aliases = found->n_aliases;

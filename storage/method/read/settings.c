@@ -1,6 +1,7 @@
 /* ReadSettings: one setting by its name, or a page of those of a kind, by name or by version. A name that cannot exist
  * has no setting. */
 #include "proto/message/mail_address.h"
+#include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
@@ -32,12 +33,27 @@ static enum err respell(const struct store *s, struct arena *a, const char *give
     return ERR_NOTFOUND;
 }
 
+/* ERR_NOTFOUND. */
+static enum err follow_rename(const struct store *s, struct arena *a, uint64_t account, struct dir_setting_name *io)
+{
+    TRY(dir_renamed_get(s, (struct account_id){account}, a, &io->owner));
+    io->text = dir_name_text(a, &io->owner);
+    if (io->text == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
 static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadSettings *req, Pb__Setting **out)
 {
     struct dir_setting_name name;
     TRY(dir_setting_name_parse(a, req->kind, req->name, &name));
     if (name.form == DIR_SETTING_DOMAIN || name.form == DIR_SETTING_USER) {
-        TRY(respell(s, a, req->name, &name));
+        enum err e = respell(s, a, req->name, &name);
+        if (e == ERR_NOTFOUND && name.form == DIR_SETTING_USER && req->account != 0) {
+            e = follow_rename(s, a, req->account, &name);
+        }
+        TRY(e);
     }
     return dir_setting_get(s, req->kind, name.text, a, out);
 }

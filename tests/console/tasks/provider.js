@@ -31,6 +31,16 @@ export const short = {
 };
 
 export const long = {
+  async aProvidersNewTokenCannotMoveDomains(tab, world) {
+    await tab.go(await world.link('provider'));
+    await tab.press('Access');
+    await tab.ask('New token', 'Make token', { Name: 'orders', 'May manage': { choose: 'provider' } });
+    await tab.secret();
+    await tab.sees('Cannot move domains');
+    const { items } = await world.get('/tokens');
+    assert.equal(items.find((token) => token.name === 'orders').domain_moves, false);
+  },
+
   async providerChangesAndEndsATenant(tab, world) {
     await world.customer('leaving', ['office'], { users: 5 });
     await world.many_users('leaving.example', 4);

@@ -18,7 +18,8 @@ static const struct verb_cell fields[] = {
 static bool grant_is_same(const Pb__Token *x, const Pb__Token *y)
 {
     return x->role == y->role && strcmp(x->scope, y->scope) == 0 && !x->read_only == !y->read_only &&
-           strcmp(x->networks, y->networks) == 0 && x->until_s == y->until_s;
+           strcmp(x->networks, y->networks) == 0 && x->until_s == y->until_s &&
+           !x->no_domain_moves == !y->no_domain_moves;
 }
 
 static enum err grant_write(struct verb *v, const Pb__Token *old, Pb__Token *t)

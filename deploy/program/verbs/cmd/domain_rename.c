@@ -1,5 +1,6 @@
 /* The new domain is added, users and aliases each move there and leave aliases behind, and what refers to them
- * follows. */
+ * follows. Meanwhile the directory has a record that keeps the two domains together
+ * (storage/directory/domain_rename.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,10 +14,12 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/logins/masters.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/tenants/owner.h"
 #include "deploy/program/verbs/tenants/ties.h"
 #include "deploy/program/verbs/users/remove.h"
+#include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/settings.h"
 #include "deploy/program/verbs/verb.h"
@@ -63,6 +66,9 @@ struct renaming {
     bool merges;       /* the new domain was there before */
     bool keeps_anyone; /* the cluster has shares, and the new domain has no users of its own */
     bool begun;
+    bool awaits_caches;      /* frontends may still believe that the new domain is in no rename */
+    Pb__DomainRename record; /* of the new domain */
+    struct verb_move move;   /* the owners of the two */
     uint64_t conflicts;
     struct verb_transfer arrival; /* of the new domain */
     uint64_t new_aliases;         /* that stay behind, if the old addresses do */
@@ -171,16 +177,23 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */
         return ERR_NOTFOUND;
     }
+    if (old.from != 0 && !r->arrival.exists) {
+        TRY(verb_transfer_plan(v, old.from_name, &r->arrival));
+    }
+    r->move = (struct verb_move){old.from, r->arrival.to};
+    TRY(verb_move_check(v, "new_domain", r->old_domain, r->move));
     *out_limited = false;
     if (old.from == 0) {
         return OK;
     }
-    if (!r->arrival.exists) {
-        TRY(verb_transfer_plan(v, old.from_name, &r->arrival));
-    }
     TRY(verb_tenant_by_id(v, old.from, &owner));
     *out_limited = r->arrival.to == old.from && r->names.keep_old && owner->limits->aliases != 0;
     return OK;
+}
+
+static bool leaves_tenant(const struct renaming *r)
+{
+    return r->move.from != 0 && r->move.from != r->move.to;
 }
 
 static enum err names_check(struct verb *v, struct renaming *r)
@@ -189,7 +202,8 @@ static enum err names_check(struct verb *v, struct renaming *r)
     bool limited;
     TRY(arrival_plan(v, r, &limited));
     TRY(verb_addresses_free_guard(v, r->old_domain));
-    if (verb_is_scoped(v) && !r->names.keep_old) { /* a customer's rename changes no other owner's alias domain */
+    /* A customer's rename changes no other owner's alias domain, and none comes to lead to another customer. */
+    if ((verb_is_scoped(v) && !r->names.keep_old) || leaves_tenant(r)) {
         TRY(verb_ties_check(v, r->old_domain, r->arrival.to));
     }
     if (r->merges || limited) {
@@ -243,12 +257,55 @@ static enum err anyone_decide(struct verb *v, struct renaming *r)
     return verb_list_visit(v, USERS, r->new_domain, stranger_check, r);
 }
 
+/* --- the directory's record --- */
+
+/* The directory decides. This look comes before the new domain is added, and names the third domain. */
+static enum err other_rename_check(struct verb *v, const char *domain, const char *other)
+{
+    Pb__Setting *setting;
+    bool known;
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DOMAIN_RENAME, domain, &setting));
+    const char *third = setting == NULL ? "" : setting->domain_rename->other;
+    if (third[0] == '\0' || strcmp(third, other) == 0) {
+        return OK;
+    }
+    TRY(verb_in_scope(v, third, &known));
+    return verb_fail(v, ERR_LOCKED, NULL, "a rename between %s and %s is not finished; repeat that command first",
+                     domain, known ? third : "another domain");
+}
+
+static enum err record_write(struct verb *v, const struct renaming *r, bool finished)
+{
+    Pb__OpDomainRenameSet op = PB__OP_DOMAIN_RENAME_SET__INIT;
+    op.from = (char *)(uintptr_t)r->old_domain;
+    op.to = (char *)(uintptr_t)r->new_domain;
+    op.from_tenant = r->move.from;
+    op.to_tenant = r->move.to;
+    op.merges = !r->keeps_anyone;
+    op.finished = finished;
+    return verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DOMAIN_RENAME_SET, &op.base, NULL);
+}
+
+static enum err record_begin(struct verb *v, struct renaming *r)
+{
+    TRY(record_write(v, r, false));
+    r->record.other = (char *)(uintptr_t)r->old_domain;
+    r->record.whole = r->keeps_anyone && r->move.from == r->move.to;
+    r->names.of_domain = &r->record;
+    r->awaits_caches = !r->keeps_anyone; /* only a domain that has users was asked for */
+    return OK;
+}
+
 /* --- batches --- */
 
 static enum err batch_run(struct verb *v, struct renaming *r)
 {
     size_t n = r->batch.n;
     r->batch.n = 0;
+    if (r->awaits_caches && n > 1) { /* one user alone shares with nobody */
+        backend_pause(SETTINGS_KEEP_MS);
+    }
+    r->awaits_caches = false;
     enum err e = verb_parallel(v, VERB_CALLERS, n, r->batch.step, r);
     for (const struct member *m = r->batch.members; m < r->batch.members + n; m++) {
         const char *name;
@@ -318,14 +375,21 @@ static bool opens_strangers_accounts(const struct renaming *r, Pb__SettingKind k
            (kind == PB__SETTING_KIND__SETTING_LOGIN_URL || kind == PB__SETTING_KIND__SETTING_DOMAIN_ISSUER);
 }
 
-/* All but the certificates, which are for the old domain's names, and the masters, which follow the users. */
+/* Certificates are for the old domain's names. Masters follow the users, and go ahead of them only into a domain that
+ * is theirs alone. */
+static bool is_copied(const struct renaming *r, const struct dir_setting_kind *k)
+{
+    return (k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
+           k->id != PB__SETTING_KIND__SETTING_DOMAIN_RENAME &&
+           (k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS || r->record.whole);
+}
+
 static enum err settings_copy(struct verb *v, const struct renaming *r)
 {
     TRY(relayed_copy(v, r));
     for (const struct dir_setting_kind *k = dir_setting_kinds; k->id != PB__SETTING_KIND__SETTING_NONE; k++) {
         Pb__Setting *setting = NULL;
-        if ((k->forms & DIR_SETTING_DOMAIN) != 0 && k->id != PB__SETTING_KIND__SETTING_ACME_DOMAIN &&
-            k->id != PB__SETTING_KIND__SETTING_DOMAIN_MASTERS) {
+        if (is_copied(r, k)) {
             TRY(verb_setting_get(v, k->id, r->old_domain, &setting));
         }
         if (setting != NULL && opens_strangers_accounts(r, k->id)) {
@@ -336,6 +400,17 @@ static enum err settings_copy(struct verb *v, const struct renaming *r)
         }
     }
     return OK;
+}
+
+/* Users who have moved send with their new addresses while the others are still to come. */
+static enum err senders_copy(struct verb *v, const struct renaming *r)
+{
+    struct verb_rename both = r->names;
+    both.keep_old = true;
+    if (!r->record.whole) {
+        return OK;
+    }
+    return verb_rename_senders(v, &both);
 }
 
 static enum err user_choose(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -350,14 +425,14 @@ static enum err account_tell(struct verb *v, const struct renaming *r, const cha
     if (r->keeps_anyone) {
         TRY(verb_rename_with_domain(v, &r->names, m->shard, m->account));
     }
-    return verb_rename_in_shard(v, name, m->shard, m->account, &m->unshared);
+    return verb_rename_in_shard(v, name, r->names.of_domain, m->shard, m->account, &m->unshared);
 }
 
 static enum err user_move(struct verb *v, size_t i, void *user)
 {
     struct renaming *r = user;
     struct member *m = &r->batch.members[i];
-    struct verb_rename names = {.keep_old = r->names.keep_old};
+    struct verb_rename names = {.keep_old = r->names.keep_old, .of_domain = r->names.of_domain};
     const char *name;
     TRY(verb_rename_address(v, &r->names, m->name, &name));
     TRY(verb_rename_init(v, m->name, name, &names));
@@ -431,32 +506,71 @@ static enum err leftover_drop(struct verb *v, size_t i, void *user)
     return verb_alias_replace(v, r->batch.members[i].name, &(struct verb_targets){.n = 0}, NULL);
 }
 
-static enum err domain_rename(struct verb *v, struct renaming *r)
+/* A cluster below FEATURE_DOMAIN_RENAME renames without a record. */
+static enum err rename_begin(struct verb *v, struct renaming *r)
 {
-    TRY(verb_require(v, FEATURE_ACCOUNTS));
-    TRY(verb_rename_check_domain(v, r->old_domain));
-    TRY(names_check(v, r));
-    TRY(anyone_decide(v, r));
+    enum err e = verb_require(v, FEATURE_DOMAIN_RENAME);
+    const bool recorded = e != ERR_UNSUPPORTED;
+    if (recorded) {
+        TRY(e);
+    }
     if (r->arrival.to != r->arrival.from) {
         TRY(verb_transfer_run(v, &r->arrival));
     }
     verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),
                arena_printf(&v->arena, "name=%s", r->new_domain));
-    TRY(domain_set(v, r->new_domain, false));
+    if (!recorded || (!r->merges && r->arrival.to == 0)) {
+        TRY(domain_set(v, r->new_domain, false));
+    }
+    if (!recorded) {
+        return OK;
+    }
+    return record_begin(v, r);
+}
+
+/* The users' grants for their former tenant's domains end, as when a domain moves. */
+static enum err owner_change_finish(struct verb *v, const struct renaming *r)
+{
+    if (leaves_tenant(r)) {
+        TRY(verb_ties_cut(v, r->new_domain, r->move.to));
+    }
+    return verb_move_warn(v, r->old_domain, r->move, r->users);
+}
+
+/* The removal of the old domain ends the record too. */
+static enum err rename_finish(struct verb *v, struct renaming *r)
+{
+    if (!r->names.keep_old) {
+        TRY(batches_run(v, r, ALIASES, leftover_choose, leftover_drop));
+        verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain), "");
+        return domain_set(v, r->old_domain, true);
+    }
+    if (r->names.of_domain == NULL) {
+        return OK;
+    }
+    return record_write(v, r, true);
+}
+
+static enum err domain_rename(struct verb *v, struct renaming *r)
+{
+    TRY(verb_require(v, FEATURE_ACCOUNTS));
+    TRY(verb_rename_check_domain(v, r->old_domain));
+    TRY(other_rename_check(v, r->old_domain, r->new_domain));
+    TRY(other_rename_check(v, r->new_domain, r->old_domain));
+    TRY(names_check(v, r));
+    TRY(anyone_decide(v, r));
+    TRY(rename_begin(v, r));
     r->begun = true;
     TRY(settings_copy(v, r));
+    TRY(senders_copy(v, r));
     TRY(verb_list_visit(v, ALIASES, r->old_domain, alias_move, r));
     TRY(batches_run(v, r, USERS, user_choose, user_move));
     TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
     TRY(verb_share_follow(v, r->old_domain, r->new_domain));
     TRY(verb_masters_follow(v, r->old_domain, r->new_domain, !r->keeps_anyone));
-    if (r->names.keep_old) {
-        return OK;
-    }
-    TRY(batches_run(v, r, ALIASES, leftover_choose, leftover_drop));
-    verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain), "");
-    return domain_set(v, r->old_domain, true);
+    TRY(owner_change_finish(v, r));
+    return rename_finish(v, r);
 }
 
 /* --- the verb --- */
@@ -505,7 +619,7 @@ static enum err domain_rename_run(struct verb *v)
 {
     const char *from = verb_text(v, "domain");
     const char *to = verb_text(v, "new_domain");
-    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
+    struct renaming r = {.names.keep_old = !verb_given(v, "no_alias"), .record = PB__DOMAIN_RENAME__INIT};
     TRY(domains_find(v, from, to, &r));
     if (strcmp(r.old_domain, r.new_domain) == 0) {
         return verb_fail(v, ERR_INVAL, "new_domain", "%s and %s are the same domain", from, to);
@@ -530,6 +644,7 @@ VERB(domain_rename) = {
     .params = params,
     .fields = fields,
     .missing = VERB_NO_SUCH_DOMAIN,
+    .errors = {{ERR_STALE, "one of the two domains has got another owner meanwhile"}},
     .run = domain_rename_run,
     .route = "POST /v1/domains/{domain}/rename",
     .role = ROLE_TENANT,

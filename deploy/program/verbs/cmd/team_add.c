@@ -43,12 +43,14 @@ static const struct verb_cell fields[] = {
 static enum err members_find(struct verb *v, const char *team, struct verb_texts members)
 {
     const char *domain;
+    const char *other;
     TRY(verb_domain_find(v, mail_address_domain(team), &domain));
+    TRY(verb_share_other_domain(v, team, &other));
     for (size_t i = 0; i < members.n; i++) {
         const char *name;
         TRY(verb_share_grantee(v, "member", team, members.list[i], &name));
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
-            strcmp(mail_address_domain(name), domain) != 0) {
+            (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
             return verb_fail_on(v, ERR_INVAL, "member", name, "a member is another user of %s", domain);
         }
         members.list[i] = (char *)(uintptr_t)name;

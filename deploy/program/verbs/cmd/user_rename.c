@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/rename.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/users/remove.h"
 #include "deploy/program/verbs/verb.h"
@@ -23,8 +24,9 @@ struct renaming {
     struct verb_rename names;
     struct shard_id shard;
     struct account_id account;
-    bool found; /* the user, under the old name */
-    bool begun; /* the directory has the new name */
+    bool found;   /* the user, under the old name */
+    bool refused; /* as a move, which is reported */
+    bool begun;   /* the directory has the new name */
 };
 
 /* The account learns its new name last. So one that still knows itself by the old name is that of an earlier run, and a
@@ -54,6 +56,10 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
     e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
+    if (e == ERR_PERM) {
+        r->refused = true;
+        return verb_move_refuse(v, "new_address", r->names.from);
+    }
     return verb_tenant_refusal(v, e, r->names.to, (struct verb_growth){.aliases = r->names.keep_old});
 }
 
@@ -62,17 +68,20 @@ static enum err user_rename(struct verb *v, struct renaming *r)
     char *from;
     char *to;
     struct verb_unshared unshared;
+    struct verb_move move;
     TRY(verb_name(v, verb_text(v, "address"), &from));
     TRY(verb_name(v, verb_text(v, "new_address"), &to));
     TRY(verb_rename_init(v, from, to, &r->names));
     TRY(directory_step(v, r));
     r->begun = true;
+    TRY(verb_move_between(v, r->names.from, r->names.to, &move));
+    TRY(verb_move_warn(v, r->names.from, move, 1));
     TRY(verb_departures_finish(v));
     TRY(verb_rename_references(v, &r->names));
     if (!r->names.keep_old) {
         TRY(verb_alias_replace(v, r->names.from, &(struct verb_targets){.n = 0}, NULL));
     }
-    TRY(verb_rename_in_shard(v, r->names.to, r->shard, r->account, &unshared));
+    TRY(verb_rename_in_shard(v, r->names.to, NULL, r->shard, r->account, &unshared));
     verb_unshared_warn(v, r->names.to, &unshared);
     return OK;
 }
@@ -83,7 +92,7 @@ static enum err rename_explain(struct verb *v, const struct renaming *r, enum er
     if (r->begun) {
         return verb_rename_interrupted(v, e, verb_text(v, "address"));
     }
-    if (e == ERR_EXISTS) {
+    if (e == ERR_EXISTS && !r->refused) {
         verb_code(v, "address_taken");
         return verb_fail(v, e, "new_address", "%s is a user already, or an alias of others", to);
     }

@@ -6,6 +6,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/removed.h"
@@ -36,7 +37,9 @@ struct restoring {
     const Pb__RemovedAccount *found;
     struct shard_id shard;
     char *name;
-    bool named; /* the directory has taken the name */
+    struct verb_move move;
+    bool refused; /* as a move; it is not reported yet */
+    bool named;   /* the directory has taken the name */
 };
 
 static enum err candidate_take(struct verb *v, struct shard_id shard, const Pb__RemovedAccount *a, void *user)
@@ -78,14 +81,20 @@ static enum err name_drop(struct verb *v, const struct restoring *r)
 }
 
 /* It replaces a name that was put before. */
-static enum err name_put(struct verb *v, const struct restoring *r, char *name)
+static enum err name_put(struct verb *v, struct restoring *r, char *name)
 {
+    Pb__DomainOwner owner = PB__DOMAIN_OWNER__INIT;
     Pb__OpDirAccountRestore op = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
     op.name = name;
     op.account = r->found->account;
     op.shard = r->shard.v;
     op.quota_bytes = r->found->quota_bytes;
+    if (!verb_may_move(v) && !verb_is_scoped(v)) {
+        owner.tenant = r->found->tenant;
+        op.owner = &owner;
+    }
     enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_RESTORE, &op.base, NULL);
+    r->refused = e == ERR_PERM;
     return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = 1});
 }
 
@@ -164,14 +173,16 @@ static enum err name_confirm(struct verb *v, struct restoring *r)
 }
 
 /* Only who names the account may give one tenant's mail to another. */
-static enum err kept_owner_check(struct verb *v, const struct restoring *r)
+static enum err kept_owner_check(struct verb *v, struct restoring *r)
 {
     const Pb__HostedDomain *domain;
-    if (r->found->tenant == 0 || r->wanted != 0) {
-        return OK;
-    }
     TRY(verb_domain_owner(v, r->name, &domain));
-    if (domain->tenant != r->found->tenant) {
+    r->move = (struct verb_move){r->found->tenant, domain->tenant};
+    r->refused = r->move.from != r->move.to && !verb_may_move(v) && !verb_is_scoped(v);
+    if (r->refused) {
+        return ERR_PERM;
+    }
+    if (r->move.from != 0 && r->move.from != r->move.to && r->wanted == 0) {
         return verb_fail(v, ERR_PERM, "account",
                          "the account %" PRIu64 " was another tenant's; name it with --account to hand its mail over",
                          r->found->account);
@@ -227,6 +238,9 @@ static enum err user_restore_run(struct verb *v)
     const char *as = verb_text_or(v, "as", verb_text(v, "address"));
     struct restoring r = {.wanted = verb_number(v, "account")};
     enum err e = user_restore(v, verb_text(v, "address"), as, &r);
+    if (r.refused) {
+        return verb_move_refuse(v, "address", verb_text(v, "address"));
+    }
     if (e == ERR_EXISTS) {
         verb_code(v, "address_taken");
         if (verb_form(v) == FORM_DATA) {
@@ -238,6 +252,9 @@ static enum err user_restore_run(struct verb *v)
         return verb_missing(v, e, as, VERB_NO_DOMAIN);
     }
     TRY(e);
+    if (!verb_is_scoped(v)) {
+        TRY(verb_move_warn(v, r.name, r.move, 1));
+    }
     shares_restore(v, &r);
     VERB_FIELDS(v, {"user", .text = as}, {"account", .number = r.found->account},
                 {"messages", .number = r.found->used_messages});

@@ -8,6 +8,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/walk.h"
@@ -187,12 +188,14 @@ enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, s
     op.account = account.v;
     op.quota_bytes = row->quota_bytes;
     op.alias_goes = !r->keep_old;
+    op.same_owner = !verb_may_move(v);
+    op.with_domain = r->of_domain != NULL;
     verb_audit(v, r->from, arena_printf(&v->arena, "name=%s", r->from), arena_printf(&v->arena, "name=%s", r->to));
     return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
 }
 
-enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard, struct account_id account,
-                              struct verb_unshared *out)
+enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__DomainRename *of_domain, struct shard_id shard,
+                              struct account_id account, struct verb_unshared *out)
 {
     struct account_ref owner = {.id = account, .shard = shard};
     struct verb_unshared unshared;
@@ -210,6 +213,7 @@ enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id 
     }
     op.account = account.v;
     op.name = (char *)(uintptr_t)name;
+    op.domain_rename = of_domain;
     snprintf(owner.name, sizeof(owner.name), "%s", name);
     TRY(verb_unshared_find(v, &owner, row->name, &unshared));
     TRY(verb_exchange(v, &x));
@@ -238,6 +242,7 @@ enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, st
     }
     op.account = account.v;
     op.name = (char *)(uintptr_t)r->to;
+    op.domain_rename = r->of_domain;
     return verb_exchange(v, &x);
 }
 
@@ -343,17 +348,35 @@ static enum err senders_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void *user)
+/* ERR_NOTFOUND: the name leaves a tenant, and the grant's holder would send as another customer. */
+static enum err holder_check(struct verb *v, const struct verb_rename *r, const char *holder)
 {
-    struct verb_targets listed = senders_of(setting);
-    enum err e = senders_renamed(v, user, &listed, &listed);
-    if (e == OK) {
-        e = verb_setting_change(v, setting->kind, setting->name, senders_edit, user);
-    }
-    if (e == ERR_NOTFOUND) {
+    struct verb_move name;
+    struct verb_move grant;
+    TRY(verb_move_between(v, r->from, r->to, &name));
+    if (name.from == 0 || name.from == name.to) {
         return OK;
     }
-    return e;
+    TRY(verb_move_between(v, holder, r->to, &grant));
+    if (grant.from != grant.to) {
+        return ERR_NOTFOUND;
+    }
+    return OK;
+}
+
+static enum err setting_rewrite(struct verb *v, const Pb__Setting *setting, void *rename)
+{
+    struct verb_targets listed = senders_of(setting);
+    TRY(senders_renamed(v, rename, &listed, &listed));
+    if (setting->identities != NULL) {
+        TRY(holder_check(v, rename, setting->name));
+    }
+    return verb_setting_change(v, setting->kind, setting->name, senders_edit, rename);
+}
+
+static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void *rename)
+{
+    return store_optional(setting_rewrite(v, setting, rename));
 }
 
 /* To another customer the old address is one elsewhere: its aliases are not changed, and it does not learn the new one.
@@ -367,12 +390,17 @@ static enum err aliases_follow(struct verb *v, void *rename)
     return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
 }
 
-enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
+enum err verb_rename_senders(struct verb *v, const struct verb_rename *r)
 {
     void *user = (void *)(uintptr_t)r;
-    TRY(aliases_follow(v, user));
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
+}
+
+enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
+{
+    TRY(aliases_follow(v, (void *)(uintptr_t)r));
+    return verb_rename_senders(v, r);
 }
 
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)

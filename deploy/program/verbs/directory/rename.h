@@ -11,7 +11,8 @@
 struct verb_rename {
     char from[DIR_ADDRESS_BYTES_MAX + 1]; /* as stored: "user@domain", or "@domain" */
     char to[DIR_ADDRESS_BYTES_MAX + 1];
-    bool keep_old; /* the old addresses stay, as aliases */
+    bool keep_old;               /* the old addresses stay, as aliases */
+    Pb__DomainRename *of_domain; /* the directory's record of the rename that this is a part of; may be NULL */
 };
 
 /* Folds the names as the directory does. ERR_INVAL. */
@@ -29,18 +30,21 @@ MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, str
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);
 
 /* Renames a user in the directory, and leaves an alias. ERR_EXISTS: the name is taken. ERR_NOTFOUND. ERR_QUOTA: a
- * tenant's limit, for verb_tenant_refusal. */
+ * tenant's limit, for verb_tenant_refusal. ERR_PERM: the caller may not give the user to another owner. ERR_STALE: the
+ * directory has no `of_domain` any more. */
 MUST_CHECK enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, struct shard_id shard,
                                              struct account_id account);
 /* Tells the account, if it does not know the name yet. Its sessions end. In another domain it loses the rights of
- * anyone; *out is for verb_unshared_warn, and is empty after a failure. */
-MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, struct shard_id shard,
-                                         struct account_id account, struct verb_unshared *out);
+ * anyone; *out is for verb_unshared_warn, and is empty after a failure. of_domain may be NULL. */
+MUST_CHECK enum err verb_rename_in_shard(struct verb *v, const char *name, Pb__DomainRename *of_domain,
+                                         struct shard_id shard, struct account_id account, struct verb_unshared *out);
 /* Before that, in the rename of a whole domain: an account of the old one comes into the new one with those rights.
  * Needs FEATURE_SHARES. */
 MUST_CHECK enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, struct shard_id shard,
                                             struct account_id account);
-/* The targets of aliases, the grants of users and the senders of routes follow. Resets the arena. */
+/* The grants of users and the senders of routes follow. A grant does not follow out of its holder's tenant. */
+MUST_CHECK enum err verb_rename_senders(struct verb *v, const struct verb_rename *r);
+/* The targets of aliases follow, and those two. Resets the arena. */
 MUST_CHECK enum err verb_rename_references(struct verb *v, const struct verb_rename *r);
 /* Reports the error of a rename that has begun, and how to go on. */
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject);

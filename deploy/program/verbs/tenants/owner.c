@@ -7,6 +7,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/accounts.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/tenants/ties.h"
 
@@ -100,6 +101,9 @@ enum err verb_transfer_plan(struct verb *v, const char *tenant, struct verb_tran
     if (io->to == io->from) {
         return OK;
     }
+    if (io->exists) { /* for a new one the write fails if it exists by then */
+        TRY(verb_move_check(v, "domain", io->domain, (struct verb_move){io->from, io->to}));
+    }
     if (to != NULL) {
         TRY(room_check(v, io, to));
     }
@@ -169,6 +173,19 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
     return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, "a limit of the tenant is reached");
 }
 
+/* The departure has the former owner also if another request came between, or an earlier run has made the move. */
+static enum err move_warn(struct verb *v, const struct verb_transfer *t)
+{
+    struct verb_move move = {t->from, t->to};
+    const Pb__HostedDomain *d;
+    TRY(store_optional(verb_former_owner(v, t->domain, t->to, &move.from)));
+    if (move.from == move.to) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, t->domain, &d));
+    return verb_move_warn(v, t->domain, move, d->counted ? d->counts->users : 0);
+}
+
 /* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
  * A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
@@ -182,6 +199,7 @@ enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
     if (!t->exists || !t->planned) {
         return OK;
     }
+    TRY(move_warn(v, t));
     return verb_departures_finish(v);
 }
 

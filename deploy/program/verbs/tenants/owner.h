@@ -18,10 +18,10 @@ struct verb_transfer {
 
 /* Finds the domain in any spelling. It need not exist, and so far it keeps its owner. */
 MUST_CHECK enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_transfer *out);
-/* Names the new owner, or with NULL none, and checks that the domain may go there. It writes nothing. */
+/* Names the new owner, or with NULL none, and checks that the domain may go there (moves.h). It writes nothing. */
 MUST_CHECK enum err verb_transfer_plan(struct verb *v, const char *tenant, struct verb_transfer *io);
-/* Adds the domain or changes its owner, if that is needed. ERR_EXISTS, with the code domain_taken: somebody else has
- * added it meanwhile. */
+/* Adds the domain, or changes its owner with a warning, if that is needed. ERR_EXISTS, with the code domain_taken:
+ * somebody else has added it meanwhile. */
 MUST_CHECK enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t);
 /* Reserves the quotas that the users had before the domain's first owner. It writes nothing if that is done. */
 MUST_CHECK enum err verb_transfer_quotas(struct verb *v, const struct verb_transfer *t);

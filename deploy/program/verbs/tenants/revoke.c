@@ -73,6 +73,30 @@ enum err verb_departures_finish(struct verb *v)
     return ERR_UNAVAILABLE;
 }
 
+enum err verb_former_owner(struct verb *v, const char *domain, uint64_t owner, uint64_t *out)
+{
+    Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
+    const Pb__ReadDomainsResult *r;
+    const Pb__HostedDomain *last = NULL;
+    req.departures = true;
+    enum err e = verb_domains_read(v, &req, &r);
+    if (e == ERR_UNSUPPORTED) { /* such a cluster has no tenants */
+        return ERR_NOTFOUND;
+    }
+    TRY(e);
+    for (size_t i = 0; i < r->n_domains; i++) {
+        const Pb__HostedDomain *d = r->domains[i];
+        if (d->tenant != owner && strcmp(d->name, domain) == 0 && (last == NULL || d->generation > last->generation)) {
+            last = d;
+        }
+    }
+    if (last == NULL) {
+        return ERR_NOTFOUND;
+    }
+    *out = last->tenant;
+    return OK;
+}
+
 /* Domains without a tenant are customers by themselves. */
 enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *left, const char *to,
                                        struct shard_id shard, struct account_id account)

@@ -10,6 +10,8 @@
  * former owner changes an account. Without a departure this is one read. A customer's command gives nothing to
  * another owner, and does nothing here. */
 MUST_CHECK enum err verb_departures_finish(struct verb *v);
+/* The owner from whom an unfinished departure has last taken the domain, if that is not `owner`. ERR_NOTFOUND. */
+MUST_CHECK enum err verb_former_owner(struct verb *v, const char *domain, uint64_t owner, uint64_t *out);
 /* For a removed account, which has no departure: ends the requests of the owner of `left` in the account's shard,
  * unless the name `to` is that customer's too. */
 MUST_CHECK enum err verb_scope_revoke_unless_kept(struct verb *v, const Pb__HostedDomain *left, const char *to,

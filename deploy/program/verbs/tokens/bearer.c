@@ -16,6 +16,12 @@ const Pb__Token *verb_bearer_token(const struct verb *v)
     return b->token;
 }
 
+bool verb_may_move(const struct verb *v)
+{
+    const Pb__Token *own = verb_bearer_token(v);
+    return own == NULL || !own->no_domain_moves;
+}
+
 /* A caller that ends, or is bound to networks, would escape that by the password of an administrator of its own role
  * who is not. Weaker users are its job: a billing system sets their passwords. */
 static bool bearer_outlasts(const struct verb *v, const Pb__Token *grant)
@@ -35,6 +41,12 @@ static bool bearer_outlasts(const struct verb *v, const Pb__Token *grant)
             theirs.n > 0 && networks_within(&theirs, &mine));
 }
 
+/* Only the roles without a scope can move a domain. */
+static bool bearer_moves_as(const struct verb *v, const Pb__Token *grant)
+{
+    return verb_may_move(v) || grant->no_domain_moves || grant->role > PB__TOKEN_ROLE__TOKEN_PROVIDER;
+}
+
 enum err verb_administrator_guard(struct verb *v, const char *param, const char *address)
 {
     const Pb__ResolvedTarget *user;
@@ -48,7 +60,8 @@ enum err verb_administrator_guard(struct verb *v, const char *param, const char 
     }
     TRY(e);
     TRY(verb_grant_find(v, user->name, &grant));
-    if (grant == NULL || (verb_token_covered(v, grant) && bearer_outlasts(v, grant->token))) {
+    if (grant == NULL ||
+        (verb_token_covered(v, grant) && bearer_outlasts(v, grant->token) && bearer_moves_as(v, grant->token))) {
         return OK;
     }
     verb_code(v, "stronger_administrator");

@@ -83,12 +83,27 @@ static enum err role_take(struct verb *v, Pb__Token *io)
     return scope_take(v, role, scope, io);
 }
 
+static enum err domain_moves_take(struct verb *v, Pb__Token *io)
+{
+    const bool given = verb_given(v, "domain_moves");
+    const bool wanted = given && verb_number(v, "domain_moves") != 0;
+    if (wanted && !verb_may_move(v)) {
+        return stronger_fail(v, "domain_moves");
+    }
+    io->no_domain_moves = !verb_may_move(v) || (given && !wanted);
+    if (io->no_domain_moves) { /* older nodes would not enforce it */
+        return verb_require(v, FEATURE_DOMAIN_MOVES);
+    }
+    return OK;
+}
+
 enum err verb_rights_take(struct verb *v, Pb__Token *io)
 {
     const Pb__Token *own = verb_bearer_token(v);
     const char *login = v->caller->login;
     TRY(verb_require(v, FEATURE_TOKENS));
     TRY(role_take(v, io));
+    TRY(domain_moves_take(v, io));
     io->read_only = verb_given(v, "read_only") || verb_principal(v)->read_only;
     if (own != NULL) {
         io->networks = own->networks;
@@ -185,6 +200,8 @@ enum err verb_rights_values(struct verb *v, const Pb__Token *t, struct verb_valu
     *out++ = (struct verb_value){"read_only", .flag = t->read_only};
     *out++ = (struct verb_value){"networks", .texts = networks, .n = n};
     *out++ = (struct verb_value){"created", .seconds = t->created_s};
-    *out = (struct verb_value){"expires", .seconds = t->expires_s, .none = t->expires_s == 0};
+    *out++ = (struct verb_value){"expires", .seconds = t->expires_s, .none = t->expires_s == 0};
+    *out =
+        (struct verb_value){"domain_moves", .flag = !t->no_domain_moves, .hidden = t->no_domain_moves ? 0 : FORM_LINES};
     return OK;
 }

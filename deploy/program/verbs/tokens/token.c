@@ -301,6 +301,9 @@ static const char *token_words(struct arena *a, const Pb__Token *t)
     if (t->read_only) {
         words = word_append(a, words, "read_only", "yes");
     }
+    if (t->no_domain_moves) {
+        words = word_append(a, words, "domain_moves", "no");
+    }
     words = word_append(a, words, "networks", t->networks);
     if (words != NULL && t->until_s != 0) {
         return arena_printf(a, "%s expires=%" PRId64, words, t->until_s);

@@ -68,7 +68,7 @@ static enum err mail_remove(struct verb *v, const Pb__ResolvedTarget *t, struct 
     }
     TRY(verb_account_read(v, shard, account, &row));
     /* After a rename that was cut short it is kept under this name. */
-    e = verb_rename_in_shard(v, t->name, shard, account, &unshared);
+    e = verb_rename_in_shard(v, t->name, NULL, shard, account, &unshared);
     verb_unshared_warn(v, t->name, &unshared);
     if (e != ERR_UNSUPPORTED) {
         TRY(e);

@@ -201,7 +201,7 @@ enum err verb_removed_directory_restore(struct verb *v, const char *name, const 
         TRY(kept_setting_restore(v, name, d->settings[i]));
     }
     struct verb_targets forward = {d->forward, d->n_forward};
-    struct verb_rename names;
+    struct verb_rename names = {.keep_old = false};
     TRY(verb_rename_init(v, old_name, name, &names));
     for (size_t i = 0; i < forward.n; i++) { /* the user's own copies must not go to the name's new owner */
         const char *target;

@@ -57,6 +57,30 @@ enum err verb_share_user(struct verb *v, const char *address, struct account_ref
     return OK;
 }
 
+enum err verb_share_other_domain(struct verb *v, const char *address, const char **out)
+{
+    const Pb__ReadResolveResult *r;
+    TRY(verb_resolve(v, address, &r));
+    *out = r->other_domain;
+    return OK;
+}
+
+/* While a domain is renamed, the user may be in its other one. */
+static enum err local_part_complete(struct verb *v, const char *owner, const char *local, const char **out)
+{
+    const Pb__ResolvedTarget *user;
+    const char *other;
+    TRY(verb_share_other_domain(v, owner, &other));
+    *out = arena_printf(&v->arena, "%s@%s", local, other);
+    if (*out != NULL && (other[0] == '\0' || verb_account_find(v, *out, &user) != OK)) {
+        *out = arena_printf(&v->arena, "%s@%s", local, mail_address_domain(owner));
+    }
+    if (*out == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
 enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given, const char **out)
 {
     const Pb__ResolvedTarget *user;
@@ -65,10 +89,7 @@ enum err verb_share_grantee(struct verb *v, const char *param, const char *owner
         return OK;
     }
     if (!mail_address_has_at(slice_str(given))) {
-        given = arena_printf(&v->arena, "%s@%s", given, mail_address_domain(owner));
-    }
-    if (given == NULL) {
-        return ERR_NOMEM;
+        TRY(local_part_complete(v, owner, given, &given));
     }
     TRY(verb_scope_require(v, param, given, true));
     TRY(verb_user_find(v, given, &user));

@@ -19,6 +19,8 @@ uint32_t verb_rights(const struct verb *v, uint32_t otherwise);
 
 /* A user by its own address. ERR_UNSUPPORTED: the cluster's level is too low for shares. */
 MUST_CHECK enum err verb_share_user(struct verb *v, const char *address, struct account_ref *out);
+/* The domain that is one with that of the address until a rename is finished; "" if there is none. */
+MUST_CHECK enum err verb_share_other_domain(struct verb *v, const char *address, const char **out);
 /* "anyone", or the address of a user as it is stored. A name without "@" is one of the owner's domain. One outside
  * the caller's scope is forbidden. */
 MUST_CHECK enum err verb_share_grantee(struct verb *v, const char *param, const char *owner, const char *given,

@@ -159,6 +159,18 @@ inline Request scope_revoke(uint64_t tenant = 0, uint64_t serial = 0)
     return request(METHOD_SCOPE_REVOKE, op);
 }
 
+inline Request domain_rename(std::string from, std::string to, uint64_t from_tenant, uint64_t to_tenant,
+                             bool finished = false)
+{
+    Pb__OpDomainRenameSet op = PB__OP_DOMAIN_RENAME_SET__INIT;
+    op.from = from.data();
+    op.to = to.data();
+    op.from_tenant = from_tenant;
+    op.to_tenant = to_tenant;
+    op.finished = finished;
+    return request(METHOD_DOMAIN_RENAME_SET, op);
+}
+
 /* The request as a customer sends it whose rights were read at this serial. */
 inline Request checked(const Request &r, uint64_t tenant, uint64_t serial)
 {
@@ -207,6 +219,7 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             tenant_set("two", two.version, {}, true),
             domain_give("example.test", two.id),
             domain_give("new.test", two.id, false, "empty.test"),
+            domain_rename("example.test", "empty.test", one.id, 0),
             scope_revoke(),
             scope_revoke(0, two.id + 1), /* ends the story's departure */
             user_rename("alice@example.test", "alice@empty.test", 1),

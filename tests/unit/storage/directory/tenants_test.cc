@@ -356,6 +356,52 @@ TEST_F(Tenants, TheRemovalOfANameAloneRefusesItsOwnersRequestsOnlyWhenItsDepartu
     EXPECT_EQ(OK, run(s, checked(alias_set("z@a.test"), a, left->domains[0]->generation)));
 }
 
+TEST_F(Tenants, TheEntryOfARenameOrARestoreComparesTheOwnersAgain)
+{
+    Pb__OpDirAccountRename rename = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+    Pb__OpDirAccountRestore restore = PB__OP_DIR_ACCOUNT_RESTORE__INIT;
+    Pb__DomainOwner former = PB__DOMAIN_OWNER__INIT;
+    s.level = LEVEL_DOMAIN_MOVES;
+    ASSERT_EQ(OK, run(s, user_add("x@a.test")));
+    rename.from = const_cast<char *>("x@a.test");
+    rename.to = restore.name = const_cast<char *>("x@b.test");
+    rename.account = restore.account = restore.shard = 1;
+    rename.same_owner = true;
+    former.tenant = a;
+    restore.owner = &former;
+    EXPECT_EQ(ERR_PERM, run(s, request(METHOD_DIR_ACCOUNT_RENAME, rename)));
+    EXPECT_EQ(ERR_PERM, run(s, request(METHOD_DIR_ACCOUNT_RESTORE, restore)));
+    ASSERT_EQ(OK, run(s, domain_give("b.test", a)));
+    EXPECT_EQ(OK, run(s, request(METHOD_DIR_ACCOUNT_RENAME, rename)));
+    EXPECT_EQ(OK, run(s, request(METHOD_DIR_ACCOUNT_RESTORE, restore)));
+}
+
+TEST_F(Tenants, UsersMoveWithTheirDomainOnlyWhileBothDomainsHaveTheOwnersOfTheBeginning)
+{
+    Pb__OpDirAccountRename step = PB__OP_DIR_ACCOUNT_RENAME__INIT;
+    s.level = LEVEL_DOMAIN_RENAME;
+    ASSERT_EQ(OK, run(s, user_add("x@a.test")));
+    ASSERT_EQ(OK, run(s, domain_give("new.test", a)));
+    step.from = const_cast<char *>("x@a.test");
+    step.to = const_cast<char *>("x@new.test");
+    step.account = 1;
+    step.with_domain = true;
+    EXPECT_EQ(ERR_STALE, run(s, domain_rename("a.test", "b.test", a, a)));
+    EXPECT_EQ(ERR_INVAL, run(s, domain_rename("a.test", "A.test", a, a)));
+    EXPECT_EQ(ERR_NOTFOUND, run(s, domain_rename("a.test", "none.test", a, 0)));
+    for (const Request &ending :
+         {domain_rename("a.test", "new.test", 0, 0, true), domain_give("new.test", b), domain_set("new.test", true)}) {
+        ASSERT_EQ(OK, run(s, domain_rename("a.test", "new.test", a, a)));
+        EXPECT_EQ(ERR_LOCKED, run(s, domain_rename("b.test", "new.test", b, a)));
+        EXPECT_EQ(ERR_EXISTS, run(s, user_add("x@new.test")));
+        ASSERT_EQ(OK, run(s, ending));
+        ASSERT_EQ(OK, run(s, domain_give("new.test", a)));
+        EXPECT_EQ(ERR_STALE, run(s, request(METHOD_DIR_ACCOUNT_RENAME, step)));
+    }
+    ASSERT_EQ(OK, run(s, domain_rename("a.test", "new.test", a, a)));
+    EXPECT_EQ(OK, run(s, request(METHOD_DIR_ACCOUNT_RENAME, step)));
+}
+
 TEST_F(Tenants, AnAccountShardRefusesWhatATenantBeganBeforeARevocation)
 {
     Shard accounts{1};
