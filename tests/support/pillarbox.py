@@ -6,9 +6,11 @@ the log. Environment: PB_BIN the program, PB_IO_BACKEND io_uring or epoll, PB_SP
 folder.
 """
 
+import contextlib
 import copy
 import ctypes
 import functools
+import glob
 import os
 import re
 import shutil
@@ -30,6 +32,7 @@ DOMAIN = "example.test"
 START_S = 60
 STOP_S = 45
 CTL_S = 60
+LOG_S = 5
 SKIP = 77
 LISTENERS = ["smtp", "submission", "submissions", "lmtp", "pop3", "pop3s", "imap", "imaps", "managesieve", "admin"]
 # What a sanitizer, an assertion or a dying allocator writes.
@@ -103,8 +106,26 @@ class Process:
             self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=folder,
                                             preexec_fn=die_with_parent, env=env)
         self.pid = self.process.pid
+        self.log_thread = []
+
+    def is_logging(self):
+        """Whether the thread that writes its log has work."""
+        for path in self.log_thread or glob.glob(f"/proc/{self.pid}/task/*/stat"):
+            with contextlib.suppress(OSError), open(path, errors="replace") as f:
+                _, found, state = f.read().partition("(pb-log) ")
+                if found:
+                    self.log_thread = [path]
+                    return state[0] in "RD"
+        return False
+
+    def wait_logged(self):
+        """Until the file has all that was logged before the last reply, which a client can get sooner."""
+        deadline = time.monotonic() + LOG_S
+        while self.is_logging() and time.monotonic() < deadline:
+            time.sleep(0.002)
 
     def log(self):
+        self.wait_logged()
         with open(self.log_path, errors="replace") as f:
             return f.read()
 
@@ -233,6 +254,8 @@ class Server:
         return self.start()
 
     def logs(self):
+        for process in self.processes:
+            process.wait_logged()
         out = []
         for name in sorted(n for n in os.listdir(self.folder) if n.endswith(".log")):
             with open(os.path.join(self.folder, name), errors="replace") as f:
