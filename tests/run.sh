@@ -126,6 +126,7 @@ prepare_labels() {
   lists=(build/asan)
   if want rest full cluster e2e long; then other_programs; fi
   if want long; then
+    phase "build level 8" python3 tests/support/older.py 8
     phase "unpack Cyrus" python3 tests/support/cyrus.py
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
