@@ -123,6 +123,25 @@ static enum err explain_time(struct buf *why, struct shard_id shard, const char 
     return EXPLAIN(why, ERR_INVAL, "shard %u: %s %s", shard.v, what, text);
 }
 
+/* The time lies behind `reached`, the end of a base's logs. A later base ends the gap. */
+static enum err explain_unreached(const struct backup_set *s, const struct backup_entry *reached, struct buf *why)
+{
+    const struct backup_entry *later = NULL;
+    char begin[BACKUP_TIME_BYTES];
+    char end[BACKUP_TIME_BYTES];
+    for (const struct backup_entry *f = backup_set_tip(s, reached->shard); f != reached; f = file_before(s, f)) {
+        later = f;
+    }
+    if (later == NULL) {
+        return explain_time(why, reached->shard, "the backup reaches up to", reached->wall_ms);
+    }
+    backup_time_text(reached->wall_ms, begin);
+    backup_time_text(later->wall_ms + 999, end); /* the first whole second that can be restored */
+    return EXPLAIN(why, ERR_INVAL,
+                   "shard %u: the time lies in a gap of the backup, from %s to %s; choose one before or after it",
+                   reached->shard.v, begin, end);
+}
+
 void backup_plan_fini(struct backup_plan *p)
 {
     mem_free(p->logs);
@@ -175,7 +194,7 @@ enum err backup_set_plan(const struct backup_set *s, struct shard_id shard, uint
     }
     if (until_ms != BACKUP_NOW && tip->wall_ms < until_ms) {
         backup_plan_fini(&p);
-        return explain_time(why, shard, "the backup reaches up to", tip->wall_ms);
+        return explain_unreached(s, tip, why);
     }
     *out = p;
     return OK;

@@ -159,7 +159,9 @@ TEST_F(Set, ATimeThatItDoesNotReachIsSaid)
     EXPECT_EQ("ERR_INVAL shard 1: the earliest time that the backup reaches back to is 1970-01-01 00:00:02 UTC",
               plan(1999));
     EXPECT_EQ("ERR_INVAL shard 1: the backup reaches up to 1970-01-01 00:00:10 UTC", plan(10001));
-    EXPECT_EQ("ERR_INVAL shard 1: the backup reaches up to 1970-01-01 00:00:04 UTC", plan(8999))
+    EXPECT_EQ("ERR_INVAL shard 1: the time lies in a gap of the backup, from 1970-01-01 00:00:04 UTC to 1970-01-01 "
+              "00:00:09 UTC; choose one before or after it",
+              plan(8999))
         << "the log before the second base was gone";
     EXPECT_EQ("ERR_NOTFOUND shard 3: the backup has nothing of it", plan(BACKUP_NOW, 3));
 }
