@@ -139,6 +139,19 @@ class Renames(Accounts):
         self.ctl("user", "rename", "mover@example.test", new)
         self.assertRegex(transact(self.submission(new), new, ["x@far.test"], make_message(new)), "^250 ")
 
+    def test_a_move_ends_well_although_the_user_is_renamed_meanwhile(self):
+        old = self.new_user("restless")
+        to = next(row["shard"] for row in self.ask("user", "list") if row["user"] == old) % 2 + 1
+        argv = [self.server.program, "ctl", "--data", self.server.data, "account", "move", old, "--to-shard", str(to)]
+        with subprocess.Popen(argv, env=dict(os.environ, PILLARBOX_FAULT="ctl.write:1:stop"), stdout=subprocess.PIPE, text=True) as move:
+            os.waitpid(move.pid, os.WUNTRACED)
+            try:
+                self.ctl("user", "rename", old, "settled@example.test")
+            finally:
+                move.send_signal(signal.SIGCONT)
+            self.assertIn(f"settled@example.test: in shard {to}\n", move.communicate()[0])
+        self.assertEqual(move.returncode, 0)
+
     def test_a_domain_takes_its_keys_limits_quota_grants_and_routes_along(self):
         self.server.add_domain("old.test")
         user, helper = self.new_user("ute@old.test"), self.new_user("agent")

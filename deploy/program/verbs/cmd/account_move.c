@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/cluster/shards.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/users/account.h"
 
 #define POLL_MS 200
@@ -136,6 +137,33 @@ static enum err move_poll(struct verb *v, struct watched *w, bool *out_over)
     return OK;
 }
 
+/* By its id, since the user may have been renamed. The name becomes today's, in the arena. */
+static enum err account_locate(struct verb *v, struct watched *w, struct shard_id *out_now)
+{
+    Pb__ReadLocate req = PB__READ_LOCATE__INIT;
+    Pb__AccountPointer pointer = PB__ACCOUNT_POINTER__INIT;
+    Pb__AccountPointer *pointers[] = {&pointer};
+    ProtobufCMessage *reply = NULL;
+    pointer.account = w->account.v;
+    TRY(verb_name(v, w->name, &pointer.address));
+    req.accounts = pointers;
+    req.n_accounts = 1;
+    enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_LOCATE, &req.base, &reply);
+    if (e == ERR_UNSUPPORTED) { /* an older cluster */
+        return verb_account(v, w->name, out_now, &w->account);
+    }
+    TRY(e);
+    const Pb__ReadLocateResult *r = (const Pb__ReadLocateResult *)(const void *)reply;
+    if (r->n_accounts != 1 || r->accounts[0]->shard == 0) {
+        return ERR_NOTFOUND;
+    }
+    if (!verb_name_same(v, w->name, r->accounts[0]->address)) {
+        w->name = verb_safe(&v->arena, r->accounts[0]->address);
+    }
+    out_now->v = r->accounts[0]->shard;
+    return OK;
+}
+
 /* *out_now: where the account is when the move has ended. */
 static enum err move_wait(struct verb *v, struct watched *w, struct shard_id *out_now)
 {
@@ -144,7 +172,7 @@ static enum err move_wait(struct verb *v, struct watched *w, struct shard_id *ou
         arena_reset(&v->arena);
         TRY(move_poll(v, w, &over));
         if (over) {
-            return verb_account(v, w->name, out_now, &w->account);
+            return account_locate(v, w, out_now);
         }
     }
 }
