@@ -122,11 +122,26 @@ static void record_outcome(struct smtp_data *d, const struct smtp_rcpt *r, const
     smtp_log_reply(d->s, &m, r, st);
 }
 
+/* An LMTP reply speaks of one recipient's mailboxes, so it says "stored" only if they are known to have their copies.
+ */
+static void stored_text(const struct smtp_envelope *e, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
+{
+    bool waits = false;
+    bool on_its_way = false;
+    for (uint32_t i = 0; r != NULL && i < r->n; i++) {
+        const struct smtp_target *t = &e->targets[r->targets[i]];
+        waits = waits || t->waits;
+        on_its_way = on_its_way || t->handed_off || t->queued;
+    }
+    (void)snprintf(out, REPLY_TEXT_BYTES, "%s, id %s%s", waits || on_its_way ? "accepted" : "stored", e->id,
+                   waits ? " but a copy waits for room in a full mailbox" : "");
+}
+
 /* Only a user hears what the queue does with the message. */
-static void accepted_text(const struct smtp_envelope *e, char out[REPLY_TEXT_BYTES])
+static void accepted_text(const struct smtp_envelope *e, const struct smtp_rcpt *r, char out[REPLY_TEXT_BYTES])
 {
     if (e->user == NULL || (e->n_remotes == 0 && e->options.release_ms == 0)) {
-        (void)snprintf(out, REPLY_TEXT_BYTES, "stored, id %s", e->id);
+        stored_text(e, r, out);
     } else if (e->held == NULL) {
         (void)snprintf(out, REPLY_TEXT_BYTES, "queued, id %s", e->id);
     } else {
@@ -144,7 +159,7 @@ static enum err reply_one(struct smtp_data *d, const struct smtp_rcpt *r, struct
     char text[REPLY_TEXT_BYTES];
     record_outcome(d, r, &st);
     if (st.code == 250) {
-        accepted_text(&d->s->envelope, text);
+        accepted_text(&d->s->envelope, r, text);
         st.text = text;
     }
     return smtp_reply_status(d->s, st);

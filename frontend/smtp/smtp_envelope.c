@@ -144,7 +144,7 @@ static enum err add_missed(struct smtp_envelope *e, struct smtp_rcpt *r, const c
         return ERR_LIMIT;
     }
     if (r->n_missed < SMTP_COMMIT_SHARD_TARGETS_MAX) {
-        TRY(smtp_envelope_charge(e, strlen(address) + strlen(r->dsn.orcpt) + 64));
+        TRY(smtp_envelope_charge(e, strlen(address) + strlen(r->address) + strlen(r->dsn.orcpt) + 64));
     }
     m->address = arena_strdup(e->arena, address);
     m->elsewhere = elsewhere;

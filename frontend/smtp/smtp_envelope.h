@@ -61,6 +61,7 @@ struct smtp_target {
     bool junk;             /* its copy goes to Junk */
     bool waits;            /* after delivery: storage keeps the copy */
     bool queued;           /* after delivery: the account is remote or held, and the queue has the copy */
+    bool handed_off;       /* after delivery: a handoff has the copy, and may find the mailbox full */
     bool full;             /* after delivery: the mailbox takes no more */
     bool given_up;         /* after delivery: it was refused, and a notice says so */
     bool logged;           /* the mail log has its line */
@@ -137,8 +138,9 @@ struct smtp_envelope {
     char *message_id;      /* at delivery: for the trace. NULL: the cluster has no FEATURE_TRACE */
     char *held;            /* after delivery: why the mails do not leave, or NULL */
     bool detail_folders;
-    bool per_rcpt;    /* LMTP */
-    bool copies_wait; /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
+    bool per_rcpt;      /* LMTP */
+    bool copies_wait;   /* storage can keep copies for full mailboxes (FEATURE_COPIES_WAIT) */
+    bool skips_removed; /* aliases pass over targets that nobody has (FEATURE_REMOVED_TARGETS) */
     uint32_t targets_max;
     struct smtp_target *targets;
     uint32_t n_targets, cap_targets;

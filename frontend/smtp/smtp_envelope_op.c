@@ -52,6 +52,19 @@ static bool may_wait(const struct smtp_envelope *e, const struct smtp_target *t)
                                               (!e->per_rcpt && e->n_targets + e->n_remotes > 1)));
 }
 
+/* Whether the alias that has led to the target also sends the message to another server. */
+static bool alias_forwards(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    for (const struct smtp_rcpt *r = e->rcpts; e->n_remotes > 0 && r < e->rcpts + e->n_rcpts; r++) {
+        for (uint32_t i = 0; r->address == t->address && i < r->n_remotes; i++) {
+            if (!e->mails[e->remotes[r->remotes[i]].mail].loops) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
                             Pb__OpDeliver *op)
 {
@@ -59,6 +72,8 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
     if (r == NULL) {
         return ERR_NOMEM;
     }
+    r->member = t->may_wait && e->skips_removed;
+    r->alias_served = r->member && alias_forwards(e, t);
     if (t->sieve != NULL) {
         script_decision_fill(t->sieve, r);
         op->outcomes = true;
@@ -116,11 +131,13 @@ void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum e
             continue;
         }
         t->status = status;
+        t->handed_off = !is_direct(e, t);
         if (is_direct(e, t)) {
             if (result != NULL && row < result->n_recipients) {
                 t->status = err_from_wire(result->recipients[row]->err);
                 t->waits = result->recipients[row]->waits;
                 t->queued = result->recipients[row]->queued;
+                t->handed_off = result->handed_off && result->recipients[row]->mailbox == 0;
                 t->full = result->recipients[row]->full;
                 t->given_up = result->recipients[row]->given_up;
             }

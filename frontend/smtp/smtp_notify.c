@@ -135,6 +135,20 @@ static enum err add_failure(struct failures *all, const struct smtp_rcpt *r, cha
     return OK;
 }
 
+/* The alias reaches somebody, or RCPT would have refused it. */
+static enum err add_missed(struct failures *all, const struct smtp_rcpt *r, const struct smtp_missed *m)
+{
+    Pb__Failure unknown = failure_of("5.1.1", "there is no such user");
+    if (m->elsewhere) {
+        return add_failure(all, r, m->address, failure_of("5.4.4", "no mail can be sent to this address"));
+    }
+    if (!all->envelope->skips_removed) {
+        return add_failure(all, r, m->address, unknown);
+    }
+    unknown.skipped = m->address;
+    return add_failure(all, r, r->address, unknown);
+}
+
 static enum err add_failures_of(struct failures *all, const struct smtp_rcpt *r)
 {
     const struct smtp_envelope *e = all->envelope;
@@ -146,10 +160,7 @@ static enum err add_failures_of(struct failures *all, const struct smtp_rcpt *r)
         return e->per_rcpt ? OK : add_failure(all, r, r->address, loop); /* LMTP refuses it by its own reply */
     }
     for (uint32_t i = 0; i < r->n_missed; i++) {
-        const struct smtp_missed *m = &r->missed[i];
-        TRY(add_failure(all, r, m->address,
-                        m->elsewhere ? failure_of("5.4.4", "no mail can be sent to this address")
-                                     : failure_of("5.1.1", "there is no such user")));
+        TRY(add_missed(all, r, &r->missed[i]));
     }
     return OK;
 }

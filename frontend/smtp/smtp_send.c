@@ -167,6 +167,7 @@ static void send_settle(struct smtp_envelope *e, uint32_t commit_shard, const Pb
     Pb__OpDeliverResult local = PB__OP_DELIVER_RESULT__INIT;
     local.recipients = result->recipients;
     local.n_recipients = result->n_recipients;
+    local.handed_off = result->handed_off;
     smtp_envelope_settle(e, commit_shard, OK, &local);
     e->commit_shards[commit_shard].queued = true;
     const char *held = result->held[0] != '\0' ? result->held : op->mails[0]->hold;

@@ -1,5 +1,6 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/outcome.h"
+#include "storage/apply/alias_members.h"
 #include "storage/apply/delivery_trace.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
@@ -264,9 +265,24 @@ static enum err fail_local(struct intake *in, const Pb__Recipient *r, struct loc
     return queue_failure_add(&in->mail, &f);
 }
 
+static enum err trace_skipped(const struct intake *in, const Pb__Recipient *r)
+{
+    const char *alias = r->address;
+    return queue_mail_trace(&in->mail, (struct trace){.kind = PB__TRACE_EVENT__KIND__SKIPPED,
+                                                      .recipients = &alias,
+                                                      .n_recipients = 1,
+                                                      .reason = "the alias names a user who was removed or is unknown",
+                                                      .local = true,
+                                                      .account = r->failure != NULL ? r->failure->skipped : ""});
+}
+
 static enum err notify_local(struct intake *in, size_t recipient)
 {
     const Pb__Recipient *r = in->s->req->recipients[recipient];
+    if (in->mail.q->ox->head.level >= LEVEL_REMOVED_TARGETS &&
+        alias_member_is_skipped(r, in->s->delivery.statuses[recipient]->err)) {
+        return trace_skipped(in, r);
+    }
     const struct local_result result = result_of(in, r, in->s->delivery.statuses[recipient]);
     const char *address = r->address;
     Pb__QueueParcel notice = PB__QUEUE_PARCEL__INIT;

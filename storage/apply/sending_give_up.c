@@ -1,4 +1,5 @@
 /* Copies of an OpDeliver that are given up. They are told of as those of an OpSend whose only mail has no parcels. */
+#include "storage/apply/alias_members.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
 
@@ -82,6 +83,9 @@ enum err sending_give_up(struct op_context *ox, struct op_mail *mail, const Pb__
     struct send_location location = {.away = 0};
     struct sending s = {.req = &op, .delivery.mail = *mail, .locations = &location, .copies_shard = shard};
     struct queue_work q;
+    if (ox->head.level >= LEVEL_REMOVED_TARGETS) {
+        alias_members_mark_removed(req, statuses);
+    }
     TRY(list_all_refused(ox, req, statuses, &op, &s.delivery));
     if (op.n_recipients == 0 || ox->head.shard.v == 0) { /* the directory has no queue */
         return OK;

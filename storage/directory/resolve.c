@@ -19,6 +19,13 @@ struct work {
     bool stays;                /* an alias domain has led here, and those lead only to domains of ours */
 };
 
+/* An account whose forward was followed. */
+struct forward {
+    struct forward *next;
+    struct dir_target target;
+    struct slice domain;
+};
+
 struct resolver {
     const struct store *store;
     struct arena *arena;
@@ -26,6 +33,8 @@ struct resolver {
     struct work work[DIR_WORK_MAX]; /* each address once for each forwarder */
     bool follow_forwards;
     size_t n;
+    bool reached[DIR_WORK_MAX]; /* for each work: it is an account or a remote address */
+    struct forward *forwards;   /* that were followed */
 };
 
 static void enqueue(struct resolver *r, const struct work *w)
@@ -178,6 +187,13 @@ static void drop_answering_targets(struct dir_resolved *io)
     io->n_answering = n;
 }
 
+static enum err forward_remember(struct resolver *r, struct slice domain, const struct dir_target *t)
+{
+    const struct forward f = {.next = r->forwards, .target = *t, .domain = domain};
+    r->forwards = arena_dup(r->arena, &f, sizeof(f));
+    return r->forwards == NULL ? ERR_NOMEM : OK;
+}
+
 /* An account or an alias of exactly this name. ERR_NOTFOUND. */
 static enum err try_name(struct resolver *r, const struct work *w, const struct dir_name *n, struct slice detail)
 {
@@ -197,7 +213,11 @@ static enum err try_name(struct resolver *r, const struct work *w, const struct 
     TRY(e);
     TRY(find_vacation(r->store, text, &t.has_vacation));
     next.forwarder = t.account;
+    r->reached[w - r->work] = true;
     e = try_forward(r, n, next);
+    if (e == OK) {
+        TRY(forward_remember(r, n->domain, &t));
+    }
     if (e == OK && t.has_vacation) {
         return add_answering(r, n->domain, &t);
     }
@@ -248,6 +268,7 @@ static enum err add_relayed(struct resolver *r, const struct work *w, struct sli
     if (t.alias.n == 0) { /* older frontends take it for a forward, which needs an alias */
         TRY(address_move(r->arena, slice_str("@"), domain, &t.alias));
     }
+    r->reached[w - r->work] = true;
     add_target(r, &t);
     return OK;
 }
@@ -358,10 +379,34 @@ static void add_other(struct resolver *r, const struct work *w, bool ours)
 {
     if (!ours && !w->stays) {
         struct dir_target t = {.name = w->address, .alias = w->alias, .forwarder = w->forwarder};
+        r->reached[w - r->work] = true;
         add_target(r, &t);
     } else if (r->out->n_nobody < DIR_WORK_MAX) {
         r->out->nobody[r->out->n_nobody++] = w->address;
     }
+}
+
+static bool forward_reaches_anybody(const struct resolver *r, struct account_id account)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->reached[i] && r->work[i].forwarder.account.v == account.v) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A member of an alias whose forward leads only to removed users keeps the mail. If there is no target at all, the
+ * frontend sees to that. */
+static enum err add_vain_forwarders(struct resolver *r)
+{
+    for (struct forward *f = r->forwards; f != NULL && r->out->n > 0 && r->out->n_nobody > 0; f = f->next) {
+        if (!forward_reaches_anybody(r, f->target.account.account)) {
+            TRY(find_settings(r->store, f->domain, &f->target));
+            add_target(r, &f->target);
+        }
+    }
+    return OK;
 }
 
 /* Only aliases lead out of a domain. */
@@ -397,6 +442,7 @@ static enum err resolve_all(struct resolver *r)
             add_other(r, &r->work[i], domain.n > 0);
         }
     }
+    TRY(add_vain_forwarders(r));
     drop_answering_targets(r->out);
     if (r->out->domain.n > 0) {
         r->out->kind = r->out->n > 0 ? DIR_LOCAL : DIR_NO_SUCH_USER;

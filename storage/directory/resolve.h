@@ -57,8 +57,8 @@ struct dir_resolved {
 
 /* Store and memory errors only: an address that is none is DIR_NOT_LOCAL. */
 MUST_CHECK enum err dir_resolve(const struct store *s, struct arena *a, struct slice address, struct dir_resolved *out);
-/* An account that forwards is a target only if its forward leads back to it. Up to DIR_WORK_MAX results, so that the
- * forwards of a full alias displace nobody. */
+/* An account that forwards is a target only if its forward leads back to it, or to nobody. Up to DIR_WORK_MAX results,
+ * so that the forwards of a full alias displace nobody. */
 MUST_CHECK enum err dir_resolve_forwarded(const struct store *s, struct arena *a, struct slice address,
                                           struct dir_resolved *out);
 

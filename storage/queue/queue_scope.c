@@ -29,6 +29,11 @@ static bool scope_has(struct scope_then s, const char *address)
     return found != NULL && (*found)->since_ms <= s.accepted_ms;
 }
 
+bool queue_scope_has_address(const Pb__QueueScope *scope, const char *address, uint64_t accepted_ms)
+{
+    return scope == NULL || scope_has((struct scope_then){scope, accepted_ms}, address);
+}
+
 /* Notices about our own users have no domain. They hang at a message's first mail, whoever forwards that. */
 bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage *message, const Pb__QueueParcel *parcel,
                             uint64_t accepted_ms)
@@ -94,14 +99,16 @@ static void text_forget(char **io)
     *io = (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
+/* The user to whom the recipient has led. */
+static const char *event_user(const Pb__TraceEvent *event)
+{
+    return event->account[0] == '\0' && event->n_recipients > 0 ? event->recipients[0] : event->account;
+}
+
 /* What another's user does with a message is not the sender's business. A frontend's DISCARDED has a reason. */
 static void mailbox_hide(struct scope_then s, Pb__TraceEvent *event)
 {
-    const char *user = event->account;
-    if (user[0] == '\0' && event->n_recipients > 0) {
-        user = event->recipients[0];
-    }
-    if (scope_has(s, user)) {
+    if (scope_has(s, event_user(event))) {
         return;
     }
     text_forget(&event->account);
@@ -135,6 +142,9 @@ bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event
     const struct scope_then s = {scope, event->accepted_ms != 0 ? event->accepted_ms : event->ms};
     if (scope == NULL) {
         return true;
+    }
+    if (event->kind == EVENT_KIND(SKIPPED) && !scope_has(s, event_user(event))) {
+        return false; /* a customer does not learn whether another's address exists */
     }
     if (event->kind == EVENT_KIND(ACCOUNT_HELD) || event->kind == EVENT_KIND(ACCOUNT_RELEASED)) {
         if (!scope_has(s, queue_scope_responsible(event))) {

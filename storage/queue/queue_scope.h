@@ -12,6 +12,8 @@
 extern "C" {
 #endif
 
+/* Whether the address was the customer's at that time, and still is. */
+bool queue_scope_has_address(const Pb__QueueScope *scope, const char *address, uint64_t accepted_ms);
 /* Whether the customer is responsible for the parcel, and has chosen its recipients. */
 bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage *message, const Pb__QueueParcel *parcel,
                             uint64_t accepted_ms);

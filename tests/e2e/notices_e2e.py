@@ -144,27 +144,6 @@ class AtOnce(Case):
         self.stored(keeps, 1)
         self.stored(away, 1)
 
-    def test_a_member_that_nobody_has_is_told_or_held_until_the_user_exists(self):
-        team = self.alias("team", self.new_user("member"), "left@example.test")
-        self.receive("team@proven.test", team)
-        self.sender_is_told("team@proven.test", ("left@example.test", "5.1.1"))
-        self.receive(STRANGER, team)
-        self.wait_held("left@example.test")
-        back = self.new_user("left")
-        self.server.ctl("queue", "release", "--to", back)
-        self.assertEqual(self.stored(back, 1)[0].get_payload(), CONTENT)
-        self.stored("member@example.test", 2)
-
-    def test_all_of_many_missing_members_are_held_and_more_need_another_transaction(self):
-        gone = [f"gone{n:03}@example.test" for n in range(99)]
-        first, second = (self.alias(name, self.new_user(name + "-member"), *gone) for name in ("hundred", "further"))
-        self.receive(STRANGER, first)
-        self.wait_held(gone[0])
-        self.assertEqual(set(gone) - set(self.queued("--state", "held")), set())
-        client = self.smtp()
-        client.ehlo()
-        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 452])
-
     def test_a_loop_of_one_of_several_recipients_is_told(self):
         looping, other = self.forwarder("looping"), self.new_user("beside")
         self.receive("loop@proven.test", looping, other, octets=make_message(STRANGER, f"Delivered-To: {looping}\r\n", CONTENT))
@@ -192,6 +171,75 @@ class AtOnce(Case):
         user = self.scripted("redirects", f'redirect "{colleague}";')
         self.receive(STRANGER, user)
         self.assertEqual(self.owner_is_told(user, colleague, "5.7.1").get_payload(0).get_payload(), CONTENT)
+
+
+class Leavers(Case):
+    """Aliases that name a user who was removed."""
+
+    settings = {"storage.undelete_retention": "1 h"}
+
+    def in_shard(self, name, shard):
+        user = self.new_user(name)
+        self.server.ctl("account", "move", user, "--to-shard", str(shard))
+        return user
+
+    def skipped(self, alias, count):
+        """The targets that the trace names. Nothing was given up for them."""
+        events = eventually(lambda: [e["event"] for e in self.ask("trace", alias)].count("skipped") >= count and self.ask("trace", alias), "the trace")
+        self.assertEqual([e for e in events if e["event"] in ("failed", "held", "dsn")], [])
+        self.wait_queued([], "--to", alias)
+        self.assertEqual(self.queued("--state", "held"), [])
+        return [e["account"] for e in events if e["event"] == "skipped"]
+
+    def test_the_others_get_the_mail_by_every_way_in_and_the_trace_names_who_does_not(self):
+        stays, left = self.new_user("stays"), self.new_user("left")
+        everybody = self.alias("everybody", stays, self.alias("nested", left))
+        self.receive(STRANGER, everybody)  # the frontend remembers the targets
+        self.stored(left, 1)
+        self.server.ctl("user", "remove", left)
+        self.receive(STRANGER, everybody)
+        self.receive("news@proven.test", everybody)
+        self.deliver(everybody, make_message())
+        self.submission(stays).sendmail(stays, [everybody], make_message(stays))
+        self.stored(stays, 5)
+        self.assertEqual(self.skipped(everybody, 4), [left] * 4)
+        self.assertIn(f"to {everybody} has passed over the target {left}", self.server.ctl("trace", "--to", left, "--plain").stdout)
+        self.assertRegex(transact(self.smtp(), STRANGER, ["nested@example.test"], make_message()), "^550 5.1.1")
+        self.server.ctl("user", "restore", left)
+        eventually(lambda: self.receive(STRANGER, everybody) or len(self.uids(self.imap(left, "INBOX"))) > 1, "mail for the restored user")
+
+    def test_a_member_whose_forward_leads_only_to_the_removed_user_keeps_the_mail(self):
+        plain, forwards, deputy = (self.new_user(name) for name in ("plain", "forwards", "deputy"))
+        self.alias(forwards, deputy)
+        self.server.ctl("user", "remove", deputy)
+        desk = self.alias("desk", plain, forwards, "desk@far.test")
+        self.receive(STRANGER, desk)
+        self.left_for("desk@far.test")
+        self.stored(plain, 1)
+        self.stored(forwards, 1)
+        self.assertEqual(self.skipped(desk, 1), [deputy])
+
+    def test_members_who_are_removed_before_the_data_are_passed_over_in_either_shard(self):
+        first, remains, other = self.in_shard("first", 1), self.in_shard("remains", 1), self.in_shard("other", 2)
+        staff = self.alias("staff", first, remains, other)
+        client = self.smtp()
+        client.ehlo()
+        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(staff)[0]], [250, 250])
+        for user in first, other:
+            self.server.ctl("user", "remove", user)
+        self.assertEqual(client.data(make_message(body=CONTENT))[0], 250)
+        self.stored(remains, 1)
+        self.assertEqual(len(self.skipped(staff, 2)), 2)
+        self.assertNotIn("handoff.refused", self.server.logs())
+
+    def test_all_of_many_missing_members_are_traced_and_more_need_another_transaction(self):
+        gone = [f"gone{n:03}@example.test" for n in range(99)]
+        first, second = (self.alias(name, self.new_user(name + "-member"), *gone) for name in ("hundred", "further"))
+        self.receive(STRANGER, first)
+        self.assertEqual(sorted(self.skipped(first, 99)), gone)
+        client = self.smtp()
+        client.ehlo()
+        self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 452])
 
 
 class Damaged(Case):

@@ -63,7 +63,7 @@ function messageItem(events) {
   const { from, id, time } = events[0];
   const messageId = events.find((e) => e.message_id)?.message_id;
   const to = [...new Set(events.filter((e) => e.event !== 'dsn').flatMap((e) => e.to))];
-  const latest = events.filter((e) => e.event !== 'dsn').at(-1) ?? events[0];
+  const latest = events.filter((e) => e.event !== 'dsn' && e.event !== 'skipped').at(-1) ?? events[0];
   return h('li', {}, h('details', { class: 'message' },
     h('summary', {},
       h('span', { class: 'message-title' },

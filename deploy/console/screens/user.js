@@ -53,10 +53,13 @@ function changes({ user: address, quota_bytes, disabled, application_passwords, 
     /** @param {{retention_ms: number}} kept */
     remove: ({ retention_ms }) => formDialog({
       title: ['Remove ', text(address), '?'], submit: 'Remove user', message: 'The user is removed.', danger: true,
-      save: () => api.delete(route),
+      save: (values) => api.delete(route, { from_aliases: values.flag('from_aliases') || undefined }),
       done: () => location.replace('#/users'),
     }, h('p', {}, 'Mail to this address is refused from now on.'),
-    aliases.length > 0 && notice('warn', ['These aliases still lead here, so whoever gets the address next gets their mail: ', texts(aliases.map((a) => a.alias))]),
+    aliases.length > 0 && notice('warn', ['These aliases lead here. Unless the user is taken off, whoever gets the address next gets their mail: ',
+      texts(aliases.map((a) => a.alias))]),
+    checkbox('from_aliases', 'Take the user off aliases and forwards', aliases.length > 0,
+      'An alias without another target is removed. Restoring the user does not undo this.'),
     retention_ms ? muted(`You can restore the user for ${duration(retention_ms / 1000)}.`) : notice('warn', 'All its mail is erased. This cannot be undone.')),
   };
 }

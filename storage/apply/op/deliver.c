@@ -2,6 +2,7 @@
  * other shard. The body is stored once. If nobody gets it and nothing is handed off, the reply has the status of the
  * recipients, when that is the same for all, and the body is dropped. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (reservation),
  * ERR_EXPIRED (a pending delivery). With `pending` it only stores a pending delivery (apply/pending.h). */
+#include "storage/apply/alias_members.h"
 #include "storage/apply/delivery.h"
 #include "storage/apply/delivery_trace.h"
 #include "storage/apply/handoff.h"
@@ -83,6 +84,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
     Pb__OpDeliverResult answer = PB__OP_DELIVER_RESULT__INIT;
     TRY(delivery_store(ox, d));
     delivery_let_wait(ox, d);
+    alias_members_mark(ox, d);
     TRY(delivery_plan_handoffs(ox, d, 0));
     for (size_t i = 0; i < d->n_handoffs; i++) {
         TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));

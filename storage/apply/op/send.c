@@ -9,6 +9,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
+#include "storage/apply/alias_members.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
 #include "storage/mailbox/dup_records.h"
@@ -279,6 +280,7 @@ static enum err send_now(struct op_context *ox, struct sending *s, struct buf *r
     if (room_may_come(ox, req)) {
         delivery_let_wait(ox, &s->delivery);
     }
+    alias_members_mark(ox, &s->delivery);
     TRY(sending_hand_off(ox, s));
     TRY(delivery_activate_pending(ox, &s->delivery, s->release_ms));
     s->answer.handed_off = s->answer.handed_off || s->delivery.activated > 0;

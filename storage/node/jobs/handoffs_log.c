@@ -4,6 +4,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/scope.h"
 #include "proto/pack/record.h"
+#include "storage/apply/alias_members.h"
 #include "storage/apply/sending.h"
 
 METRIC_COUNTER_L(metric_refused, "pillarbox_handoffs_total", "Handoffs between shards", "result=\"refused\"");
@@ -38,14 +39,14 @@ static struct slice message_id(const Pb__OpDeliver *op, struct buf *scratch)
 static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *op, const Pb__Recipient *r, enum err e)
 {
     SCOPED_BUF(scratch, PACK_RECORD_RAW_MAX);
-    if (e != OK) {
+    if (e != OK && !alias_member_is_skipped(r, e)) {
         struct slice id = message_id(op, &scratch);
         metric_inc(&metric_refused);
         log_error("handoff.refused", "accepted mail could not be delivered", LOG_STR("id", op->id),
                   LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
                   LOG_STR("from", op->reverse_path), LOG_U64("shard", c->from.v), LOG_U64("index", c->due->index),
                   LOG_ERR(e));
-    } else if (handoff_due_waits(c->due, c->from)) {
+    } else if (e == OK && handoff_due_waits(c->due, c->from)) {
         struct slice id = message_id(op, &scratch);
         log_info("handoff.delivered", "mail that waited for room is delivered", LOG_STR("id", op->id),
                  LOG_SLICE("message_id", id), LOG_STR("recipient", r->address), LOG_U64("account_id", r->account),
@@ -59,6 +60,18 @@ static void log_recipient(const struct handoff_outcome *c, const Pb__OpDeliver *
     }
 }
 
+static void members_mark(const Pb__OpDeliver *op, const Pb__OpDeliverResult *result)
+{
+    uint32_t errs[OP_RECIPIENTS_MAX];
+    if (result->n_recipients != op->n_recipients || op->n_recipients > OP_RECIPIENTS_MAX) {
+        return;
+    }
+    for (size_t i = 0; i < op->n_recipients; i++) {
+        errs[i] = result->recipients[i]->err;
+    }
+    alias_members_mark_removed(op, errs);
+}
+
 static enum err log_recipients(const struct handoff_outcome *c, struct arena *arena)
 {
     ProtobufCMessage *request;
@@ -68,6 +81,7 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
     const Pb__OpDeliverResult *res = (Pb__OpDeliverResult *)result;
     Pb__OpDeliver op =
         c->due->method == METHOD_SEND ? sending_local_delivery((Pb__OpSend *)request) : *(Pb__OpDeliver *)request;
+    members_mark(&op, res);
     for (size_t i = 0; i < op.n_recipients; i++) {
         if (i >= res->n_recipients) {
             log_recipient(c, &op, op.recipients[i], c->status);

@@ -149,6 +149,7 @@ export const long = {
     await tab.sees('gets their mail: info@care.example');
     await tab.submit('Remove user');
     await tab.sees('No users yet');
+    assert.deepEqual((await world.get('/aliases?domain=care.example')).items, []);
     await tab.press('Removed');
     await tab.sees('1 message');
     await tab.check('removed');

@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/users/change.h"
+#include "deploy/program/verbs/users/memberships.h"
 #include "deploy/program/verbs/users/remove.h"
 #include "storage/mailbox/key.h"
 
@@ -12,6 +13,7 @@
 static const struct verb_param params[] = {
     {"address", PARAM_ADDRESS, PARAM_SUBJECT, "the user"},
     {"erase", PARAM_FLAG, PARAM_OPTION, "keep no account that has had this address"},
+    {"from_aliases", PARAM_FLAG, PARAM_OPTION, "also take the address off its tenant's aliases and forwards"},
     {NULL},
 };
 
@@ -47,10 +49,17 @@ static enum err user_remove_run(struct verb *v)
 {
     const char *address = verb_text(v, "address");
     struct verb_removal r = {.erase = verb_given(v, "erase")};
+    size_t aliases = 0;
     TRY(verb_address_free_guard(v, "address", address));
     TRY(removal_precondition(v, address));
     TRY(others_grants_revoke(v, address));
+    if (verb_given(v, "from_aliases")) {
+        TRY(store_optional(verb_memberships_end(v, address, &aliases)));
+    }
     enum err e = verb_user_remove(v, address, &r);
+    if (e == ERR_NOTFOUND && aliases > 0) { /* the user was removed before */
+        e = OK;
+    }
     if (r.dropped > 0) {
         verb_say(v, "queued recipients dropped with the account: %" PRIu64, r.dropped);
     }
@@ -59,13 +68,16 @@ static enum err user_remove_run(struct verb *v)
     if (r.kept) {
         verb_say(v, "%s is kept for storage.undelete_retention; `pillarbox ctl user restore` brings it back", address);
     }
+    if (!verb_given(v, "from_aliases") && verb_form(v) != FORM_DATA && !verb_is_nested(v)) {
+        verb_memberships_advise(v, address);
+    }
     return OK;
 }
 
 VERB(user_remove) = {
     .name = "user remove",
     .help = "delete an account and all its mail, also what has not left yet; --erase: keep nothing of this address for "
-            "`user restore`",
+            "`user restore`; --from-aliases: also take it off its tenant's aliases and forwards",
     .params = params,
     .fields = fields,
     .missing = VERB_NO_USER,

@@ -32,7 +32,7 @@ static const char *kind_name(Pb__TraceEvent__Kind kind)
     static const char *const names[] = {"accepted",  "delivered",    "deferred",         "failed",  "expired",
                                         "held",      "released",     "retried",          "dropped", "bounced",
                                         "dsn",       "account-held", "account-released", "junk",    "forwarded",
-                                        "discarded", "refused"};
+                                        "discarded", "refused",      "skipped"};
     return (size_t)kind < sizeof(names) / sizeof(names[0]) ? names[kind] : "unknown";
 }
 

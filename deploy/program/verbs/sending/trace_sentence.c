@@ -105,6 +105,15 @@ static enum err place_write(const Pb__TraceEvent *event, struct buf *out)
     return buf_printf(out, event->folder[0] != '\0' ? " of %s." : ". The mailbox is that of %s.", event->account);
 }
 
+static enum err skipped_write(const Pb__TraceEvent *event, struct buf *out)
+{
+    TRY(message_write(event, out));
+    if (event->account[0] == '\0') {
+        return buf_append_str(out, "has passed over a target of the alias, since that user was removed.");
+    }
+    return buf_printf(out, "has passed over the target %s, since that user was removed or is unknown.", event->account);
+}
+
 static enum err reply_write(const Pb__QueueReply *reply, struct buf *out)
 {
     const char *meaning = NULL;
@@ -128,6 +137,9 @@ enum err verb_trace_sentence(const void *of, struct buf *out)
     const Pb__TraceEvent *event = of;
     if (event->kind == EVENT(ACCOUNT_RELEASED)) {
         return buf_printf(out, "%s may send mail to other servers again.", queue_scope_responsible(event));
+    }
+    if (event->kind == EVENT(SKIPPED)) {
+        return skipped_write(event, out);
     }
     if (event->kind == EVENT(ACCOUNT_HELD)) {
         TRY(buf_printf(out, "All mail from %s to other servers is on hold.", queue_scope_responsible(event)));

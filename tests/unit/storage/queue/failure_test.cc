@@ -55,12 +55,21 @@ class GivingUp : public QueueRig
     /* An OpDeliver for Alice and one more. flags 0: it has no origin, as from an older frontend. */
     void deliver(const Local &other, uint32_t flags, Pb__Failure *failure = nullptr)
     {
+        deliver_both({kAlice, "alice@here"}, other, flags, failure);
+    }
+
+    static Local member(uint64_t account, uint32_t shard = 0)
+    {
+        return {account, "all@here", shard, 0, "", 0, false, false, true};
+    }
+
+    void deliver_both(const Local &first, const Local &other, uint32_t flags, Pb__Failure *failure = nullptr)
+    {
         Parts parts;
         Pb__OpSend lists = PB__OP_SEND__INIT;
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
         uint32_t wait[] = {0, 1};
-        const Local alice = {kAlice, "alice@here"};
-        add_local(parts, &lists, alice);
+        add_local(parts, &lists, first);
         add_local(parts, &lists, other);
         lists.recipients[lists.n_recipients - 1]->failure = failure;
         op.recipients = lists.recipients;
@@ -291,6 +300,48 @@ TEST_F(GivingUp, a_refused_copy_beside_one_that_is_stored_is_told_at_once)
     EXPECT_EQ("ready failed 5.4.6 to 12: b@here", clear());
     EXPECT_EQ(OK, send({{forward(kAlice, kUnproven)}, {{kStuffed, "s@here"}}}));
     EXPECT_EQ("ready a@x, waiting failed 5.2.2 to 31: s@here", clear());
+}
+
+TEST_F(GivingUp, a_removed_member_of_an_alias_is_passed_over_in_any_shard)
+{
+    one.level = two.level = LEVEL_REMOVED_TARGETS;
+    deliver_both(member(kAlice), member(kNobody), kUnproven);
+    deliver_both(member(kAlice), member(kNobody, 2), kUnproven);
+    end_handoff();
+    deliver_both(member(kNobody), member(kCarol, 2), kProven);
+    end_handoff();
+    EXPECT_EQ(OK, send({{TestMail{kAlice}}, {member(kBob), member(kNobody)}}));
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, a_removed_member_of_scheduled_mail_is_passed_over_while_another_waits)
+{
+    TestMail later{kCarol};
+    one.level = two.level = LEVEL_REMOVED_TARGETS;
+    later.release_ms = two.now_ms + 1000;
+    at = &two;
+    EXPECT_EQ(OK, send({{later}, {member(kCarol), member(kNobody, 1)}}));
+    EXPECT_EQ(OK, follow_handoff());
+    EXPECT_EQ(&one, at);
+    EXPECT_EQ("", queue());
+}
+
+TEST_F(GivingUp, the_last_member_of_an_alias_fails_as_any_recipient)
+{
+    one.level = two.level = LEVEL_REMOVED_TARGETS;
+    deliver_both(member(kNobody), member(kNobody, 2), kUnproven);
+    EXPECT_EQ("", queue());
+    end_handoff();
+    EXPECT_EQ("held all@here", clear());
+    deliver(member(kNobody), kProven);
+    EXPECT_EQ("ready failed 5.1.1 all@here", clear()) << "Alice was named by herself, and is no member";
+}
+
+TEST_F(GivingUp, no_member_is_passed_over_below_its_level)
+{
+    one.level = two.level = LEVEL_REMOVED_TARGETS - 1;
+    deliver_both(member(kAlice), member(kNobody), kUnproven);
+    EXPECT_EQ("held all@here", clear());
 }
 
 TEST_F(GivingUp, spam_ends_in_the_trace_and_a_notice_causes_no_other)

@@ -57,6 +57,7 @@ struct Local {
     uint64_t flags = 0;
     bool notice = false;
     bool expendable = false;
+    bool member = false;
 };
 
 struct Send {
@@ -193,6 +194,7 @@ inline void add_local(Parts &parts, Pb__OpSend *op, const Local &l)
     r->flags = l.flags;
     r->notice = l.notice;
     r->expendable = l.expendable;
+    r->member = l.member;
 }
 
 inline std::string send_op(const Send &s, const std::string &raw, const std::string &record)

@@ -1,0 +1,28 @@
+/* An alias passes over a target whose user was removed, if another of its targets gets the message. That is traced, and
+ * nobody is notified (deploy/docs/NOTICES.md).
+ *
+ * The frontend names the targets that were gone at RCPT. An account may also go later, while its copy waits in a
+ * handoff. The recipients of one alias have the same address, and Recipient.alias_served tells each shard what the
+ * shards before it know. A member without that mark fails as any recipient does, so one of them always answers for the
+ * alias. */
+#ifndef STORAGE_APPLY_ALIAS_MEMBERS_H
+#define STORAGE_APPLY_ALIAS_MEMBERS_H
+
+#include "storage/apply/delivery.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Marks the request's recipients. It is called when the copies are stored, and before the handoffs are made. */
+void alias_members_mark(const struct op_context *ox, const struct delivery *d);
+/* Marks the removed members whose alias has a member that was not refused. errs: an `enum err` for each recipient. */
+void alias_members_mark_removed(const Pb__OpDeliver *req, const uint32_t *errs);
+/* Whether a recipient that was refused so is passed over. */
+bool alias_member_is_skipped(const Pb__Recipient *r, uint32_t err);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_ALIAS_MEMBERS_H */
