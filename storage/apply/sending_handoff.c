@@ -18,6 +18,9 @@ static Pb__OpSend request_for(const struct op_context *ox, const struct sending 
     op.message_id = s->delivery.mail.message_id;
     op.handoff = true;
     op.outcomes = delivery_has_outcomes(ox, &s->local);
+    if (s->release_ms != 0 && ox->head.level >= LEVEL_HANDOFF_LIST) {
+        op.accepted_ms = ox->head.entry_ms;
+    }
     op.wait_until_ms = s->req->wait_until_ms;
     if (op.wait_until_ms == 0) {
         op.wait_until_ms = u64_max(ox->head.entry_ms, s->release_ms) + HANDOFF_ROOM_WAIT_MS;

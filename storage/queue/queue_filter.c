@@ -8,6 +8,13 @@ bool queue_filter_address(struct arena *arena, const char *wanted, const char *a
     return mail_address_same(arena, slice_str(wanted), slice_str(address));
 }
 
+bool queue_filter_domain(struct arena *arena, const char *domain, const char *address)
+{
+    char *ascii;
+    return mail_address_to_ascii(arena, slice_str(address), &ascii) == OK &&
+           slice_ieq_str(slice_str(domain), mail_address_domain(ascii));
+}
+
 const char *queue_filter_sender(const Pb__QueueMessage *message)
 {
     return message->sender[0] != '\0' ? message->sender : message->reverse_path;

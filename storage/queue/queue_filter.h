@@ -11,6 +11,8 @@ extern "C" {
 #endif
 
 bool queue_filter_address(struct arena *arena, const char *wanted, const char *address);
+/* Whether the address is in the domain. */
+bool queue_filter_domain(struct arena *arena, const char *domain, const char *address);
 /* from: an address, or a domain as it is stored. */
 bool queue_filter_from(struct arena *arena, const char *from, const char *address);
 /* The filter's `id` and `from`. */

@@ -145,6 +145,11 @@ class World:
         for to in recipients:
             eventually(lambda: len(self.get(f"/trace?from={user}&to={to}")["items"]) > 1, f"an attempt for {to}")
 
+    def send_tomorrow(self, user: str, to: str) -> None:
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.net", timeout=60) as client:
+            client.login(user, PASSWORD)
+            client.sendmail(user, [to], letter(user, to, "Later", 0), ["HOLDFOR=86400"])
+
     def received(self, address: str) -> str:
         """The first message that the other site got for this address."""
         return self.remote.wait_messages(1, to=address)[0].data.decode()

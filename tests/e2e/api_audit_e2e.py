@@ -15,6 +15,7 @@ from cluster_tls_e2e import TlsServer, make_certs
 from members_e2e import Node
 from queue_case import QueueCase, eventually, send
 from remote import Rule
+from sending import make_message, transact
 
 HASH = "$6$saltstring$svn8UoSVapNtMuq1ukKS4tPQd8iKwSMHWjl/O817G3uBnIFNjnQJuesI68u4OTLiBFdcbYEdFCoEOfaS35inz1"
 
@@ -225,6 +226,55 @@ class ApiServer(TlsServer):
 
     def identity(self, name, folder=None):
         return super().identity(name, folder) + ["--set", f"cluster.api_ca={self.certs}/api-ca.pem"] * name.startswith("node-")
+
+
+class LocalMail(Tenants):
+    settings = {**Tenants.settings, **case.NO_WARNINGS}
+
+    def test_mail_that_waits_for_our_own_mailboxes_is_listed_for_those_whom_it_concerns(self):
+        client, full, roomy = self.sender("planner@a.test"), self.fill(self.new_user("full@b.test")), self.new_user("roomy@b.test")
+        self.server.ctl("account", "move", roomy, "--to-shard", str(self.ask("user", "show", full)["shard"]))
+        self.b.put("/aliases/pair@b.test", {"targets": [full, roomy]})
+        self.assertRegex(transact(self.lmtp(), "x@far.test", [roomy], make_message()), "^250 2.0.0 stored, id")
+        self.assertRegex(transact(self.lmtp(), "x@far.test", ["pair@b.test"], make_message()), "^250 2.0.0 accepted, id .* waits for room")
+        for _ in range(2):
+            client.sendmail(client.user, [roomy], make_message(client.user), ["HOLDFOR=86400"])
+
+        def listed(who, query=""):
+            return sorted((p["state"], p["user"], *p["to"]) for p in who.items("/queue?limit=1" + query) if not p["domain"] and p["state"] != "notice")
+        later, waits = [("scheduled", client.user, roomy)] * 2, [("quota", "", "pair@b.test")]
+        self.assertEqual([listed(who) for who in (self.provider, self.a, self.b, self.a2)], [waits + later, later, waits, []])
+        self.assertEqual([listed(self.provider, query) for query in ("&state=quota", "&from=a.test", "&to=" + roomy, "&domain=a.test")], [waits, later, later, []])
+        counts = [[who.get("/queue/status")[state] for state in ("handoff", "scheduled", "quota")] for who in (self.provider, self.a, self.b)]
+        self.assertEqual(counts, [[0, 2, 1], [0, 2, 0], [0, 0, 1]])
+        self.assertIn("for our own mailboxes: 0 handoff, 2 scheduled, 1 quota\n", self.server.ctl("queue", "status").stdout)
+        item = self.a.items("/queue?state=scheduled")[0]
+        self.assertAlmostEqual(item["due"] - item["accepted"], 86400, delta=120)
+        self.assertIn("cannot be changed", self.fails(1, "queue", "drop", item["id"]))
+        gauges = 'pillarbox_handoffs_waiting{state="scheduled"} 2\n', 'pillarbox_handoffs_waiting{state="quota"} 1\n'
+        eventually(lambda: all(line in self.server.get("/metrics")[1] for line in gauges), "the gauges")
+        self.server.ctl("user", "quota", full, "0")
+        eventually(lambda: listed(self.b) == [], "the delivery")
+
+    def test_a_removal_takes_the_user_off_its_own_tenants_aliases_only(self):
+        gone, stays = self.new_user("gone@a.test"), self.new_user("stays@a.test")
+        own = self.new_user("gone+own@a.test")
+        self.order("a", "mirror.test")
+        self.server.ctl("domain", "alias", "mirror.test", "a.test")
+        before = {"all@a2.test": ["Gone@a.test", "gone+news@a.test", "gone@mirror.test", own, stays], "second@a.test": [gone],
+                  "outer@a.test": ["second@a.test", stays], stays: [gone], "theirs@b.test": [gone, stays]}
+        for alias, targets in before.items():
+            self.server.ctl("alias", "add", "--forward", alias, *targets)
+        hint = self.server.ctl("user", "remove", gone).stderr
+        self.assertEqual([alias for alias in before if alias in hint], ["all@a2.test", "second@a.test", stays])
+        self.incoming("x@far.test", ["theirs@b.test"], "passed")
+        self.assertEqual([[e["account"] for e in who.items("/trace?subject=theirs@b.test") if e["event"] == "skipped"] for who in (self.provider, self.b)], [[gone], []])
+        self.operator.delete(f"/users/{gone}?from_aliases=true")
+        after = {row["alias"]: row["targets"] for row in self.ask("alias", "list") if row["alias"] in before}
+        self.assertEqual(after, {"all@a2.test": [own, stays], "outer@a.test": [stays], "theirs@b.test": [gone, stays]})
+        self.a.delete("/users/outer@a.test?from_aliases=true", want=404)
+        self.a.delete(f"/users/{own}?from_aliases=true")
+        self.assertEqual(self.a.get("/aliases/all@a2.test")["targets"], [stays])
 
 
 class ApiCa(unittest.TestCase):

@@ -291,6 +291,17 @@ tests:
       - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxMailUndeliverable"}', value: 1}], expr: *firing}
       - {eval_time: 4m, exp_samples: [], expr: *firing}
 
+  - name: a handoff is stuck, beside copies that wait for quota all the time
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_handoffs_oldest_seconds{job="pillarbox", instance="a", state="handoff"}', values: 0+60x10 0x3}
+      - {series: 'pillarbox_handoffs_oldest_seconds{job="pillarbox", instance="b", state="handoff"}', values: 0+60x10 0x3}
+      - {series: 'pillarbox_handoffs_oldest_seconds{job="pillarbox", instance="a", state="quota"}', values: 7200+60x14}
+    promql_expr_test:
+      - {eval_time: 5m, exp_samples: [], expr: *firing}
+      - {eval_time: 8m, exp_samples: [{labels: '{alertname="PillarboxHandoffsStuck"}', value: 1}], expr: *firing}
+      - {eval_time: 12m, exp_samples: [], expr: *firing}
+
   - name: mail is given up for the first time, and later again
     interval: 1m
     input_series:

@@ -1,4 +1,4 @@
-// The queue of outgoing mail: by destination and reason, held accounts, and with ?domain= or ?from= single messages.
+// The queue of outgoing mail: by destination and reason, held accounts, and with ?domain=, ?from= or ?state= single messages.
 import { button, toast } from '../lib/actions.js';
 import { api, withQuery } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
@@ -18,6 +18,13 @@ const REASONS_MAX = 3;
 /** @type {Record<string, [import('../lib/ui.js').Tone, string]>} */
 const STATES = {
   ready: ['info', 'Ready'], sending: ['info', 'Sending'], waiting: ['warn', 'Waiting'], held: ['bad', 'Held'], notice: ['plain', 'Bouncing'],
+  handoff: ['warn', 'Not stored yet'], scheduled: ['info', 'Scheduled'], quota: ['warn', 'Mailbox full'],
+};
+/** @type {Record<string, string>} the states of mail for our own mailboxes, which nobody can change */
+const LOCAL_STATES = {
+  handoff: 'Mail that the recipient’s storage has not taken yet',
+  scheduled: 'Mail that its sender has scheduled for later',
+  quota: 'Mail that waits for room in a full mailbox',
 };
 
 /** @param {string} state */
@@ -75,7 +82,7 @@ function reasons({ reasons: all }) {
 /** @param {Destination[]} destinations @param {() => unknown} reload */
 function destinationsCard(destinations, reload) {
   const groups = groupsOf(destinations);
-  if (groups.length === 0) return card({}, empty('check', 'The queue is empty', 'All outgoing mail has left.'));
+  if (groups.length === 0) return card({}, empty('check', 'No mail waits for other servers', 'All outgoing mail has left.'));
   /** Mail for our own users has no destination, and no filter selects it. @param {Group} g */
   const name = (g) => (g.domain ? h('a', { href: withQuery('#/queue', { domain: g.domain }) }, text(g.domain)) : 'Our own users');
   return card({ title: 'By destination', lead: destinations.length >= 100 && 'The largest ones.' }, table([
@@ -109,6 +116,23 @@ function heldCard(accounts, reload) {
   ], accounts));
 }
 
+/** @param {any} q the queue's status */
+function localCard(q) {
+  const states = Object.keys(LOCAL_STATES).filter((state) => q[state] > 0);
+  return states.length > 0 && card({ title: 'For our own mailboxes', lead: 'It is accepted, and is delivered by itself.' }, table([
+    { title: 'Mail', cell: (state) => h('a', { href: withQuery('#/queue', { state }) }, LOCAL_STATES[state]) },
+    { title: 'Recipients', kind: 'number', cell: (state) => number(q[state]) },
+    { title: 'State', cell: stateBadge },
+    { title: 'Due since', cell: (state) => (state === 'handoff' ? when(q.oldest_handoff) : '–') },
+  ], states));
+}
+
+/** @param {{shard: number}[]} missing empty for a customer */
+function incompleteNotice(missing) {
+  const which = missing.length > 0 ? `Shards without a leader: ${missing.map((m) => m.shard).join(', ')}.` : 'A part of the storage does not answer.';
+  return notice('warn', `${which} Mail that waits there is not shown.`);
+}
+
 /** @param {number} time */
 function age(time) {
   const [figure, unit] = duration(Math.max(Date.now() / 1000 - time, 1)).split(' ');
@@ -119,6 +143,7 @@ function overview() {
   const body = live(async () => {
     const q = await api.get('/queue/status');
     return [
+      q.incomplete && incompleteNotice(q.missing_shards),
       q.stopped_shards.length > 0 && notice('warn', `The queue is stopped in ${count(q.stopped_shards.length, 'shard')}: `, text(q.stopped_shards[0].reason),
         '. No mail leaves them until an operator starts it.'),
       stats([
@@ -128,6 +153,7 @@ function overview() {
         { label: 'Oldest', value: q.oldest ? age(q.oldest) : '–', note: 'Time in the queue' },
       ]),
       heldCard(q.held_accounts, body.reload),
+      localCard(q),
       destinationsCard(q.destinations, body.reload),
     ];
   }, { every: REFRESH_S });
@@ -139,12 +165,13 @@ function overview() {
   return page({ title: 'Queue', lead: 'Mail that has not left yet, counted by its recipients.', actions: hold }, body);
 }
 
-/** @param {'domain' | 'from'} by @param {string} name */
+/** @param {'domain' | 'from' | 'state'} by @param {string} name */
 function messages(by, name) {
   /** @param {any} m */
   function why(m) {
     const reason = m.held || m.reply;
-    return h('div', { class: 'reasons' }, reason ? text(reason) : 'Not tried yet', m.state === 'waiting' && m.due && h('p', {}, 'Next attempt ', when(m.due)));
+    return h('div', { class: 'reasons' }, reason ? text(reason) : 'Not tried yet', m.state === 'waiting' && m.due && h('p', {}, 'Next attempt ', when(m.due)),
+      m.state === 'scheduled' && h('p', {}, 'Due ', when(m.due)));
   }
   /** @type {import('../lib/live.js').Live} */
   const list = pagedTable({
@@ -162,11 +189,12 @@ function messages(by, name) {
         actions(state, { filter: { id, domain }, what: `message ${id} for ${domain}`, reload: list.reload }) },
     ],
   });
-  return page({ title: [by === 'domain' ? 'Mail for ' : 'Mail from ', text(name)], back: { href: '#/queue', label: 'Queue' } }, card({}, list));
+  const title = by === 'state' ? LOCAL_STATES[name] ?? 'Queued mail' : [by === 'domain' ? 'Mail for ' : 'Mail from ', text(name)];
+  return page({ title, back: { href: '#/queue', label: 'Queue' } }, card({}, list));
 }
 
 /** @param {import('../screens.js').View} view */
 export default async function ({ query }) {
-  const by = /** @type {const} */ (['domain', 'from']).find((name) => query.get(name));
+  const by = /** @type {const} */ (['domain', 'from', 'state']).find((name) => query.get(name));
   return by ? messages(by, query.get(by) ?? '') : overview();
 }

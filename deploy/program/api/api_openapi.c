@@ -217,6 +217,11 @@ static json_t *result_schema(json_t *schemas, const struct api_route *r)
     if (def->rows != NULL && def->fields == NULL) {
         json_object_set_new(schema, "required", json_pack("[s, s]", "items", "next"));
     }
+    if ((def->traits & VERB_PARTIAL) != 0) {
+        api_schema_add(schema, "incomplete",
+                       json_pack("{s:s, s:s}", "type", "boolean", "description",
+                                 "only if a part of the storage did not answer, whose mail is left out"));
+    }
     if (def->rows == NULL && def->fields == NULL) {
         api_schema_add(schema, "notes", texts_schema("what was done, in words; only for providers and operators"));
     }

@@ -258,6 +258,9 @@ static enum err success_write(const struct api_result *r, const struct api_route
         return buf_append_slice(&a->body, buf_slice(&r->text));
     }
     TRY(object_write(r, v, a));
+    if (v->incomplete) {
+        TRY(api_answer_add(a, "incomplete", slice_str("true")));
+    }
     if (!v->has_result && !verb_is_scoped(v)) {
         TRY(notes_add(a, "notes", &r->sentences));
     }

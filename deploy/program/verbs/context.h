@@ -69,6 +69,7 @@ struct verb {
     bool precondition_checked;
     char etag[VERB_ETAG_BYTES];   /* with its quotes; empty: none */
     char next[VERB_CURSOR_BYTES]; /* empty: the list is whole */
+    bool incomplete;              /* VERB_PARTIAL: the result lacks what some shard has */
     const char *code;             /* of the failure; NULL: that of its error */
 
     /* The last domain whose owner was looked up (access.c). */

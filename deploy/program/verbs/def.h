@@ -146,6 +146,7 @@ struct verb_error {
 enum {
     VERB_LONG = 1 << 0,     /* it may take long, so the API makes a job of it. Running it again finishes it */
     VERB_HARMLESS = 1 << 1, /* read-only and suspended callers may run it, although its method is not GET */
+    VERB_PARTIAL = 1 << 2,  /* the API gives its result also if a shard does not answer, and says so */
 };
 
 struct verb_def {

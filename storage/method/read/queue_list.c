@@ -2,6 +2,7 @@
  * for a filter that names an account also ERR_NOTFOUND and ERR_MOVED. */
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "storage/method/handoff_list.h"
 #include "storage/method/read.h"
 #include "storage/queue/hold.h"
 #include "storage/queue/parcel.h"
@@ -275,6 +276,9 @@ static enum err queue_list_run(struct read_context *rc, const ProtobufCMessage *
                      .arena = rc->arena};
     Pb__QueueDestination *destinations[DESTINATIONS_MAX];
     (void)attach;
+    if (req->handoffs) {
+        return handoff_list_page(rc, req, meta);
+    }
     if (req->limit != 0) {
         p.items_max = u32_min(req->limit, ITEMS_MAX);
     }

@@ -5,6 +5,7 @@
 #include "proto/base/mem.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/audit_collect.h"
+#include "storage/node/jobs/handoff_gauges.h"
 #include "storage/node/jobs/handoff_receipts.h"
 #include "storage/node/jobs/purge_due.h"
 #include "storage/node/jobs/retention.h"
@@ -24,6 +25,7 @@ struct housekeeper {
     struct audit_sent *audit;               /* by shard */
     struct handoff_receipts_walk *receipts; /* by shard */
     uint64_t purge_from_ms;                 /* monotonic */
+    uint64_t handoff_gauges_ms;             /* when they are due */
 };
 
 static enum err purge_one(struct housekeeper *h, struct shard_id shard)
@@ -49,6 +51,7 @@ static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
     do {
+        handoff_gauges_tick(&h->worker, &h->handoff_gauges_ms, &h->job.stopping);
         audit_collect_tick(&h->worker, h->audit, &h->job.stopping);
         purge_all(h);
         retention_tick(&h->worker, &h->job.stopping);

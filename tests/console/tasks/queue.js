@@ -24,6 +24,18 @@ export const long = {
     assert.deepEqual([(await states(world, 'domain=late.example')).length, await states(world, 'domain=later.example')], [1, []]);
   },
 
+  async providerSeesMailThatWaitsForOurOwnMailboxes(tab, world) {
+    await world.customer('planned', ['office', 'desk']);
+    await world.send_tomorrow('office@planned.example', 'desk@planned.example');
+    await tab.go(await world.link('provider'));
+    await tab.press('Queue');
+    await tab.sees('For our own mailboxes');
+    await tab.check('queue-local');
+    await tab.press('Mail that its sender has scheduled for later');
+    await tab.sees('desk@planned.example');
+    await tab.sees('its sender has asked for later delivery');
+  },
+
   async providerStopsAStolenAccount(tab, world) {
     const user = 'office@stolen.example';
     await world.customer('stolen', ['office']);

@@ -253,6 +253,14 @@ groups:
           summary: Mail has failed with nobody to tell, and is held for 30 days
           description: '`pillarbox ctl queue list --site "undeliverable mail"` shows it. Release or drop it.'
 
+      - alert: PillarboxHandoffsStuck
+        expr: max without (instance, state) (pillarbox_handoffs_oldest_seconds{state="handoff"}) > 300
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Accepted mail has waited for its recipient's shard for {{ $value | humanizeDuration }}"
+          description: "`pillarbox ctl queue list --state handoff` names the shard, and `pillarbox ctl cluster status` what it lacks."
+
       # The series begins with the first such mail, which increase() does not see.
       - alert: PillarboxMailGivenUp
         expr: |

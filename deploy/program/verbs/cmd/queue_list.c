@@ -40,11 +40,13 @@ static enum err queue_list_run(struct verb *v)
 
 VERB(queue_list) = {
     .name = "queue list",
-    .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice",
+    .help = "list the mail that has not left yet, and why; states: ready, waiting, sending, held, notice; and what "
+            "waits for our own mailboxes: handoff, scheduled, quota",
     .params = params,
     .rows = verb_queue_item_cells,
     .forms = FORM_TABLE | FORM_JSON,
     .run = queue_list_run,
     .route = "GET /v1/queue",
     .role = ROLE_DOMAIN,
+    .traits = VERB_PARTIAL,
 };

@@ -34,6 +34,19 @@ static void message_say(struct verb *v, const Pb__QueueItem *item)
     verb_say(v, NAME "%u bytes", "size", item->size);
 }
 
+static void handoff_say(struct verb *v, const Pb__QueueItem *item)
+{
+    char reply[VERB_QUEUE_REPLY_BYTES];
+    text_say(v, "state", verb_queue_state_name(item->state));
+    text_say(v, "reason", verb_queue_why(item, reply));
+    if (item->due_ms != 0) {
+        time_say(v, "due", item->due_ms);
+    }
+    if (item->expires_ms != 0) {
+        time_say(v, "expires", item->expires_ms);
+    }
+}
+
 static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_before)
 {
     char reply[VERB_QUEUE_REPLY_BYTES];
@@ -43,6 +56,10 @@ static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_befor
     message_say(v, item);
     for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
         text_say(v, "to", item->parcel->rcpts[i]->address);
+    }
+    if (item->state >= PB__QUEUE_ITEM__STATE__HANDOFF) {
+        handoff_say(v, item);
+        return;
     }
     if (item->parcel->site == queue_site_of(slice_str(QUEUE_SITE_LOCAL_NAME))) {
         text_say(v, "site", QUEUE_SITE_LOCAL_NAME);

@@ -26,6 +26,11 @@ static const struct verb_cell stopped_cells[] = {
     {NULL},
 };
 
+static const struct verb_cell missing_cells[] = {
+    {"shard", CELL_NUMBER, "its number"},
+    {NULL},
+};
+
 static const struct verb_cell destination_cells[] = {
     {"domain", CELL_TEXT, "of the recipients; empty for notices about our own users"},
     {"state", CELL_TEXT, "ready, waiting, sending, held or notice"},
@@ -44,7 +49,13 @@ static const struct verb_cell fields[] = {
     {"sending", CELL_NUMBER, "those that a relay is trying"},
     {"held", CELL_NUMBER, "those that are held"},
     {"notice", CELL_NUMBER, "those whose sender is still to get a DSN"},
-    {"oldest", CELL_TIME_MS, "when the oldest message was accepted"},
+    {"oldest", CELL_TIME_MS, "when the oldest message of these five states was accepted"},
+    {"handoff", CELL_NUMBER, "recipients that are due, and whose shard has not taken their copy yet"},
+    {"scheduled", CELL_NUMBER, "our own users whose copy waits for the time that its sender has chosen"},
+    {"quota", CELL_NUMBER, "those whose copy waits for room in their mailbox"},
+    {"oldest_handoff", CELL_TIME_MS, "since when the oldest in the state handoff is due", .only = FORM_JSON},
+    {"missing_shards", CELL_LIST, "those that did not answer, and whose mail is not counted; none for a customer",
+     missing_cells, .only = FORM_JSON},
     {NULL},
 };
 
@@ -60,7 +71,7 @@ struct survey {
     Pb__QueueFilter filter;
     struct destination *destinations; /* DESTINATIONS_KEPT; those without recipients are free */
     struct verb_queue_counts counts;
-    uint32_t shards;
+    struct verb_queue_read read;
     char (*stopped)[QUEUE_REPLY_BYTES_MAX + 1]; /* the reason, by shard */
 };
 
@@ -134,7 +145,11 @@ static enum err survey_shard(struct verb *v, struct shard_id shard, void *user)
     req.count_only = true;
     req.destinations = (verb_form(v) & FORMS_TEXT) == 0;
     TRY(verb_queue_holds(v, shard, survey_page, s));
-    return verb_queue_pages(v, shard, &req, survey_counts, s);
+    TRY(verb_queue_pages(v, shard, &req, survey_counts, s));
+    if (!s->read.handoffs) {
+        return OK;
+    }
+    return verb_queue_handoffs(v, shard, &req, survey_counts, s);
 }
 
 static int destinations_compare(const void *a, const void *b)
@@ -160,19 +175,41 @@ static void destinations_give(struct verb *v, const struct survey *s)
     }
 }
 
+/* While a node runs an older version, handoffs are not counted. */
+static void handoffs_give(struct verb *v, const struct survey *s)
+{
+    for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__HANDOFF; state < VERB_QUEUE_STATES; state++) {
+        VERB_FIELDS(v,
+                    {verb_queue_state_name(state), .number = s->counts.recipients[state], .none = !s->read.handoffs});
+    }
+    VERB_FIELDS(v, {"oldest_handoff", .number = s->counts.oldest_due_ms});
+}
+
+static void missing_give(struct verb *v, const struct survey *s)
+{
+    verb_list(v, "missing_shards");
+    for (uint32_t shard = 1; shard <= s->read.shards && !verb_is_scoped(v); shard++) {
+        if (s->read.missing[shard]) {
+            VERB_ROW(v, {"shard", .number = shard});
+        }
+    }
+}
+
 static void summary_give(struct verb *v, const struct survey *s)
 {
     verb_list(v, "stopped_shards");
-    for (uint32_t shard = 1; shard <= s->shards; shard++) {
+    for (uint32_t shard = 1; shard <= s->read.shards; shard++) {
         if (s->stopped[shard][0] != '\0') {
             VERB_ROW(v, {"shard", .number = shard}, {"reason", .text = s->stopped[shard]});
         }
     }
     destinations_give(v, s);
-    for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state < VERB_QUEUE_STATES; state++) {
+    for (Pb__QueueItem__State state = PB__QUEUE_ITEM__STATE__READY; state <= PB__QUEUE_ITEM__STATE__NOTICE; state++) {
         VERB_FIELDS(v, {verb_queue_state_name(state), .number = s->counts.recipients[state]});
     }
     VERB_FIELDS(v, {"oldest", .number = s->counts.oldest_ms});
+    handoffs_give(v, s);
+    missing_give(v, s);
     verb_end(v);
 }
 
@@ -180,8 +217,8 @@ static void summary_give(struct verb *v, const struct survey *s)
 static void stopped_say(struct verb *v, const struct survey *s)
 {
     uint32_t first = 1;
-    for (uint32_t last = 1; last <= s->shards; last++) {
-        if (last < s->shards && strcmp(s->stopped[last], s->stopped[last + 1]) == 0) {
+    for (uint32_t last = 1; last <= s->read.shards; last++) {
+        if (last < s->read.shards && strcmp(s->stopped[last], s->stopped[last + 1]) == 0) {
             continue;
         }
         if (s->stopped[last][0] != '\0') {
@@ -206,24 +243,41 @@ static void counts_say(struct verb *v, const struct verb_queue_counts *counts)
     }
 }
 
+static void handoffs_say(struct verb *v, const struct verb_queue_counts *counts)
+{
+    const uint64_t due = counts->recipients[PB__QUEUE_ITEM__STATE__HANDOFF];
+    const uint64_t scheduled = counts->recipients[PB__QUEUE_ITEM__STATE__SCHEDULED];
+    const uint64_t quota = counts->recipients[PB__QUEUE_ITEM__STATE__QUOTA];
+    char time[32];
+    if (due + scheduled + quota > 0) {
+        verb_say(v, "for our own mailboxes: %" PRIu64 " handoff, %" PRIu64 " scheduled, %" PRIu64 " quota", due,
+                 scheduled, quota);
+    }
+    if (counts->oldest_due_ms != 0) {
+        verb_say(v, "handoffs are due since %s", verb_queue_time(counts->oldest_due_ms, time));
+    }
+}
+
 static enum err queue_status_run(struct verb *v)
 {
-    struct survey s = {.filter = PB__QUEUE_FILTER__INIT};
+    struct survey s = {.filter = PB__QUEUE_FILTER__INIT, .read = {.visit = survey_shard, .user = &s}};
     TRY(verb_queue_scope(v, &s.filter.scope));
-    TRY(verb_shards(v, &s.shards));
-    s.stopped = arena_calloc(&v->arena, (size_t)s.shards + 1, sizeof(s.stopped[0]));
+    TRY(verb_queue_read_begin(v, &s.read));
+    s.stopped = arena_calloc(&v->arena, (size_t)s.read.shards + 1, sizeof(s.stopped[0]));
     s.destinations = arena_calloc(&v->arena, DESTINATIONS_KEPT, sizeof(*s.destinations));
     if (s.stopped == NULL || s.destinations == NULL) {
         return ERR_NOMEM;
     }
     verb_list(v, "held_accounts");
-    enum err e = verb_queue_shards(v, survey_shard, &s);
+    enum err e = verb_queue_shards(v, verb_queue_read_shard, &s.read);
     summary_give(v, &s);
     if (verb_form(v) == FORM_LINES) {
         stopped_say(v, &s);
         counts_say(v, &s.counts);
+        handoffs_say(v, &s.counts);
     }
-    return e;
+    TRY(e);
+    return verb_queue_read_end(v, &s.read);
 }
 
 VERB(queue_status) = {
@@ -234,4 +288,5 @@ VERB(queue_status) = {
     .run = queue_status_run,
     .route = "GET /v1/queue/status",
     .role = ROLE_DOMAIN,
+    .traits = VERB_PARTIAL,
 };

@@ -8,33 +8,6 @@
 
 #define CURSOR_BYTES_MAX 512
 
-/* A call also stays unanswered when only its shard has no leader. The node gives its map without one. */
-static bool node_is_gone(struct verb *v)
-{
-    const Pb__ReadMapResult *map;
-    return v->unanswered && verb_map(v, &map) != OK;
-}
-
-enum err verb_queue_shards(struct verb *v, verb_shard_visit visit, void *user)
-{
-    uint32_t shards;
-    enum err first = OK;
-    TRY(verb_report(v, verb_shards(v, &shards), NULL));
-    for (struct shard_id shard = {1}; shard.v <= shards; shard.v++) {
-        char where[32];
-        snprintf(where, sizeof(where), "in shard %u", shard.v);
-        v->reported = OK; /* two shards may fail alike */
-        enum err e = verb_report(v, visit(v, shard, user), where);
-        if (first == OK) {
-            first = e;
-        }
-        if (e == ERR_UNSUPPORTED || (e != OK && (node_is_gone(v) || verb_flush(v) != OK))) {
-            break; /* the other shards would fare no better */
-        }
-    }
-    return verb_fail_quietly(v, first);
-}
-
 /* --- pages --- */
 
 struct pager {
@@ -89,6 +62,14 @@ enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueLi
     return pager_run(v, &(struct pager){call, &req->after, visit, user});
 }
 
+enum err verb_queue_handoffs(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req, verb_page_visit visit,
+                             void *user)
+{
+    TRY(verb_require(v, FEATURE_HANDOFF_LIST)); /* an older node would give its parcels */
+    req->handoffs = true;
+    return verb_queue_pages(v, shard, req, visit, user);
+}
+
 enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter, verb_page_visit visit,
                             void *user)
 {
@@ -116,12 +97,15 @@ void verb_queue_counts_add(struct verb_queue_counts *counts, const Pb__ReadQueue
 {
     for (size_t state = 1; state < r->n_recipients && state < VERB_QUEUE_STATES; state++) {
         counts->recipients[state] += r->recipients[state];
-        if (state != PB__QUEUE_ITEM__STATE__NOTICE) {
+        if (state < PB__QUEUE_ITEM__STATE__NOTICE) {
             counts->recipients[PB__QUEUE_ITEM__STATE__ANY] += r->recipients[state];
         }
     }
     if (r->oldest_ms != UINT64_MAX && (counts->oldest_ms == 0 || r->oldest_ms < counts->oldest_ms)) {
         counts->oldest_ms = r->oldest_ms;
+    }
+    if (r->oldest_due_ms != 0 && (counts->oldest_due_ms == 0 || r->oldest_due_ms < counts->oldest_due_ms)) {
+        counts->oldest_due_ms = r->oldest_due_ms;
     }
 }
 

@@ -6,7 +6,7 @@
 #include "deploy/program/verbs/verb.h"
 #include "proto/schema/queue_admin.pb-c.h"
 
-#define VERB_QUEUE_STATES (PB__QUEUE_ITEM__STATE__NOTICE + 1)
+#define VERB_QUEUE_STATES (PB__QUEUE_ITEM__STATE__QUOTA + 1)
 #define VERB_QUEUE_NO_MESSAGE "no such mail is in the queue (`pillarbox ctl trace ID` says what became of it)"
 
 /* --- parameters (queue_filter.c) --- */
@@ -27,7 +27,7 @@ verb_queue_check verb_queue_id_check, verb_queue_from_check, verb_queue_to_check
     {"site", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "the site's name or number", \
      .check = verb_queue_site_check}, \
     {"state", PARAM_CHOICE, PARAM_OPTION, "the parcel's state", .label = "STATE", \
-     .choices = "ready|waiting|sending|held|notice", .check = verb_queue_state_check}, \
+     .choices = "ready|waiting|sending|held|notice|handoff|scheduled|quota", .check = verb_queue_state_check}, \
     {"older", PARAM_TIME, PARAM_OPTION, "accepted at least this long ago", .label = "AGE"}, \
     {"accepted_before", PARAM_TIME, PARAM_OPTION, "accepted before this time", .label = "TIME"}
 #define VERB_QUEUE_REASON_PARAM \
@@ -50,26 +50,47 @@ const char *verb_queue_state_name(Pb__QueueItem__State state);
 /* In the arena; NULL for a caller without one. */
 MUST_CHECK enum err verb_queue_scope(struct verb *v, Pb__QueueScope **out);
 
-/* --- walks (queue.c) --- */
+/* --- all shards (queue_shards.c) --- */
 
 /* Visits each shard of accounts, also after one has failed. Reports each failure, and returns the first. */
 typedef enum err (*verb_shard_visit)(struct verb *v, struct shard_id shard, void *user);
 MUST_CHECK enum err verb_queue_shards(struct verb *v, verb_shard_visit visit, void *user);
+
+/* A read that does without the shards that have no leader, and names them. */
+struct verb_queue_read {
+    verb_shard_visit visit; /* the caller sets these two */
+    void *user;
+    uint32_t shards;
+    bool *missing; /* by shard; in the arena */
+    uint32_t n_missing;
+    bool handoffs; /* the cluster can list them */
+};
+/* Waits some seconds if a shard may be electing its leader. */
+MUST_CHECK enum err verb_queue_read_begin(struct verb *v, struct verb_queue_read *r);
+/* A verb_shard_visit, which takes the struct. A shard that is missing is no error. */
+MUST_CHECK enum err verb_queue_read_shard(struct verb *v, struct shard_id shard, void *read);
+/* If a shard was missing, ctl fails. The API marks its result as incomplete, and fails only if all were. */
+MUST_CHECK enum err verb_queue_read_end(struct verb *v, const struct verb_queue_read *r);
+
+/* --- walks (queue.c) --- */
 
 /* `page` is the method's result: ReadQueueListResult, ReadQueueStatusResult and ReadTraceResult. */
 typedef enum err (*verb_page_visit)(struct verb *v, struct shard_id shard, const void *page, void *user);
 MUST_CHECK enum err verb_queue_parcels(struct verb *v, struct shard_id shard, Pb__QueueFilter *filter,
                                        verb_page_visit visit, void *user);
 MUST_CHECK enum err verb_queue_holds(struct verb *v, struct shard_id shard, verb_page_visit visit, void *user);
-/* These two set the request's `after`. A visit may change its other fields. */
+/* These three set the request's `after`. A visit may change its other fields. */
 MUST_CHECK enum err verb_queue_pages(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req,
                                      verb_page_visit visit, void *user);
+MUST_CHECK enum err verb_queue_handoffs(struct verb *v, struct shard_id shard, Pb__ReadQueueList *req,
+                                        verb_page_visit visit, void *user);
 MUST_CHECK enum err verb_queue_events(struct verb *v, struct shard_id shard, Pb__ReadTrace *req, verb_page_visit visit,
                                       void *user);
 
 struct verb_queue_counts {
-    uint64_t recipients[VERB_QUEUE_STATES]; /* by state; under ANY all that have still to leave, so without notices */
-    uint64_t oldest_ms;                     /* 0: there is nothing */
+    uint64_t recipients[VERB_QUEUE_STATES]; /* by state; under ANY those of parcels that have still to leave */
+    uint64_t oldest_ms;                     /* of the parcels; 0: there is none */
+    uint64_t oldest_due_ms;                 /* of the handoffs that are due, likewise */
 };
 void verb_queue_counts_add(struct verb_queue_counts *counts, const Pb__ReadQueueListResult *r);
 /* Adds the mail of an account, or with account 0 that of the shard. */
@@ -86,8 +107,8 @@ MUST_CHECK enum err verb_queue_stop_shard(struct verb *v, struct shard_id shard,
 
 extern const struct verb_cell verb_queue_item_cells[];
 
-/* Gives the parcels that the parameters select: by `say` or, if that is NULL, as rows. Those of the shards that answer
- * are given in any case. *out_n: how many. */
+/* Gives the parcels and handoffs that the parameters select: by `say` or, if that is NULL, as rows. Those of the shards
+ * that answer are given in any case. *out_n: how many. */
 typedef void (*verb_item_say)(struct verb *v, const Pb__QueueItem *item, size_t n_before);
 MUST_CHECK enum err verb_queue_items(struct verb *v, verb_item_say say, size_t *out_n);
 

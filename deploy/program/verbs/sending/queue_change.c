@@ -168,14 +168,43 @@ static void change_give(struct verb *v, const struct change *ch)
     }
 }
 
+static enum err handoffs_count_page(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    (void)v;
+    (void)shard;
+    *(size_t *)user += ((const Pb__ReadQueueListResult *)page)->n_items;
+    return OK;
+}
+
+/* `queue list` may show the message all the same. */
+static enum err change_fail_unfound(struct verb *v, const struct change *ch)
+{
+    Pb__QueueFilter filter = ch->filter;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    size_t handoffs = 0;
+    uint32_t shards;
+    req.filter = &filter;
+    TRY(verb_shards(v, &shards));
+    for (struct shard_id shard = {1}; shard.v <= shards && handoffs == 0; shard.v++) {
+        if (verb_queue_handoffs(v, shard, &req, handoffs_count_page, &handoffs) != OK) {
+            break; /* an older cluster lists none */
+        }
+    }
+    if (handoffs > 0) {
+        return verb_fail_on(v, ERR_LOCKED, "id", filter.id,
+                            "it waits for one of our own mailboxes, and cannot be changed");
+    }
+    return verb_missing(v, ERR_NOTFOUND, filter.id,
+                        verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
+}
+
 /* Says what is left to do. */
 static enum err change_advise(struct verb *v, const struct change *ch)
 {
     const bool wants_sending =
         ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
     if (verb_given(v, "id") && !ch->found) {
-        return verb_missing(v, ERR_NOTFOUND, ch->filter.id,
-                            verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
+        return change_fail_unfound(v, ch);
     }
     if (ch->met_held_account && verb_form(v) == FORM_DATA) {
         verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");
@@ -225,6 +254,9 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     TRY(verb_queue_filter(v, &ch.filter));
     if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
         return verb_refuse(v, "all", "say which mail: by an id or filters, or else by --all");
+    }
+    if (ch.filter.state >= PB__QUEUE_ITEM__STATE__HANDOFF) {
+        return verb_refuse(v, "state", "mail in this state is delivered by itself, and cannot be changed");
     }
     if (releases_accounts(&ch)) {
         released = verb_queue_release_accounts(v, ch.filter.from, &ch.accounts);

@@ -14,7 +14,8 @@
 
 const char *verb_queue_state_name(Pb__QueueItem__State state)
 {
-    static const char *const names[VERB_QUEUE_STATES] = {"unknown", "ready", "waiting", "sending", "held", "notice"};
+    static const char *const names[VERB_QUEUE_STATES] = {"unknown", "ready",   "waiting",   "sending", "held",
+                                                         "notice",  "handoff", "scheduled", "quota"};
     return names[(unsigned)state < VERB_QUEUE_STATES ? state : 0];
 }
 
@@ -70,7 +71,7 @@ enum err verb_queue_state_check(struct verb *v, const struct verb_param *p, cons
             return OK;
         }
     }
-    return verb_refuse(v, p->name, "--state takes ready, waiting, sending, held or notice");
+    return verb_refuse(v, p->name, "--state takes ready, waiting, sending, held, notice, handoff, scheduled or quota");
 }
 
 enum err verb_queue_reason_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)

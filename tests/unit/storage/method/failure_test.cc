@@ -570,6 +570,9 @@ class MethodFailure : public ::testing::Test
         list.filter = &filter;
         add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
         add(METHOD_QUEUE_STATUS, ask(&s, METHOD_QUEUE_STATUS, Pb__ReadQueueStatus(PB__READ_QUEUE_STATUS__INIT)));
+        list.filter = nullptr;
+        list.handoffs = true;
+        add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
         add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
         add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));

@@ -1,0 +1,17 @@
+/* What a handoff is waiting for, as `ctl queue list` and the metrics tell it. */
+#ifndef STORAGE_APPLY_HANDOFF_STATE_H
+#define STORAGE_APPLY_HANDOFF_STATE_H
+
+#include "proto/schema/queue_admin.pb-c.h"
+#include "storage/apply/housekeeping.h"
+
+/* from: the shard that holds it. */
+static inline Pb__QueueItem__State handoff_state(const struct handoff_due *due, struct shard_id from, uint64_t wall_ms)
+{
+    if (due->postponed && wall_ms < due->entry_ms) {
+        return PB__QUEUE_ITEM__STATE__SCHEDULED;
+    }
+    return handoff_due_waits(due, from) ? PB__QUEUE_ITEM__STATE__QUOTA : PB__QUEUE_ITEM__STATE__HANDOFF;
+}
+
+#endif /* STORAGE_APPLY_HANDOFF_STATE_H */

@@ -1,0 +1,20 @@
+/* Shows as metrics how many handoffs wait in the shards that this node leads, and for how long. It does not run on the
+ * thread that delivers them, since that one blocks while their target is down. */
+#ifndef STORAGE_NODE_JOBS_HANDOFF_GAUGES_H
+#define STORAGE_NODE_JOBS_HANDOFF_GAUGES_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Once a second, on the housekeeping thread. A count reads every handoff, so a long one is followed by a pause, until
+ * *io_due_ms (monotonic; 0 at first). Ends early when *stop (atomic) is set. */
+void handoff_gauges_tick(const struct worker *by, uint64_t *io_due_ms, const bool *stop);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_HANDOFF_GAUGES_H */
