@@ -89,7 +89,8 @@ function administratorsCard() {
     title: 'Add an administrator', submit: 'Add administrator', message: 'The administrator is added.', done: list.reload,
     save: (values) => api.create(path`/administrators/${values.text('address')}`, grantOf(values),
       'address', 'This mailbox has a role already. To give it another, remove that first.'),
-  }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }), grantFields(['domain', 'tenant', 'provider', 'operator'], ['provider', 'operator']));
+  }, addressField('address', 'Mailbox', { hint: 'An existing user, who signs in with the usual password.' }),
+  grantFields(['domain', 'tenant', 'provider', 'operator'], ['provider', 'operator']));
   /** @param {string} address */
   const remove = (address) => formDialog({
     title: ['Take the rights of ', text(address), ' away?'], submit: 'Take away', message: 'The rights are taken away.', done: list.reload, danger: true,
