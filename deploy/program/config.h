@@ -273,6 +273,7 @@ struct config {
     uint64_t dns_timeout_ms;
     const char *dns_trust_ad;
     bool dns_smarthosts_by_system;
+    uint64_t dns_proof_interval_ms;
     /* not keys */
     struct arena arena;
 };

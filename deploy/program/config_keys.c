@@ -557,6 +557,9 @@ const struct config_key config_keys[] = {
     BOOL("dns.smarthosts_by_system", dns_smarthosts_by_system, "false",
          "Whether names of smarthosts are asked of the resolvers of /etc/resolv.conf even if dns.servers is set. In "
          "Kubernetes only those know the names of services."),
+    MS("dns.proof_interval", dns_proof_interval_ms, "5 s", 100, DAY,
+       "How often a storage node looks for the proof of a new pending domain. The pause grows with the domain's age, "
+       "up to 128 times this."),
 };
 
 const size_t config_keys_n = sizeof(config_keys) / sizeof(config_keys[0]);

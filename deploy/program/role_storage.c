@@ -7,6 +7,7 @@
 #include "deploy/program/cluster_join.h"
 #include "deploy/program/join/join.h"
 #include "deploy/program/open_ports.h"
+#include "deploy/program/proof_watch.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/notify.h"
@@ -176,11 +177,14 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
     __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
+    TRY(proof_watch_start(c, n, &s->proof_watch));
     return scale_watch_start(c, n, &s->scale_watch);
 }
 
 static void storage_node_stop(struct storage *s)
 {
+    proof_watch_stop(s->proof_watch);
+    s->proof_watch = NULL;
     scale_watch_stop(s->scale_watch);
     s->scale_watch = NULL;
     if (s->node != NULL) {

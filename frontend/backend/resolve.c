@@ -38,7 +38,8 @@ static enum err resolve_query(struct backend *b, const struct question *q, enum 
     }
     const Pb__ReadResolveResult *r = (const Pb__ReadResolveResult *)(const void *)reply.message;
     bool local = r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL;
-    if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait) { /* the first domain counts at once */
+    /* The first domain counts at once, and so do the proof of a pending one and its yielding. */
+    if (reply.raw.meta.n <= REPLY_BYTES_MAX && !r->refusals_wait && !r->pending) {
         uint64_t until_ms = as_of_ms + (local ? BACKEND_RESOLVED_MS : NEGATIVE_MS);
         reply_cache_put(b->resolved, q->key, reply.raw.meta,
                         (uint32_t)u64_minus(until_ms, clock_mono_ms(clock_system())));

@@ -1,6 +1,7 @@
 #include "frontend/mail/identity.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/scope.h"
 #include "proto/message/author.h"
@@ -108,7 +109,7 @@ enum err identity_confirm(struct backend *b, const struct account_ref *a, const 
 /* --- the author --- */
 
 /* The question is the same for all addresses of a domain, so one cached answer serves them. */
-enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *out)
+enum err identity_domain_is_ours(struct backend *b, const char *user, struct slice domain, bool *out)
 {
     const Pb__ReadResolveResult *r = NULL;
     SCOPED_ARENA(arena, ARENA_BYTES);
@@ -117,12 +118,13 @@ enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *o
         return ERR_NOMEM;
     }
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
+    TRY(backend_resolved_for(b, user, &arena, &r));
     *out = r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL;
     return OK;
 }
 
 /* ERR_PERM: the domain is ours, or below one of ours, for which DMARC takes our signature just as well. */
-static enum err check_foreign(struct backend *b, const char *domain)
+static enum err check_foreign(struct backend *b, const char *user, const char *domain)
 {
     SCOPED_ARENA(arena, ARENA_BYTES);
     struct slice rest;
@@ -135,7 +137,7 @@ static enum err check_foreign(struct backend *b, const char *domain)
         if (labels == LABELS_MAX) {
             return ERR_INVAL;
         }
-        TRY(identity_domain_is_ours(b, rest, &ours));
+        TRY(identity_domain_is_ours(b, user, rest, &ours));
         if (ours) {
             return ERR_PERM;
         }
@@ -151,7 +153,7 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
     enum err verdict = OK;
     TRY(identity_find(b, a, address, &identity));
     if (identity == IDENTITY_NONE) {
-        verdict = check_foreign(b, mail_address_domain(address));
+        verdict = check_foreign(b, a->name, mail_address_domain(address));
     }
     if (verdict == ERR_PERM) { /* only a refusal is worth a call to the directory's leader */
         TRY(identity_confirm(b, a, address, &identity));

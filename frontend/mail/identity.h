@@ -20,7 +20,8 @@ MUST_CHECK enum err identity_find(struct backend *b, const struct account_ref *a
 /* The same for a caller that refuses for good: IDENTITY_NONE does not come from the cache of addresses. */
 MUST_CHECK enum err identity_confirm(struct backend *b, const struct account_ref *a, const char *address,
                                      enum identity *out);
-MUST_CHECK enum err identity_domain_is_ours(struct backend *b, struct slice domain, bool *out);
+/* For this user, to whom another customer's pending domain is not ours. */
+MUST_CHECK enum err identity_domain_is_ours(struct backend *b, const char *user, struct slice domain, bool *out);
 
 #define IDENTITY_AUTHORS_BYTES_MAX (64 * 1024)
 

@@ -39,8 +39,12 @@ struct slice submit_hold_reason(const struct submit_config *cfg)
 
 /* --- who hears of a failure --- */
 
+/* Whether a pending domain is local depends on who sends the DSN. That is decided when it is queued. */
 static enum submit_sender sender_by_targets(const Pb__ReadResolveResult *r)
 {
+    if (r->pending) {
+        return SUBMIT_SENDER_REMOTE;
+    }
     for (size_t i = 0; i < r->n_targets; i++) {
         if (r->targets[i]->account != 0) {
             return SUBMIT_SENDER_LOCAL;

@@ -51,7 +51,7 @@ enum err submit_content_set_author(struct submit_content *c, const char *user, c
 {
     bool ours = author_domain != NULL; /* a grant may name a domain elsewhere */
     if (ours && !slice_ieq_str(slice_str(author_domain), mail_address_domain(user))) {
-        TRY(identity_domain_is_ours(c->cfg->backend, slice_str(author_domain), &ours));
+        TRY(identity_domain_is_ours(c->cfg->backend, user, slice_str(author_domain), &ours));
     }
     return content_set_domain(c, ours ? author_domain : mail_address_domain(user));
 }

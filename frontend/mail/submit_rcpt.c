@@ -1,6 +1,7 @@
 #include "frontend/mail/submit_rcpt.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
@@ -110,6 +111,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
         TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &r));
     }
+    TRY(backend_resolved_for(b, to->originator, arena, &r));
     if (to->automatic) {
         TRY(submit_srs_follow(b, arena, &address, &r));
     }

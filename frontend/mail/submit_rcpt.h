@@ -34,7 +34,8 @@ bool submit_rcpts_leave(const struct submit_rcpts *list);
 
 struct submit_address {
     const char *address;
-    uint32_t notify; /* this and the next two as in submit_rcpt */
+    const char *originator; /* as in submit_mail: only its customer's pending domains are local */
+    uint32_t notify;        /* this and the next two as in submit_rcpt */
     uint32_t ret;
     bool originator_is_sender;
     bool may_leave; /* false: it must lead to our own users, and a forward to another server is not followed */

@@ -1,6 +1,7 @@
 #include "frontend/mail/submit_srs.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/sign/srs.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
@@ -25,6 +26,7 @@ static enum err reverse_once(struct backend *b, struct arena *arena, const char 
                              const Pb__ReadResolveResult **io_r)
 {
     bool relayed = (*io_r)->n_targets == 1 && (*io_r)->targets[0]->relayed;
+    const char *forwarder = *io_address;
     enum err e = srs_reverse(b, *io_address, arena, io_address);
     if (e == ERR_AUTH && relayed) {
         return ERR_NOTFOUND;
@@ -33,7 +35,8 @@ static enum err reverse_once(struct backend *b, struct arena *arena, const char 
         return ERR_AUTH;
     }
     TRY(e);
-    return resolve_sender(b, *io_address, arena, io_r);
+    TRY(resolve_sender(b, *io_address, arena, io_r));
+    return backend_resolved_for(b, forwarder, arena, io_r);
 }
 
 /* An SRS address goes before a catch-all. It stands for another one of ours if the mail was forwarded here twice. */

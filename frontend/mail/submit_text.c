@@ -12,7 +12,11 @@ static enum err find_recipients(struct backend *b, const struct submit_text *t, 
                                 struct submit_rcpts *out)
 {
     for (size_t i = 0; i < t->n_to; i++) {
-        struct submit_address to = {.address = t->to[i], .may_leave = !t->stays, .stays = t->stays, .automatic = true};
+        struct submit_address to = {.address = t->to[i],
+                                    .originator = t->originator,
+                                    .may_leave = !t->stays,
+                                    .stays = t->stays,
+                                    .automatic = true};
         if (t->kind == SUBMIT_NOTICE) {
             to.notify = QUEUE_NOTIFY_NEVER;
         }

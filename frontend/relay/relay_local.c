@@ -4,6 +4,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/relay/relay_local_limit.h"
 #include "frontend/relay/relay_result.h"
 #include "frontend/relay/relay_scheduler.h"
@@ -35,8 +36,9 @@ static uint64_t released_for(const Pb__QueueParcel *parcel)
 static enum err find_local_user(struct local_delivery *d)
 {
     const Pb__ReadResolveResult *found;
-    const char *address = d->parcel->work->parcel->rcpts[0]->address;
-    TRY(backend_resolve_with(d->parcel->relay->config.backend, slice_str(address), RESOLVE_FRESH, d->arena, &found));
+    const Pb__QueueWork *work = d->parcel->work;
+    TRY(backend_resolve_queued(d->parcel->relay->config.backend, work->parcel->rcpts[0]->address, work->accepted_ms,
+                               d->arena, &found));
     for (size_t i = 0; i < found->n_targets; i++) {
         const Pb__ResolvedTarget *t = found->targets[i];
         if (t->account != 0 && t->account == released_for(d->parcel->work->parcel)) {

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "frontend/backend/backend_caches.h"
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/submit_text.h"
 #include "frontend/relay/relay_dsn.h"
 #include "frontend/sieve_host/script_deliver.h"
@@ -38,7 +38,7 @@ static enum err find_sending_account(struct backend *b, const Pb__QueueWork *not
                                      struct script_delivery *out)
 {
     const Pb__ReadResolveResult *originator;
-    TRY(backend_resolve_with(b, slice_str(notice->message->originator), RESOLVE_FRESH, arena, &originator));
+    TRY(backend_resolve_queued(b, notice->message->originator, notice->accepted_ms, arena, &originator));
     out->account = (struct account_ref){.id = {notice->ref->account}, .shard = {notice->shard}};
     for (size_t i = 0; i < originator->n_targets; i++) {
         const Pb__ResolvedTarget *t = originator->targets[i];
@@ -57,7 +57,11 @@ static enum err find_reader(struct backend *b, const Pb__QueueWork *notice, stru
                             struct script_delivery *out)
 {
     const Pb__ReadResolveResult *to;
-    TRY(backend_resolve_with(b, slice_str(sender_of(notice->message)), RESOLVE_FRESH, arena, &to));
+    TRY(backend_resolve_queued(b, sender_of(notice->message), notice->accepted_ms, arena, &to));
+    if (!slice_ieq_str(slice_str(mail_address_domain(sender_of(notice->message))),
+                       mail_address_domain(notice->message->originator))) {
+        TRY(backend_resolved_for(b, notice->message->originator, arena, &to));
+    }
     for (size_t i = 0; i < to->n_targets; i++) {
         const Pb__ResolvedTarget *t = to->targets[i];
         if (t->account != 0 &&

@@ -1,11 +1,15 @@
 #include "frontend/route/route.h"
 
+#include "frontend/backend/settings.h"
 #include "frontend/route/route_report.h"
 #include "frontend/route/route_resolve.h"
 #include "frontend/route/route_table.h"
+#include "proto/base/scope.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
 #include "proto/rpc/queue.h"
+
+#define DIRECTORY_BYTES_MAX (1024 * 1024)
 
 /* One call of router_find. */
 struct search {
@@ -59,12 +63,47 @@ static enum err describe_mail(struct search *s)
     return ascii_domain(s->query->domain, s->arena, &s->mail.to_domain);
 }
 
+enum err router_domain_ends_here(struct router *r, const char *domain, bool *out)
+{
+    const Pb__ReadResolveResult *found;
+    const Pb__Setting *relayed = NULL;
+    SCOPED_ARENA(arena, DIRECTORY_BYTES_MAX);
+    const char *postmaster = arena_printf(&arena, "postmaster@%s", domain);
+    if (postmaster == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = false;
+    if (!backend_has(r->cfg.backend, FEATURE_PENDING_DOMAINS)) {
+        return OK;
+    }
+    TRY(backend_resolve(r->cfg.backend, slice_str(postmaster), &arena, &found));
+    if (found->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        TRY(settings_get(r->cfg.backend, PB__SETTING_KIND__SETTING_RECIPIENTS, found->domain, &arena, &relayed));
+        *out = relayed == NULL;
+    }
+    return OK;
+}
+
+static enum err resolve_mx(struct search *s)
+{
+    bool ends_here = false;
+    TRY(route_resolve_mx(s->router, s->mail.to_domain, &s->mx));
+    if (((const struct route_mx *)s->mx->value)->loops) {
+        TRY(router_domain_ends_here(s->router, s->mail.to_domain, &ends_here));
+    }
+    if (!ends_here) {
+        return OK;
+    }
+    lookup_cache_release(&s->mx);
+    return route_resolve_mx_with_own(s->router, s->mail.to_domain, &s->mx);
+}
+
 static enum err need_mx(struct search *s)
 {
     if (s->mx != NULL) {
         return OK;
     }
-    enum err e = route_resolve_mx(s->router, s->mail.to_domain, &s->mx);
+    enum err e = resolve_mx(s);
     if (e == ERR_TIMEOUT) {
         return no_route(s, "4.4.3", "the DNS look-up of the domain's MX records timed out");
     }

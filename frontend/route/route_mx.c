@@ -125,6 +125,7 @@ static enum err add_hosts(struct route_mx *mx, const struct dns_record *sorted, 
         return name_site(mx, arena);
     }
     if (own != UINT32_MAX) {
+        mx->loops = true;
         return no_hosts(mx, "5.4.6", "mail for the domain would come back to this server, which does not have it");
     }
     if (sorted[0].data.n == 0) {

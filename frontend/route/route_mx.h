@@ -17,6 +17,7 @@ struct route_refusal {
 
 struct route_mx {
     struct route_refusal refusal;
+    bool loops; /* it is refused since we are the best host */
     bool secure;
     bool literal; /* the one host is an IP address */
     const char *site_name;

@@ -13,6 +13,7 @@ _Static_assert(SMARTHOSTS_MAX <= ROUTE_MX_HOSTS_MAX, "smarthosts are a struct ro
 struct resolution {
     struct router *router;
     const char *domain;
+    const char *own_host; /* which is left out of the MX hosts */
     const struct lookup_cache_item *mx;
     const Pb__Route *route;
 };
@@ -32,7 +33,7 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
     } else {
         struct dns_answer answer;
         TRY(route_lookup_query(&l, "", of->domain, DNS_MX, &answer));
-        TRY(route_mx_from_answer(of->domain, &answer, of->router->cfg.hostname, &item->arena, mx));
+        TRY(route_mx_from_answer(of->domain, &answer, of->own_host, &item->arena, mx));
     }
     item->value = mx;
     item->ttl_ms = l.ttl_ms;
@@ -41,8 +42,15 @@ static enum err mx_make(const void *arg, struct lookup_cache_item *item)
 
 enum err route_resolve_mx(struct router *r, const char *domain, struct lookup_cache_item **held)
 {
-    const struct resolution of = {.router = r, .domain = domain};
+    const struct resolution of = {.router = r, .domain = domain, .own_host = r->cfg.hostname};
     return lookup_cache_get(&r->mx_sets, slice_str(domain), mx_make, &of, held);
+}
+
+/* The key has the domain's NUL, and so is no domain's. No record names the host ".". */
+enum err route_resolve_mx_with_own(struct router *r, const char *domain, struct lookup_cache_item **held)
+{
+    const struct resolution of = {.router = r, .domain = domain, .own_host = "."};
+    return lookup_cache_get(&r->mx_sets, slice_make(domain, strlen(domain) + 1), mx_make, &of, held);
 }
 
 /* --- lists of servers --- */

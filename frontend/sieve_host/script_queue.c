@@ -21,8 +21,10 @@ static uint32_t notify_bits(const char *notify)
 enum err script_queue_add(const struct script_plan *p, enum submit_kind kind, const struct sieve_address *to,
                           struct submit_rcpts *io)
 {
-    struct submit_address address = {
-        .address = to->address, .notify = notify_bits(to->notify), .may_leave = p->mail->cfg->relay_accept};
+    struct submit_address address = {.address = to->address,
+                                     .originator = p->host->account->name,
+                                     .notify = notify_bits(to->notify),
+                                     .may_leave = p->mail->cfg->relay_accept};
     address.automatic = kind == SUBMIT_REPLY;
     address.originator_is_sender = to->ret[0] != '\0' || to->notify[0] != '\0';
     if (strcmp(to->ret, "FULL") == 0) {

@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_lookup.h"
 
+#include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/identity.h"
 #include "frontend/mail/submit_srs.h"
 #include "proto/base/scope.h"
@@ -13,7 +14,7 @@ enum err smtp_lookup_domain(struct smtp_session *s, struct slice domain, bool *o
         *out_ours = true;
         return OK;
     }
-    return identity_domain_is_ours(s->cfg->backend, domain, out_ours);
+    return identity_domain_is_ours(s->cfg->backend, s->account.name, domain, out_ours);
 }
 
 size_t smtp_lookup_count_local(const Pb__ReadResolveResult *r)
@@ -72,7 +73,7 @@ static enum err find_postmaster(struct smtp_session *s, enum resolve_mode mode, 
             return ERR_NOMEM;
         }
         TRY(backend_resolve_with(s->cfg->backend, slice_str(address), mode, arena, out));
-        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
+        if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL && !(*out)->pending) {
             return OK;
         }
     }
@@ -111,6 +112,14 @@ enum err smtp_lookup_rcpt(struct smtp_session *s, const struct smtp_path *to, en
         return answer_remote(to->mailbox, "", arena, out);
     }
     TRY(backend_resolve_with(s->cfg->backend, slice_str(to->lookup), mode, arena, out));
+    if ((*out)->pending && s->authenticated) { /* the answer for the domain may have been an older one */
+        TRY(backend_resolved_for(s->cfg->backend, s->account.name, arena, out));
+        if (!(*out)->pending) {
+            return answer_remote(to->mailbox, "", arena, out);
+        }
+    } else if ((*out)->yielding) { /* the mail is for the new owner, who has no users yet */
+        return ERR_UNAVAILABLE;
+    }
     if ((*out)->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
         return OK;
     }

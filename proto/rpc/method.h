@@ -63,6 +63,7 @@
     X(QUOTA_RESERVE, quota_reserve, 57, OpQuotaReserve, NONE)                                                          \
     X(SCOPE_REVOKE, scope_revoke, 58, OpScopeRevoke, RESULT(scope_revoke))                                             \
     X(DOMAIN_RENAME_SET, domain_rename_set, 59, OpDomainRenameSet, NONE)                                               \
+    X(DOMAIN_PROVE, domain_prove, 61, OpDomainProve, RESULT(domain_prove))                                             \
     X(STAGE_BEGIN, stage_begin, 64, OpStageBegin, RESULT(stage_begin))                                                 \
     X(STAGE_CHUNK, stage_chunk, 65, OpStageChunk, NONE)                                                                \
     X(STAGE_ABORT, stage_abort, 66, OpStageAbort, NONE)                                                                \

@@ -1,6 +1,6 @@
 /* The counts of domains and tenants are those of their rows, and the rows that lead to a tenant agree with it. */
 #include "storage/check/check_internal.h"
-#include "storage/directory/tenants.h"
+#include "storage/directory/pending.h"
 
 struct tenants_walk {
     struct check_run *run;
@@ -44,10 +44,28 @@ static enum err hosted_domain_row(void *ctx, const struct key *prefix, struct sl
         TRY(tenants_row_exists(w->run, &k, rest, &sound));
         sound = sound && w->domain.counted;
     }
+    if (sound && dir_state_is_open(w->domain.proof.state)) {
+        dir_key(&k, &w->run->store, DIRECTORY_PENDING);
+        TRY(tenants_row_exists(w->run, &k, rest, &sound));
+    }
     if (!sound || w->domain.generation > w->serials.last) {
         check_problem_row(w->run, prefix, rest, "a domain that cannot be read, or that its owner does not list");
     } else if (w->domain.counted) {
         return domain_counts_check(w, prefix, rest);
+    }
+    return OK;
+}
+
+static enum err pending_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct tenants_walk *w = ctx;
+    bool found = false;
+    (void)value;
+    if (rest.n <= DIR_DOMAIN_BYTES_MAX) {
+        TRY(check_found(dir_domain_get(&w->run->store, rest, &w->domain), &found));
+    }
+    if (!found || !dir_state_is_open(w->domain.proof.state)) {
+        check_problem_row(w->run, prefix, rest, "a domain is listed as pending, and is not");
     }
     return OK;
 }
@@ -186,6 +204,7 @@ enum err check_tenants(struct check_run *r)
         {DIRECTORY_DOMAINS, hosted_domain_row},    {DIRECTORY_QUOTAS, reservation_row},
         {DIRECTORY_TENANTS, tenant_row},           {DIRECTORY_TENANT_NAMES, tenant_name_row},
         {DIRECTORY_EXTERNAL_IDS, external_id_row}, {DIRECTORY_TENANT_DOMAINS, tenant_domain_row},
+        {DIRECTORY_PENDING, pending_row},
     };
     struct tenants_walk w = {.run = r};
     struct key prefix;

@@ -68,7 +68,7 @@ enum err departures_domain_given(const struct store *s, struct slice domain, uin
     return departure_add(s, &(struct departure){domain, old.tenant, generation});
 }
 
-/* Domains without a tenant are customers by themselves. */
+/* Domains without a tenant are customers by themselves. One that yields is the same customer as its domain aside. */
 enum err departures_add_user(const struct store *s, struct slice from_domain, struct slice to_domain)
 {
     struct dir_domain from;
@@ -79,7 +79,7 @@ enum err departures_add_user(const struct store *s, struct slice from_domain, st
     }
     TRY(store_required(dir_domain_get(s, from_domain, &from)));
     TRY(store_required(dir_domain_get(s, to_domain, &to)));
-    if (from.tenant != 0 && from.tenant == to.tenant) {
+    if (from.tenant == to.tenant && (from.tenant != 0 || (from.proof.claimant != 0 && to.proof.claimant != 0))) {
         return OK;
     }
     TRY(serial_take(s, &serial));

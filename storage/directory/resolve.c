@@ -3,9 +3,9 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "storage/directory/domain_rename.h"
+#include "storage/directory/pending.h"
 #include "storage/directory/relayed.h"
 #include "storage/directory/settings.h"
-#include "storage/directory/tenants.h"
 
 #define POSTMASTER_DOMAINS_MAX 1000 /* domains searched for a postmaster */
 
@@ -322,9 +322,28 @@ static enum err other_domain_add(struct resolver *r, const struct work *w, struc
     return OK;
 }
 
-/* out_domain: as it is stored, empty when it is not ours. ERR_NOTFOUND when nobody has the name there. */
-static enum err resolve_one(struct resolver *r, const struct work *w, struct slice *out_domain)
+/* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself. */
+static enum err leaves_for_pending(const struct resolver *r, const struct work *w, struct slice domain, bool *out)
 {
+    const struct slice named_in = mail_address_split(w->alias).domain;
+    struct dir_domain from;
+    struct dir_domain to;
+    *out = false;
+    if (w->parent == NULL || slice_eq(named_in, domain)) {
+        return OK;
+    }
+    TRY(store_required(dir_domain_get(r->store, domain, &to)));
+    if (dir_state_is_unproven(to.proof.state)) {
+        TRY(store_required(dir_domain_get(r->store, named_in, &from)));
+        *out = to.tenant == 0 || to.tenant != from.tenant;
+    }
+    return OK;
+}
+
+/* out_domain: as it is stored, empty when it is not ours. ERR_NOTFOUND when nobody has the name there. */
+static enum err resolve_one(struct resolver *r, struct work *w, struct slice *out_domain)
+{
+    bool leaves;
     struct dir_spellings ours;
     struct mail_address address = mail_address_split(w->address);
     *out_domain = slice_make(NULL, 0);
@@ -334,6 +353,11 @@ static enum err resolve_one(struct resolver *r, const struct work *w, struct sli
     }
     TRY(e);
     if (ours.n == 0 || address.local.n == 0) {
+        return OK;
+    }
+    TRY(leaves_for_pending(r, w, ours.list[0], &leaves));
+    if (leaves) {
+        w->stays = false;
         return OK;
     }
     *out_domain = ours.list[0];
@@ -359,7 +383,7 @@ static enum err find_postmaster(struct resolver *r, struct slice *io_address)
             return store_optional(e);
         }
         TRY(store_required(dir_domain_get(r->store, n.domain, &row)));
-        if (row.tenant == 0) {
+        if (row.tenant == 0 && !dir_state_is_unproven(row.proof.state)) {
             TRY(dir_name_taken(r->store, &n, &there));
         }
         if (there) {
@@ -412,16 +436,14 @@ static enum err add_vain_forwarders(struct resolver *r)
 /* Only aliases lead out of a domain. */
 static enum err mark_other_owners(const struct store *s, struct dir_resolved *io)
 {
-    struct dir_domain asked;
     if (io->n_aliases == 0) {
         return OK;
     }
-    TRY(store_required(dir_domain_get(s, io->domain, &asked)));
-    for (struct dir_target *t = io->targets; asked.tenant != 0 && t < io->targets + io->n; t++) {
+    for (struct dir_target *t = io->targets; io->row.tenant != 0 && t < io->targets + io->n; t++) {
         struct dir_domain reached;
         if (t->account.account.v != 0) {
             TRY(store_required(dir_domain_get(s, mail_address_split(t->name).domain, &reached)));
-            t->other_owner = reached.tenant != asked.tenant;
+            t->other_owner = reached.tenant != io->row.tenant;
         }
     }
     return OK;
@@ -446,6 +468,7 @@ static enum err resolve_all(struct resolver *r)
     drop_answering_targets(r->out);
     if (r->out->domain.n > 0) {
         r->out->kind = r->out->n > 0 ? DIR_LOCAL : DIR_NO_SUCH_USER;
+        TRY(store_required(dir_domain_get(r->store, r->out->domain, &r->out->row)));
         return mark_other_owners(r->store, r->out);
     }
     return dir_domains_empty(r->store, &r->out->no_domains);

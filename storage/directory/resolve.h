@@ -8,11 +8,14 @@
  * While a domain is renamed as a whole (domain_rename.h), a name that one of the two domains lacks is looked up in the
  * other.
  *
+ * An alias that leads into another customer's pending domain has a remote target there. Whether the address itself
+ * is local to a sender is left to the caller, who gets its domain's row.
+ *
  * An alias with the name of an account is that account's forward. Only dir_resolve_forwarded follows it. */
 #ifndef STORAGE_DIRECTORY_RESOLVE_H
 #define STORAGE_DIRECTORY_RESOLVE_H
 
-#include "storage/directory/directory.h"
+#include "storage/directory/tenants.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -45,6 +48,7 @@ struct dir_resolved {
     bool forwards;             /* one of the accounts has a forward */
     struct slice domain;       /* of the address, as it is stored; empty when it is not ours */
     struct slice other_domain; /* that is one with it until a rename is finished; empty: none */
+    struct dir_domain row;     /* of `domain` */
     struct dir_target targets[DIR_WORK_MAX];
     size_t n;
     struct slice aliases[DIR_WORK_MAX]; /* that were expanded */

@@ -95,6 +95,7 @@ bool dir_tables_may_change(unsigned method)
                                                       [METHOD_QUOTA_RESERVE] = true,
                                                       [METHOD_SCOPE_REVOKE] = true,
                                                       [METHOD_DOMAIN_RENAME_SET] = true,
+                                                      [METHOD_DOMAIN_PROVE] = true,
                                                       [METHOD_TOKEN_SET] = true,
                                                       [METHOD_SEND_COUNT] = true,
                                                       [METHOD_TLS_COUNT] = true,

@@ -1,6 +1,7 @@
 #include "storage/directory/tenants.h"
 
 #include "proto/base/scope.h"
+#include "storage/directory/pending.h"
 
 /* Rows are le64 numbers, one after the other. A tenant's name, a NUL and its external id follow them. */
 #define TENANT_NUMBERS (3 + DIR_LIMITS + DIR_MEASURES)
@@ -9,7 +10,11 @@
 /* A domain's row begins with an le32, and in the first version that is all. */
 #define DOMAIN_VERSION_BARE 1
 #define DOMAIN_VERSION_OWNED 2
+#define DOMAIN_VERSION_PROOF 3
 #define DOMAIN_BYTES (4 + 8 * DOMAIN_NUMBERS)
+/* In the third version these follow, and then the token. */
+#define PROOF_NUMBERS 4
+#define PROOF_BYTES (8 * PROOF_NUMBERS + DIR_CLAIM_TOKEN_BYTES)
 
 static uint8_t *numbers_put(uint8_t *p, const uint64_t *numbers, size_t n)
 {
@@ -202,23 +207,46 @@ enum err dir_serials_put(const struct store *s, const struct dir_serials *serial
 
 /* --- domains --- */
 
+static enum err proof_decode(const uint8_t *p, struct dir_proof *out)
+{
+    uint64_t n[PROOF_NUMBERS];
+    p = numbers_get(p, n, PROOF_NUMBERS);
+    if (n[0] > PB__DOMAIN_STATE__DOMAIN_GRANTED || n[2] > UINT32_MAX) {
+        return ERR_CORRUPT;
+    }
+    *out = (struct dir_proof){
+        .state = (Pb__DomainState)n[0], .claimant = n[1], .aside = (uint32_t)n[2], .yielded_ms = n[3]};
+    memcpy(out->token, p, DIR_CLAIM_TOKEN_BYTES);
+    return OK;
+}
+
+static void proof_encode(uint8_t *p, const struct dir_proof *proof)
+{
+    const uint64_t n[PROOF_NUMBERS] = {(uint64_t)proof->state, proof->claimant, proof->aside, proof->yielded_ms};
+    memcpy(numbers_put(p, n, PROOF_NUMBERS), proof->token, DIR_CLAIM_TOKEN_BYTES);
+}
+
 enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_domain *out)
 {
     struct key k;
     struct slice v;
     uint64_t head[4];
+    struct dir_proof proof = {.aside = 0};
     key_by_name(&k, s, DIRECTORY_DOMAINS, domain);
     TRY(store_get(s, &k, &v));
     if (v.n == 4 && get_le32(v.p) == DOMAIN_VERSION_BARE) {
         *out = (struct dir_domain){.tenant = 0};
         return OK;
     }
-    if (v.n != DOMAIN_BYTES || get_le32(v.p) != DOMAIN_VERSION_OWNED) {
+    if (v.n == DOMAIN_BYTES + PROOF_BYTES && get_le32(v.p) == DOMAIN_VERSION_PROOF) {
+        TRY(proof_decode(v.p + DOMAIN_BYTES, &proof));
+    } else if (v.n != DOMAIN_BYTES || get_le32(v.p) != DOMAIN_VERSION_OWNED) {
         return ERR_CORRUPT;
     }
     const uint8_t *p = numbers_get(v.p + 4, head, 4);
     *out = (struct dir_domain){.tenant = head[0], .generation = head[1], .since_ms = head[2], .counted = head[3] != 0};
     (void)numbers_get(p, out->usage.of, DIR_MEASURES);
+    out->proof = proof;
     return OK;
 }
 
@@ -227,12 +255,27 @@ void dir_tenant_domains_key(struct key *k, const struct store *s, uint64_t tenan
     key_by_id(k, s, DIRECTORY_TENANT_DOMAINS, tenant);
 }
 
-/* Moves the domain from the list of its stored owner to that of this one. */
-static enum err owner_list_change(const struct store *s, struct slice domain, uint64_t tenant)
+static enum err pending_list_change(const struct store *s, struct slice domain, bool was, bool is)
 {
+    struct key k;
+    key_by_name(&k, s, DIRECTORY_PENDING, domain);
+    if (was && !is) {
+        TRY(store_del_must(s, &k));
+    }
+    if (!was && is) {
+        TRY(store_put(s, &k, slice_str("")));
+    }
+    return OK;
+}
+
+/* Moves the domain from the lists of its stored row to those of this one. */
+static enum err lists_change(const struct store *s, struct slice domain, const struct dir_domain *now)
+{
+    const uint64_t tenant = now->tenant;
     struct key k;
     struct dir_domain old = {.tenant = 0};
     TRY(store_optional(dir_domain_get(s, domain, &old)));
+    TRY(pending_list_change(s, domain, dir_state_is_open(old.proof.state), dir_state_is_open(now->proof.state)));
     if (old.tenant != tenant && old.tenant != 0) {
         dir_tenant_domains_key(&k, s, old.tenant);
         key_bytes(&k, domain.p, domain.n);
@@ -249,9 +292,9 @@ static enum err owner_list_change(const struct store *s, struct slice domain, ui
 enum err dir_domain_put(const struct store *s, struct slice domain, const struct dir_domain *d)
 {
     struct key k;
-    uint8_t v[DOMAIN_BYTES];
+    uint8_t v[DOMAIN_BYTES + PROOF_BYTES];
     const uint64_t head[4] = {d->tenant, d->generation, d->since_ms, d->counted};
-    TRY(owner_list_change(s, domain, d->tenant));
+    TRY(lists_change(s, domain, d));
     key_by_name(&k, s, DIRECTORY_DOMAINS, domain);
     if (d->generation == 0) {
         put_le32(v, DOMAIN_VERSION_BARE);
@@ -259,13 +302,18 @@ enum err dir_domain_put(const struct store *s, struct slice domain, const struct
     }
     put_le32(v, DOMAIN_VERSION_OWNED);
     (void)numbers_put(numbers_put(v + 4, head, 4), d->usage.of, DIR_MEASURES);
+    if (d->proof.state == PB__DOMAIN_STATE__DOMAIN_PROVEN && d->proof.aside == 0) {
+        return store_put_row(s, &k, v, DOMAIN_BYTES);
+    }
+    put_le32(v, DOMAIN_VERSION_PROOF);
+    proof_encode(v + DOMAIN_BYTES, &d->proof);
     return store_put_row(s, &k, v, sizeof(v));
 }
 
 enum err dir_domain_del(const struct store *s, struct slice domain)
 {
     struct key k;
-    TRY(owner_list_change(s, domain, 0));
+    TRY(lists_change(s, domain, &(struct dir_domain){.tenant = 0}));
     key_by_name(&k, s, DIRECTORY_DOMAINS, domain);
     return store_del_must(s, &k);
 }

@@ -61,6 +61,17 @@ MUST_CHECK enum err dir_serials_put(const struct store *s, const struct dir_seri
 
 /* --- domains --- */
 
+#define DIR_CLAIM_TOKEN_BYTES 32
+
+/* All is 0 for a domain that was never pending, or that its owner has proven. pending.h has the rules. */
+struct dir_proof {
+    Pb__DomainState state;
+    char token[DIR_CLAIM_TOKEN_BYTES + 1]; /* while it is DOMAIN_PENDING */
+    uint64_t claimant;
+    uint32_t aside; /* names the domain aside, from the beginning of a yielding on */
+    uint64_t yielded_ms;
+};
+
 /* As HostedDomain. All is 0 in a row from before LEVEL_TENANTS. */
 struct dir_domain {
     uint64_t tenant;
@@ -68,11 +79,12 @@ struct dir_domain {
     uint64_t since_ms;
     bool counted;
     struct dir_usage usage; /* only if it is counted */
+    struct dir_proof proof;
 };
 
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err dir_domain_get(const struct store *s, struct slice domain, struct dir_domain *out);
-/* These two keep the owner's list of domains, and leave its counts alone. */
+/* These two keep the owner's list of domains and the list of pending ones, and leave the owner's counts alone. */
 MUST_CHECK enum err dir_domain_put(const struct store *s, struct slice domain, const struct dir_domain *d);
 MUST_CHECK enum err dir_domain_del(const struct store *s, struct slice domain);
 /* The prefix of that list. The domains follow it. */

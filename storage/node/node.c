@@ -2,10 +2,12 @@
 
 #include <stdio.h>
 
+#include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 #include "proto/rpc/server.h"
+#include "storage/directory/pending.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
 #include "storage/node/jobs/account_moves.h"
@@ -683,6 +685,23 @@ void node_notes(const struct node *n, struct buf *out)
 {
     conditions_notes(n->cluster.conditions, out);
     (void)!own_damage_notes(&n->common, out); /* as much as fits */
+}
+
+static enum err pending_domains_find(const struct node_common *n, bool *out_any)
+{
+    SCOPED_TXN(t);
+    TRY(kv_begin(n->kv, false, &t));
+    struct store s = {.t = t};
+    TRY(volume_state_prefix(n->volume, (struct shard_id){0}, s.prefix));
+    return dir_pending_any(&s, out_any);
+}
+
+bool node_leads_pending_domains(const struct node *n)
+{
+    uint64_t term;
+    bool any = false;
+    return volume_leads(n->common.volume, (struct shard_id){0}, &term) &&
+           pending_domains_find(&n->common, &any) == OK && any;
 }
 
 struct node_table *node_members(struct node *n)

@@ -32,6 +32,8 @@ void node_set_scaled_away(struct node *n, bool any);
 /* Appends a line for each thing that an operator should see to though the node is ready: a full disk, a clock that is
  * off, members that are down. */
 void node_notes(const struct node *n, struct buf *out);
+/* True while this node leads the directory, and that has domains whose proof is to be looked for. Any thread. */
+bool node_leads_pending_domains(const struct node *n);
 /* The node table as this node has it (cluster/node_table.h): what tests look at. */
 struct node_table *node_members(struct node *n);
 

@@ -12,6 +12,7 @@
 struct scope_then {
     const Pb__QueueScope *scope;
     uint64_t accepted_ms;
+    bool only_proven; /* its pending domains do not count */
 };
 
 static int scope_domain_compare(const void *domain, const void *listed)
@@ -26,7 +27,7 @@ static bool scope_has(struct scope_then s, const char *address)
     }
     Pb__ScopeDomain *const *found = bsearch(mail_address_domain(address), s.scope->domains, s.scope->n_domains,
                                             sizeof(Pb__ScopeDomain *), scope_domain_compare);
-    return found != NULL && (*found)->since_ms <= s.accepted_ms;
+    return found != NULL && (*found)->since_ms <= s.accepted_ms && !(s.only_proven && (*found)->pending);
 }
 
 bool queue_scope_has_address(const Pb__QueueScope *scope, const char *address, uint64_t accepted_ms)
@@ -38,7 +39,7 @@ bool queue_scope_has_address(const Pb__QueueScope *scope, const char *address, u
 bool queue_scope_has_parcel(const Pb__QueueScope *scope, const Pb__QueueMessage *message, const Pb__QueueParcel *parcel,
                             uint64_t accepted_ms)
 {
-    const struct scope_then s = {scope, accepted_ms};
+    const struct scope_then s = {.scope = scope, .accepted_ms = accepted_ms};
     if (scope == NULL) {
         return true;
     }
@@ -64,10 +65,12 @@ static bool scope_has_chosen(struct scope_then s, const Pb__TraceEvent *event)
     return event->role == PB__TRACE_EVENT__ROLE__ORIGIN && scope_has(s, event->forwarder);
 }
 
-/* A user who has got the mail through another's alias stands for that alias. False: no recipient is left. */
+/* A user who has got the mail through another's alias stands for that alias. Mail that another
+ * customer has sent to a pending domain has left for that domain's real servers. False: no recipient is left. */
 static bool recipients_narrow(struct scope_then s, Pb__TraceEvent *event)
 {
     size_t kept = 0;
+    s.only_proven = event->role != PB__TRACE_EVENT__ROLE__NONE && event->account[0] == '\0';
     for (size_t i = 0; i < event->n_recipients; i++) {
         if (scope_has(s, event->recipients[i])) {
             event->recipients[kept++] = event->recipients[i];
@@ -139,7 +142,8 @@ static void others_hide(struct scope_then s, Pb__TraceEvent *event)
 
 bool queue_scope_narrow_event(const Pb__QueueScope *scope, Pb__TraceEvent *event)
 {
-    const struct scope_then s = {scope, event->accepted_ms != 0 ? event->accepted_ms : event->ms};
+    const struct scope_then s = {.scope = scope,
+                                 .accepted_ms = event->accepted_ms != 0 ? event->accepted_ms : event->ms};
     if (scope == NULL) {
         return true;
     }

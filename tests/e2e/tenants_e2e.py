@@ -219,6 +219,7 @@ class Orders(Tenants):
         done = self.recipe()
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertTrue(self.enters("imap", ann, "a long password"))
+        self.assertTrue(self.provider.get("/domains/acme.example")["pending"])
 
     def test_a_token_without_moves_gives_nothing_to_another_owner(self):
         billing, mine = self.billing(), self.order("mine", "bücher.test", "gone.test")

@@ -13,6 +13,7 @@ import { badge, card, muted } from '../lib/ui.js';
 const CHECK_EVERY_S = 30;
 /** @type {Record<string, [title: string, why: string]>} */
 const PURPOSES = {
+  claim: ['Proof', 'Shows that the domain is yours.'],
   address: ['Server address', 'Where the mail server is.'],
   MX: ['Receiving mail', 'Remove earlier MX records.'],
   SPF: ['Allowed senders', 'Names your sending servers.'],

@@ -12,7 +12,8 @@ import { table } from '../lib/table.js';
 import { badge, card, empty, muted, page, row, setting, tabs } from '../lib/ui.js';
 import { dnsRecords } from './dns.js';
 
-/** @typedef {import('./domains.js').DomainRow & {suspended: boolean, default_quota_bytes: number | null, dmarc: string}} Domain */
+/** @typedef {import('./domains.js').DomainRow & {suspended: boolean, default_quota_bytes: number | null, dmarc: string,
+ *   record_name?: string}} Domain */
 /** @typedef {{selector: string, algorithm: string, state: string, sign_from: number, publish_until: number}} Key */
 
 /** @type {Record<string, [import('../lib/ui.js').Tone, string, (key: Key) => string]>} */
@@ -81,8 +82,24 @@ function removalCard({ domain }) {
     button('Remove', () => api.get(path`/domains/${domain}`).then(onThisScreen(remove)), { kind: 'danger' })));
 }
 
+/** @param {Domain} domain @param {() => unknown} changed */
+function pendingCard({ domain, record_name }, changed) {
+  if (!record_name) {
+    return card({ title: 'Set aside', lead: 'Another customer has proven the domain that these users had. They keep their mail, and sign in with their new addresses.' });
+  }
+  const declare = () => formDialog({
+    title: ['Declare ', text(domain), ' proven?'], submit: 'Declare proven', message: 'The domain is proven.',
+    save: () => api.patch(path`/domains/${domain}`, { pending: false }),
+    done: changed,
+  }, h('p', {}, 'It then gets all mail that your other customers send to it. This cannot be undone.'));
+  return card({
+    title: 'Waiting for proof', actions: may('provider') && button('Declare proven', declare),
+    lead: 'Until DNS proves that the domain is yours, its mail is not signed, and other customers’ mail goes where its MX records say.',
+  }, muted('Publish the TXT record ', text(record_name), ' under “DNS records”. It is looked for automatically.'));
+}
+
 /** @param {import('../screens.js').View} view */
-export async function domainScreen({ params: [name, part] }) {
+export async function domainScreen({ params: [name, part], reload }) {
   /** @type {Domain} */
   const domain = await api.get(path`/domains/${name}`);
   const href = path`#/domains/${domain.domain}`;
@@ -90,7 +107,8 @@ export async function domainScreen({ params: [name, part] }) {
   const rows = domain.domain.includes('xn--') ? await api.all('/domains', { search: domain.domain }) : [];
   const written = rows.find((d) => d.domain === domain.domain)?.other_spelling;
   return page({
-    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', 'Suspended')),
+    title: row(text(written ? `${written} (${domain.domain})` : domain.domain), domain.suspended && badge('warn', 'Suspended'),
+      domain.pending && badge('warn', 'Pending')),
     back: may('tenant') ? { href: '#/domains', label: 'Domains' } : undefined,
     lead: domain.alias_of && ['Another name of ', text(domain.alias_of)],
     actions: [
@@ -99,6 +117,7 @@ export async function domainScreen({ params: [name, part] }) {
         domain.aliases === null ? 'Aliases' : count(domain.aliases, 'alias', 'aliases')),
     ],
   },
+  domain.pending && pendingCard(domain, reload),
   may('tenant') && tabs([[href, 'DNS records'], [`${href}/settings`, 'Settings']], settings ? `${href}/settings` : href),
   settings && may('tenant') ? [settingsCard(domain), keysCard(domain), removalCard(domain)] : dnsRecords(domain.domain));
 }

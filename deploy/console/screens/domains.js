@@ -3,7 +3,7 @@ import { button, copyable, onThisScreen, toast } from '../lib/actions.js';
 import { api, path } from '../lib/api.js';
 import { formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
-import { field } from '../lib/form.js';
+import { checkbox, field } from '../lib/form.js';
 import { number } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { may, me } from '../lib/session.js';
@@ -13,8 +13,8 @@ import { domainScreen } from './domain.js';
 import { tenantStats } from './tenant_stats.js';
 
 /** @typedef {{domain: string, tenant: string | null, users: number | null, aliases: number | null, alias_of: string | null, relayed: string | null,
- *   other_spelling?: string | null}} DomainRow */
-/** @typedef {{domain: string, record_name: string, record_value: string, granted: boolean}} Claim */
+ *   pending: boolean, other_spelling?: string | null}} DomainRow */
+/** @typedef {{domain: string, record_name: string, record_value: string, granted: boolean, pending: boolean}} Claim */
 
 /** @param {string} domain */
 function show(domain) {
@@ -27,9 +27,11 @@ const domainField = () => field('domain', 'Domain', { required: true, placeholde
 export function addDomain(tenant) {
   formDialog({
     title: 'Add a domain', submit: 'Add domain', message: 'The domain is added. Now publish its DNS records.',
-    save: (values) => api.create(path`/domains/${values.text('domain')}`, { tenant: values.text('tenant') || undefined }, 'domain'),
+    save: (values) => api.create(path`/domains/${values.text('domain')}`,
+      { tenant: values.text('tenant') || undefined, pending: values.flag('pending') || undefined }, 'domain'),
     done: ({ domain }) => show(domain),
-  }, domainField(), field('tenant', 'Tenant', { value: tenant, hint: 'If empty, it belongs to no customer.' }));
+  }, domainField(), field('tenant', 'Tenant', { value: tenant, hint: 'If empty, it belongs to no customer.' }),
+  checkbox('pending', 'Wait for proof', false, 'Until DNS proves the domain, other customers’ mail does not go to it here, and its own is not signed.'));
 }
 
 /** @param {() => unknown} changed */
@@ -69,7 +71,7 @@ export function domainList(tenant) {
   /** @type {import('../lib/table.js').Column<DomainRow>[]} */
   const columns = [
     { title: 'Domain', cell: (d) => [h('a', { href: path`#/domains/${d.domain}` }, text(d.domain)), d.other_spelling && muted(text(d.other_spelling)),
-      d.alias_of && muted('Another name of ', text(d.alias_of)), d.relayed && muted('Relayed to another server')] },
+      d.alias_of && muted('Another name of ', text(d.alias_of)), d.relayed && muted('Relayed to another server'), d.pending && badge('warn', 'Pending')] },
     { title: 'Tenant', cell: (d) => (d.tenant ? h('a', { href: path`#/tenants/${d.tenant}` }, text(d.tenant)) : muted('None')) },
     { title: 'Users', kind: 'number', cell: (d) => d.users !== null && link(d, 'users') },
     { title: 'Aliases', kind: 'number', cell: (d) => d.aliases !== null && link(d, 'aliases') },
@@ -89,7 +91,7 @@ export default async function (view) {
   if (me.role === 'domain') return domainScreen({ ...view, params: [me.scope ?? ''] });
   /** @type {import('../lib/live.js').Live | false} */
   const claims = me.role === 'tenant' && live(async () =>
-    (await api.all('/domain-claims')).filter((claim) => !claim.granted).map((claim) => claimCard(claim, view.reload)));
+    (await api.all('/domain-claims')).filter((claim) => !claim.granted && !claim.pending).map((claim) => claimCard(claim, view.reload)));
   return page({ title: 'Domains', actions: button('Add domain', () => (claims ? claimDomain(claims.reload) : addDomain(null)), { icon: 'plus', kind: 'primary' }) },
     me.role === 'tenant' && tenantStats(await api.get(path`/tenants/${me.scope ?? ''}`)),
     claims,

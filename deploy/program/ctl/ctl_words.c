@@ -74,8 +74,9 @@ static void param_add(char line[CTL_USAGE_BYTES], const struct verb_param *p)
         line_add(line, name_spell(p->name, false, room));
     }
     if (has(p, PARAM_OPTION) && !verb_param_is_flag(p)) {
-        line_add(line, " ");
+        line_add(line, has(p, PARAM_BARE) ? " [" : " ");
         line_add(line, value_label(p, room));
+        line_add_if(line, has(p, PARAM_BARE), "]");
     }
 }
 
@@ -189,7 +190,7 @@ static const char *option_problem(const struct verb_def *def, const struct verb_
     if (p == NULL) {
         return "unknown option";
     }
-    if (!verb_param_is_flag(p) && (argc == 1 || option_find(def, argv[1]) != NULL)) {
+    if (!verb_param_is_flag(p) && !has(p, PARAM_BARE) && (argc == 1 || option_find(def, argv[1]) != NULL)) {
         return "the option's value is missing";
     }
     for (int i = 1; i < argc && !has(p, PARAM_REPEATED); i++) {
@@ -198,6 +199,12 @@ static const char *option_problem(const struct verb_def *def, const struct verb_
         }
     }
     return NULL;
+}
+
+static bool is_yes_or_no(const char *word)
+{
+    return strcmp(word, "yes") == 0 || strcmp(word, "no") == 0 || strcmp(word, "true") == 0 ||
+           strcmp(word, "false") == 0;
 }
 
 /* Takes the option argv[0]. Returns the number of its words, or 0. */
@@ -216,6 +223,10 @@ static int option_take(const struct verb_def *def, int argc, char *const *argv, 
     }
     if (verb_param_is_flag(p)) {
         io->args[io->n_args++] = (struct verb_arg){p->name, NULL};
+        return 1;
+    }
+    if (has(p, PARAM_BARE) && (argc == 1 || !is_yes_or_no(argv[1]))) {
+        io->args[io->n_args++] = (struct verb_arg){p->name, "yes"};
         return 1;
     }
     io->args[io->n_args++] = (struct verb_arg){p->name, argv[1]};

@@ -20,7 +20,9 @@ static enum err tenant_owns(struct verb *v, const char *domain, bool *out)
         if (e != OK && e != ERR_NOTFOUND && e != ERR_INVAL) {
             return e;
         }
-        v->looked_up_in_scope = e == OK && hosted->tenant != 0 && hosted->tenant == verb_principal(v)->tenant_id;
+        /* While a domain yields, its owner must not disturb the rename. */
+        v->looked_up_in_scope =
+            e == OK && hosted->tenant != 0 && hosted->claimant == 0 && hosted->tenant == verb_principal(v)->tenant_id;
         snprintf(v->looked_up, sizeof(v->looked_up), "%s", domain);
     }
     *out = v->looked_up_in_scope;

@@ -89,11 +89,11 @@ struct verb_sink {
 
 /* Who asks, if it is not the operator at ctl. */
 struct verb_principal {
-    enum verb_role role;
-    const char *scope;  /* a tenant's name, a domain or an address, as it is stored; NULL if the role has none */
-    const char *tenant; /* that is the scope or owns it; NULL: none */
-    uint64_t tenant_id; /* 0: none */
-    uint64_t serial;    /* the directory's, when all this was read */
+    enum verb_role role; /* an operator with a scope is the server, which renames that domain aside for its owner */
+    const char *scope;   /* a tenant's name, a domain or an address, as it is stored; NULL if the role has none */
+    const char *tenant;  /* that is the scope or owns it; NULL: none */
+    uint64_t tenant_id;  /* 0: none */
+    uint64_t serial;     /* the directory's, when all this was read */
     bool read_only;
     bool suspended;    /* its tenant is */
     const void *token; /* that it has shown; tokens/ knows the type */

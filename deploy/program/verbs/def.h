@@ -67,6 +67,8 @@ enum {
     PARAM_OWNED = 1 << 8,    /* it is forbidden instead */
     PARAM_UNSCOPED = 1 << 9, /* it is no name, or may be anybody's, or the verb checks it */
 
+    PARAM_BARE = 1 << 10, /* a PARAM_BOOL that a command line may give without its value, for "yes" */
+
     PARAM_ARG = PARAM_POSITION | PARAM_REQUIRED,
     PARAM_SUBJECT = PARAM_ARG | PARAM_IS_SUBJECT,
     PARAM_OPTIONAL_SUBJECT = PARAM_POSITION | PARAM_IS_SUBJECT,

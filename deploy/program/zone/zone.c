@@ -29,6 +29,7 @@ const char *zone_purpose_name(enum zone_purpose purpose)
         [ZONE_SPF] = "SPF",         [ZONE_DKIM] = "DKIM",
         [ZONE_DMARC] = "DMARC",     [ZONE_MTA_STS] = "MTA-STS",
         [ZONE_TLS_RPT] = "TLS-RPT", [ZONE_AUTOCONFIG] = "autoconfig",
+        [ZONE_CLAIM] = "claim",
     };
     return names[purpose];
 }
@@ -81,6 +82,26 @@ static enum err add(struct zone *z, struct zone_record r)
 static enum err add_below(struct zone *z, struct arena *a, const char *label, struct zone_record r)
 {
     TRY(keep(arena_printf(a, "%s.%s", label, z->facts->domain), &r.name));
+    return add(z, r);
+}
+
+enum err zone_claim_record(const char *domain, const char *token, struct arena *arena, struct zone_record *out)
+{
+    struct zone_record r = {.purpose = ZONE_CLAIM, .type = DNS_TXT};
+    TRY(keep(arena_printf(arena, "_pillarbox-claim.%s", domain), &r.name));
+    TRY(keep(arena_printf(arena, "pillarbox-claim=%s", token), &r.value));
+    *out = r;
+    return OK;
+}
+
+static enum err add_claim(struct zone *z, struct arena *a)
+{
+    struct zone_record r;
+    if (z->facts->claim_token == NULL) {
+        return OK;
+    }
+    TRY(zone_claim_record(z->facts->domain, z->facts->claim_token, a, &r));
+    r.note = "the domain is pending until DNS proves it. This record may be deleted afterwards.";
     return add(z, r);
 }
 
@@ -287,6 +308,7 @@ enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct z
 {
     out->facts = facts;
     out->n = 0;
+    TRY(add_claim(out, arena));
     TRY(add_address(out, arena));
     TRY(add_mx(out));
     TRY(add_spf(out, arena));

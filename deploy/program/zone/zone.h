@@ -24,7 +24,8 @@ enum zone_purpose {
     ZONE_DMARC,
     ZONE_MTA_STS,
     ZONE_TLS_RPT,
-    ZONE_AUTOCONFIG
+    ZONE_AUTOCONFIG,
+    ZONE_CLAIM
 };
 
 /* What mail programs look for (RFC 6186, RFC 8314, RFC 5804). */
@@ -50,6 +51,7 @@ extern const struct zone_service_info zone_services[ZONE_SERVICES];
 
 struct zone_facts {
     const char *domain;
+    const char *claim_token; /* of a pending domain, or NULL */
     const char *host;
     const char *mx[ZONE_MX_MAX];
     size_t n_mx;
@@ -90,6 +92,9 @@ struct zone {
 MUST_CHECK enum err zone_make(const struct zone_facts *facts, struct arena *arena, struct zone *out);
 MUST_CHECK enum err zone_dkim_record(const char *domain, const Pb__DkimKey *key, struct arena *arena,
                                      struct zone_record *out);
+/* The record by which a tenant proves that the domain is its own. */
+MUST_CHECK enum err zone_claim_record(const char *domain, const char *token, struct arena *arena,
+                                      struct zone_record *out);
 
 const char *zone_purpose_name(enum zone_purpose purpose);
 const char *zone_type_name(enum dns_type type);

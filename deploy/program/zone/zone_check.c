@@ -395,6 +395,16 @@ static enum err check_sts(struct check *c)
     return check_sts_id(c, text);
 }
 
+/* --- the proof of a pending domain --- */
+
+/* The name may have records of other claims too. */
+static enum err check_claim(struct check *c)
+{
+    bool there;
+    TRY(zone_dns_has_text(c->dns, c->record->name, c->record->value, &there));
+    return there ? OK : ERR_NOTFOUND;
+}
+
 /* --- all --- */
 
 /* A check gives ERR_NOTFOUND when there is no record, and ERR_EXISTS when there are several. */
@@ -406,6 +416,7 @@ static const struct {
     [ZONE_SPF] = {check_spf, ZONE_MISSING},          [ZONE_DKIM] = {check_dkim, ZONE_MISSING},
     [ZONE_DMARC] = {check_dmarc, ZONE_MISSING},      [ZONE_MTA_STS] = {check_sts, ZONE_OPTIONAL},
     [ZONE_TLS_RPT] = {check_tls_rpt, ZONE_OPTIONAL}, [ZONE_AUTOCONFIG] = {check_service, ZONE_OPTIONAL},
+    [ZONE_CLAIM] = {check_claim, ZONE_MISSING},
 };
 
 static void published_add(struct check *c, const struct dns_record *r)

@@ -66,3 +66,14 @@ enum err zone_dns_text(const struct zone_dns *dns, struct slice name, bool (*wan
     *out = found->data;
     return OK;
 }
+
+enum err zone_dns_has_text(const struct zone_dns *dns, const char *name, const char *text, bool *out)
+{
+    struct dns_answer answer;
+    TRY(zone_dns_lookup(dns, slice_str(name), DNS_TXT, &answer));
+    *out = false;
+    for (size_t i = 0; i < answer.n_records; i++) {
+        *out = *out || slice_eq_str(answer.records[i].data, text);
+    }
+    return OK;
+}

@@ -29,6 +29,8 @@ MUST_CHECK enum err zone_dns_addresses(const struct zone_dns *dns, struct slice 
 /* The only TXT record of the name that is `wanted`. ERR_NOTFOUND; ERR_EXISTS: there are several. */
 MUST_CHECK enum err zone_dns_text(const struct zone_dns *dns, struct slice name, bool (*wanted)(struct slice text),
                                   struct slice *out);
+/* Whether one of the name's TXT records is this text. */
+MUST_CHECK enum err zone_dns_has_text(const struct zone_dns *dns, const char *name, const char *text, bool *out);
 
 #ifdef __cplusplus
 }

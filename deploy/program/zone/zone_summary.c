@@ -18,6 +18,7 @@ static const struct {
     [ZONE_TLS_RPT] = {"It asks other servers to report failures of TLS.", "Mail works without it."},
     [ZONE_AUTOCONFIG] = {"It helps mail programs to find their settings.",
                          "People may have to type their settings without it."},
+    [ZONE_CLAIM] = {"It proves that the domain is yours.", "The domain is pending, and its mail is not signed."},
 };
 
 static void verdict_summarize(const struct zone_record *r, const struct zone_verdict *verdict, char *out)

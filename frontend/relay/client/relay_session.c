@@ -273,18 +273,33 @@ static bool greets_as_we_do(const struct relay_session *s)
     return slice_eq_str(piece_take(&words, ' '), "220") && slice_ieq_str(piece_take(&words, ' '), s->config->hostname);
 }
 
-/* A 554 often says that our address is on a list, which may change. Only 521 is final (RFC 7504). */
-static enum err await_greeting(struct relay_session *s, const struct route_hop *hop)
+/* A smarthost on this machine may share our name. */
+static enum err check_for_loop(struct relay_session *s, const struct opening *o)
 {
-    TRY(relay_session_read(s, "the new connection", s->config->timeout_ms));
-    s->loops = !hop->smarthost && greets_as_we_do(s); /* a smarthost on this machine may share our name */
+    bool ends_here = false;
+    if (o->hop->smarthost || !greets_as_we_do(s)) {
+        return OK;
+    }
+    if (s->config->router != NULL && router_domain_ends_here(s->config->router, o->query->domain, &ends_here) != OK) {
+        return relay_session_fail(s, "4.3.0", "%s leads back to this server, whose domains cannot be read",
+                                  o->hop->host);
+    }
+    s->loops = !ends_here;
     if (s->loops) {
         return relay_session_fail(s, "5.4.6", "%s leads back to this server, which does not have the domain",
-                                  hop->host);
+                                  o->hop->host);
     }
+    return OK;
+}
+
+/* A 554 often says that our address is on a list, which may change. Only 521 is final (RFC 7504). */
+static enum err await_greeting(struct relay_session *s, const struct opening *o)
+{
+    TRY(relay_session_read(s, "the new connection", s->config->timeout_ms));
+    TRY(check_for_loop(s, o));
     enum err e = expect_class(s, 2);
     s->greeted = e == OK;
-    if (s->reply.code == 521 && !hop->smarthost) {
+    if (s->reply.code == 521 && !o->hop->smarthost) {
         s->status[0] = '5';
     }
     return e;
@@ -386,7 +401,7 @@ static enum err open_once(struct relay_session *s, struct opening *o)
     if (o->tls == ROUTE_TLS_IMPLICIT) {
         TRY(tls_handshake(s, o));
     }
-    TRY(await_greeting(s, hop));
+    TRY(await_greeting(s, o));
     TRY(say_hello(s, hop));
     if (o->tls == ROUTE_TLS_MAY || o->tls == ROUTE_TLS_MUST) {
         TRY(negotiate_tls(s, o));

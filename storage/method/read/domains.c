@@ -1,7 +1,7 @@
 /* ReadDomains: one domain with its owner, a page of them, or departures. ERR_INVAL. */
 #include "proto/base/scope.h"
 #include "storage/directory/departures.h"
-#include "storage/directory/tenants.h"
+#include "storage/directory/pending.h"
 #include "storage/method/name_page.h"
 
 #define COUNTED_ROWS_MAX 20000
@@ -55,7 +55,10 @@ static enum err hosted_add(struct domain_listing *l, struct slice name, const st
     m->generation = d->generation;
     m->since_ms = d->since_ms;
     m->counted = d->counted;
-    if (m->name == NULL || m->tenant_name == NULL) {
+    m->state = d->proof.state;
+    m->token = arena_strdup(l->arena, d->proof.token);
+    m->claimant = d->proof.claimant;
+    if (m->name == NULL || m->tenant_name == NULL || m->token == NULL) {
         return ERR_NOMEM;
     }
     l->answer.domains[l->answer.n_domains++] = m;
@@ -87,6 +90,9 @@ static enum err hosted_visit(void *ctx, struct slice name)
         return OK;
     }
     TRY(store_required(dir_domain_get(&l->store, name, &d)));
+    if (l->req->pending && !dir_state_is_open(d.proof.state)) {
+        return OK;
+    }
     return hosted_add(l, name, &d);
 }
 
@@ -135,6 +141,8 @@ static enum err hosted_list(struct read_context *rc, struct domain_listing *l)
                              .ctx = l};
     if (l->req->tenant != 0) {
         dir_tenant_domains_key(&page.prefix, &l->store, l->req->tenant);
+    } else if (l->req->pending) {
+        dir_key(&page.prefix, &l->store, DIRECTORY_PENDING);
     } else {
         dir_key(&page.prefix, &l->store, DIRECTORY_DOMAINS);
     }

@@ -1,9 +1,11 @@
 /* ReadResolve: the accounts and remote addresses that an address delivers to.
  *
  * Only the confirmed leader gives an answer that rests on the absence of a name: a refusal is permanent, and a
- * catch-all, a relayed domain or the user before a "+" would get the mail of somebody who has just been added. */
+ * catch-all, a relayed domain or the user before a "+" would get the mail of somebody who has just been added. So it is
+ * with a pending domain, which may just have yielded. */
 #include "proto/base/plant.h"
 #include "storage/directory/login_names.h"
+#include "storage/directory/pending.h"
 #include "storage/directory/resolve.h"
 #include "storage/method/node_info.h"
 #include "storage/method/read.h"
@@ -101,6 +103,19 @@ static enum err fill_answer(struct arena *a, const struct dir_resolved *found, P
     return OK;
 }
 
+static enum err fill_owner(struct arena *a, const struct dir_resolved *found, Pb__ReadResolveResult *out)
+{
+    const struct dir_proof *proof = &found->row.proof;
+    out->tenant = found->row.tenant;
+    out->pending = dir_state_is_unproven(proof->state);
+    out->yielding = proof->state == PB__DOMAIN_STATE__DOMAIN_YIELDING;
+    out->yielded_ms = proof->yielded_ms;
+    if (proof->aside != 0) {
+        out->aside = dir_aside_name(a, found->domain, proof->aside);
+    }
+    return out->aside == NULL ? ERR_NOMEM : OK;
+}
+
 static bool is_self_started(const struct read_context *rc)
 {
     struct node_facts facts = {.self_started = false};
@@ -112,7 +127,8 @@ static bool is_self_started(const struct read_context *rc)
 
 static enum err absence_check(const struct read_context *rc, const struct dir_resolved *found)
 {
-    if (rc->unconfirmed && (found->missed || found->kind != DIR_LOCAL) && !planted(PLANT_STALE_ABSENCE)) {
+    const bool unsure = found->missed || found->kind != DIR_LOCAL || dir_state_is_unproven(found->row.proof.state);
+    if (rc->unconfirmed && unsure && !planted(PLANT_STALE_ABSENCE)) {
         return ERR_STALE;
     }
     return OK;
@@ -147,6 +163,7 @@ static enum err resolve_run(struct read_context *rc, const ProtobufCMessage *req
     TRY(dir_resolve(&s, rc->arena, address, found));
     TRY(absence_check(rc, found));
     TRY(fill_answer(rc->arena, found, &answer));
+    TRY(fill_owner(rc->arena, found, &answer));
     answer.refusals_wait = answer.no_domains && is_self_started(rc);
     if (found->forwards) {
         TRY(dir_resolve_forwarded(&s, rc->arena, address, found));

@@ -1,6 +1,7 @@
 /* ReadSettings: one setting by its name, or a page of those of a kind, by name or by version. A name that cannot exist
- * has no setting. */
+ * has no setting. Frontends get no DKIM keys of a pending domain, so nothing is signed or sealed in its name. */
 #include "proto/message/mail_address.h"
+#include "storage/directory/pending.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
@@ -44,6 +45,14 @@ static enum err follow_rename(const struct store *s, struct arena *a, uint64_t a
     return OK;
 }
 
+/* ERR_NOTFOUND: it is not. */
+static enum err require_proven(const struct store *s, struct slice domain)
+{
+    struct dir_domain row;
+    TRY(dir_domain_get(s, domain, &row));
+    return dir_state_is_unproven(row.proof.state) ? ERR_NOTFOUND : OK;
+}
+
 static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadSettings *req, Pb__Setting **out)
 {
     struct dir_setting_name name;
@@ -54,6 +63,9 @@ static enum err find_one(const struct store *s, struct arena *a, const Pb__ReadS
             e = follow_rename(s, a, req->account, &name);
         }
         TRY(e);
+    }
+    if (req->kind == PB__SETTING_KIND__SETTING_DKIM && !req->unproven) {
+        TRY(require_proven(s, name.owner.domain));
     }
     return dir_setting_get(s, req->kind, name.text, a, out);
 }

@@ -55,6 +55,20 @@ export const long = {
     await tab.heading('bücher.example (xn--bcher-kva.example)');
   },
 
+  async aPendingDomainShowsItsRecordUntilAProviderDeclaresItProven(tab, world) {
+    await tab.go(await world.link('provider'));
+    await tab.go('#/domains');
+    await tab.press('Add domain');
+    await tab.field('Wait for proof').check();
+    await tab.submit('Add domain', { Domain: 'waits.example' });
+    await tab.sees('Waiting for proof');
+    await tab.sees((await world.get('/domains/waits.example')).record_value);
+    await tab.check('domain-pending');
+    await tab.ask('Declare proven', 'Declare proven', {});
+    await tab.sees('The domain is proven.');
+    assert.equal((await world.get('/domains/waits.example')).pending, false);
+  },
+
   async tenantClaimsADomainAndPublishesItsRecords(tab, world) {
     await world.put('/tenants/claims', {});
     await tab.go(await world.link('tenant', 'claims'));

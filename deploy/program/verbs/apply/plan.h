@@ -17,9 +17,10 @@ struct apply_step {
     bool done;
 };
 
-/* It begins zeroed, with `prune` set. */
+/* It begins zeroed, with `prune` and `writes` set. */
 struct verb_plan {
     bool prune;
+    bool writes; /* it is no dry run */
     struct verb_state wanted;
     struct verb_state present;
     struct apply_step *steps;
@@ -31,7 +32,8 @@ struct verb_plan {
 
 void verb_plan_fini(struct verb_plan *p);
 
-/* Makes the steps from both states, and checks each by a dry run of its verb. Nothing is written. */
+/* Makes the steps from both states, and checks each by a dry run of its verb. Nothing is written, but for
+ * the claim that a refused order of a pending domain opens. */
 MUST_CHECK enum err verb_plan_make(struct verb *v, struct verb_plan *p);
 /* Each step is whole, so another plan goes on where this one has failed. */
 MUST_CHECK enum err verb_plan_write(struct verb *v, struct verb_plan *p);

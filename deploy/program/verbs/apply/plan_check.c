@@ -10,14 +10,29 @@
 
 /* --- names --- */
 
+/* `domain set` refuses a second order of a pending domain, and opens a claim for the tenant. */
+static enum err second_order_fail(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
+{
+    struct verb_nested_end end;
+    enum err e = verb_step_run(v, s, s->members, !p->writes, &end);
+    if (e == ERR_EXISTS) {
+        verb_code(v, end.code);
+        return verb_step_fail(v, s, e, "", end.why);
+    }
+    return verb_step_fail(v, s, ERR_EXISTS, "", "somebody else has ordered it; the tenant can claim it");
+}
+
 /* A customer is told the same of a domain that is another's and of one that is nobody's. */
-static enum err new_domain_check(struct verb *v, const struct apply_step *s)
+static enum err new_domain_check(struct verb *v, const struct verb_plan *p, const struct apply_step *s)
 {
     const Pb__HostedDomain *owner;
     if (verb_is_scoped(v)) {
         return verb_step_fail(v, s, ERR_NOTFOUND, "", "it is not one of yours; a new domain must be claimed first");
     }
     enum err e = verb_domain_owner(v, s->name, &owner);
+    if (e == OK && json_is_true(json_object_get(s->wanted, "pending"))) {
+        return second_order_fail(v, p, s);
+    }
     if (e == OK) {
         return verb_step_fail(v, s, ERR_EXISTS, "", "it exists, and is not this tenant's; set its `tenant` first");
     }
@@ -34,7 +49,7 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
         return verb_step_fail(v, s, ERR_INVAL, "tenant", "it is the document's tenant, or is left out");
     }
     if (s->present == NULL) {
-        return new_domain_check(v, s);
+        return new_domain_check(v, p, s);
     }
     return OK;
 }

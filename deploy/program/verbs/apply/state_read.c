@@ -71,7 +71,8 @@ static enum err shown_add(struct verb *v, struct verb_state *s, enum state_kind 
     return present_add(v, s, kind, name, entry);
 }
 
-/* A domain that awaits its keys has `no_dkim`, so the state does not ask for them, and a document without it does. */
+/* A domain that awaits its keys has `no_dkim`, so the state does not ask for them, and a document without it does.
+ * Only a pending domain has `pending`, since a saved state must not declare a later order proven. */
 static enum err present_domain_add(struct verb *v, const Pb__HostedDomain *domain, void *user)
 {
     struct verb_state *s = user;
@@ -81,7 +82,11 @@ static enum err present_domain_add(struct verb *v, const Pb__HostedDomain *domai
     TRY(shown_add(v, s, STATE_DOMAIN, &verbs_domain_show, domain->name));
     TRY(verb_domain_awaits_keys(v, domain, &keyless));
     TRY(verb_state_fold(v, STATE_DOMAIN, domain->name, &name));
-    if (keyless && json_object_set_new(json_object_get(s->entries[STATE_DOMAIN], name), "no_dkim", json_true()) != 0) {
+    json_t *entry = json_object_get(s->entries[STATE_DOMAIN], name);
+    if (json_is_false(json_object_get(entry, "pending"))) {
+        json_object_del(entry, "pending");
+    }
+    if (keyless && json_object_set_new(entry, "no_dkim", json_true()) != 0) {
         return ERR_NOMEM;
     }
     return OK;

@@ -151,8 +151,8 @@ static enum err document_take(struct verb *v, struct verb_state *io)
 
 static enum err apply_run(struct verb *v)
 {
-    SCOPED(verb_plan_fini) struct verb_plan plan = {.prune = verb_given(v, "prune")};
     const bool writes = verb_given(v, "write") || (verb_form(v) == FORM_DATA && !verb_given(v, "dry_run"));
+    SCOPED(verb_plan_fini) struct verb_plan plan = {.prune = verb_given(v, "prune"), .writes = writes};
     size_t counts[STEP_REMOVE + 1] = {0};
     TRY(document_take(v, &plan.wanted));
     TRY(verb_require(v, FEATURE_TENANTS));

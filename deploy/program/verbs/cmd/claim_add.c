@@ -2,14 +2,14 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/domains/add.h"
-#include "deploy/program/verbs/domains/dkim.h"
 #include "deploy/program/verbs/domains/state.h"
 #include "deploy/program/verbs/domains/zone.h"
 #include "deploy/program/verbs/tenants/claims.h"
+#include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/owner.h"
+#include "deploy/program/verbs/tenants/pending.h"
+#include "deploy/program/verbs/tenants/yield.h"
 #include "proto/base/scope.h"
-
-#define CLAIMED_BYTES_MAX (DIR_DOMAIN_BYTES_MAX - 17) /* the record's name has a label more */
 
 static const struct verb_param params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT | PARAM_UNSCOPED, "the domain that the tenant wants"},
@@ -30,16 +30,9 @@ struct claiming {
 static enum err claiming_open(struct verb *v, struct claiming *c)
 {
     const Pb__Tenant *tenant;
-    const char *domain;
     TRY(verb_require(v, FEATURE_TENANTS));
     TRY(verb_claimant(v, &tenant));
-    if (verb_dns_name(v, verb_text(v, "domain"), &domain) != OK || strlen(domain) > CLAIMED_BYTES_MAX ||
-        strchr(domain, '.') == NULL) {
-        return verb_fail_on(v, ERR_INVAL, "domain", verb_text(v, "domain"), "DNS can have no record for it");
-    }
-    for (size_t i = 0; domain[i] != '\0'; i++) {
-        c->domain[i] = (char)ascii_lower((uint8_t)domain[i]);
-    }
+    TRY(verb_claim_domain(v, verb_text(v, "domain"), c->domain));
     snprintf(c->tenant_name, sizeof(c->tenant_name), "%s", tenant->name);
     c->tenant.id = tenant->id;
     c->tenant.name = c->tenant_name;
@@ -49,13 +42,14 @@ static enum err claiming_open(struct verb *v, struct claiming *c)
     return OK;
 }
 
-static enum err proof_look_up(struct verb *v, struct claiming *c)
+/* Sets `checked` of the claim's state. */
+static enum err proof_look_up(struct verb *v, struct claiming *c, const char *token, bool *io_found)
 {
     SCOPED(config_fini) struct config config = {0};
     SCOPED(verb_zone_dns_close) struct zone_dns dns = {0};
     TRY(verb_config(v, &config));
     TRY(verb_zone_dns_open(v, &config, &dns));
-    enum err e = verb_claim_look_up(v, &dns, &c->claim, &c->state.found);
+    enum err e = verb_claim_look_up(&dns, c->domain, token, io_found);
     c->state.checked = e == OK;
     if (e != OK) {
         verb_warn_on(v, c->domain, "DNS gave no answer (%s); try again later", err_text(e));
@@ -63,12 +57,55 @@ static enum err proof_look_up(struct verb *v, struct claiming *c)
     return OK;
 }
 
+static enum err taken_fail(struct verb *v, const struct claiming *c)
+{
+    verb_code(v, "domain_taken");
+    return verb_fail_on(v, ERR_EXISTS, "domain", c->domain,
+                        "it is hosted here for somebody else; your provider can move it");
+}
+
+/* ERR_EXISTS: the domain stays with its holder, also if DNS has the records of both. */
+static enum err yielding_check(struct verb *v, struct claiming *c, const Pb__HostedDomain *held)
+{
+    const Pb__Tenant *tenant;
+    bool stays = held->state != PB__DOMAIN_STATE__DOMAIN_YIELDING || held->claimant != c->tenant.id;
+    if (held->state == PB__DOMAIN_STATE__DOMAIN_PENDING) {
+        TRY(proof_look_up(v, c, held->token, &stays));
+    }
+    if (stays) {
+        return taken_fail(v, c);
+    }
+    TRY(verb_tenant_by_id(v, c->tenant.id, &tenant));
+    return verb_room_require(v, DIR_DOMAINS, tenant, 1);
+}
+
+/* A storage node may be at the same work, and finishes what is left. The reason of a failure may name the holder's
+ * users. */
+static enum err pending_take(struct verb *v, struct claiming *c)
+{
+    struct verb_domain_state held;
+    char why[VERB_QUIET_WHY_BYTES];
+    TRY(verb_domain_state_read(v, c->domain, &held));
+    c->state.granted = held.hosted.tenant == c->tenant.id && !verb_domain_is_pending(&held.hosted);
+    if (c->state.granted) {
+        return OK;
+    }
+    TRY(yielding_check(v, c, &held.hosted));
+    c->state.granted = verb_yield(v, &held.hosted, c->tenant.id, why) == OK;
+    if (!c->state.granted) {
+        verb_warn_on(v, c->domain, "it is proven, and not yet free (%s); try again later",
+                     verb_is_scoped(v) ? "somebody else had ordered it" : why);
+    }
+    return OK;
+}
+
 static enum err claim_grant(struct verb *v, struct claiming *c, struct verb_transfer *t)
 {
+    if (t->pending) {
+        return pending_take(v, c);
+    }
     if (t->exists) {
-        verb_code(v, "domain_taken");
-        return verb_fail_on(v, ERR_EXISTS, "domain", c->domain,
-                            "it is hosted here for somebody else; your provider can move it");
+        return taken_fail(v, c);
     }
     TRY(verb_transfer_plan(v, c->tenant_name, t));
     if (t->to != c->tenant.id) { /* the name is another tenant's by now */
@@ -91,11 +128,31 @@ static enum err claim_pursue(struct verb *v, struct claiming *c, struct verb_tra
         verb_created(v);
         return OK;
     }
-    TRY(proof_look_up(v, c));
+    TRY(proof_look_up(v, c, c->token, &c->state.found));
     if (!c->state.found) {
         return OK;
     }
     return claim_grant(v, c, t);
+}
+
+/* The tenant's own pending domain has its claim with it. */
+static enum err own_pursue(struct verb *v, struct claiming *c, struct verb_transfer *t)
+{
+    struct verb_domain_state s;
+    TRY(verb_domain_state_read(v, c->domain, &s));
+    c->state.granted = s.hosted.tenant == c->tenant.id && !verb_domain_is_pending(&s.hosted);
+    if (c->state.granted) {
+        return OK;
+    }
+    if (s.hosted.tenant != c->tenant.id || s.hosted.state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
+        return claim_pursue(v, c, t);
+    }
+    snprintf(c->token, sizeof(c->token), "%s", s.token);
+    c->claim.created_s = verb_pending_claim(&s.hosted).created_s;
+    TRY(proof_look_up(v, c, c->token, &c->state.found));
+    c->state.granted = c->state.found;
+    c->state.pending = !c->state.found;
+    return c->state.found ? verb_pending_prove(v, &s.hosted) : OK;
 }
 
 /* Also for an earlier run that has ended behind the transfer. */
@@ -104,6 +161,9 @@ static enum err grant_finish(struct verb *v, const char *domain)
     struct verb_domain_state s;
     bool due;
     TRY(verb_domain_state_read(v, domain, &s));
+    if (s.hosted.state == PB__DOMAIN_STATE__DOMAIN_GRANTED) {
+        return verb_pending_prove(v, &s.hosted);
+    }
     TRY(verb_domain_awaits_keys(v, &s.hosted, &due));
     if (!due) {
         return OK;
@@ -117,8 +177,9 @@ static enum err claim_add_run(struct verb *v)
     struct verb_transfer t;
     TRY(claiming_open(v, &c));
     TRY(verb_transfer_open(v, c.domain, &t));
-    c.state.granted = t.from == c.tenant.id;
-    if (!c.state.granted) {
+    if (t.from == c.tenant.id) {
+        TRY(own_pursue(v, &c, &t));
+    } else {
         TRY(claim_pursue(v, &c, &t));
     }
     if (c.state.granted) {

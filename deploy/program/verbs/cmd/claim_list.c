@@ -1,6 +1,7 @@
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/domains/zone.h"
 #include "deploy/program/verbs/tenants/claims.h"
+#include "deploy/program/verbs/tenants/pending.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
@@ -10,15 +11,32 @@ static const struct verb_param params[] = {
 };
 
 /* After one failure DNS is asked no more, so that the list waits for one timeout at most. */
+static enum err claim_row(struct verb *v, struct verb_claim_state s, struct zone_dns *dns)
+{
+    s.checked = dns->lookup != NULL && verb_claim_look_up(dns, s.claim->domain, s.claim->token, &s.found) == OK;
+    if (!s.checked) {
+        dns->lookup = NULL;
+    }
+    return verb_claim_give(v, &s, verb_row);
+}
+
 static enum err claim_rows(struct verb *v, const char *tenant, const Pb__DomainClaims *claims, struct zone_dns *dns)
 {
     for (size_t i = 0; claims != NULL && i < claims->n_claims; i++) {
-        struct verb_claim_state s = {.tenant = tenant, .claim = claims->claims[i]};
-        s.checked = dns->lookup != NULL && verb_claim_look_up(v, dns, s.claim, &s.found) == OK;
-        if (!s.checked) {
-            dns->lookup = NULL;
+        TRY(claim_row(v, (struct verb_claim_state){.tenant = tenant, .claim = claims->claims[i]}, dns));
+    }
+    return OK;
+}
+
+static enum err pending_rows(struct verb *v, const Pb__ReadDomainsResult *page, void *dns)
+{
+    for (size_t i = 0; i < page->n_domains; i++) {
+        const Pb__HostedDomain *d = page->domains[i];
+        const Pb__DomainClaim claim = verb_pending_claim(d);
+        if (d->tenant != 0 && d->state == PB__DOMAIN_STATE__DOMAIN_PENDING) {
+            TRY(claim_row(v, (struct verb_claim_state){.tenant = d->tenant_name, .claim = &claim, .pending = true},
+                          dns));
         }
-        TRY(verb_claim_give(v, &s, verb_row));
     }
     return OK;
 }
@@ -47,11 +65,13 @@ static enum err claim_list_run(struct verb *v)
         TRY(verb_zone_dns_open(v, &config, &dns));
     }
     if (!verb_is_scoped(v) && !verb_given(v, "tenant")) {
-        return verb_setting_list(v, PB__SETTING_KIND__SETTING_CLAIMS, claims_visit, &dns);
+        TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_CLAIMS, claims_visit, &dns));
+        return verb_pending_pages(v, 0, pending_rows, &dns);
     }
     TRY(verb_claimant(v, &tenant));
     TRY(verb_claims_get(v, tenant, &claims));
-    return claim_rows(v, tenant->name, claims, &dns);
+    TRY(claim_rows(v, tenant->name, claims, &dns));
+    return verb_pending_pages(v, tenant->id, pending_rows, &dns);
 }
 
 VERB(claim_list) = {

@@ -2,6 +2,7 @@
 #include "deploy/program/verbs/directory/relayed.h"
 #include "deploy/program/verbs/domains/dkim.h"
 #include "deploy/program/verbs/domains/spf.h"
+#include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/verbs/verb.h"
 #include "deploy/program/zone/zone_public.h"
 #include "proto/base/explain.h"
@@ -137,6 +138,16 @@ static enum err relayed_note(struct verb *v, const char *domain)
     return OK;
 }
 
+static enum err gather_claim(struct verb *v, struct zone_facts *f)
+{
+    const Pb__HostedDomain *d;
+    TRY(verb_domain_owner(v, f->domain, &d));
+    if (d->state == PB__DOMAIN_STATE__DOMAIN_PENDING) {
+        f->claim_token = d->token;
+    }
+    return OK;
+}
+
 static enum err zone_gather(struct verb *v, const struct config *config, struct slice spf, struct zone_facts *f,
                             struct zone *out, struct buf *why)
 {
@@ -145,6 +156,7 @@ static enum err zone_gather(struct verb *v, const struct config *config, struct 
     TRY(gather_host(v, config, &profile, f, why));
     TRY(gather_services(v, config, &profile, f, why));
     TRY(gather_readers(v, f));
+    TRY(gather_claim(v, f));
     if (!f->for_customer) {
         TRY(relayed_note(v, f->domain));
     }

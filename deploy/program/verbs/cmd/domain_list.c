@@ -5,7 +5,7 @@
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/relayed.h"
-#include "deploy/program/verbs/tenants/tenant.h"
+#include "deploy/program/verbs/tenants/pending.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/key.h"
 
@@ -24,10 +24,11 @@ static const struct verb_cell rows[] = {
     {"alias_of", CELL_TEXT, "the domain whose alias it is", .optional = true, .only = WIDE},
     {"relayed", CELL_TEXT, "all or listed", .optional = true, .only = WIDE},
     {"catch_all", CELL_TEXTS, "who gets mail for unknown addresses", .optional = true, .only = WIDE},
-    {"note", CELL_TEXT, "a remark on a name that is stored in both spellings", .optional = true, .only = FORMS_TEXT},
+    {"note", CELL_TEXT, "that it is pending, or is stored in both spellings", .optional = true, .only = FORMS_TEXT},
     {"tenant", CELL_TEXT, "its owner", .optional = true, .only = WIDE},
     {"users", CELL_NUMBER, "how many it has; no value if they were too many to count", .only = FORM_DATA},
     {"aliases", CELL_NUMBER, "the same, without users' forwards", .only = FORM_DATA},
+    {"pending", CELL_BOOL, "whether DNS has yet to prove it", .only = FORM_JSON},
     {NULL},
 };
 
@@ -61,6 +62,9 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
         TRY(verb_relayed_get(v, d->name, &relayed));
     }
     TRY(other_spelling_find(v, d->name, &other, &note));
+    if (verb_domain_is_pending(d)) {
+        note = "pending";
+    }
     if (d->counts != NULL) {
         counts = *d->counts;
     }
@@ -70,7 +74,8 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
              {"catch_all", .texts = rest.list, .n = rest.n, .none = rest.n == 0 || alias_of != NULL},
              {"note", .text = note}, {"tenant", .text = d->tenant_name, .none = d->tenant == 0},
              {"users", .number = counts.users, .none = d->counts == NULL},
-             {"aliases", .number = counts.aliases, .none = d->counts == NULL});
+             {"aliases", .number = counts.aliases, .none = d->counts == NULL},
+             {"pending", .flag = verb_domain_is_pending(d)});
     return OK;
 }
 

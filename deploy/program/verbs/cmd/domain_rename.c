@@ -174,6 +174,9 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     const Pb__Tenant *owner;
     TRY(verb_transfer_open(v, r->old_domain, &old));
     TRY(verb_transfer_open(v, r->new_domain, &r->arrival));
+    if (old.pending) { /* a rename proves nothing */
+        TRY(verb_transfer_plan_pending(v, &r->arrival));
+    }
     if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */
         return ERR_NOTFOUND;
     }
@@ -514,7 +517,7 @@ static enum err rename_begin(struct verb *v, struct renaming *r)
     if (recorded) {
         TRY(e);
     }
-    if (r->arrival.to != r->arrival.from) {
+    if (r->arrival.to != r->arrival.from || (r->arrival.pending && !r->arrival.exists)) {
         TRY(verb_transfer_run(v, &r->arrival));
     }
     verb_audit(v, r->old_domain, arena_printf(&v->arena, "name=%s", r->old_domain),

@@ -1,5 +1,5 @@
-/* `tenant` and `relayed` stay as they are unless they are given, also in a PUT: leaving one out must not hand the
- * domain over, or stop its mail. Anybody may give them with the values that they have. */
+/* `tenant`, `relayed` and `pending` stay as they are unless they are given, also in a PUT: leaving one out must not
+ * hand the domain over, stop its mail, or prove it. Anybody may give them with the values that they have. */
 #include <stdio.h>
 
 #include "deploy/program/verbs/audit.h"
@@ -8,7 +8,9 @@
 #include "deploy/program/verbs/domains/alias_domain.h"
 #include "deploy/program/verbs/domains/state.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/owner.h"
+#include "deploy/program/verbs/tenants/pending.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "its name, in either spelling; only a provider adds one"},
@@ -23,6 +25,8 @@ static const struct verb_param params[] = {
     {"relayed", PARAM_CHOICE, PARAM_OPTION | PARAM_NULLABLE,
      "which unknown addresses go on to another server; only an operator changes it", .choices = "no|all|listed"},
     {"no_dkim", PARAM_FLAG, PARAM_OPTION, "make no keys for a new domain"},
+    {"pending", PARAM_BOOL, PARAM_OPTION | PARAM_BARE,
+     "a new domain waits until DNS proves it, and one that exists stays as it is; a provider's no declares it proven"},
     {NULL},
 };
 
@@ -30,9 +34,28 @@ struct domain_change {
     struct verb_transfer transfer;
     struct verb_domain_state old;
     struct verb_domain_state now; /* only its settings */
+    bool proves;
 };
 
 /* --- checks --- */
+
+static bool orders_as_pending(const struct verb *v)
+{
+    return verb_given(v, "pending") && verb_number(v, "pending") != 0;
+}
+
+/* This refusal goes before those of conditions (RFC 9110, 13.2.1), since it has to open a claim. */
+static enum err second_order_check(struct verb *v, const struct verb_transfer *t)
+{
+    const bool other_owner = t->exists && !verb_is_scoped(v) &&
+                             (verb_given(v, "tenant") || verb_cleared(v, "tenant")) &&
+                             strcmp(verb_text_or(v, "tenant", ""), t->from_name) != 0;
+    if (!other_owner || !(orders_as_pending(v) || (t->pending && !verb_may_move(v)))) {
+        return OK;
+    }
+    v->precondition_checked = true;
+    return verb_order_refuse(v, t->domain, verb_text(v, "tenant"));
+}
 
 static enum err change_open(struct verb *v, struct domain_change *c)
 {
@@ -43,6 +66,7 @@ static enum err change_open(struct verb *v, struct domain_change *c)
     if (verb_is_scoped(v) && c->transfer.from != verb_principal(v)->tenant_id) { /* it has gone meanwhile */
         return ERR_NOTFOUND;
     }
+    TRY(second_order_check(v, &c->transfer));
     if (c->transfer.exists) {
         TRY(verb_domain_state_read(v, domain, &c->old));
     }
@@ -113,12 +137,27 @@ static enum err alias_of_plan(struct verb *v, struct domain_change *c)
     return alias_room_check(v, c);
 }
 
+/* An order may be repeated after the proof, so it makes only a new domain pending. */
+static enum err pending_plan(struct verb *v, struct domain_change *c)
+{
+    struct verb_transfer *t = &c->transfer;
+    if (orders_as_pending(v)) {
+        return verb_transfer_plan_pending(v, t);
+    }
+    c->proves = verb_given(v, "pending") && t->pending;
+    if (c->proves && verb_is_scoped(v)) {
+        return verb_fail(v, ERR_PERM, "pending", "this needs the role provider; DNS proves the domain for a tenant");
+    }
+    return OK;
+}
+
 static enum err change_plan(struct verb *v, struct domain_change *c)
 {
     if (verb_cleared(v, "tenant") && verb_is_scoped(v)) {
         return verb_fail(v, ERR_PERM, "tenant", "this needs the role provider");
     }
     TRY(relayed_plan(v, c));
+    TRY(pending_plan(v, c));
     if ((verb_given(v, "tenant") || verb_cleared(v, "tenant")) && !verb_is_scoped(v)) {
         TRY(verb_transfer_plan(v, verb_text(v, "tenant"), &c->transfer));
     }
@@ -175,6 +214,16 @@ static enum err first_keys_write(struct verb *v, const struct domain_change *c)
     return verb_domain_first_keys(v, t->domain);
 }
 
+static enum err proof_write(struct verb *v, const struct domain_change *c)
+{
+    struct verb_domain_state s;
+    if (!c->proves) {
+        return OK;
+    }
+    TRY(verb_domain_state_read(v, c->transfer.domain, &s));
+    return s.hosted.tenant == c->transfer.to ? verb_pending_prove(v, &s.hosted) : ERR_STALE;
+}
+
 /* An alias domain that ends does so before the domain changes hands. */
 static enum err change_write(struct verb *v, const struct domain_change *c)
 {
@@ -187,6 +236,7 @@ static enum err change_write(struct verb *v, const struct domain_change *c)
         verb_created(v);
         verb_advise(v, "the domain %s is new", t->domain);
     }
+    TRY(proof_write(v, c));
     TRY(first_keys_write(v, c));
     TRY(settings_write(v, t->domain, c));
     if (!verb_given(v, "tenant") || verb_is_scoped(v)) {
@@ -202,8 +252,7 @@ static enum err domain_set_run(struct verb *v)
     TRY(change_plan(v, &c));
     TRY(change_write(v, &c));
     TRY(verb_domain_state_read(v, c.transfer.domain, &c.now));
-    verb_domain_give(v, &c.now);
-    return OK;
+    return verb_domain_give(v, &c.now);
 }
 
 VERB(domain_set) = {

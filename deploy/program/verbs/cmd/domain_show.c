@@ -9,8 +9,7 @@ static enum err domain_show_run(struct verb *v)
 {
     struct verb_domain_state s;
     TRY(verb_domain_state_read(v, verb_text(v, "domain"), &s));
-    verb_domain_give(v, &s);
-    return OK;
+    return verb_domain_give(v, &s);
 }
 
 VERB(domain_show) = {

@@ -5,6 +5,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
@@ -248,6 +249,12 @@ enum err verb_rename_with_domain(struct verb *v, const struct verb_rename *r, st
 
 /* --- what refers to it --- */
 
+/* Then other customers' references stay, since they mean whoever really has the domain (tenants/yield.h). */
+static bool renames_aside(const struct verb *v)
+{
+    return !verb_is_scoped(v) && verb_principal(v)->scope != NULL;
+}
+
 static enum err targets_edit(struct verb *v, const struct verb_targets *old, struct verb_targets *made, void *user)
 {
     for (size_t i = 0; i < old->n; i++) {
@@ -348,13 +355,13 @@ static enum err senders_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     return OK;
 }
 
-/* ERR_NOTFOUND: the name leaves a tenant, and the grant's holder would send as another customer. */
+/* ERR_NOTFOUND: the name leaves a tenant or goes aside, and the grant's holder would send as another customer. */
 static enum err holder_check(struct verb *v, const struct verb_rename *r, const char *holder)
 {
     struct verb_move name;
     struct verb_move grant;
     TRY(verb_move_between(v, r->from, r->to, &name));
-    if (name.from == 0 || name.from == name.to) {
+    if (name.from == 0 || (name.from == name.to && !renames_aside(v))) {
         return OK;
     }
     TRY(verb_move_between(v, holder, r->to, &grant));
@@ -384,8 +391,12 @@ static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void 
 static enum err aliases_follow(struct verb *v, void *rename)
 {
     const uint64_t tenant = verb_principal(v)->tenant_id;
-    if (verb_is_scoped(v) && tenant != 0) {
+    if (tenant != 0) {
         return verb_tenant_visit(v, tenant, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
+    }
+    if (renames_aside(v)) {
+        const char *aside = mail_address_domain(((const struct verb_rename *)rename)->to);
+        return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, aside, alias_follow, rename);
     }
     return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
 }

@@ -28,6 +28,7 @@ enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const char *name
     }
     req.kind = kind;
     req.name = (char *)(uintptr_t)name;
+    req.unproven = true;
     TRY(settings_read(v, &req, &r));
     *out = NULL;
     if (r->n_settings > 0) {

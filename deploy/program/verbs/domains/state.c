@@ -5,6 +5,8 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/tenants/pending.h"
+#include "deploy/program/zone/zone.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
 
@@ -117,7 +119,9 @@ enum err verb_domain_state_read(struct verb *v, const char *domain, struct verb_
     *out = (struct verb_domain_state){.hosted = *d};
     snprintf(out->name, sizeof(out->name), "%s", d->name);
     snprintf(out->tenant, sizeof(out->tenant), "%s", d->tenant_name);
+    snprintf(out->token, sizeof(out->token), "%s", d->token);
     out->hosted.name = out->name;
+    out->hosted.token = out->token;
     out->hosted.tenant_name = out->tenant;
     if (d->counts != NULL) {
         out->counts = *d->counts;
@@ -130,7 +134,7 @@ uint64_t verb_domain_version(const struct verb_domain_state *s)
 {
     const uint64_t members[] = {s->hosted.generation, s->quota.bytes, (uint64_t)s->dmarc, (uint64_t)s->relayed,
                                 hash_stable(s->alias_of, strlen(s->alias_of))};
-    return hash_stable(members, sizeof(members));
+    return hash_stable(members, sizeof(members)) + verb_domain_is_pending(&s->hosted);
 }
 
 enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDomain *domain, bool *out)
@@ -157,12 +161,21 @@ const struct verb_cell verb_domain_cells[] = {
     {"relayed", CELL_TEXT, "which unknown addresses go on to another server: all or listed"},
     {"users", CELL_NUMBER, "how many it has; no value in a very large domain that has had no owner"},
     {"aliases", CELL_NUMBER, "the same, without users' forwards"},
+    {"pending", CELL_BOOL, "whether DNS has yet to prove it"},
+    {"record_name", CELL_TEXT, "while it is pending: the name of the TXT record that proves it", .optional = true},
+    {"record_value", CELL_TEXT, "its text", .optional = true},
     {NULL},
 };
 
-void verb_domain_give(struct verb *v, const struct verb_domain_state *s)
+enum err verb_domain_give(struct verb *v, const struct verb_domain_state *s)
 {
     const bool uncounted = s->hosted.counts == NULL;
+    const bool pending = verb_domain_is_pending(&s->hosted);
+    const unsigned unless_pending = pending ? 0 : FORMS_TEXT;
+    struct zone_record proof = {.name = NULL};
+    if (s->token[0] != '\0') {
+        TRY(zone_claim_record(s->name, s->token, &v->arena, &proof));
+    }
     verb_version(v, verb_domain_version(s));
     VERB_FIELDS(v, {"domain", .text = s->name}, {"tenant", .text = s->tenant, .none = s->hosted.tenant == 0},
                 {"suspended", .flag = s->hosted.suspended}, {"default_quota_bytes", .number = s->quota.bytes},
@@ -170,5 +183,9 @@ void verb_domain_give(struct verb *v, const struct verb_domain_state *s)
                 {"alias_of", .text = s->alias_of, .none = s->alias_of[0] == '\0'},
                 {"relayed", .text = verb_relayed_name(s->relayed), .none = s->relayed == VERB_RELAYED_NO},
                 {"users", .number = s->counts.users, .none = uncounted},
-                {"aliases", .number = s->counts.aliases, .none = uncounted});
+                {"aliases", .number = s->counts.aliases, .none = uncounted},
+                {"pending", .flag = pending, .hidden = unless_pending},
+                {"record_name", .text = proof.name, .hidden = unless_pending},
+                {"record_value", .text = proof.value, .hidden = unless_pending});
+    return OK;
 }

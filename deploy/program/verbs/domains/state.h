@@ -16,6 +16,7 @@ struct verb_domain_state {
     Pb__TenantCounts counts;
     char name[DIR_DOMAIN_BYTES_MAX + 1];
     char tenant[DIR_TENANT_NAME_BYTES_MAX + 1];
+    char token[DIR_CLAIM_TOKEN_BYTES + 1];
     char alias_of[DIR_ADDRESS_BYTES_MAX + 1]; /* empty: it is no alias domain */
     struct verb_quota quota;
     Pb__Incoming__Policy dmarc;
@@ -32,7 +33,7 @@ MUST_CHECK enum err verb_domain_awaits_keys(struct verb *v, const Pb__HostedDoma
 
 extern const struct verb_cell verb_domain_cells[];
 /* Gives those fields, and the version. */
-void verb_domain_give(struct verb *v, const struct verb_domain_state *s);
+MUST_CHECK enum err verb_domain_give(struct verb *v, const struct verb_domain_state *s);
 
 /* Domains are as they are stored from here on. */
 const char *verb_dmarc_name(Pb__Incoming__Policy policy);

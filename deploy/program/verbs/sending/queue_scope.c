@@ -3,7 +3,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/sending/queue.h"
-#include "deploy/program/verbs/tenants/tenant.h"
+#include "deploy/program/verbs/tenants/pending.h"
 #include "storage/directory/directory.h"
 
 #define SCOPE_NAMES_MAX 8000
@@ -20,6 +20,7 @@ static enum err scope_add(struct verb *v, const Pb__HostedDomain *domain, Pb__Qu
         }
         listed.name = arena_slice_str(&v->arena, spellings.list[i]);
         listed.since_ms = domain->since_ms;
+        listed.pending = verb_domain_is_pending(domain);
         scope->domains[scope->n_domains] = arena_dup(&v->arena, &listed, sizeof(listed));
         if (listed.name == NULL || scope->domains[scope->n_domains++] == NULL) {
             return ERR_NOMEM;

@@ -4,12 +4,13 @@
 
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/domains/dkim.h"
 #include "deploy/program/verbs/tenants/limits.h"
+#include "deploy/program/zone/zone.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
 
-#define RECORD_NAME "_pillarbox-claim.%s"
-#define RECORD_VALUE "pillarbox-claim=%s"
+#define CLAIMED_BYTES_MAX (DIR_DOMAIN_BYTES_MAX - 17) /* the record's name has a label more */
 
 enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
 {
@@ -20,6 +21,18 @@ enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
         return verb_misuse(v, "tenant", "it is missing");
     }
     return verb_missing(v, verb_tenant_get(v, verb_text(v, "tenant"), out), verb_text(v, "tenant"), VERB_NO_TENANT);
+}
+
+enum err verb_claim_domain(struct verb *v, const char *given, char out[DIR_DOMAIN_BYTES_MAX + 1])
+{
+    const char *domain;
+    if (verb_dns_name(v, given, &domain) != OK || strlen(domain) > CLAIMED_BYTES_MAX || strchr(domain, '.') == NULL) {
+        return verb_fail_on(v, ERR_INVAL, "domain", given, "DNS can have no record for it");
+    }
+    for (size_t i = 0; i <= strlen(domain); i++) {
+        out[i] = (char)ascii_lower((uint8_t)domain[i]);
+    }
+    return OK;
 }
 
 /* --- the stored claims --- */
@@ -53,10 +66,31 @@ struct claims_change {
     Pb__DomainClaim *list[VERB_CLAIMS_MAX + 1];
 };
 
+static char *claim_token_new(struct verb *v)
+{
+    return arena_printf(&v->arena, "%016" PRIx64 "%016" PRIx64, rng_u64(rng_system()), rng_u64(rng_system()));
+}
+
+enum err verb_claim_token(struct verb *v, uint64_t tenant, const char *domain, char **out)
+{
+    const Pb__DomainClaims *claims = NULL;
+    if (tenant != 0) {
+        TRY(verb_claims_get(v, &(Pb__Tenant){.id = tenant}, &claims));
+    }
+    char *token = claim_token_new(v);
+    for (size_t i = 0; claims != NULL && i < claims->n_claims; i++) {
+        if (strcmp(claims->claims[i]->domain, domain) == 0) {
+            token = claims->claims[i]->token;
+        }
+    }
+    *out = token;
+    return token == NULL ? ERR_NOMEM : OK;
+}
+
 static enum err claim_new(struct verb *v, const char *domain, Pb__DomainClaim **out)
 {
     Pb__DomainClaim *claim = arena_alloc(&v->arena, sizeof(*claim));
-    char *token = arena_printf(&v->arena, "%016" PRIx64 "%016" PRIx64, rng_u64(rng_system()), rng_u64(rng_system()));
+    char *token = claim_token_new(v);
     if (claim == NULL || token == NULL) {
         return ERR_NOMEM;
     }
@@ -146,20 +180,11 @@ enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *d
 
 /* --- the record --- */
 
-enum err verb_claim_look_up(struct verb *v, const struct zone_dns *dns, const Pb__DomainClaim *claim, bool *out_found)
+enum err verb_claim_look_up(const struct zone_dns *dns, const char *domain, const char *token, bool *out_found)
 {
-    struct dns_answer answer;
-    const char *name = arena_printf(&v->arena, RECORD_NAME, claim->domain);
-    const char *value = arena_printf(&v->arena, RECORD_VALUE, claim->token);
-    if (name == NULL || value == NULL) {
-        return ERR_NOMEM;
-    }
-    TRY(dns->lookup(dns->user, name, DNS_TXT, &v->arena, &answer));
-    *out_found = false;
-    for (size_t i = 0; i < answer.n_records; i++) {
-        *out_found = *out_found || slice_eq_str(answer.records[i].data, value);
-    }
-    return OK;
+    struct zone_record r;
+    TRY(zone_claim_record(domain, token, dns->arena, &r));
+    return zone_dns_has_text(dns, r.name, r.value, out_found);
 }
 
 const struct verb_cell verb_claim_cells[] = {
@@ -170,6 +195,7 @@ const struct verb_cell verb_claim_cells[] = {
     {"found", CELL_BOOL, "whether DNS has it; no value: DNS was not asked, or did not answer"},
     {"granted", CELL_BOOL, "whether the domain is the tenant's now"},
     {"created", CELL_TIME, "when the claim was made", .only = FORM_JSON},
+    {"pending", CELL_BOOL, "the tenant has the domain already, as a pending one", .only = FORM_DATA},
     {NULL},
 };
 
@@ -177,14 +203,11 @@ enum err verb_claim_give(struct verb *v, const struct verb_claim_state *s,
                          void (*give)(struct verb *, struct verb_value *, size_t))
 {
     const bool none = s->claim->token[0] == '\0';
-    const char *name = arena_printf(&v->arena, RECORD_NAME, s->claim->domain);
-    const char *value = arena_printf(&v->arena, RECORD_VALUE, s->claim->token);
-    if (name == NULL || value == NULL) {
-        return ERR_NOMEM;
-    }
+    struct zone_record r;
+    TRY(zone_claim_record(s->claim->domain, s->claim->token, &v->arena, &r));
     give(v, VERB_VALUES({"tenant", .text = s->tenant}, {"domain", .text = s->claim->domain},
-                        {"record_name", .text = name, .none = none}, {"record_value", .text = value, .none = none},
+                        {"record_name", .text = r.name, .none = none}, {"record_value", .text = r.value, .none = none},
                         {"found", .flag = s->found, .none = !s->checked}, {"granted", .flag = s->granted},
-                        {"created", .seconds = s->claim->created_s, .none = none}));
+                        {"created", .seconds = s->claim->created_s, .none = none}, {"pending", .flag = s->pending}));
     return OK;
 }

@@ -4,6 +4,7 @@
 
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "deploy/program/zone/zone_dns.h"
+#include "storage/directory/directory.h"
 
 #define VERB_CLAIMS_MAX 20 /* of one tenant */
 
@@ -15,17 +16,22 @@
 /* The tenant of that parameter, or else the caller's. Reports its failure. */
 MUST_CHECK enum err verb_claimant(struct verb *v, const Pb__Tenant **out);
 
-/* Domains are as DNS spells them. Results lie in the arena. */
+/* The domain as DNS spells it. Reports that DNS can have no record for it. */
+MUST_CHECK enum err verb_claim_domain(struct verb *v, const char *given, char out[DIR_DOMAIN_BYTES_MAX + 1]);
+
+/* From here on domains are as DNS spells them. Results lie in the arena. */
 
 /* *out is NULL if the tenant has none. */
 MUST_CHECK enum err verb_claims_get(struct verb *v, const Pb__Tenant *tenant, const Pb__DomainClaims **out);
 /* Finds the claim, or makes it. Reports that the tenant has too many. */
 MUST_CHECK enum err verb_claim_open(struct verb *v, const Pb__Tenant *tenant, const char *domain,
                                     const Pb__DomainClaim **out, bool *out_new);
+/* For a domain that the tenant, which may be 0, gets as a pending one: the token of its open claim, or a new one. */
+MUST_CHECK enum err verb_claim_token(struct verb *v, uint64_t tenant, const char *domain, char **out);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *domain);
-/* Whether DNS has the claim's record. The errors are those of dns_lookup. */
-MUST_CHECK enum err verb_claim_look_up(struct verb *v, const struct zone_dns *dns, const Pb__DomainClaim *claim,
+/* Whether DNS has the record with this token. The errors are those of dns_lookup. */
+MUST_CHECK enum err verb_claim_look_up(const struct zone_dns *dns, const char *domain, const char *token,
                                        bool *out_found);
 
 struct verb_claim_state {
@@ -34,6 +40,7 @@ struct verb_claim_state {
     bool checked;
     bool found;
     bool granted;
+    bool pending; /* it stands for a pending domain of the tenant's */
 };
 
 extern const struct verb_cell verb_claim_cells[];

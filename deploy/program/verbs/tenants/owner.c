@@ -6,8 +6,10 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/accounts.h"
+#include "deploy/program/verbs/tenants/claims.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/tenants/moves.h"
+#include "deploy/program/verbs/tenants/pending.h"
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/tenants/ties.h"
 
@@ -20,6 +22,7 @@ enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_tran
         *out = (struct verb_transfer){.exists = true, .from = d->tenant, .to = d->tenant};
         snprintf(out->from_name, sizeof(out->from_name), "%s", d->tenant_name);
         snprintf(out->to_name, sizeof(out->to_name), "%s", d->tenant_name);
+        out->pending = verb_domain_is_pending(d);
         domain = d->name;
     } else if (e == ERR_NOTFOUND) {
         TRY(verb_domain_new(v, domain, &domain));
@@ -30,6 +33,16 @@ enum err verb_transfer_open(struct verb *v, const char *domain, struct verb_tran
         return ERR_INVAL;
     }
     return OK;
+}
+
+enum err verb_transfer_plan_pending(struct verb *v, struct verb_transfer *io)
+{
+    if (io->exists) {
+        return OK;
+    }
+    TRY(verb_report(v, verb_require(v, FEATURE_PENDING_DOMAINS), io->domain));
+    io->pending = true;
+    return verb_claim_domain(v, io->domain, io->domain);
 }
 
 /* --- room under the limits --- */
@@ -154,13 +167,27 @@ static enum err owner_write(struct verb *v, const struct verb_transfer *t)
         op.owner = &owner;
         x.needs = FEATURE_TENANTS;
     }
-    verb_audit(v, t->domain, owner_words(v, t->exists, t->from_name), owner_words(v, true, t->to_name));
+    const char *after = owner_words(v, true, t->to_name);
+    if (t->pending && !t->exists && after != NULL) {
+        after = arena_printf(&v->arena, "%s pending=yes", after);
+    }
+    if (t->pending) {
+        TRY(verb_claim_token(v, t->to, t->domain, &op.claim_token));
+        x.needs = FEATURE_PENDING_DOMAINS;
+    }
+    verb_audit(v, t->domain, owner_words(v, t->exists, t->from_name), after);
     return verb_exchange(v, &x);
 }
 
 static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enum err e)
 {
     const Pb__Tenant *to;
+    if (e == ERR_EXISTS && t->pending) { /* another order was quicker */
+        return verb_order_refuse(v, t->domain, t->to_name);
+    }
+    if (e == ERR_LOCKED) {
+        return verb_fail_on(v, e, "domain", t->domain, "it is being renamed aside, since another tenant has proven it");
+    }
     if (e == ERR_EXISTS) {
         verb_code(v, "domain_taken");
         return verb_fail_on(v, e, "domain", t->domain, "it is hosted here for somebody else");
@@ -186,15 +213,26 @@ static enum err move_warn(struct verb *v, const struct verb_transfer *t)
     return verb_move_warn(v, t->domain, move, d->counted ? d->counts->users : 0);
 }
 
+/* A pending domain has taken over the token of its owner's claim. */
+static enum err claim_absorb(struct verb *v, const struct verb_transfer *t)
+{
+    const Pb__Tenant owner = {.id = t->to, .name = (char *)(uintptr_t)t->to_name};
+    if (!t->pending || t->to == 0) {
+        return OK;
+    }
+    return store_optional(verb_claim_drop(v, &owner, t->domain));
+}
+
 /* Identities are cut before the write, so that the new owner never has them, and again when the departure is finished.
  * A domain that has the named owner already may have it from a run that was interrupted. */
 enum err verb_transfer_run(struct verb *v, const struct verb_transfer *t)
 {
     if (!t->exists || t->from != t->to) {
-        if (t->from != 0 || (!t->exists && t->to != 0)) {
+        if (t->from != 0 || (!t->exists && t->to != 0 && !t->pending)) {
             TRY(verb_ties_cut(v, t->domain, t->to));
         }
         TRY(owner_refusal(v, t, owner_write(v, t)));
+        TRY(claim_absorb(v, t));
     }
     if (!t->exists || !t->planned) {
         return OK;

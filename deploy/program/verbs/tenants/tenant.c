@@ -103,16 +103,15 @@ enum err verb_tenant_domains(struct verb *v, uint64_t tenant, const char *after,
 }
 
 /* Replaces *io, which is NULL at first, by a copy of the next page in `keep`. */
-static enum err page_keep(struct verb *v, uint64_t tenant, struct arena *keep, const Pb__ReadDomainsResult **io)
+static enum err page_keep(struct verb *v, Pb__ReadDomains req, struct arena *keep, const Pb__ReadDomainsResult **io)
 {
     const Pb__ReadDomainsResult *page;
     ProtobufCMessage *copy;
-    const char *after = "";
     SCOPED_BUF(packed, PAGE_BYTES_MAX);
     if (*io != NULL) {
-        after = (*io)->next;
+        req.after = (*io)->next;
     }
-    TRY(verb_tenant_domains(v, tenant, after, 0, &page));
+    TRY(verb_domains_read(v, &req, &page));
     TRY(pb_pack(&page->base, &packed));
     arena_reset(keep);
     TRY(pb_unpack(&pb__read_domains_result__descriptor, buf_slice(&packed), keep, &copy));
@@ -120,17 +119,39 @@ static enum err page_keep(struct verb *v, uint64_t tenant, struct arena *keep, c
     return OK;
 }
 
-enum err verb_tenant_domains_visit(struct verb *v, uint64_t tenant, verb_domain_visit visit, void *user)
+enum err verb_domains_pages(struct verb *v, Pb__ReadDomains req, verb_domains_visit visit, void *user)
 {
     const Pb__ReadDomainsResult *page = NULL;
     SCOPED_ARENA(keep, PAGE_BYTES_MAX);
     do {
-        TRY(page_keep(v, tenant, &keep, &page));
-        for (size_t i = 0; i < page->n_domains; i++) {
-            TRY(visit(v, page->domains[i], user));
-        }
+        TRY(page_keep(v, req, &keep, &page));
+        TRY(visit(v, page, user));
     } while (page->next[0] != '\0');
     return OK;
+}
+
+struct domain_visitor {
+    verb_domain_visit visit;
+    void *user;
+};
+
+static enum err page_domains_visit(struct verb *v, const Pb__ReadDomainsResult *page, void *visitor)
+{
+    const struct domain_visitor *each = visitor;
+    for (size_t i = 0; i < page->n_domains; i++) {
+        TRY(each->visit(v, page->domains[i], each->user));
+    }
+    return OK;
+}
+
+enum err verb_tenant_domains_visit(struct verb *v, uint64_t tenant, verb_domain_visit visit, void *user)
+{
+    Pb__ReadDomains req = PB__READ_DOMAINS__INIT;
+    if (tenant == 0) { /* that asks for everybody's */
+        return ERR_INVAL;
+    }
+    req.tenant = tenant;
+    return verb_domains_pages(v, req, page_domains_visit, &(struct domain_visitor){visit, user});
 }
 
 bool verb_domain_inherits(const Pb__HostedDomain *domain, uint64_t tenant, uint64_t generation)

@@ -17,6 +17,9 @@ MUST_CHECK enum err verb_tenant_by_id(struct verb *v, uint64_t id, const Pb__Ten
 MUST_CHECK enum err verb_domain_owner(struct verb *v, const char *name, const Pb__HostedDomain **out);
 /* The request itself. It needs FEATURE_TENANTS. */
 MUST_CHECK enum err verb_domains_read(struct verb *v, const Pb__ReadDomains *req, const Pb__ReadDomainsResult **out);
+/* Visits each page of its answer. A visit may reset the arena, and the page lasts for the visit. */
+typedef enum err (*verb_domains_visit)(struct verb *v, const Pb__ReadDomainsResult *page, void *user);
+MUST_CHECK enum err verb_domains_pages(struct verb *v, Pb__ReadDomains req, verb_domains_visit visit, void *user);
 /* A page of a tenant's domains in the order of their stored names, with their counts. after: "" or the `next` of the
  * page before. limit: up to 500. */
 MUST_CHECK enum err verb_tenant_domains(struct verb *v, uint64_t tenant, const char *after, uint32_t limit,

@@ -248,6 +248,7 @@ inline void set_up_directory(Shard &s)
         OK,
         s.apply_head(s.head_of(METHOD_DMARC_COUNT, 0, {}), dmarc_count_request(s.now_ms, {{"remote.test"}})).status);
     tenant_requests::story(s);
+    tenant_requests::pending_story(s);
     for (const TokenOp &o : {TokenOp(1, PB__TOKEN_KIND__TOKEN_GRANT, PB__TOKEN_ROLE__TOKEN_OPERATOR, "", a.name),
                              TokenOp(2, PB__TOKEN_KIND__TOKEN_LINK, PB__TOKEN_ROLE__TOKEN_DOMAIN, d.name, "", 1)}) {
         ASSERT_EQ(OK, s.apply(METHOD_TOKEN_SET, &o.op.base, 0).status);

@@ -73,6 +73,29 @@ inline Request domain_give(std::string name, uint64_t tenant, bool only_new = fa
     return request(METHOD_DOMAIN_SET, op);
 }
 
+/* Without an owner, if `tenant` is 0. */
+inline Request domain_order(std::string name, uint64_t tenant, std::string token = std::string(32, 'a'))
+{
+    Pb__DomainOwner owner = PB__DOMAIN_OWNER__INIT;
+    Pb__OpDomainSet op = PB__OP_DOMAIN_SET__INIT;
+    owner.tenant = tenant;
+    op.name = name.data();
+    op.owner = &owner;
+    op.claim_token = token.data();
+    return request(METHOD_DOMAIN_SET, op);
+}
+
+/* With a claimant the domain aside is NAME.00000007.invalid. */
+inline Request domain_prove(std::string name, uint64_t generation, uint64_t claimant = 0)
+{
+    Pb__OpDomainProve op = PB__OP_DOMAIN_PROVE__INIT;
+    op.name = name.data();
+    op.generation = generation;
+    op.claimant = claimant;
+    op.aside = 7;
+    return request(METHOD_DOMAIN_PROVE, op);
+}
+
 inline Request user_add(std::string name, uint64_t quota_bytes = 0)
 {
     Pb__OpDirAccountAdd op = PB__OP_DIR_ACCOUNT_ADD__INIT;
@@ -201,6 +224,26 @@ template <class Shard> struct dir_tenant tenant_of(Shard &s, const char *name)
     return t;
 }
 
+/* All is 0 if there is none. */
+template <class Shard> struct dir_domain domain_of(Shard &s, const char *name)
+{
+    struct dir_domain d = {};
+    struct store store = {};
+    memcpy(store.prefix, s.prefix, sizeof(store.prefix));
+    EXPECT_EQ(OK, kv_begin(s.kv, false, &store.t));
+    EXPECT_EQ(OK, store_optional(dir_domain_get(&store, slice_str(name), &d)));
+    kv_abort(store.t);
+    return d;
+}
+
+/* Adds the pending domain waits.test, and yields.test, which yields to the second tenant of the story. */
+template <class Shard> void pending_story(Shard &s)
+{
+    ASSERT_EQ(OK, run(s, domain_order("waits.test", 0)));
+    ASSERT_EQ(OK, run(s, domain_order("yields.test", 0)));
+    ASSERT_EQ(OK, run(s, domain_prove("yields.test", domain_of(s, "yields.test").generation, tenant_of(s, "two").id)));
+}
+
 /* Gives example.test, where alice has account 1, to one of two tenants. */
 template <class Shard> void story(Shard &s)
 {
@@ -210,7 +253,7 @@ template <class Shard> void story(Shard &s)
     ASSERT_EQ(OK, run(s, quota_reserve("alice@example.test", 1, 1000)));
 }
 
-/* Each of them succeeds after the story, if empty.test is a domain. */
+/* Each of them succeeds after both stories, if empty.test is a domain. */
 template <class Shard> std::vector<Request> sequels(Shard &s)
 {
     const struct dir_tenant one = tenant_of(s, "one"), two = tenant_of(s, "two");
@@ -220,6 +263,10 @@ template <class Shard> std::vector<Request> sequels(Shard &s)
             domain_give("example.test", two.id),
             domain_give("new.test", two.id, false, "empty.test"),
             domain_rename("example.test", "empty.test", one.id, 0),
+            domain_order("new.test", two.id),
+            domain_prove("waits.test", domain_of(s, "waits.test").generation),
+            domain_prove("waits.test", domain_of(s, "waits.test").generation, two.id),
+            domain_set("yields.test", true),
             scope_revoke(),
             scope_revoke(0, two.id + 1), /* ends the story's departure */
             user_rename("alice@example.test", "alice@empty.test", 1),

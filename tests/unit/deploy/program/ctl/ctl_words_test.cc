@@ -45,7 +45,7 @@ Parsed parse(const struct verb_def *def, Words words)
         auto value = std::find(argv.begin(), argv.end(), args[i].text);
         bool named = (param->use & PARAM_OPTION) != 0 && value != argv.begin() && value != argv.end() &&
                      value[-1] == option_of(param);
-        EXPECT_EQ(verb_param_is_flag(param), value == argv.end());
+        EXPECT_TRUE(verb_param_is_flag(param) == (value == argv.end()) || (param->use & PARAM_BARE) != 0);
         p.args.push_back({args[i].name, args[i].text != nullptr ? args[i].text : ""});
         p.words += 1 + named;
     }
@@ -65,6 +65,11 @@ TEST(CtlWords, WordsGoToTheirParameters)
               parse(add, {"-a@x", "--forward", "b@x", "-"}).args);
     EXPECT_EQ("unknown option", parse(add, {"a@x", "b@x", "--json"}).problem);
     EXPECT_EQ("the option is given twice", parse(add, {"--forward", "a@x", "--forward"}).problem);
+
+    const struct verb_def *set = verb_named("domain set");
+    EXPECT_EQ((Pairs{{"pending", "yes"}, {"domain", "x.test"}}), parse(set, {"--pending", "x.test"}).args);
+    EXPECT_EQ((Pairs{{"domain", "x.test"}, {"pending", "yes"}}), parse(set, {"x.test", "--pending"}).args);
+    EXPECT_EQ((Pairs{{"pending", "no"}, {"domain", "x.test"}}), parse(set, {"--pending", "no", "x.test"}).args);
 
     const struct verb_def *expunge = verb_named("mail expunge");
     EXPECT_EQ((Pairs{{"mailbox", "--odd"}}), parse(expunge, {"--mailbox", "--odd"}).args);
@@ -113,8 +118,10 @@ TEST(CtlWords, OptionsMayStandAnywhereAmongThePositions)
             for (const struct verb_param *p : params_of(def)) {
                 if ((p->use & PARAM_OPTION) != 0 && random() % 2 == 0) {
                     const bool flag = verb_param_is_flag(p);
-                    items.insert(items.begin() + (ptrdiff_t)(random() % (items.size() + 1)),
-                                 {flag ? Words{option_of(p)} : Words{option_of(p), "-1"}, {p->name, flag ? "" : "-1"}});
+                    const char *value = (p->use & PARAM_BARE) != 0 ? "no" : "-1";
+                    items.insert(
+                        items.begin() + (ptrdiff_t)(random() % (items.size() + 1)),
+                        {flag ? Words{option_of(p)} : Words{option_of(p), value}, {p->name, flag ? "" : value}});
                 }
             }
             Words words;

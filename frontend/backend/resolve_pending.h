@@ -1,0 +1,27 @@
+/* What pending domains change in the directory's answers (deploy/docs/operating/pending.md). Results lie in the arena.
+ * Calls block the fiber, and fail as backend_call does. */
+#ifndef FRONTEND_BACKEND_RESOLVE_PENDING_H
+#define FRONTEND_BACKEND_RESOLVE_PENDING_H
+
+#include "frontend/backend/backend.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Whoever sends mail by an answer of backend_resolve passes it through this first. An address in another customer's
+ * pending domain becomes NOT_LOCAL. sender: the address of ours that answers for the mail, or "@domain"; any other text
+ * is no customer's. It makes no call for a domain that is proven. */
+MUST_CHECK enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
+                                         const Pb__ReadResolveResult **io);
+
+/* As RESOLVE_FRESH, for an address in mail that was queued at that time. If its domain has yielded since, it means the
+ * former owner's name, which was renamed aside. */
+MUST_CHECK enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t accepted_ms,
+                                           struct arena *arena, const Pb__ReadResolveResult **out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_RESOLVE_PENDING_H */
