@@ -165,6 +165,9 @@ class Secure(Case):
     def test_who_may_and_the_tokens_of_an_administrator(self):
         self.provider.put(f"/administrators/{self.ann}", {"role": "tenant", "scope": self.tenant})
         made = self.token("tenant", self.tenant, by=self.sign_in(self.ann))
+        child = self.token("domain", self.domain, by=made)
+        by_link = self.token("domain", self.domain, by=self.sign_in_as(child, "domain", self.domain))
+        unrelated = self.token("domain", self.domain, by=self.admin)
         route = f"{self.at}/secure"
         self.token("user", self.ann).post(route, {"password": NEW}, 403)
         self.token("tenant", self.order()[0]).post(route, {"dry_run": True}, 404)
@@ -173,7 +176,17 @@ class Secure(Case):
         self.assertEqual(self.alive(made), [True])
         done = self.admin.post(route, {"password": NEW})
         self.assertEqual((done["administrator"], self.alive(made, self.admin)), ("tenant", [False, True]))
+        self.assertEqual(self.alive(child, by_link, unrelated), [False, False, True])
         self.assertIn("audit log", done["warnings"][0])
+
+    def test_mail_that_is_scheduled_for_our_own_users_is_counted(self):
+        bob, other = self.user_add(f"bob@{self.domain}"), self.order()[2]
+        self.server.passwords[bob] = PASSWORD
+        for sender, recipients in (self.ann, [bob, other]), (bob, [self.ann]):
+            self.submission(sender).sendmail(sender, recipients, f"From: {sender}\r\n\r\n", ["HOLDFOR=86400"])
+        found = self.admin.post(f"{self.at}/secure", {"dry_run": True})
+        self.assertEqual((found["held_recipients"], found["scheduled_recipients"]), (0, 2))
+        self.assertIn("cannot be held", found["warnings"][0])
 
 
 class Elsewhere(Case):

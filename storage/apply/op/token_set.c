@@ -74,10 +74,14 @@ static enum err grant_check(struct op_context *ox, const Pb__TokenState *grant)
     return OK;
 }
 
+/* A maker without a mailbox passes its own on, or a thief would keep a token by making it with another. */
 static uint64_t maker_account(const Pb__TokenState *maker)
 {
-    if (maker == NULL || maker->mailbox == NULL) {
+    if (maker == NULL) {
         return 0;
+    }
+    if (maker->mailbox == NULL) {
+        return maker->token->maker_account;
     }
     return maker->mailbox->account;
 }
