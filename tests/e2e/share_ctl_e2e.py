@@ -265,6 +265,14 @@ class DomainRename(Shares):
         self.assertEqual(self.shares(self.wire_imap(zoe)), {})
         self.assertEqual(self.wire_imap().ask(f"LOGIN zoe@{new} {self.password(zoe)}")[0], "NO")
 
+    def test_an_interrupted_rename_can_be_taken_back(self):
+        info, zoe = self.domain("back.test", "info", "zoe")
+        self.assertTrue(self.killed(3, "domain", "rename", "back.test", "forth.test"))
+        self.ctl("user", "rename", info, "info@forth.test")  # as the next step would
+        self.ctl("share", "add", "info@forth.test", "anyone", "Junk")
+        self.assertEqual(self.server.ctl("domain", "rename", "forth.test", "back.test", "--no-alias").stderr, "")
+        self.assertEqual(self.shared_with(zoe), [f"{info}/Junk"])
+
     def test_a_merge_keeps_named_rights_and_opens_nothing_to_strangers(self):
         old, new = "from.test", "into.test"
         (info, zoe), (stranger,) = self.domain(old, "info", "zoe"), self.domain(new, "stranger")

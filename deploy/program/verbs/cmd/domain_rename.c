@@ -65,6 +65,7 @@ struct renaming {
     const char *new_domain;
     bool merges;       /* the new domain was there before */
     bool keeps_anyone; /* the cluster has shares, and the new domain has no users of its own */
+    bool were_one;     /* by an unfinished rename in either direction, so the users of both belong together */
     bool begun;
     bool awaits_caches;      /* frontends may still believe that the new domain is in no rename */
     Pb__DomainRename record; /* of the new domain */
@@ -254,7 +255,7 @@ static enum err anyone_decide(struct verb *v, struct renaming *r)
     }
     TRY(e);
     r->keeps_anyone = true;
-    if (!r->merges) {
+    if (!r->merges || r->were_one) {
         return OK;
     }
     return verb_list_visit(v, USERS, r->new_domain, stranger_check, r);
@@ -263,13 +264,14 @@ static enum err anyone_decide(struct verb *v, struct renaming *r)
 /* --- the directory's record --- */
 
 /* The directory decides. This look comes before the new domain is added, and names the third domain. */
-static enum err other_rename_check(struct verb *v, const char *domain, const char *other)
+static enum err other_rename_check(struct verb *v, struct renaming *r, const char *domain, const char *other)
 {
     Pb__Setting *setting;
     bool known;
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_DOMAIN_RENAME, domain, &setting));
     const char *third = setting == NULL ? "" : setting->domain_rename->other;
     if (third[0] == '\0' || strcmp(third, other) == 0) {
+        r->were_one = setting != NULL && setting->domain_rename->whole;
         return OK;
     }
     TRY(verb_in_scope(v, third, &known));
@@ -558,8 +560,8 @@ static enum err domain_rename(struct verb *v, struct renaming *r)
 {
     TRY(verb_require(v, FEATURE_ACCOUNTS));
     TRY(verb_rename_check_domain(v, r->old_domain));
-    TRY(other_rename_check(v, r->old_domain, r->new_domain));
-    TRY(other_rename_check(v, r->new_domain, r->old_domain));
+    TRY(other_rename_check(v, r, r->old_domain, r->new_domain));
+    TRY(other_rename_check(v, r, r->new_domain, r->old_domain));
     TRY(names_check(v, r));
     TRY(anyone_decide(v, r));
     TRY(rename_begin(v, r));
