@@ -13,7 +13,7 @@ static enum err resolve_in(struct backend *b, struct slice local, const char *do
     return backend_resolve_with(b, slice_str(address), mode, arena, out);
 }
 
-/* A domain without a tenant is a customer by itself. */
+/* A domain without a tenant is a customer by itself, together with its other domain in a rename. */
 enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
                               const Pb__ReadResolveResult **io)
 {
@@ -26,7 +26,8 @@ enum err backend_resolved_for(struct backend *b, const char *sender, struct aren
     if (mail_address_has_at(slice_str(sender))) {
         TRY(resolve_in(b, slice_str("postmaster"), domain, RESOLVE_CACHED, arena, &from));
     }
-    if (strcmp(from->domain, (*io)->domain) != 0 && (from->tenant == 0 || from->tenant != (*io)->tenant)) {
+    if (strcmp(from->domain, (*io)->domain) != 0 && strcmp(from->other_domain, (*io)->domain) != 0 &&
+        (from->tenant == 0 || from->tenant != (*io)->tenant)) {
         *io = &not_local;
     }
     return OK;

@@ -322,12 +322,14 @@ static enum err other_domain_add(struct resolver *r, const struct work *w, struc
     return OK;
 }
 
-/* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself. */
+/* Whether an alias has led into another customer's pending domain. One without a tenant is a customer by itself.
+ * The aliases between the two domains of a rename lead to names that have moved, or are about to. */
 static enum err leaves_for_pending(const struct resolver *r, const struct work *w, struct slice domain, bool *out)
 {
     const struct slice named_in = mail_address_split(w->alias).domain;
     struct dir_domain from;
     struct dir_domain to;
+    struct dir_domain_rename rename;
     *out = false;
     if (w->parent == NULL || slice_eq(named_in, domain)) {
         return OK;
@@ -335,7 +337,8 @@ static enum err leaves_for_pending(const struct resolver *r, const struct work *
     TRY(store_required(dir_domain_get(r->store, domain, &to)));
     if (dir_state_is_unproven(to.proof.state)) {
         TRY(store_required(dir_domain_get(r->store, named_in, &from)));
-        *out = to.tenant == 0 || to.tenant != from.tenant;
+        TRY(dir_domain_rename_get(r->store, r->arena, domain, &rename));
+        *out = (to.tenant == 0 || to.tenant != from.tenant) && !slice_eq(rename.other, named_in);
     }
     return OK;
 }

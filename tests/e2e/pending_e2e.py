@@ -249,6 +249,52 @@ class Mail(Pending):
         self.assertEqual((len(self.inbox(ann)), self.count(f"ann@{aside}")), (1, 2))
 
 
+class Renames(Pending):
+    interval = "1 d"
+
+    def test_other_customers_aliases_and_grants_do_not_follow_a_pending_name(self):
+        holder, third = self.tenant("holder"), self.tenant("third")
+        self.order("theirs.test", "holder")
+        self.order("next.test", "holder")
+        targets = [self.user("ann@theirs.test"), self.user("bob@theirs.test"), "u@holder.test"]
+        holder.put("/aliases/own@holder.test", {"targets": targets})
+        third.put("/aliases/to@third.test", {"targets": targets})
+        self.server.ctl("identity", "add", "u@third.test", "@theirs.test")
+
+        self.server.ctl("user", "rename", "ann@theirs.test", "ann@holder.test")
+        self.server.ctl("domain", "rename", "theirs.test", "holder.test", "--no-alias")
+        self.server.ctl("domain", "rename", "holder.test", "next.test")
+        self.assertEqual(third.get("/aliases/to@third.test")["targets"], targets)
+        self.assertNotRegex(self.server.ctl("identity", "list", "u@third.test").stdout, "holder|next")
+        self.assertEqual(holder.get("/aliases/own@next.test")["targets"], ["ann@next.test", "bob@next.test", "u@next.test"])
+        self.assertRegex(self.arrive("u@holder.test"), "^250 ")
+        eventually(lambda: self.count("u@next.test"), "the message for the old address")
+
+    def test_no_old_address_comes_to_lead_to_a_strangers_server(self):
+        self.dns.publish("new.test MX 10 mx.real.test\nold.test MX 10 mx.real.test")
+        self.server.ctl("domain", "add", "old.test", "--pending", "--no-dkim")
+        self.server.ctl("domain", "add", "new.test", "--pending", "--no-dkim")
+        self.provider.put("/aliases/info@old.test", {"targets": [self.user("ann@old.test")]})
+        for words in (("user", "rename", "ann@old.test", "ann@new.test"), ("domain", "rename", "old.test", "new.test"),
+                      ("domain", "rename", "old.test", "newer.test")):
+            self.assertIn("--no-alias", self.server.ctl(*words, check=False).stderr)
+        self.provider.get("/domains/newer.test", 404)
+
+    def test_mail_stays_here_while_a_domain_without_a_tenant_is_renamed(self):
+        self.dns.publish("from.test MX 10 mx.real.test\nto.test MX 10 mx.real.test")
+        self.server.ctl("domain", "add", "from.test", "--pending", "--no-dkim")
+        self.provider.put("/aliases/info@from.test", {"targets": [self.user("ann@from.test")]})
+        for n in range(1, 20):  # each run gets further, until the alias has moved and the user has not
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+                self.server.ctl("domain", "rename", "from.test", "to.test", "--no-alias", check=False)
+            if self.provider.get("/aliases/info@from.test")["targets"] == ["info@to.test"]:
+                break
+        self.assertRegex(self.arrive("info@from.test"), "^250 ")
+        self.send("ann@from.test", "info@to.test")
+        self.server.ctl("domain", "rename", "from.test", "to.test", "--no-alias")
+        eventually(lambda: self.count("ann@to.test") == 2, "both messages")
+
+
 class Interrupted(Pending):
     interval = "1 d"
 

@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/tenants/revoke.h"
 #include "deploy/program/verbs/users/remove.h"
 #include "deploy/program/verbs/verb.h"
+#include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
 
 static const struct verb_param params[] = {
@@ -55,6 +56,9 @@ static enum err directory_step(struct verb *v, struct renaming *r)
     r->account.v = user->account;
     TRY(verb_rename_init(v, user->name, r->names.to, &r->names));
     TRY(verb_rename_check_user(v, r->names.from, r->shard, r->account));
+    struct verb_transfer arrival;
+    TRY(verb_transfer_open(v, mail_address_domain(r->names.to), &arrival));
+    TRY(verb_rename_check_alias(v, &r->names, &arrival));
     e = verb_rename_in_directory(v, &r->names, r->shard, r->account);
     if (e == ERR_PERM) {
         r->refused = true;

@@ -10,6 +10,7 @@
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/tenants/moves.h"
+#include "deploy/program/verbs/tenants/pending.h"
 #include "proto/message/mail_address.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/walk.h"
@@ -174,6 +175,58 @@ enum err verb_rename_check_domain(struct verb *v, const char *domain)
     return verb_users_walk(v, domain, source_user_refuse, NULL);
 }
 
+/* --- pending domains --- */
+
+static enum err is_pending(struct verb *v, const char *name, bool *out)
+{
+    const Pb__HostedDomain *domain = NULL;
+    TRY(store_optional(verb_domain_owner(v, name, &domain)));
+    *out = domain != NULL && verb_domain_is_pending(domain);
+    return OK;
+}
+
+static bool share_domain(const char *a, const char *b)
+{
+    return strcmp(mail_address_domain(a), mail_address_domain(b)) == 0;
+}
+
+enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r, const struct verb_transfer *arrival)
+{
+    const Pb__HostedDomain *old;
+    if (!r->keep_old || !arrival->pending || share_domain(r->from, r->to)) {
+        return OK;
+    }
+    TRY(verb_domain_owner(v, r->from, &old));
+    if (old->tenant == arrival->to ? old->tenant != 0 : !verb_may_move(v)) { /* the second is refused as a move */
+        return OK;
+    }
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     "mail for the old address would follow the MX records of the pending domain %s; give both domains "
+                     "to one tenant, prove that one first, or use --no-alias",
+                     arrival->domain);
+}
+
+/* To another customer an address in a pending domain is one elsewhere. So its alias or grant does not follow from
+ * there, nor to there while the old address works. ERR_NOTFOUND: that holds for the alias or user of this name. */
+static enum err referrer_check(struct verb *v, const struct verb_rename *r, const char *name)
+{
+    struct verb_move owners;
+    bool pending = false;
+    if (share_domain(name, r->from) || strcmp(name, r->to) == 0 ||
+        (mail_address_is_whole_domain(r->to) && share_domain(name, r->to))) {
+        return OK;
+    }
+    TRY(is_pending(v, r->from, &pending));
+    if (!pending && r->keep_old) {
+        TRY(is_pending(v, r->to, &pending));
+    }
+    if (!pending) {
+        return OK;
+    }
+    TRY(verb_move_between(v, name, r->from, &owners));
+    return owners.from != 0 && owners.from == owners.to ? OK : ERR_NOTFOUND;
+}
+
 /* --- the user --- */
 
 /* The quota is for a tenant's sum: the old domain may have no reservation of it. */
@@ -275,7 +328,8 @@ static enum err alias_follow(struct verb *v, const Pb__DirectoryItem *item, void
             return verb_alias_replace(v, item->name, &(struct verb_targets){.n = 0}, NULL);
         }
         if (target != item->targets[i]) {
-            return verb_alias_change(v, item->name, targets_edit, user);
+            enum err e = referrer_check(v, user, item->name);
+            return e == OK ? verb_alias_change(v, item->name, targets_edit, user) : store_optional(e);
         }
     }
     return OK;
@@ -377,6 +431,7 @@ static enum err setting_rewrite(struct verb *v, const Pb__Setting *setting, void
     TRY(senders_renamed(v, rename, &listed, &listed));
     if (setting->identities != NULL) {
         TRY(holder_check(v, rename, setting->name));
+        TRY(referrer_check(v, rename, setting->name));
     }
     return verb_setting_change(v, setting->kind, setting->name, senders_edit, rename);
 }
