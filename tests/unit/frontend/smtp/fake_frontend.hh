@@ -271,6 +271,11 @@ err settings_get(backend *, Pb__SettingKind kind, const char *, arena *, const P
     *out = fake().settings[kind];
     return OK;
 }
+err settings_get_of_user(backend *b, Pb__SettingKind kind, const char *name, account_id, arena *a,
+                         const Pb__Setting **out)
+{
+    return settings_get(b, kind, name, a, out);
+}
 err settings_set(backend *, const Pb__OpSettingSet *)
 {
     return ERR_UNAVAILABLE;
