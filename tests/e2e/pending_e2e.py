@@ -201,6 +201,7 @@ class Mail(Pending):
         self.provider.post("/domains/stays2.test/rename", {"to": "stays3.test", "no_alias": True})
         self.assertEqual(self.state("stays3.test"), ("stays", True))
         self.assertIn("stays3.test\tpending\n", self.server.ctl("domain", "list").stdout)
+        self.assertEqual([d.get("pending") for d in json.loads(self.server.ctl("domain", "list", "--tenant", "stays", "--json").stdout)], [None, True])
 
         saved = json.loads(self.server.ctl("tenant", "state", "stays").stdout)
         self.assertEqual([d.get("pending") for d in saved["domains"]], [None, True])

@@ -55,6 +55,7 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
     Pb__TenantCounts counts = PB__TENANT_COUNTS__INIT;
     struct verb_targets rest = {.n = 0};
     enum verb_relayed relayed = VERB_RELAYED_NO;
+    const bool pending = verb_domain_is_pending(d);
     const char *other;
     const char *note = NULL;
     if (verb_form(v) != FORM_LINES) {
@@ -62,7 +63,7 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
         TRY(verb_relayed_get(v, d->name, &relayed));
     }
     TRY(other_spelling_find(v, d->name, &other, &note));
-    if (verb_domain_is_pending(d)) {
+    if (pending) {
         note = "pending";
     }
     if (d->counts != NULL) {
@@ -75,7 +76,7 @@ static enum err domain_row(struct verb *v, const Pb__HostedDomain *d)
              {"note", .text = note}, {"tenant", .text = d->tenant_name, .none = d->tenant == 0},
              {"users", .number = counts.users, .none = d->counts == NULL},
              {"aliases", .number = counts.aliases, .none = d->counts == NULL},
-             {"pending", .flag = verb_domain_is_pending(d)});
+             {"pending", .flag = pending, .hidden = pending ? 0 : FORM_JSON});
     return OK;
 }
 
