@@ -48,6 +48,8 @@ def a_node_moves():
             assert_votes(c, b)
             wait_for("its place is known", lambda: "zone=east\thost=two" in b.ctl("node", "list"), WAIT_S)
             wait_for("the shared host is told", lambda: sum(p.metric(SHARING) for p in pods.all) == SHARDS + 1, WAIT_S)
+            for pod in pods.all:  # as the manual asks before a node stops
+                pod.wait_ready()
             a.stop()
             stays_ready([b, c], 1)
 
