@@ -117,6 +117,22 @@ static enum err dedupe_settle(const struct store *s, const struct key *table, st
     return OK;
 }
 
+enum err dedupe_bounds_find(const struct store *s, struct account_id a, struct account_row *row)
+{
+    struct key table;
+    struct slice rest;
+    struct slice value;
+    SCOPED(scan_close) struct scan sc = {.c = NULL};
+    key_account(&table, s, a, ACCOUNT_DEDUPE);
+    TRY(scan_open(&sc, s, &table));
+    enum err e = scan_prev(&sc, &rest, &value);
+    TRY(store_optional(e));
+    if (e == OK && rest.n >= 4) {
+        row->dedupe_to = get_be32(rest.p);
+    }
+    return dedupe_settle(s, &table, row);
+}
+
 static enum err drop_old(const struct store *s, const struct key *table, uint32_t oldest, uint32_t max)
 {
     SCOPED(scan_close) struct scan sc = {.c = NULL};

@@ -29,6 +29,8 @@ MUST_CHECK enum err dedupe_find_any(const struct store *s, struct account_id a, 
 /* Changes row's bucket bounds. */
 MUST_CHECK enum err dedupe_put(const struct store *s, struct account_id a, struct account_row *row, uint64_t entry_ms,
                                const struct u128 *request_id, struct slice value);
+/* Sets row's bucket bounds from the records that are there. */
+MUST_CHECK enum err dedupe_bounds_find(const struct store *s, struct account_id a, struct account_row *row);
 bool dedupe_expiry_due(const struct account_row *row, uint64_t entry_ms, uint64_t dedupe_ms);
 /* Drops up to `max` rows that are too old. */
 MUST_CHECK enum err dedupe_expire(const struct store *s, struct account_id a, struct account_row *row,

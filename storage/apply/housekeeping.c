@@ -240,6 +240,14 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
     uint64_t first_ms = UINT64_MAX;
     bool lives = row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD || row->state == ACCOUNT_RESTORABLE;
     bool away = row->state == ACCOUNT_MOVED || row->state == ACCOUNT_CANCELLED;
+    if (row->state == ACCOUNT_MOVED) {
+        struct move_row move;
+        enum err e = move_get(&d->store, a, &move);
+        if (e != ERR_NOTFOUND) {
+            *out = false; /* a step would purge the account, which its move needs until it is over */
+            return e;
+        }
+    }
     if (row->state == ACCOUNT_LIVE || row->state == ACCOUNT_SHARD) {
         TRY(dup_records_first_end(&d->store, a, &first_ms));
     }

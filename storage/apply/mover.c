@@ -209,7 +209,10 @@ static enum err mover_fenced(struct mover *m, const struct store *s, const struc
 static enum err mover_sealed(struct mover *m, const struct store *s, const struct move_row *row,
                              struct mover_request *out, enum mover_next *next)
 {
-    if (m->activated && m->named) {
+    struct secret secret;
+    /* An older program may have purged the account during a long outage, and its name with it. The directory then keeps
+     * this shard, which forwards. */
+    if (m->activated && (m->named || secret_get(s, m->account, &secret) == ERR_NOTFOUND)) {
         return mover_step(m, MOVE_OVER, out, next);
     }
     *next = when_answered(m, MOVER_SEND);

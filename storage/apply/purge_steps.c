@@ -262,7 +262,8 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     }
     TRY(store_optional(e));
     TRY(dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX));
-    if (ox->head.level >= LEVEL_HANDOFF_RECEIPTS || !moved_over(&a->row, ox->head.entry_ms)) {
+    const bool stays = ox->head.level >= LEVEL_HANDOFF_RECEIPTS;
+    if (stays || !moved_over(&a->row, ox->head.entry_ms)) {
         return OK;
     }
     a->dirty = false;
@@ -399,6 +400,10 @@ enum err purge_cancelled(struct op_context *ox, struct op_account *a)
     }
     if (done) {
         TRY(remove_rest(ox, a, &done));
+    }
+    /* The copy may have brought dedupe records, but not their bounds. */
+    if (done && ox->head.level >= LEVEL_HANDOFF_RECEIPTS) {
+        TRY(dedupe_bounds_find(&ox->store, a->id, &a->row));
     }
     if (done) {
         return remove_away(ox, a);

@@ -297,6 +297,60 @@ TEST(Move, there_and_back_again_and_a_day_later_only_the_forwarding_row_is_left)
     }
 }
 
+TEST(Move, the_dedupe_records_of_a_copy_that_was_given_up_expire)
+{
+    Rig r;
+    fill(r);
+    r.two.level = LEVEL_HANDOFF_RECEIPTS;
+    r.before = [&](const struct mover_request &q) {
+        const bool ready = q.method == METHOD_ARRIVE_END && q.how == PB__OP_ARRIVE_END__HOW__READY;
+        r.one.now_ms += ready ? MOVER_FENCE_MS_MAX + 1 : 0;
+        return !ready;
+    };
+    ASSERT_EQ(OK, r.start());
+    ASSERT_TRUE(r.run());
+    ASSERT_EQ(uint32_t(ACCOUNT_CANCELLED), r.account_state(2));
+    r.two.now_ms += 3600000;
+    r.two.purge_all();
+    EXPECT_EQ(1u, r.rows_of(2).size()) << "only the forwarding row";
+    expect_sound(r);
+}
+
+TEST(Move, an_outage_after_the_seal_purges_nothing_and_the_move_ends)
+{
+    Rig r;
+    fill(r);
+    ASSERT_EQ(OK, r.start());
+    ASSERT_TRUE(r.run(MOVE_SEALED));
+    const auto sealed = r.rows_of(1);
+    r.one.now_ms += 3600000; /* the account's dedupe records are old */
+    r.one.purge_all();
+    expect_equal(sealed, r.rows_of(1));
+    ASSERT_TRUE(r.run());
+    EXPECT_EQ(2u, named_shard(r));
+    r.one.purge_all();
+    EXPECT_EQ(1u, r.rows_of(1).size());
+    expect_sound(r);
+}
+
+TEST(Move, it_ends_although_an_older_program_has_purged_the_sealed_account)
+{
+    Rig r;
+    Pb__OpPurge purge = PB__OP_PURGE__INIT;
+    purge.account = kAlice;
+    fill(r);
+    ASSERT_EQ(OK, r.start());
+    ASSERT_TRUE(r.run(MOVE_SEALED));
+    for (int i = 0; i < 50; i++) {
+        ASSERT_EQ(OK, r.one.apply(METHOD_PURGE, &purge.base, kAlice).status);
+    }
+    ASSERT_TRUE(r.run());
+    EXPECT_EQ(uint32_t(MOVE_OVER), r.state());
+    EXPECT_EQ(ERR_MOVED, r.one.append(kAlice, "INBOX", simple_mail(20)).status);
+    EXPECT_EQ(OK, r.two.append(kAlice, "INBOX", simple_mail(20)).status);
+    expect_sound(r);
+}
+
 TEST(Move, mail_for_who_has_moved_is_handed_off_once)
 {
     Rig r;
