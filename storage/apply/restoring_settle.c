@@ -1,6 +1,7 @@
 #include "storage/apply/restoring_settle.h"
 
 #include "proto/base/scope.h"
+#include "storage/apply/fsm.h"
 #include "storage/apply/handoff.h"
 #include "storage/apply/handoff_driver.h"
 #include "storage/apply/handoff_receipt.h"
@@ -171,25 +172,56 @@ static enum err handoffs_list(const struct store *s, struct shard_id shard, stru
             return store_optional(e);
         }
         TRY(handoff_mark(s, &due));
-        item = (struct restoring_handoff){
-            .index = due.index, .entry_ms = due.entry_ms, .slot = due.slot, .from = shard.v, .to = due.to.v};
+        item = (struct restoring_handoff){.index = due.index,
+                                          .entry_ms = due.entry_ms,
+                                          .slot = due.slot,
+                                          .from = shard.v,
+                                          .to = due.to.v,
+                                          .notifies = due.method == METHOD_DELIVER};
         TRY(buf_append(out, &item, sizeof(item)));
     }
     return OK;
 }
 
+/* answer: as in a receipt. One that cannot be read counts as a refusal. */
+static enum err answer_refuses(struct slice answer, bool *out)
+{
+    ProtobufCMessage *m = NULL;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    *out = true;
+    if (answer.n < APPLY_RESULT_HEAD_BYTES || get_le32(answer.p) != OK) {
+        return OK;
+    }
+    const struct slice packed = slice_sub(answer, APPLY_RESULT_HEAD_BYTES, answer.n);
+    enum err e = pb_unpack(&pb__op_deliver_result__descriptor, packed, &arena, &m);
+    if (e != OK) {
+        return e == ERR_INVAL ? OK : e;
+    }
+    const Pb__OpDeliverResult *result = (const Pb__OpDeliverResult *)m;
+    *out = false;
+    for (size_t i = 0; i < result->n_recipients; i++) {
+        *out = *out || result->recipients[i]->err != OK;
+    }
+    return OK;
+}
+
+/* A handoff whose end has notices to make is not listed. It stays, and its next try gets the same answer. */
 static enum err delivered_list(const struct store *s, struct slice handoffs, struct buf *out)
 {
     struct restoring_handoff h;
     SCOPED_BUF(answer, SIZE_MAX / 2);
     for (size_t at = 0; at < handoffs.n; at += sizeof(h)) {
         bool delivered;
+        bool refuses = false;
         memcpy(&h, handoffs.p + at, sizeof(h));
         const struct handoff_due due = {.index = h.index, .slot = h.slot, .older = true};
         const Pb__HandoffAttempt attempt = handoff_driver_attempt((struct shard_id){h.from}, &due);
         buf_reset(&answer);
         TRY(handoff_receipt_find(s, &attempt, &answer, &delivered));
-        if (delivered) {
+        if (delivered && h.notifies != 0) {
+            TRY(answer_refuses(buf_slice(&answer), &refuses));
+        }
+        if (delivered && !refuses) {
             TRY(buf_append(out, &h, sizeof(h)));
         }
     }

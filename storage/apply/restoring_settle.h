@@ -38,7 +38,7 @@ struct restoring_handoff {
     uint32_t slot;
     uint32_t from;
     uint32_t to;
-    uint32_t zero;
+    uint32_t notifies; /* 1: its end makes the notices for recipients that the target has refused */
 };
 
 /* ERR_NOTFOUND. */

@@ -236,7 +236,7 @@ class SavedCluster : public Cluster
         return at(home(account)).append(account, "INBOX", mail).status == OK ? uint32_t(mail.raw.size()) : 0;
     }
     /* The shard then owes it to the account's. */
-    uint32_t accept(uint32_t shard, uint64_t account)
+    uint32_t accept(uint32_t shard, uint64_t account, const char *address = "")
     {
         const shard_test::Mail mail = next_mail();
         Pb__OpDeliver op = PB__OP_DELIVER__INIT;
@@ -246,6 +246,7 @@ class SavedCluster : public Cluster
         Pb__Recipient *recipients[] = {&recipient};
         Pb__Handoff *handoffs[] = {&handoff};
         recipient.account = account;
+        recipient.address = const_cast<char *>(address);
         handoff.shard = home(account);
         handoff.recipients = recipients;
         handoff.n_recipients = 1;
