@@ -1,5 +1,4 @@
 /* Restores all shards of a cluster into one store, and settles what is between them (backup_settle.h). */
-#include "proto/base/clock.h"
 #include "proto/base/kv_scope.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
@@ -32,7 +31,7 @@ static enum err store_call(const struct backup_link *l, struct shard_id shard, e
     (void)attach;
     buf_reset(&c->data);
     TRY(backup_shard_store(&c->shards[shard.v], &s));
-    TRY(restoring_settle(&s, shard, (const Pb__OpRestore *)(const void *)request, clock_wall_ms(clock_system()),
+    TRY(restoring_settle(&s, shard, (const Pb__OpRestore *)(const void *)request, backup_restore_wall_ms(&c->cfg),
                          &c->data));
     c->answer.data = pb_bytes(buf_slice(&c->data));
     *out_reply = &c->answer.base;

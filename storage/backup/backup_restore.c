@@ -1,6 +1,5 @@
 #include "storage/backup/backup_restore.h"
 
-#include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
@@ -50,7 +49,7 @@ enum err backup_shard_store(struct backup_shard *x, struct store *out)
 
 enum err backup_shard_apply(struct backup_shard *x, enum method method, uint8_t level, const ProtobufCMessage *op)
 {
-    const uint64_t now_ms = clock_wall_ms(clock_system());
+    const uint64_t now_ms = backup_restore_wall_ms(x->cfg);
     const struct entry_head head = {.level = level,
                                     .method = (uint16_t)method,
                                     .shard = x->shard,

@@ -4,6 +4,7 @@
 #ifndef STORAGE_BACKUP_BACKUP_RESTORE_H
 #define STORAGE_BACKUP_BACKUP_RESTORE_H
 
+#include "proto/base/clock.h"
 #include "proto/base/kv.h"
 #include "storage/apply/restoring.h"
 #include "storage/backup/backup_set.h"
@@ -25,6 +26,7 @@ struct backup_restore_config {
     bool new_cluster;
     uint32_t shards;      /* account shards; only used without a backup */
     const uint64_t *cuts; /* as in backup_input.h; backup_restore_cluster finds them itself */
+    struct clock *clock;  /* dates what the restore itself writes; NULL: the system's */
 };
 
 struct backup_restored {

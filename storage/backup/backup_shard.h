@@ -18,6 +18,11 @@ struct backup_shard {
     struct buf *why;
 };
 
+static inline uint64_t backup_restore_wall_ms(const struct backup_restore_config *cfg)
+{
+    return clock_wall_ms(cfg->clock != NULL ? cfg->clock : clock_system());
+}
+
 /* Writes and commits the shard's rows and entries. The caller has set cfg, shard, out and why; the rest is 0. */
 MUST_CHECK enum err backup_shard_fill(struct backup_shard *x);
 /* Its state, in a transaction that restore_commit ends. */
