@@ -36,6 +36,8 @@ enum plant {
     PLANT_DUP_RECORDS_UNSEEN, /* an outcome is chosen without a look at the duplicate records */
     PLANT_PENDING_UNASKED,    /* a pending delivery is activated though its recipient was refused */
     PLANT_HANDOFF_UNTOLD,     /* a copy that another shard has refused goes without a notice */
+    PLANT_HANDOFF_NO_RECEIPT, /* a handoff that was delivered has only a dedupe record, which expires */
+    PLANT_FORWARDING_EXPIRES, /* a shard forgets after a day where an account has moved */
     PLANT_OWNER_UNTOLD,       /* a failure that the sender cannot hear of is told to nobody */
     PLANT_CROSS_UNCLAIMED,    /* a MOVE takes messages that a cross copy is moving */
     PLANT_CROSS_NO_RECEIPT,   /* a target forgets a cross copy as soon as it has committed it */

@@ -1,6 +1,7 @@
 #include "storage/apply/handoff_receipt.h"
 
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/apply/dedupe.h"
@@ -62,7 +63,7 @@ const Pb__HandoffAttempt *handoff_attempt_of(const struct entry_head *head, cons
 {
     const Pb__OpDeliver *deliver = (const void *)req;
     const Pb__OpSend *send = (const void *)req;
-    if (head->level < LEVEL_HANDOFF_RECEIPTS) {
+    if (head->level < LEVEL_HANDOFF_RECEIPTS || planted(PLANT_HANDOFF_NO_RECEIPT)) {
         return NULL;
     }
     if (head->method == METHOD_DELIVER && deliver->handoff) {

@@ -2,6 +2,7 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_receipt.h"
@@ -256,6 +257,7 @@ static enum err account_due(const struct due *d, struct account_id a, const stru
         return OK;
     }
     *out = ((lives || away) && dedupe_expiry_due(row, d->wall_ms, DEDUPE_MS_DEFAULT)) ||
+           (planted(PLANT_FORWARDING_EXPIRES) && away && moved_over(row, d->wall_ms)) ||
            u64_minus(d->wall_ms, first_ms) > DUP_RECORDS_LINGER_MS;
     if (*out || !lives) {
         return OK;

@@ -1,5 +1,6 @@
 #include "storage/apply/purge_steps.h"
 
+#include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/apply/copy_record.h"
 #include "storage/apply/cross_receipt.h"
@@ -262,7 +263,7 @@ static enum err remove_away(struct op_context *ox, struct op_account *a)
     }
     TRY(store_optional(e));
     TRY(dedupe_expire(&ox->store, a->id, &a->row, ox->head.entry_ms, DEDUPE_MS_DEFAULT, PURGE_DEDUPE_MAX));
-    const bool stays = ox->head.level >= LEVEL_HANDOFF_RECEIPTS;
+    const bool stays = ox->head.level >= LEVEL_HANDOFF_RECEIPTS && !planted(PLANT_FORWARDING_EXPIRES);
     if (stays || !moved_over(&a->row, ox->head.entry_ms)) {
         return OK;
     }

@@ -131,15 +131,14 @@ void World::send_event(uint64_t from, uint64_t to, uint64_t after_ms, char event
 
 void World::deliver()
 {
-    auto due = messages_.extract(now_);
-    if (due.empty()) {
-        return;
-    }
-    for (const Message &m : due.mapped()) {
-        const Link &l = links_[m.from - 1][m.to - 1];
-        const bool arrives = m.bytes.size() == REPL_LINK_EVENT_BYTES || (l.cuts == m.cuts && l.blocked_until <= now_);
-        if (nodes[m.to - 1]->alive() && arrives) {
-            nodes[m.to - 1]->receive(m.from, m.bytes);
+    while (!messages_.empty() && messages_.begin()->first <= now_) {
+        const auto due = messages_.extract(messages_.begin());
+        for (const Message &m : due.mapped()) {
+            const Link &l = links_[m.from - 1][m.to - 1];
+            const bool open = l.cuts == m.cuts && l.blocked_until <= now_;
+            if (nodes[m.to - 1]->alive() && (open || m.bytes.size() == REPL_LINK_EVENT_BYTES)) {
+                nodes[m.to - 1]->receive(m.from, m.bytes);
+            }
         }
     }
 }
@@ -299,6 +298,7 @@ void World::faults()
         }
     }
     network_faults();
+    hand_over_if_ailing();
     if (per_min(options.transfer_per_min)) {
         uint32_t s = static_cast<uint32_t>(below(options.shards));
         Node *n = leader_of(s);
@@ -607,7 +607,7 @@ void World::compare_states()
     }
 }
 
-void World::end()
+void World::stop_faults()
 {
     quiet_ = true;
     table_calm();
@@ -623,6 +623,10 @@ void World::end()
             l.blocked_until = 0;
         }
     }
+}
+
+void World::converge()
+{
     std::string why;
     uint64_t from = now_;
     while (now_ < from + options.converge_ms && !testing::Test::HasFailure() && !agree(&why)) {
@@ -635,6 +639,15 @@ void World::end()
     ASSERT_FALSE(testing::Test::HasFailure());
     ASSERT_TRUE(agree(&why)) << "no agreement " << (now_ - from) << " ms after the faults stopped: " << why
                              << summary();
+}
+
+void World::end()
+{
+    stop_faults();
+    has_long_time() ? rest_for_weeks() : converge();
+    if (testing::Test::HasFailure()) {
+        return;
+    }
     check_end();
     if (options.compare) {
         compare_states();
@@ -678,8 +691,8 @@ void World::add_servers_in_turn()
 {
     for (uint32_t s = 0; s < options.shards; s++) {
         std::vector<struct raft_server_info> all = {{node_id{1}, RAFT_ROLE_VOTER}};
-        for (unsigned i = 2; i <= options.voters; i++) {
-            ASSERT_TRUE(add_server(s, i, &all));
+        for (unsigned i = 0; i + 1 < options.voters; i++) {
+            ASSERT_TRUE(add_server(s, 2 + (i + (options.staggered ? s : 0)) % (options.nodes - 1), &all));
         }
     }
 }
@@ -738,7 +751,7 @@ void World::begin()
 void World::run()
 {
     begin();
-    step_ms(options.ms);
+    has_long_time() ? step_with_outages(options.outages) : step_ms(options.ms);
     if (!testing::Test::HasFailure()) {
         end();
     }

@@ -30,6 +30,9 @@
 namespace cluster
 {
 
+constexpr uint64_t WALL_MS = 1700000000000; /* when a run begins */
+constexpr uint64_t MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS;
+
 /* How a read is confirmed. All ways but the first are wrong, and the checkers must find them. */
 enum class Reads {
     ASKED,
@@ -57,6 +60,10 @@ struct Options {
     /* Each shard begins on `voters` nodes of its own, and a node opens a replica when the first message for it comes.
      * Otherwise node 1 founds all shards, and all nodes have all replicas open. */
     bool spread = false;
+    bool staggered = false; /* not with `spread`: beside node 1, each shard begins with other voters */
+    /* Long time (long_time.cc): so many outages of minutes, days and weeks divide `ms`, and weeks of rest follow. */
+    unsigned outages = 0;
+    int wrong_clock_percent = 0;  /* of the outages: before it, one wall clock or all are set wrong by up to two days */
     uint64_t ms = 60000;          /* with faults; then they stop */
     uint64_t converge_ms = 60000; /* the time that the cluster has after that */
     uint64_t log_entries_max = 1000;
@@ -167,11 +174,17 @@ class World
     {
         return now_;
     }
+    /* The frontends' clock. Those of the nodes differ from it. */
+    uint64_t wall_ms() const
+    {
+        return WALL_MS + now_ + static_cast<uint64_t>(clocks_ahead_ms_);
+    }
 
     Options options;
     bool (*is_loading)(struct kv_txn *t, const uint8_t prefix[5]) = nullptr; /* as repl_check's */
     const uint32_t first_shards;
     Counts counts = {};
+    std::map<std::string, uint64_t> happened;      /* for the report */
     std::vector<std::map<uint64_t, Applied>> seen; /* by shard */
     std::vector<std::unique_ptr<Node>> nodes;
     std::vector<std::vector<Node *>> holders; /* by shard: the nodes that have ever opened a replica */
@@ -228,6 +241,36 @@ class World
     virtual void check_end()
     {
     }
+    /* Long time: steps up to the moment at which an outage begins, and returns the shard that it hits. */
+    virtual uint32_t await_outage();
+    /* Around each leap, and each time that clocks are set wrong; then no time has passed. */
+    virtual void before_leap()
+    {
+    }
+    virtual void after_leap(uint64_t)
+    {
+    }
+    /* After the weeks of rest: all that expires must be gone. */
+    virtual void check_expired()
+    {
+    }
+
+    /* long_time.cc */
+    bool has_long_time() const
+    {
+        return options.outages > 0;
+    }
+    /* So many of options.outages, each after its share of options.ms. */
+    void step_with_outages(unsigned n);
+    /* All disks are lost. Days later `restore` fills a new one for node 1, and the other nodes join it. The faults have
+     * stopped then, until resume_faults(). */
+    void replace_cluster(const std::function<void(struct kv *)> &restore);
+    void stop_faults();
+    void resume_faults()
+    {
+        quiet_ = false;
+    }
+    std::map<std::string, std::string> rows_of(Node *n, uint32_t shard);
 
     bool chance(int percent);
     bool per_min(int n);
@@ -300,16 +343,27 @@ class World
     void add_servers_in_turn();
     bool add_servers_at_once();
     bool wait_for_leaders(uint64_t ms);
+    void converge();
+    void leap(uint64_t ms);
+    void set_clocks_wrong();
+    void hand_over_if_ailing();
+    std::vector<Node *> majority_of(uint32_t shard);
+    void power_off(const std::vector<Node *> &some);
+    void outage();
+    void rest_for_weeks();
+    void check_logs_trimmed();
     bool agree(std::string *why);
     bool agrees(uint32_t shard, std::string *why);
     void compare_states();
-    std::map<std::string, std::string> rows_of(Node *n, uint32_t shard);
     std::map<std::string, std::string> bodies_of(Node *n, uint32_t shard);
     std::map<std::string, std::string> state_of(struct kv *kv, const uint8_t prefix[5]);
     Backup backup_{this};
     std::unique_ptr<Disks> disks_;
 
     uint64_t now_ = 1000;
+    int64_t clocks_ahead_ms_ = 0; /* all of them, of the true time */
+    Node *ailing_ = nullptr;      /* its clock alone is wrong */
+    unsigned outages_ = 0;        /* so far */
     bool quiet_ = false;
     bool started_ = false; /* the first members are there */
     struct rng rng_;

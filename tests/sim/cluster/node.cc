@@ -53,7 +53,7 @@ Node::Node(World *w, uint64_t n, uint64_t seed) : id(n), world_(w)
     clock.base.mono_ms = mono_ms;
     clock.base.wall_ms = wall_ms;
     clock.mono_ms = 1000 + 100000 * n;
-    clock.wall_ms = 1700000000000;
+    clock.wall_ms = WALL_MS;
     clock.rest = 0;
     EXPECT_EQ(kv_mem_new(&disk), OK);
 }

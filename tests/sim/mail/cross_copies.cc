@@ -204,7 +204,7 @@ void Post::cross_drive(cluster::Node *n, uint32_t shard, const struct store *s)
 
 void Post::cross_copies()
 {
-    if (!post.cross_copies || now() % 5 != 0) {
+    if (!post.cross_copies || now() % post.look_ms != 0) {
         return;
     }
     crossing_ = false;

@@ -22,7 +22,7 @@ CallRef Post::call(Device *d, enum method m, const ProtobufCMessage *op)
     c->account = d->account->id;
     c->device = d->number;
     c->id.assign(reinterpret_cast<const char *>(id.b), sizeof(id.b));
-    c->issue_ms = WALL_MS + now();
+    c->issue_ms = wall_ms();
     c->op = mail::pack(op);
     c->begun = stamp();
     c->deadline = now() + post.deadline_ms;
@@ -117,11 +117,11 @@ void Post::attempt(const CallRef &c)
             }
         };
         bool overloaded = now() < overloaded_until_ && n->busy_until == overloaded_until_;
-        if (n->alive() && !kv_mem_crashed(n->disk) && !overloaded) {
+        if (n->alive() && !kv_mem_crashed(n->disk) && !overloaded && !is_expired(n, *c)) {
             serve(n, c, reply);
         } else {
             Answer closed;
-            closed.status = ERR_NOT_LEADER; /* connection refused: the node never had it */
+            closed.status = ERR_NOT_LEADER; /* or another refusal: the node has not taken it */
             reply(closed);
         }
     });

@@ -84,9 +84,13 @@ void Post::ask_for_growth()
     Snapshot s(leader_of(from), from);
     struct shard_size size;
     struct dir_split half;
+    const bool halved =
+        s.open && shard_size_get(&s.store, &size) == OK && splitter_halve(&s.store, {from}, &size, &half) == OK;
+    if (has_long_time() && !halved) {
+        return; /* such runs add few shards, and need splits */
+    }
     asked_shards_++;
-    if (chance(30) || !s.open || shard_size_get(&s.store, &size) != OK ||
-        splitter_halve(&s.store, {from}, &size, &half) != OK) {
+    if ((!has_long_time() && chance(30)) || !halved) {
         Pb__OpShardAdd add = PB__OP_SHARD_ADD__INIT;
         add.shards = first_shards - 1;
         add.more = 1;

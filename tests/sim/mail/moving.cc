@@ -3,6 +3,7 @@
  * (storage/node/jobs/handoffs.c). */
 #include "../storage/wire.h"
 #include "post.h"
+#include "storage/apply/handoff_driver.h"
 #include "storage/mailbox/content.h"
 
 namespace post
@@ -29,6 +30,7 @@ CallRef Post::own_call(cluster::Node *n, uint32_t shard, enum method m, uint64_t
  * reply comes once. */
 void Post::send_own(const CallRef &c, const Reply &reply)
 {
+    own_sent_[c->method] = c->shard;
     auto answered = std::make_shared<bool>(false);
     auto once = [this, answered, reply](const Answer &a) {
         if (!*answered) {
@@ -139,6 +141,9 @@ void Post::drive_moves(cluster::Node *n, uint32_t shard, const struct store *s)
             mover_init(&d->mover, {shard}, a, options.shards);
         }
         unsigned before = row.state;
+        if (before == MOVE_SEALED && leader_of(shard) == n) {
+            homes_[a.v] = row.to;
+        }
         drive(n, d, s);
         happened["moves seen sealed"] += before == MOVE_SEALED && d->mover.named;
         happened["moves seen given up"] += before == MOVE_ABORTING && d->mover.cancelled;
@@ -158,9 +163,13 @@ void Post::carry(cluster::Node *n, uint32_t shard, const struct store *s)
     buf_init(&op, SIZE_MAX / 2);
     while (housekeeping_handoff_next(s->t, s->prefix, due.index, due.slot, &due, &op) == OK) {
         std::pair<uint64_t, uint32_t> key = {due.index, due.slot};
-        moving_ = true;
+        EXPECT_EQ(handoff_driver_attempt_add(s, {shard}, &due, level(), &op), OK);
         std::string packed(reinterpret_cast<const char *>(buf_slice(&op).p), op.len);
         buf_reset(&op);
+        if (due.postponed && n->clock.wall_ms < due.entry_ms) {
+            continue;
+        }
+        moving_ = true;
         if (m.carries[key] > now()) {
             continue;
         }
@@ -186,10 +195,7 @@ void Post::carried(cluster::Node *n, uint32_t shard, const struct handoff_due &d
     bool refusable = post.refusals && due.method == METHOD_DELIVER; /* a SEND's target decides itself */
     bool refused = refusable && (a.status == ERR_NOTFOUND || (a.status == ERR_QUOTA && chance(30)));
     if (a.status != OK && !refused) {
-        bool temporary = a.status == ERR_NOT_LEADER || a.status == ERR_UNAVAILABLE || a.status == ERR_TIMEOUT ||
-                         a.status == ERR_FULL || a.status == ERR_OVERLOAD || a.status == ERR_CLOSED ||
-                         a.status == ERR_IO || a.status == ERR_NOMEM || a.status == ERR_EXPIRED ||
-                         (a.status == ERR_QUOTA && post.full_mailboxes);
+        bool temporary = handoff_driver_is_temporary(a.status) || (a.status == ERR_QUOTA && post.full_mailboxes);
         EXPECT_TRUE(temporary) << "accepted mail is refused: " << err_name(a.status);
         if (n->alive()) {
             machine(n, shard).carries[{due.index, due.slot}] = now() + 100;
@@ -217,7 +223,7 @@ void Post::moves()
     if (!quiet() && per_min(post.move_per_min)) {
         start_move();
     }
-    if (now() % 5 != 0) {
+    if (now() % post.look_ms != 0) {
         return;
     }
     moving_ = false;

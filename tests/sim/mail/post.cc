@@ -3,6 +3,7 @@
 #include "../storage/wire.h"
 #include "proto/base/hash.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/level.h"
 #include "replication/log/log.h"
 #include "storage/check/check.h"
 
@@ -10,6 +11,7 @@ namespace post
 {
 
 constexpr uint64_t HOUSEKEEPING_MS = 1000;
+constexpr uint64_t LONG_TIME_HOUSEKEEPING_MS = 100; /* it has only seconds between two leaps */
 constexpr uint64_t SMALL_QUOTA_MESSAGES = 5;
 
 Post::Post(uint64_t seed, const PostOptions &o) : World(seed, o), post(o), machines_(o.nodes)
@@ -139,7 +141,8 @@ void Post::turned(cluster::Node *n)
 
 bool Post::idle()
 {
-    return calls_.empty() && later_.empty() && !moving_ && !growing_ && !crossing_;
+    const bool timers_over = has_long_time() ? housekeeping_rests() : later_.empty(); /* the next leap ends them */
+    return calls_.empty() && timers_over && !moving_ && !growing_ && !crossing_;
 }
 
 void Post::clients()
@@ -153,6 +156,9 @@ void Post::clients()
     moves();
     cross_copies();
     growth();
+    if (has_long_time() && now() % LONG_TIME_HOUSEKEEPING_MS == 0) {
+        housekeep();
+    }
     if (quiet()) {
         return;
     }
@@ -173,6 +179,9 @@ void Post::clients()
 /* A step of the leader's purging. */
 void Post::housekeep()
 {
+    for (uint32_t s = 0; s < options.shards; s++) {
+        housekeeping_at_ = leader_of(s) == nullptr ? now() : housekeeping_at_;
+    }
     for (auto &n : nodes) {
         for (uint32_t s = 0; s < options.shards && n->alive(); s++) {
             uint64_t term;
@@ -189,13 +198,50 @@ void Post::housekeep()
             if (e == OK && step.due) {
                 CallRef c = own_call(n.get(), s, METHOD_PURGE, step.op.account, mail::pack(&step.op.base));
                 happened["purge steps"]++;
+                housekeeping_at_ = now();
                 propose(n.get(), c, [](const Answer &) {});
+            }
+            if (has_long_time()) {
+                drop_old(n.get(), s);
+                release_receipts(n.get(), s);
             }
         }
     }
 }
 
 /* --- accounts --- */
+
+Answer Post::ask_directory(enum method m, const ProtobufCMessage *op)
+{
+    CallRef c = call(devices_[0].get(), m, op);
+    c->shard = 0;
+    c->account = 0;
+    start(c);
+    while (!c->finished && !testing::Test::HasFailure()) {
+        step_ms(1);
+    }
+    return c->answer;
+}
+
+void Post::name_accounts(const std::function<Answer(enum method, const ProtobufCMessage *)> &ask)
+{
+    Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
+    Pb__OpDomainSet domain = PB__OP_DOMAIN_SET__INIT;
+    char name[] = "sim.test";
+    cluster.level = LEVEL_NOW;
+    ASSERT_EQ(ask(METHOD_CLUSTER_SET, &cluster.base).status, OK);
+    domain.name = name;
+    ASSERT_EQ(ask(METHOD_DOMAIN_SET, &domain.base).status, OK);
+    for (const auto &[id, a] : accounts_) {
+        Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
+        const std::string address = "u" + std::to_string(id) + "@sim.test";
+        add.name = mail::text(address);
+        add.shard = a->shard;
+        add.shards = options.shards - 1 - post.empty_shards;
+        const Answer added = ask(METHOD_DIR_ACCOUNT_ADD, &add.base);
+        ASSERT_EQ(mail::unpack<Pb__OpDirAccountAddResult>(added.meta)->account, id);
+    }
+}
 
 void Post::prepare()
 {
@@ -242,6 +288,9 @@ void Post::prepare()
                                                    : Kind::BIRTH;
         }
         ASSERT_EQ(a->boxes.size(), 6u);
+    }
+    if (post.named) {
+        name_accounts([this](enum method m, const ProtobufCMessage *op) { return ask_directory(m, op); });
     }
     if (post.grow_per_min > 0) {
         list_nodes();

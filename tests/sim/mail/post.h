@@ -22,7 +22,8 @@ struct ProtobufCMessage;
 namespace post
 {
 
-constexpr uint64_t WALL_MS = 1700000000000; /* of the frontends, when a run begins */
+using cluster::DAY_MS;
+using cluster::HOUR_MS;
 
 struct PostOptions : cluster::Options {
     unsigned accounts = 2;   /* of each shard */
@@ -54,6 +55,8 @@ struct PostOptions : cluster::Options {
     uint32_t first_shard = 0;    /* that gets accounts */
     uint32_t empty_shards = 0;   /* so many of the last get none */
     uint64_t packed_from_ms = 0; /* until then the cluster is one level below LEVEL_PACKED */
+    bool named = false;          /* the directory knows the accounts; none may be in its own shard */
+    uint64_t look_ms = 5;        /* how often leaders look for moves, handoffs and cross copies */
     bool followers = false;      /* each account has a client that resyncs (followers.cc); not with packed_from_ms */
 };
 
@@ -132,6 +135,12 @@ struct CrossCopy {
     bool move;
 };
 
+/* listing.cc */
+using Listing = std::map<uint32_t, uint64_t>; /* the date of each UID */
+uint64_t mailbox_of(const Account &a, const std::string &folder);
+Pb__ReadFetch fetch_of_dates(const Account &a, const std::string &folder);
+Listing listing_of(const Answer &fetched);
+
 struct CrossDrive;
 struct CrossWait;
 struct Drive;
@@ -145,7 +154,6 @@ class Post : public cluster::World
 
     PostOptions post;
     Ledger ledger;
-    std::map<std::string, uint64_t> happened; /* for the report */
 
   protected:
     struct repl_fsm open(cluster::Node *n, uint32_t shard) override;
@@ -157,6 +165,9 @@ class Post : public cluster::World
     void check_rows(cluster::Node *n, struct kv_txn *t, bool at_end) override;
     void prepare() override;
     void check_end() override;
+    uint32_t await_outage() override;
+    void after_leap(uint64_t ms) override;
+    void check_expired() override;
     void dry_machine(uint32_t shard, const uint8_t prefix[5],
                      const std::function<void(const struct repl_fsm &)> &use) override;
     void restored(
@@ -191,12 +202,21 @@ class Post : public cluster::World
         return *machines_[n->id - 1][shard];
     }
     void housekeep();
+    Answer ask_directory(enum method m, const ProtobufCMessage *op);
+    void name_accounts(const std::function<Answer(enum method, const ProtobufCMessage *)> &ask);
     void read_everything(Account *a);
     void later(uint64_t ms, std::function<void()> what);
     uint64_t stamp()
     {
         return ++stamp_;
     }
+
+    /* long_time.cc */
+    bool is_expired(const cluster::Node *n, const Call &c) const;
+    void resolve_accounts();
+    void drop_old(cluster::Node *n, uint32_t shard);
+    void release_receipts(cluster::Node *n, uint32_t shard);
+    bool housekeeping_rests() const;
 
     /* frontend.cc */
     CallRef call(Device *d, enum method m, const ProtobufCMessage *op);
@@ -332,6 +352,9 @@ class Post : public cluster::World
     std::map<std::pair<size_t, uint32_t>, uint64_t> unanswered_; /* attempts in a row, by device and shard */
     std::map<std::pair<size_t, uint64_t>, uint64_t> cut_;        /* device, node: until when */
     uint64_t overloaded_until_ = 0;                              /* nodes that hang until then turn requests away */
+    std::map<uint64_t, uint32_t> homes_;       /* the shards of accounts that have moved, as the directory has them */
+    std::map<enum method, uint32_t> own_sent_; /* the shard of a leader's last request, since await_outage began */
+    uint64_t housekeeping_at_ = 0;             /* when it last had work, or a shard had no leader for it */
     uint64_t stamp_ = 0;
     uint64_t next_marker_ = 1;
     uint64_t next_name_ = 1;

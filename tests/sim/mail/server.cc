@@ -58,6 +58,10 @@ static struct entry_head head_of(const Call &c, uint8_t level, uint64_t entry_ms
 
 void Post::serve_write(cluster::Node *n, const CallRef &c, const Reply &reply)
 {
+    if (is_expired(n, *c)) {
+        reply(status_answer(ERR_EXPIRED));
+        return;
+    }
     if (c->method != METHOD_STAGE_BEGIN && c->method != METHOD_STAGE_CHUNK) {
         propose(n, c, reply);
         return;

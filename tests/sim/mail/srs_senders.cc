@@ -29,7 +29,7 @@ void Post::keep_srs_sender(Device *d)
     Pb__Setting setting = PB__SETTING__INIT;
     Pb__OpSettingSet op = PB__OP_SETTING_SET__INIT;
     value.address = address.data();
-    value.expires_s = static_cast<int64_t>((WALL_MS + now()) / 1000 + below(SHORT_S)) + (lasts ? LASTING_S : 0);
+    value.expires_s = static_cast<int64_t>(wall_ms() / 1000 + below(SHORT_S)) + (lasts ? LASTING_S : 0);
     setting.kind = PB__SETTING_KIND__SETTING_SRS_SENDER;
     setting.name = token.data();
     setting.srs_sender = &value;

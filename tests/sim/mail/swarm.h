@@ -104,6 +104,29 @@ inline void growth(PostOptions *o)
     o->converge_ms = 180000;
 }
 
+/* Outages of minutes, days and weeks, with seconds of the usual faults between them. Each shard has its majority on
+ * other nodes. */
+inline void long_time(PostOptions *o)
+{
+    o->outages = static_cast<unsigned>(env("PB_SIM_OUTAGES", 9));
+    o->ms = o->outages * 1500;
+    o->wrong_clock_percent = 30;
+    o->log_age_ms = DAY_MS;
+    o->nodes = 4;
+    o->voters = 3;
+    o->staggered = true;
+    o->shards = std::max(o->shards, 3u);
+    o->first_shard = 1;
+    o->named = true;
+    o->look_ms = 20;
+    o->election_ms = 600;
+    o->dead_ms = 600;
+    o->stall_ms = 1500;
+    o->change_per_min = o->table_per_min = 0;
+    o->packed_from_ms = 0;
+    o->converge_ms = 240000;
+}
+
 /* Clients resync while folders and messages come and go. */
 inline void followers(PostOptions *o)
 {

@@ -9,6 +9,7 @@
 
 #include "../cluster/toy.h"
 #include "../directory/names.h"
+#include "../long_time/combined.h"
 #include "../outcome/scripted.h"
 #include "../queue/swarm.h"
 #include "../restore/restoring.h"
@@ -93,6 +94,17 @@ void simulate(uint64_t seed, const RestoreFaults &)
 {
     restoring::Happened happened;
     restoring::run(seed, &happened);
+}
+
+struct LongTimeFaults {
+};
+
+/* With right clocks, so that outages alone show the bug. */
+void simulate(uint64_t seed, const LongTimeFaults &)
+{
+    sending::Options o = long_time::swarm(seed);
+    o.wrong_clock_percent = 0;
+    long_time::Combined(seed, o).run_with_restore();
 }
 
 /* Runs a seed and returns its output. *found: the seed failed. */
@@ -498,6 +510,16 @@ TEST(PlantedInRestores, AHalfRestoredClusterThatServesIsFound)
 TEST(PlantedInRestores, AMoveThatIsNotSettledIsFound)
 {
     must_be_the_cause(PLANT_RESTORE_UNSETTLED, RestoreFaults{});
+}
+
+TEST(PlantedInLongTime, AnOutageThatDoublesAHandoffIsFound)
+{
+    must_be_the_cause(PLANT_HANDOFF_NO_RECEIPT, LongTimeFaults{});
+}
+
+TEST(PlantedInLongTime, ScheduledMailThatBouncesAfterAMoveIsFound)
+{
+    must_be_the_cause(PLANT_FORWARDING_EXPIRES, LongTimeFaults{});
 }
 
 TEST(PlantedInOutcomes, AChoiceWithoutALookAtTheMarksIsFound)

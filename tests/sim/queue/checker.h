@@ -23,6 +23,8 @@ struct Submission {
     bool short_lived = false; /* it may expire within the run */
     bool counted = false;     /* against its sender's limit */
     uint64_t sent_at = 0;
+    uint64_t due_ms = 0; /* by the wall clock: when it was sent, or is to be released */
+    bool scheduled = false;
     std::string body;
 };
 
@@ -45,6 +47,8 @@ struct RecipientStatus {
     const Submission *submission = nullptr;
     bool wants_success = false; /* NOTIFY=SUCCESS */
     bool refused = false;       /* by a remote server, or bounced by the operator */
+    bool remote = false;        /* it waits in the queue, for the message's lifetime at most */
+    bool may_expire = false;    /* that time has passed before it was delivered */
     bool dropped = false;       /* the operator asked for it */
     uint64_t owner = 0;         /* the account that it is for, or that forwards it; 0: none */
     unsigned stored = 0;        /* copies in the owner's INBOX */
@@ -67,10 +71,16 @@ class Checker
     static std::string copy_address(const std::string &id, uint64_t account);
     /* An account's INBOX has this: a DSN, a notice for the owner, or a copy. */
     void found(uint64_t account, const std::string &text);
+    /* A copy is there, and no clock has shown more than latest_ms. text: as for found(). */
+    static void check_not_early(const Submission &submission, uint64_t latest_ms);
+    void check_not_early(const std::string &text, uint64_t latest_ms) const;
+    /* The lifetime is over of the mail that was due before this time. */
+    void allow_expiry(uint64_t due_ms);
     size_t counted_messages_delivered(uint64_t sender) const;
     /* Once the queue is empty and all DSNs are found. */
     void check_end(Happened *happened);
 
+    bool notices_may_expire = false; /* they last a day: then a failure takes its next step, and others are dropped */
     std::map<std::string, Submission> submissions;     /* by id */
     std::map<std::string, RecipientStatus> recipients; /* by address: none is used twice */
 };

@@ -1,5 +1,7 @@
 /* The operator gives random commands while the faults last. Afterwards the operator releases what is held, and the
  * queue must become empty by itself. */
+#include <algorithm>
+
 #include "sending.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/queue/hold.h"
@@ -43,12 +45,24 @@ std::vector<Sending::Listed> Sending::parcels(uint32_t shard)
     return all;
 }
 
+/* It is scheduled, or was deferred by a clock that was days ahead. The next leaps bring its time. */
+bool Sending::has_only_later_mail(uint32_t shard)
+{
+    if (!has_long_time()) {
+        return false;
+    }
+    const std::vector<Listed> all = parcels(shard);
+    return std::all_of(all.begin(), all.end(), [this](const Listed &p) {
+        return p.row.state == PARCEL_WAITING && p.row.due_ms > wall_ms() + options.skew_ms + queue.lease_ms;
+    });
+}
+
 bool Sending::is_empty()
 {
     for (uint32_t shard = 1; shard < options.shards; shard++) {
         struct queue_totals totals = {};
         if (!look(shard, [&](const struct store *s) { EXPECT_EQ(queue_totals_get(s, &totals), OK); }) ||
-            totals.messages > 0) {
+            (totals.messages > 0 && !has_only_later_mail(shard))) {
             return false;
         }
     }
@@ -112,6 +126,22 @@ void Sending::drop_undeliverable(const Listed &p)
         checker.recipients.at(parcel->rcpts[i]->address).held = true;
     }
     change(p, PB__OP_QUEUE_CHANGE__HOW__DROP);
+}
+
+/* The operator hears the alert and does nothing, so such mail may be dropped after 30 days. */
+void Sending::see_undeliverable()
+{
+    for (uint32_t shard = 1; shard < options.shards; shard++) {
+        for (const Listed &p : parcels(shard)) {
+            if (!queue_is_undeliverable(&p.row)) {
+                continue;
+            }
+            mail::Msg<Pb__QueueParcel> parcel(&pb__queue_parcel__descriptor, p.packed);
+            for (size_t i = 0; i < parcel->n_rcpts; i++) {
+                checker.recipients.at(parcel->rcpts[i]->address).dropped = true;
+            }
+        }
+    }
 }
 
 /* Only what waits for an operator gets a command: any other would hide a parcel that the scheduler has forgotten. */

@@ -17,7 +17,7 @@ constexpr uint64_t RETRY_MS = 3000;
 
 Relay::Relay(Sending *world, post::Device *caller)
     : device(caller), w_(world), id_(rng_u64(world->rng()) | 1), polls_(world->nodes.size()),
-      report_at_(world->options.shards), reports_(world->options.shards)
+      report_at_(world->holders.size()), reports_(world->holders.size())
 {
     queue_orphans_init(&orphans_);
 }
@@ -120,6 +120,13 @@ void Relay::stall(uint64_t until)
     stalled_until_ = std::max(stalled_until_, until);
     for (uint64_t node = 1; node <= polls_.size(); node++) {
         cut(node, stalled_until_); /* or its calls would go on with their attempts */
+    }
+}
+
+void Relay::leap(uint64_t ms)
+{
+    for (const AttemptRef &a : attempts_) {
+        set_away(a.get(), a->away_ms + ms);
     }
 }
 
@@ -371,6 +378,7 @@ void Relay::send_dot(Attempt *a)
             verdict = PB__QUEUE_OUTCOME__RESULT__FAILED;
         } else if (w_->quiet() || !w_->chance(w_->queue.defer_percent)) {
             w_->checker.arrived(address, a->faults, w_->now());
+            w_->checker.check_not_early(w_->checker.submissions.at(a->work->message->id), w_->latest_wall_ms());
             verdict = a->faults->reply_lost ? verdict : PB__QUEUE_OUTCOME__RESULT__DELIVERED;
         }
         a->verdicts.push_back(verdict);

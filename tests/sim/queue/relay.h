@@ -26,6 +26,8 @@ class Relay
     void misname(const Relay &other);
     /* SIGSTOP: answers that are on their way are read afterwards. */
     void stall(uint64_t until);
+    /* It has stood still for so long, with the whole world. */
+    void leap(uint64_t ms);
     void cut(uint64_t node, uint64_t until);
 
     post::Device *const device;

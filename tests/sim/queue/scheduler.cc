@@ -10,7 +10,7 @@ static std::string string_of(struct slice s)
     return std::string(s.p, s.p + s.n);
 }
 
-Scheduler::Scheduler(Sending *world, cluster::Node *node) : world_(world), node_(node), terms_(world->options.shards)
+Scheduler::Scheduler(Sending *world, cluster::Node *node) : world_(world), node_(node), terms_(world->holders.size())
 {
     struct scheduler_host host = {};
     host.ctx = this;
@@ -19,7 +19,7 @@ Scheduler::Scheduler(Sending *world, cluster::Node *node) : world_(world), node_
     host.propose = propose;
     host.answer = answer;
     host.failed = failed;
-    EXPECT_EQ(scheduler_new(&host, world->options.shards, &scheduler_), OK);
+    EXPECT_EQ(scheduler_new(&host, static_cast<uint32_t>(terms_.size()), &scheduler_), OK);
 }
 
 Scheduler::~Scheduler()
@@ -85,6 +85,9 @@ void Scheduler::turned()
 {
     for (uint32_t s = 1; s < terms_.size(); s++) {
         uint64_t term;
+        if (node_->shards.count(s) == 0) {
+            continue;
+        }
         if (!volume_leads(node_->volume, {s}, &term)) {
             term = 0;
         }

@@ -1,4 +1,6 @@
 /* Mail comes into the queue: users submit it, accounts and aliases forward it, and mailboxes refuse it. */
+#include <algorithm>
+
 #include "sending.h"
 #include "storage/apply/short_notice.h"
 
@@ -7,11 +9,10 @@ namespace sending
 
 constexpr uint64_t DOMAINS = 7;
 constexpr uint64_t NEWSLETTER_PARCELS = 100;
-constexpr uint64_t LIFETIME_MS = 5 * 86400000;
+constexpr uint64_t SCHEDULED_MS_MAX = 30 * post::DAY_MS;
 constexpr uint64_t SHORT_MS = 8000; /* of short lives, and of the time to a warning */
 constexpr int UNKNOWN_SITE_PERCENT = 10;
 constexpr int LARGE_PERCENT = 3;
-constexpr int SENT_COPY_PERCENT = 10;
 
 void Sending::use(post::Device *d)
 {
@@ -41,6 +42,7 @@ Pb__QueueParcel *Sending::make_parcel(Parts *parts, const std::string &id, const
         RecipientStatus &f = checker.recipients[rcpt->address];
         f.submission = &checker.submissions.at(id);
         f.wants_success = dsn;
+        f.remote = true;
     }
     auto *parcel = parts->keep<Pb__QueueParcel>(PB__QUEUE_PARCEL__INIT);
     parcel->domain = parts->text(domain);
@@ -56,6 +58,7 @@ std::string Sending::make_submission(uint64_t sender, bool proven)
     submission.sender = sender;
     submission.proven = proven;
     submission.sent_at = now();
+    submission.due_ms = wall_ms();
     submission.short_lived = chance(queue.short_lived_percent);
     submission.body = "Subject: " + id + "\r\n\r\n" +
                       std::string(chance(LARGE_PERCENT) ? QUEUE_SMALL_BODY_BYTES : below(200), 'x') + "\r\n";
@@ -111,7 +114,8 @@ void Sending::sent(post::Device *d, Submission *submission, const post::Answer &
     EXPECT_TRUE(a.status == OK || a.status == ERR_TIMEOUT) << "SEND: " << err_name(a.status);
 }
 
-/* The call has no deadline, so that every answer is known and the limits can be checked exactly. */
+/* The call has no deadline, so that every answer is known and the limits can be checked exactly. But no node would take
+ * it after a leap. */
 void Sending::submit(post::Device *d)
 {
     uint64_t account = d->account->id;
@@ -127,14 +131,24 @@ void Sending::submit(post::Device *d)
         submitted_[account].messages++;
         submitted_[account].recipients += static_cast<uint32_t>(checker.recipients.size() - before);
     }
-    if (chance(SENT_COPY_PERCENT)) {
-        parts.list(&op.recipients, &op.n_recipients, {parts.keep<Pb__Recipient>(PB__RECIPIENT__INIT)});
-        op.recipients[0]->account = account;
-        op.recipients[0]->mailbox = parts.text("Sent");
+    std::vector<Pb__Recipient *> here;
+    std::vector<Pb__Handoff *> handoffs;
+    if (chance(queue.sent_copy_percent)) {
+        here.push_back(parts.keep<Pb__Recipient>(PB__RECIPIENT__INIT));
+        here[0]->account = account;
+        here[0]->mailbox = parts.text("Sent");
     }
+    const uint32_t shard = believed(*d, *d->account);
+    address_locally(&parts, *d, m->message->id, shard, &here, &handoffs);
+    parts.list(&op.recipients, &op.n_recipients, here);
+    parts.list(&op.handoffs, &op.n_handoffs, handoffs);
     Submission *submission = &checker.submissions.at(m->message->id);
-    post::CallRef c = send_call(d, believed(*d, *d->account), account, op, submission->body);
-    c->deadline = UINT64_MAX;
+    if (sometimes(queue.scheduled_percent)) {
+        submission->scheduled = true;
+        submission->due_ms = m->release_ms = wall_ms() + (chance(30) ? SCHEDULED_MS_MAX : below(SCHEDULED_MS_MAX));
+    }
+    post::CallRef c = send_call(d, shard, account, op, submission->body);
+    c->deadline = has_long_time() ? c->deadline : UINT64_MAX;
     submission->counted = is_limited(account);
     c->done = [this, d, submission](const post::Answer &a, post::Span) { sent(d, submission, a); };
     start(c);
@@ -178,6 +192,32 @@ Pb__Recipient *Sending::make_copy(Parts *parts, const std::string &id, uint64_t 
     return r;
 }
 
+/* Adds some of our own users to a request for this shard. */
+void Sending::address_locally(Parts *parts, const post::Device &d, const std::string &id, uint32_t shard,
+                              std::vector<Pb__Recipient *> *here, std::vector<Pb__Handoff *> *handoffs)
+{
+    if (!sometimes(queue.local_percent)) {
+        return;
+    }
+    for (const auto &[account, a] : accounts_) {
+        if (a->shard == 0 || checker.recipients.count(Checker::copy_address(id, account)) != 0 || chance(60)) {
+            continue;
+        }
+        const uint32_t home = believed(d, *a);
+        if (home == shard) {
+            here->push_back(make_copy(parts, id, account));
+            continue;
+        }
+        auto it = std::find_if(handoffs->begin(), handoffs->end(), [home](auto *h) { return h->shard == home; });
+        Pb__Handoff *h =
+            it != handoffs->end() ? *it : handoffs->emplace_back(parts->keep<Pb__Handoff>(PB__HANDOFF__INIT));
+        std::vector<Pb__Recipient *> there(h->recipients, h->recipients + h->n_recipients);
+        there.push_back(make_copy(parts, id, account));
+        h->shard = home;
+        parts->list(&h->recipients, &h->n_recipients, there);
+    }
+}
+
 /* One mailbox takes the message, so the answer cannot refuse the other. That one is in shard 1. */
 void Sending::deliver(post::Device *d)
 {
@@ -194,15 +234,19 @@ void Sending::deliver(post::Device *d)
     Pb__BodySource source = PB__BODY_SOURCE__INIT;
     Pb__Recipient *taken = make_copy(&parts, id, receiver.id);
     Pb__Recipient *refused = make_copy(&parts, id, full ? FULL_ACCOUNT : GONE_ACCOUNT);
+    std::vector<Pb__Recipient *> here = {taken};
+    std::vector<Pb__Handoff *> handoffs;
     if (shard == 1) {
-        parts.list(&op.recipients, &op.n_recipients, {taken, refused});
+        here.push_back(refused);
         parts.list(&op.wait, &op.n_wait, {0u, 1u});
     } else {
         handoff.shard = 1;
-        parts.list(&op.recipients, &op.n_recipients, {taken});
         parts.list(&handoff.recipients, &handoff.n_recipients, {refused});
-        parts.list(&op.handoffs, &op.n_handoffs, {&handoff});
+        handoffs.push_back(&handoff);
     }
+    address_locally(&parts, *d, id, shard, &here, &handoffs);
+    parts.list(&op.recipients, &op.n_recipients, here);
+    parts.list(&op.handoffs, &op.n_handoffs, handoffs);
     origin.flags = QUEUE_FLAG_FORWARDED | (submission->proven ? 0 : QUEUE_FLAG_NO_DSN);
     source.size = static_cast<uint32_t>(submission->body.size());
     op.origin = &origin;

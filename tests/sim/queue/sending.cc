@@ -8,7 +8,7 @@ namespace sending
 
 constexpr uint64_t WIND_UP_STEP_MS = 500;
 
-static Options with_refusals(Options o)
+Options with_refusals(Options o)
 {
     o.refusals = o.full_mailboxes = o.delivery_percent > 0;
     return o;
@@ -16,6 +16,7 @@ static Options with_refusals(Options o)
 
 Sending::Sending(uint64_t seed, const Options &o) : Post(seed, with_refusals(o)), queue(o), schedulers_(o.nodes)
 {
+    checker.notices_may_expire = has_long_time();
 }
 
 Sending::~Sending()
@@ -97,8 +98,8 @@ void Sending::take(size_t caller, uint64_t node, const std::string &request, con
 /* One outside the directory, which has no queue. */
 post::Account *Sending::some_account()
 {
-    uint64_t shard = 1 + below(options.shards - 1);
-    return accounts_.at(1 + shard + options.shards * below(queue.accounts)).get();
+    uint64_t shard = 1 + below(first_shards - 1);
+    return accounts_.at(1 + shard + first_shards * below(queue.accounts)).get();
 }
 
 /* --- time --- */
@@ -116,7 +117,7 @@ void Sending::make_full_account()
         EXPECT_EQ(a.status, OK);
         full_account_.id = FULL_ACCOUNT;
         full_account_.shard = 1;
-        full_account_.named = accounts_.at(2)->named;
+        full_account_.boxes = accounts_.at(2)->boxes;
     };
     start(c);
 }
@@ -124,8 +125,13 @@ void Sending::make_full_account()
 void Sending::prepare()
 {
     Post::prepare();
+    start_relays();
+}
+
+void Sending::start_relays()
+{
     operator_ = add_caller();
-    if (queue.delivery_percent > 0) {
+    if (queue.delivery_percent > 0 && queue.grow_per_min == 0) { /* a split would move it */
         make_full_account();
     }
     for (unsigned i = 0; i < queue.relays; i++) {
@@ -148,9 +154,15 @@ void Sending::storage_faults()
             d->drain();
         }
     }
+    (void)latest_wall_ms(); /* before a clock jumps back */
+}
+
+uint64_t Sending::latest_wall_ms()
+{
     for (auto &n : nodes) {
         latest_wall_ms_ = std::max(latest_wall_ms_, n->clock.wall_ms);
     }
+    return latest_wall_ms_;
 }
 
 void Sending::relay_faults(std::unique_ptr<Relay> *relay)
@@ -175,15 +187,39 @@ void Sending::relay_faults(std::unique_ptr<Relay> *relay)
     }
 }
 
+void Sending::kill_relays()
+{
+    relays_run_ = false;
+    for (auto &relay : relays_) {
+        relay = relay->die();
+    }
+}
+
+void Sending::start_queue()
+{
+    relays_run_ = true;
+    for (uint32_t shard = 1; shard < options.shards; shard++) {
+        set_switch(shard, 0, false);
+    }
+}
+
 void Sending::clients()
 {
     Post::clients();
+    run_queue();
+}
+
+void Sending::run_queue()
+{
     for (auto &d : schedulers_) {
         if (d != nullptr) {
             d->tick();
         }
     }
     for (auto &relay : relays_) {
+        if (!relays_run_) {
+            break;
+        }
         if (!quiet()) {
             relay_faults(&relay);
         }
@@ -192,13 +228,50 @@ void Sending::clients()
         }
     }
     if (!quiet()) {
+        drained_ = false;
         storage_faults();
         if (per_min(queue.command_per_min)) {
             command();
         }
+        if (has_long_time() && now() % WIND_UP_STEP_MS == 0) {
+            see_undeliverable();
+        }
     } else if (operator_ != nullptr && now() % WIND_UP_STEP_MS == 0) {
         wind_up();
     }
+}
+
+/* --- long time --- */
+
+void Sending::check_not_early()
+{
+    const uint64_t latest_ms = latest_wall_ms();
+    for (const auto &[id, a] : accounts_) {
+        if (queue.scheduled_percent == 0 || where(*a, nullptr) == 0) {
+            continue;
+        }
+        read_inbox(*a, last_uids_[id], [&, account = id](uint32_t uid, const std::string &text) {
+            checker.check_not_early(text, latest_ms);
+            last_uids_[account] = uid;
+        });
+    }
+}
+
+void Sending::before_leap()
+{
+    check_not_early();
+    see_undeliverable();
+}
+
+void Sending::after_leap(uint64_t ms)
+{
+    Post::after_leap(ms);
+    for (auto &relay : relays_) {
+        relay->leap(ms);
+    }
+    checker.allow_expiry(latest_wall_ms() + post::HOUR_MS - LIFETIME_MS); /* clocks also jump before the next leap */
+    faults_ended_at_ = now();
+    drained_ = false;
 }
 
 /* --- the end --- */
@@ -216,30 +289,36 @@ post::Answer Sending::read_now(const post::Account &a, enum method m, const Prot
     return answer;
 }
 
-/* Nothing leaves an INBOX. */
-void Sending::read_inbox(const post::Account &a)
+void Sending::read_inbox(const post::Account &a, uint32_t after_uid,
+                         const std::function<void(uint32_t, const std::string &)> &see)
 {
-    Pb__ReadBody body = PB__READ_BODY__INIT;
-    body.account = a.id;
-    body.mailbox = a.named.at("INBOX");
-    body.length = UINT32_MAX;
-    for (body.uid = 1; !testing::Test::HasFailure(); body.uid++) {
-        post::Answer r = read_now(a, METHOD_BODY, &body.base);
-        if (r.status == ERR_EXPUNGED) {
-            return;
-        }
+    const Pb__ReadFetch fetch = post::fetch_of_dates(a, "INBOX");
+    const post::Answer listed = read_now(a, METHOD_FETCH, &fetch.base);
+    ASSERT_EQ(listed.status, OK);
+    const post::Listing all = post::listing_of(listed);
+    for (auto it = all.upper_bound(after_uid); it != all.end() && !testing::Test::HasFailure(); ++it) {
+        Pb__ReadBody body = PB__READ_BODY__INIT;
+        body.account = a.id;
+        body.mailbox = fetch.mailbox;
+        body.uid = it->first;
+        body.length = UINT32_MAX;
+        const post::Answer r = read_now(a, METHOD_BODY, &body.base);
         ASSERT_EQ(r.status, OK);
-        checker.found(a.id, r.attach);
+        see(body.uid, r.attach);
     }
 }
 
+/* Nothing leaves an INBOX. */
 void Sending::check_end()
 {
+    auto count = [this](const post::Account &a) {
+        read_inbox(a, 0, [&](uint32_t, const std::string &text) { checker.found(a.id, text); });
+    };
     for (const auto &[id, a] : accounts_) {
-        read_inbox(*a);
+        count(*a);
     }
     if (messages_to_full_ > 0) {
-        read_inbox(full_account_);
+        count(full_account_);
     }
     checker.check_end(&happened);
     for (const auto &[address, f] : checker.recipients) {

@@ -25,7 +25,10 @@ struct Options : post::PostOptions {
     int unproven_percent = 0; /* of forwards and deliveries: the sender is not proven */
     int delivery_percent = 0; /* for a mailbox, and for one that is full or gone */
     int short_lived_percent = 0;
-    int dsn_percent = 0;        /* their senders want to hear of success and delay */
+    int dsn_percent = 0; /* their senders want to hear of success and delay */
+    int sent_copy_percent = 10;
+    int local_percent = 0;      /* of submissions and deliveries: they have further recipients here */
+    int scheduled_percent = 0;  /* of submissions: for up to 30 days, so only with long time */
     int newsletter_percent = 0; /* many parcels, for a site that takes nothing until the faults stop */
 
     /* What remote servers do: with recipients, and with attempts. */
@@ -46,8 +49,13 @@ struct Options : post::PostOptions {
 
 inline const std::string BLOCKED_DOMAIN = "blocked.test";
 
+constexpr uint64_t LIFETIME_MS = 5 * post::DAY_MS;
+
 constexpr uint64_t FULL_ACCOUNT = 9000; /* takes one message, and never moves */
 constexpr uint64_t GONE_ACCOUNT = 9001;
+
+/* What Post has to know of these options. */
+Options with_refusals(Options o);
 
 inline uint64_t site_of(const std::string &domain)
 {
@@ -62,7 +70,7 @@ inline std::string address_of(uint64_t account)
 class Scheduler;
 class Relay;
 
-class Sending : public post::Post
+class Sending : public virtual post::Post
 {
   public:
     Sending(uint64_t seed, const Options &o);
@@ -70,6 +78,16 @@ class Sending : public post::Post
 
     const Options queue;
     Checker checker;
+
+  protected:
+    /* This workload's part of prepare() and of clients(), for a world that has several. */
+    void start_relays();
+    void run_queue();
+    void use(post::Device *d) override;
+    void check_end() override;
+    /* For a restore: the relays are killed, and start again when the operator starts the restored queue. */
+    void kill_relays();
+    void start_queue();
 
   private:
     friend class Scheduler;
@@ -94,7 +112,8 @@ class Sending : public post::Post
     void prepare() override;
     void clients() override;
     bool idle() override;
-    void check_end() override;
+    void before_leap() override;
+    void after_leap(uint64_t ms) override;
     void storage_faults();
     void relay_faults(std::unique_ptr<Relay> *relay);
     void travel(size_t caller, uint64_t node, std::function<void()> arrive);
@@ -104,11 +123,14 @@ class Sending : public post::Post
     post::CallRef call_at(post::Device *d, uint32_t shard, uint64_t account, enum method m, const ProtobufCMessage *op);
     post::Answer read_now(const post::Account &a, enum method m, const ProtobufCMessage *op);
     void make_full_account();
-    void read_inbox(const post::Account &a);
+    void read_inbox(const post::Account &a, uint32_t after_uid,
+                    const std::function<void(uint32_t, const std::string &)> &see);
+    void check_not_early();
+    /* That any node's clock has shown. */
+    uint64_t latest_wall_ms();
     void trace(const std::string &what) const;
 
     /* senders.cc */
-    void use(post::Device *d) override;
     Pb__QueueParcel *make_parcel(Parts *parts, const std::string &id, const std::string &domain, bool dsn);
     std::string make_submission(uint64_t sender, bool proven);
     Pb__QueueMail *make_mail(Parts *parts, uint64_t sender, bool proven);
@@ -116,6 +138,8 @@ class Sending : public post::Post
     void submit(post::Device *d);
     void forward(post::Device *d);
     Pb__Recipient *make_copy(Parts *parts, const std::string &id, uint64_t account);
+    void address_locally(Parts *parts, const post::Device &d, const std::string &id, uint32_t shard,
+                         std::vector<Pb__Recipient *> *here, std::vector<Pb__Handoff *> *handoffs);
     void deliver(post::Device *d);
     void sent(post::Device *d, Submission *submission, const post::Answer &a);
     bool is_limited(uint64_t account) const;
@@ -125,6 +149,8 @@ class Sending : public post::Post
     bool look(uint32_t shard, const std::function<void(const struct store *)> &at);
     std::vector<Listed> parcels(uint32_t shard);
     bool is_empty();
+    bool has_only_later_mail(uint32_t shard);
+    void see_undeliverable();
     void change(const Listed &p, Pb__OpQueueChange__How how);
     void set_switch(uint32_t shard, uint64_t account, bool stop);
     void command();
@@ -139,8 +165,10 @@ class Sending : public post::Post
     unsigned messages_to_full_ = 0;
     post::Device *operator_ = nullptr;
     std::map<uint64_t, Submitted> submitted_;
-    unsigned unanswered_ = 0;     /* messages */
-    uint64_t latest_wall_ms_ = 0; /* that any node's clock has shown */
+    unsigned unanswered_ = 0; /* messages */
+    uint64_t latest_wall_ms_ = 0;
+    std::map<uint64_t, uint32_t> last_uids_; /* by account: check_not_early has read its INBOX up to there */
+    bool relays_run_ = true;
     uint64_t hang_until_ = 0;
     uint64_t faults_ended_at_ = 0;
     bool limits_checked_ = false;

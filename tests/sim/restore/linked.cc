@@ -4,6 +4,7 @@
 
 #include "../storage/wire.h"
 #include "proto/schema/restore.pb-c.h"
+#include "restoring.h"
 
 namespace restoring
 {
@@ -159,6 +160,24 @@ post::Answer Linked::ask(uint32_t shard, enum method m, const ProtobufCMessage *
     }
     ADD_FAILURE() << "shard " << shard << " does not answer method " << m << summary();
     return {};
+}
+
+struct backup_taken Linked::back_up(Saved *saved, bool incremental, uint64_t ctl_ms)
+{
+    Ctl ctl(this);
+    struct backup_take_config cfg = {};
+    struct backup_taken taken = {};
+    packed_mail::Buffer why;
+    cfg.set = &saved->set;
+    cfg.dir = saved->dir.c_str();
+    cfg.incremental = incremental;
+    cfg.wall_ms = ctl_ms;
+    cfg.logs_held = true;
+    cfg.unsure = [](void *, struct shard_id shard, const char *reason) {
+        ADD_FAILURE() << "the run is unsure of shard " << shard.v << ": " << reason;
+    };
+    EXPECT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
+    return taken;
 }
 
 enum err Linked::link_call(const struct backup_link *l, struct shard_id shard, enum method m,

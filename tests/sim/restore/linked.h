@@ -4,12 +4,14 @@
 #define TESTS_SIM_RESTORE_LINKED_H
 
 #include "../mail/post.h"
-#include "storage/backup/backup_link.h"
+#include "storage/backup/backup_take.h"
 
 namespace restoring
 {
 
-class Linked : public post::Post
+struct Saved;
+
+class Linked : public virtual post::Post
 {
   public:
     Linked(uint64_t seed, const post::PostOptions &o) : Post(seed, o), shards_told_(o.shards - 1)
@@ -27,6 +29,8 @@ class Linked : public post::Post
     };
 
     post::Answer ask(uint32_t shard, enum method m, const ProtobufCMessage *request, uint64_t account = 0);
+    /* One run of `ctl backup`, whose clock shows ctl_ms. The logs must last until it ends. */
+    struct backup_taken back_up(Saved *saved, bool incremental, uint64_t ctl_ms);
     /* Around each call of a Ctl. */
     virtual void calling()
     {

@@ -42,7 +42,7 @@ void partners_check(const std::map<uint32_t, struct store> &shards);
 class Source : public Linked
 {
   public:
-    Source(uint64_t seed, const post::PostOptions &o) : Linked(seed, o)
+    Source(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Linked(seed, o)
     {
         shards_told_ -= o.empty_shards;
         post.cross_copies = true;
@@ -62,7 +62,7 @@ class Source : public Linked
     void move_somebody();
     void note_modseqs();
     void take(bool incremental);
-    uint64_t wall_ms(bool latest) const;
+    uint64_t node_wall_ms(bool latest) const;
     /* moved_mail.cc */
     void partners_make();
     void partners_move(size_t from);
@@ -79,7 +79,7 @@ class Source : public Linked
 class Target : public Linked
 {
   public:
-    Target(uint64_t seed, const post::PostOptions &o) : Linked(seed, o), phases_(o.shards)
+    Target(uint64_t seed, const post::PostOptions &o) : Post(seed, o), Linked(seed, o), phases_(o.shards)
     {
     }
     ~Target() override

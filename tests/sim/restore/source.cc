@@ -2,9 +2,7 @@
 #include <filesystem>
 
 #include "../storage/wire.h"
-#include "proto/rpc/level.h"
 #include "restoring.h"
-#include "storage/backup/backup_take.h"
 
 namespace restoring
 {
@@ -32,26 +30,12 @@ std::string address_of(uint64_t account)
 
 void Source::prepare()
 {
-    Pb__OpDomainSet domain = PB__OP_DOMAIN_SET__INIT;
-    Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
-    char name[] = "sim.test";
     Post::prepare();
-    cluster.level = LEVEL_NOW;
-    ASSERT_EQ(ask(0, METHOD_CLUSTER_SET, &cluster.base).status, OK);
-    domain.name = name;
-    ASSERT_EQ(ask(0, METHOD_DOMAIN_SET, &domain.base).status, OK);
-    for (const auto &[id, a] : accounts_) {
-        Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
-        const std::string address = address_of(id);
-        add.name = mail::text(address);
-        add.shard = a->shard;
-        add.shards = shards_told_;
-        ASSERT_EQ(mail::unpack<Pb__OpDirAccountAddResult>(ask(0, METHOD_DIR_ACCOUNT_ADD, &add.base).meta)->account, id);
-    }
+    name_accounts([this](enum method m, const ProtobufCMessage *op) { return ask(0, m, op); });
     partners_make();
 }
 
-uint64_t Source::wall_ms(bool latest) const
+uint64_t Source::node_wall_ms(bool latest) const
 {
     uint64_t ms = nodes[0]->clock.wall_ms;
     for (const auto &n : nodes) {
@@ -79,7 +63,7 @@ void Source::note_modseqs()
             for (const auto &[id, a] : accounts_) {
                 struct account_row row;
                 if (account_get(s, {id}, &row) == OK && account_readable(row.state) == OK) {
-                    saved_->modseqs[wall_ms(true) + 1][id] = row.modseq;
+                    saved_->modseqs[node_wall_ms(true) + 1][id] = row.modseq;
                 }
             }
         });
@@ -143,20 +127,8 @@ void Source::calling()
 
 void Source::take(bool incremental)
 {
-    Ctl ctl(this);
-    struct backup_take_config cfg = {};
-    struct backup_taken taken;
-    packed_mail::Buffer why;
-    cfg.set = &saved_->set;
-    cfg.dir = saved_->dir.c_str();
-    cfg.incremental = incremental;
-    cfg.wall_ms = wall_ms(false);
-    cfg.logs_held = true;
-    cfg.unsure = [](void *, struct shard_id shard, const char *reason) {
-        ADD_FAILURE() << "the run is unsure of shard " << shard.v << ": " << reason;
-    };
     logs_hold(HOLD_MS);
-    ASSERT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
+    const struct backup_taken taken = back_up(saved_, incremental, node_wall_ms(false));
     logs_hold(0);
     happened["bases taken again in full backups"] += incremental ? 0 : taken.bases - (saved_->set.shards + 1);
     happened["bases in increments"] += incremental ? taken.bases : 0;
@@ -169,12 +141,12 @@ void Source::save(Saved *out)
     out->set.shards = shards_told_;
     step_ms(options.ms);
     grows_at_ = now() + below(3 * options.ms);
-    out->to_ms = wall_ms(false);
+    out->to_ms = node_wall_ms(false);
     take(false);
-    out->from_ms = wall_ms(true);
+    out->from_ms = node_wall_ms(true);
     for (uint64_t n = 1 + below(2); n > 0; n--) {
         step_ms(options.skew_ms + below(2 * options.ms));
-        out->to_ms = wall_ms(false);
+        out->to_ms = node_wall_ms(false);
         take(true);
     }
     happened["backups with an added shard"] += post.empty_shards > 0 && out->set.shards == options.shards - 1;

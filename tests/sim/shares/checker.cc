@@ -81,7 +81,7 @@ void Sharing::check_end()
     std::map<uint64_t, unsigned> instances;
     for (auto &[id, a] : accounts_) {
         SCOPED_TRACE("account " + std::to_string(id));
-        for (const char *folder : {"INBOX", "Drafts", "Sent"}) {
+        for (const char *folder : {options_.inbox.c_str(), "Drafts", "Sent"}) {
             for (const auto &[uid, marker] : read_folder(a.get(), folder)) {
                 instances[marker]++;
             }

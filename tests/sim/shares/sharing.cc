@@ -1,8 +1,9 @@
 /* The users: devices that work with their own mail and a share, and owners who change the rights. */
 #include "sharing.h"
 
+#include <algorithm>
+
 #include "../storage/wire.h"
-#include "proto/rpc/flags.h"
 #include "proto/rpc/rights.h"
 #include "proto/schema/rights.pb-c.h"
 
@@ -39,46 +40,37 @@ Sharing::~Sharing()
     close();
 }
 
-uint64_t mailbox_of(const post::Account &a, const std::string &folder)
-{
-    for (const auto &[id, box] : a.boxes) {
-        if (box.names.count(folder) != 0) {
-            return id;
-        }
-    }
-    return 0;
-}
-
-Pb__ReadFetch fetch_of_dates(const post::Account &a, const std::string &folder)
-{
-    static const std::string all = mail::pack_range(1, UINT32_MAX - 1);
-    Pb__ReadFetch op = PB__READ_FETCH__INIT;
-    op.account = a.id;
-    op.mailbox = mailbox_of(a, folder);
-    op.uids = mail::bytes_of(all);
-    op.columns = FETCH_COL_INTERNAL;
-    return op;
-}
-
-std::map<uint32_t, uint64_t> listing_of(const post::Answer &fetched)
-{
-    auto r = mail::unpack<Pb__ReadFetchResult>(fetched.meta);
-    std::map<uint32_t, uint64_t> markers;
-    for (size_t i = 0; i < r->rows; i++) {
-        markers[get_le32(r->uid.data + 4 * i)] = get_le64(r->internal_s.data + 8 * i);
-    }
-    return markers;
-}
-
 void Sharing::ask(const CallRef &c, std::function<void(const Answer &, Span)> then)
 {
     c->done = std::move(then);
     start(c);
 }
 
+/* Only a leap outlasts the deadline. It also ends all attempts that are under way, so a new call is safe then. */
+void Sharing::insist(const CallRef &c, std::function<void(const Answer &)> then)
+{
+    const post::Call fresh = *c;
+    c->deadline = now() + INSISTS_MS;
+    ask(c, [this, fresh, then](const Answer &a, Span) {
+        if (a.status == ERR_TIMEOUT && has_long_time()) {
+            CallRef again = std::make_shared<post::Call>(fresh);
+            again->shard = believed(*devices_[fresh.device], *accounts_.at(fresh.account));
+            again->issue_ms = wall_ms();
+            return insist(again, then);
+        }
+        ASSERT_EQ(a.status, OK);
+        then(a);
+    });
+}
+
 void Sharing::prepare()
 {
     Post::prepare();
+    share_folders();
+}
+
+void Sharing::share_folders()
+{
     for (unsigned uid = 1; uid <= ORIGINALS; uid++) {
         for (auto &[id, a] : accounts_) {
             originals_[id][uid] = next_marker_;
@@ -106,11 +98,7 @@ void Sharing::set_rights(Account *owner, uint32_t rights, std::function<void()> 
     const std::string address = "u" + std::to_string(op.grantee) + "@sim.test";
     op.address = mail::text(address);
     CallRef c = call(devices_[(owner->id - 1) * post.devices].get(), METHOD_RIGHTS_SET, &op.base);
-    c->deadline = now() + INSISTS_MS;
-    ask(c, [then](const Answer &a, Span) {
-        ASSERT_EQ(a.status, OK);
-        then();
-    });
+    insist(c, [then](const Answer &) { then(); });
 }
 
 void Sharing::archive_uidnext(Account *owner, std::function<void(uint32_t)> then)
@@ -119,11 +107,7 @@ void Sharing::archive_uidnext(Account *owner, std::function<void(uint32_t)> then
     op.account = owner->id;
     op.name = const_cast<char *>("Archive");
     CallRef c = call(devices_[(owner->id - 1) * post.devices].get(), METHOD_MAILBOXES, &op.base);
-    c->deadline = now() + INSISTS_MS;
-    ask(c, [then](const Answer &a, Span) {
-        ASSERT_EQ(a.status, OK);
-        then(mail::unpack<Pb__ReadMailboxesResult>(a.meta)->mailboxes[0]->uidnext);
-    });
+    insist(c, [then](const Answer &a) { then(mail::unpack<Pb__ReadMailboxesResult>(a.meta)->mailboxes[0]->uidnext); });
 }
 
 /* Only the guest writes to Archive. */
@@ -144,9 +128,19 @@ void Sharing::revoke(Account *owner)
     });
 }
 
+bool Sharing::rights_are_changing() const
+{
+    return std::any_of(shares_.begin(), shares_.end(), [](const auto &share) { return share.second.changing; });
+}
+
 void Sharing::clients()
 {
     Post::clients();
+    change_shares();
+}
+
+void Sharing::change_shares()
+{
     if (quiet()) {
         return;
     }
@@ -218,14 +212,14 @@ void Sharing::append_new(Device *d)
 {
     const uint64_t marker = next_marker_++;
     if (chance(80)) {
-        append(d, "INBOX", marker, 0, 0);
+        append(d, options_.inbox, marker, 0, 0);
         return;
     }
     const std::string body = ledger.mail(marker, 200 + marker * 37 % 900).body;
     Pb__OpStageBegin op = PB__OP_STAGE_BEGIN__INIT;
     op.account = d->account->id;
     op.size = static_cast<uint32_t>(body.size());
-    op.mailbox = const_cast<char *>("INBOX");
+    op.mailbox = mail::text(options_.inbox);
     CallRef begin = call(d, METHOD_STAGE_BEGIN, &op.base);
     ask(begin, [this, d, marker, body, begin](const Answer &a, Span) {
         if (a.status != OK) {
@@ -242,7 +236,7 @@ void Sharing::append_new(Device *d)
         c->staged_raw_bytes = chunk.raw_bytes;
         c->body = packed_mail::blob(body);
         ask(c, [this, d, marker, index = c->staged_index, shard = c->shard](const Answer &sent, Span) {
-            sent.status == OK ? append(d, "INBOX", marker, index, shard) : rest(d);
+            sent.status == OK ? append(d, options_.inbox, marker, index, shard) : rest(d);
         });
     });
 }
@@ -260,7 +254,7 @@ void Sharing::moved(const Place &from, const Answer &a)
 /* Moves the messages to the other account or within their own, or expunges one. */
 void Sharing::act(Device *d, Account *owner, const std::string &folder, const Listing &picked)
 {
-    const std::string to = chance(50) ? "INBOX" : "Drafts";
+    const std::string to = chance(50) ? options_.inbox : "Drafts";
     std::vector<uint32_t> uids;
     for (const auto &[uid, marker] : picked) {
         uids.push_back(uid);
@@ -300,7 +294,7 @@ void Sharing::act(Device *d, Account *owner, const std::string &folder, const Li
 void Sharing::pick(Device *d)
 {
     Account *owner = chance(50) ? d->account : shared_with(d);
-    const std::string folder = chance(60) ? "INBOX" : "Drafts";
+    const std::string folder = chance(60) ? options_.inbox : "Drafts";
     const Pb__ReadFetch op = fetch_of_dates(*owner, folder);
     ask(call_as(d, d->account->id, *owner, METHOD_FETCH, &op.base), [=](const Answer &a, Span s) {
         Listing picked;

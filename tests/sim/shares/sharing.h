@@ -16,25 +16,34 @@ namespace sharing
 {
 
 struct Options : post::PostOptions {
-    int revoke_per_min = 12; /* of each owner */
-    int quota_per_min = 30;  /* a mailbox becomes full, or gets room */
+    int revoke_per_min = 12;     /* of each owner */
+    int quota_per_min = 30;      /* a mailbox becomes full, or gets room */
+    std::string inbox = "INBOX"; /* the folder to which devices append */
 };
 
 /* The faults of sim_mail, with at least two shards between which accounts can move. */
 Options on_cluster(const post::PostOptions &cluster);
 
-class Sharing : public post::Post
+class Sharing : public virtual post::Post
 {
   public:
     Sharing(uint64_t seed, const Options &o);
     ~Sharing() override;
+
+  protected:
+    /* This workload's part of prepare() and of clients(), for a world that has several. */
+    void share_folders();
+    void change_shares();
+    void use(post::Device *d) override;
+    void check_end() override;
+    bool rights_are_changing() const;
 
   private:
     using Account = post::Account;
     using Answer = post::Answer;
     using Device = post::Device;
     using Place = std::pair<uint64_t, std::string>; /* account, folder */
-    using Listing = std::map<uint32_t, uint64_t>;   /* the marker of each UID; it is also the message's date */
+    using Listing = post::Listing;                  /* a message's date is its marker */
 
     struct Message {
         std::string octets;
@@ -51,9 +60,9 @@ class Sharing : public post::Post
     /* sharing.cc */
     void prepare() override;
     void clients() override;
-    void use(Device *d) override;
     Account *shared_with(const Device *d);
     void ask(const post::CallRef &c, std::function<void(const Answer &, post::Span)> then);
+    void insist(const post::CallRef &c, std::function<void(const Answer &)> then);
     void rest(Device *d);
     void check_refused(const Device *d, const Account *owner, const Answer &a, post::Span s);
     void append(Device *d, const std::string &folder, uint64_t marker, uint64_t staged_index, uint32_t shard);
@@ -67,7 +76,6 @@ class Sharing : public post::Post
     void revoke(Account *owner);
 
     /* checker.cc */
-    void check_end() override;
     Listing read_folder(Account *a, const std::string &folder);
     void check_copies(const Place &place, const Listing &found);
     void check_nothing_is_left(uint32_t shard);
@@ -80,10 +88,6 @@ class Sharing : public post::Post
     std::map<Place, std::set<uint32_t>> moved_away_;
     std::map<uint64_t, Share> shares_; /* by owner */
 };
-
-uint64_t mailbox_of(const post::Account &a, const std::string &folder);
-Pb__ReadFetch fetch_of_dates(const post::Account &a, const std::string &folder);
-std::map<uint32_t, uint64_t> listing_of(const post::Answer &fetched);
 
 } // namespace sharing
 
