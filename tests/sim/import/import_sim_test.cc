@@ -82,7 +82,7 @@ Request fetch_request(uint64_t account, uint64_t mailbox)
     return {METHOD_FETCH, mail::pack(&op.base)};
 }
 
-Listing listing_of(const Answer &fetched)
+Listing stored_of(const Answer &fetched)
 {
     auto r = mail::unpack<Pb__ReadFetchResult>(fetched.meta);
     Listing all;
@@ -198,7 +198,7 @@ class Importing : public post::Post
             j->mailbox = answer<Pb__OpImportFolderResult>(pb__op_import_folder_result__descriptor, made)->mailbox;
             step(j, fetch_request(j->run.account, j->mailbox), [this, j](const Answer &a) {
                 later(j->run.hold_id == 0 ? below(3000) : 0,
-                      [this, j, here = listing_of(a)] { send_difference(j, here); });
+                      [this, j, here = stored_of(a)] { send_difference(j, here); });
             });
         });
     }
@@ -321,7 +321,7 @@ class Importing : public post::Post
         select.account = a->id;
         select.name = mail::text(s.folder.name);
         auto inbox = mail::unpack<Pb__ReadSelectResult>(read_now(a, {METHOD_SELECT, mail::pack(&select.base)}).meta);
-        Listing found = listing_of(read_now(a, fetch_request(a->id, inbox->info->mailbox)));
+        Listing found = stored_of(read_now(a, fetch_request(a->id, inbox->info->mailbox)));
         std::multiset<uint64_t> added;
         for (auto it = found.lower_bound(s.folder.uidnext); it != found.end(); it = found.erase(it)) {
             added.insert(it->second.marker);

@@ -133,6 +133,10 @@ void Combined::lose_and_restore()
     kill_relays();
     start_move();
     back_up(&saved_, true, wall_ms());
+    if (saved_.set.unsure) { /* after a gap; the next run has all that this one may lack */
+        back_up(&saved_, true, wall_ms());
+    }
+    EXPECT_FALSE(saved_.set.unsure);
     ASSERT_FALSE(testing::Test::HasFailure());
     ASSERT_NO_FATAL_FAILURE(replace_cluster([this](struct kv *kv) { restore_into(kv); }));
     for (const auto &[id, a] : accounts_) {

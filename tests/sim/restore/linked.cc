@@ -176,6 +176,9 @@ struct backup_taken Linked::back_up(Saved *saved, bool incremental, uint64_t ctl
     cfg.unsure = [](void *, struct shard_id shard, const char *reason) {
         ADD_FAILURE() << "the run is unsure of shard " << shard.v << ": " << reason;
     };
+    if (has_long_time()) {
+        cfg.unsure = nullptr; /* logs have ended by their age; the caller looks at the set */
+    }
     EXPECT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
     return taken;
 }
