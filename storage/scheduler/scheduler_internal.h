@@ -140,6 +140,16 @@ struct expiry_scan_stats {
     uint64_t local_parcels, remote_parcels; /* that are neither held nor leased */
     struct queue_stats_site sites[QUEUE_STATS_SITES];
     uint64_t undeliverable; /* parcels */
+    uint64_t overdue;       /* parcels that had expired when the grace began, and still wait for a relay */
+};
+
+/* While it lasts, parcels whose lifetime is over are left to the relays for a last attempt. */
+struct expiry_grace {
+    bool on;
+    uint64_t resumed_wall_ms; /* of the first scan since the node leads and the queue runs; 0: there was none */
+    uint64_t ended_wall_ms;   /* of the last grace: what had expired by then gets no further one */
+    struct scheduler_time began;
+    uint64_t progress_ms; /* when it began, or when a scan last found fewer overdue parcels */
 };
 
 /* Scans the index for parcels that need a delay warning or have expired. */
@@ -148,6 +158,7 @@ struct expiry_scan {
     uint64_t due_wall_ms; /* of the next warning or expiry; 0: the queue has changed */
     uint64_t not_before_ms;
     struct expiry_scan_stats last;
+    struct expiry_grace grace;
     /* The scan that is under way. */
     struct queue_index_entry next;
     uint64_t rows;

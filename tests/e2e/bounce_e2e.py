@@ -1,12 +1,16 @@
 """What senders are told of their mail (RFC 3461, 3464, 6533)."""
-# Covers: frontend/relay frontend/mail storage/queue
+# Covers: frontend/relay frontend/mail storage/queue storage/scheduler
 
+import tempfile
 from email.utils import parsedate_to_datetime
 
 import case
 from queue_case import QueueCase, eventually
 from remote import EXTENSIONS, Rule
 from reports import outcomes, wait_inbox
+from wall_clock import WallClock
+
+DAY_S = 86400
 
 
 class Case(QueueCase):
@@ -132,6 +136,45 @@ class WithoutRelay(Case):
         self.send(["late@far.test"])
         self.assertEqual(outcomes(self.told())[-1], ("late@far.test", "failed", "4.4.7"))
         self.assertEqual(self.remote.messages, [])
+
+
+class OutageCase(Case):
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def be_down_for_a_week(self):
+        self.server.kill9()
+        self.clock.move(7 * DAY_S)
+        self.server.restart()
+
+
+class AfterOutage(OutageCase):
+    settings = {"storage.shards": "1", **Case.settings, **case.NO_WARNINGS}
+
+    def test_mail_whose_lifetime_has_ended_meanwhile_gets_one_attempt(self):
+        scheduled = [f"later@far{n}.test" for n in range(90)]
+        self.remote.rules.append(Rule("RCPT", "451 4.3.0 not now", match="<deferred"))
+        self.send(scheduled, [f"HOLDFOR={DAY_S}"])
+        self.send(["deferred@far.test", "full@far.test"])
+        eventually(lambda: "deferred" in self.events("deferred@far.test"), "the first attempt")
+        self.remote.rules.pop()
+        self.be_down_for_a_week()
+        self.assertEqual([outcome[:2] for outcome in outcomes(wait_inbox(self.imap(self.user)))], [("full@far.test", "failed")])
+        self.remote.wait_messages(len(scheduled) + 1)
+        self.assertEqual({len(self.remote.messages_to(address)) for address in scheduled + ["deferred@far.test"]}, {1})
+        self.assertEqual(sum("<full" in line for line in self.remote.commands("RCPT")), 2)
+
+
+class AfterOutageWithoutRelay(OutageCase):
+    settings = {"relay.enabled": "false", "relay.lease": "2 s", **case.NO_WARNINGS}
+
+    def test_mail_that_no_relay_takes_still_expires(self):
+        self.send(["late@far.test"])
+        self.be_down_for_a_week()
+        self.assertEqual(outcomes(wait_inbox(self.imap(self.user))), [("late@far.test", "failed", "4.4.7")])
 
 
 if __name__ == "__main__":

@@ -10,6 +10,8 @@
 #include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
+#define LEVEL_LAST_ATTEMPT 10 /* a first lapse, or a move to another site, expires no parcel */
+
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
 struct result_step {
     struct queue_work *q;
@@ -152,6 +154,17 @@ static enum err catch_up(struct queue_parcel *p)
     return queue_parcel_close(p);
 }
 
+/* For a lease that has ended without an attempt. An expiry is left to the scheduler, which may grant a last one. */
+static enum err catch_up_untried(struct queue_parcel *p)
+{
+    const struct queue_work *q = p->mail.q;
+    if (q->ox->head.level < LEVEL_LAST_ATTEMPT || q->now_ms < p->row.expires_ms || parcel_is_source_mail(&p->row)) {
+        return catch_up(p);
+    }
+    TRY(queue_parcel_obey(p));
+    return queue_parcel_close(p);
+}
+
 /* --- results --- */
 
 static enum err result_tried_late(const struct result_step *r)
@@ -210,7 +223,10 @@ static enum err result_release(const struct result_step *r)
         return ERR_STALE;
     }
     TRY(lease_end(r, &p));
-    p.row.silent--; /* nothing was tried, so earlier silence still counts */
+    p.row.silent--;                           /* nothing was tried, so earlier silence still counts */
+    if (p.row.passed > r->found.row.passed) { /* at most once between two attempts */
+        return catch_up_untried(&p);
+    }
     return catch_up(&p);
 }
 
@@ -238,6 +254,9 @@ static enum err result_lapsed(const struct result_step *r)
         TRY(queue_parcel_trace(&p, p.left, event));
     }
     p.content->in_doubt = parcel_is_source_mail(&p.row);
+    if (p.row.silent == 1) {
+        return catch_up_untried(&p);
+    }
     return catch_up(&p);
 }
 
