@@ -5,6 +5,7 @@
 #include "frontend/mail/submit_srs.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/orcpt.h"
 
 enum err submit_rcpt_remote(const char *address, struct arena *arena, struct submit_rcpt *out)
 {
@@ -102,6 +103,18 @@ static bool follows_forwards(const Pb__ReadResolveResult *forwarded, const struc
            (to->may_leave || count_local(forwarded) == forwarded->n_targets);
 }
 
+/* The ORCPT of a forward's target says whose forward it is. named: the directory's answer without forwards. */
+static enum err rcpt_set_forwarder(struct submit_rcpt *rcpt, const Pb__ResolvedTarget *t,
+                                   const Pb__ReadResolveResult *named, const char *address, struct arena *arena)
+{
+    for (size_t i = 0; i < named->n_targets; i++) {
+        if (named->targets[i]->account == t->forwarder) {
+            address = named->targets[i]->name;
+        }
+    }
+    return orcpt_of_address(arena, address, &rcpt->orcpt);
+}
+
 static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const struct submit_address *to,
                              struct arena *arena)
 {
@@ -119,6 +132,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL || relayed) {
         return rcpts_add_remote(list, address, to, arena);
     }
+    const Pb__ReadResolveResult *named = r;
     if (follows_forwards(r->forwarded, to)) {
         r = r->forwarded;
     }
@@ -127,8 +141,13 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
     }
     bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
     for (size_t i = 0; i < r->n_targets; i++) {
-        if (!only_local || r->targets[i]->account != 0) {
-            TRY(rcpts_add_target(list, r->targets[i], to, arena));
+        const Pb__ResolvedTarget *t = r->targets[i];
+        const size_t next = list->n;
+        if (!only_local || t->account != 0) {
+            TRY(rcpts_add_target(list, t, to, arena));
+        }
+        if (list->n > next && t->account == 0 && t->forwarder != 0) {
+            TRY(rcpt_set_forwarder(&list->all[next], t, named, address, arena));
         }
     }
     return OK;

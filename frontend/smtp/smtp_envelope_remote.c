@@ -4,6 +4,7 @@
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "proto/message/orcpt.h"
 #include "proto/rpc/queue.h"
 
 #define IDN_SCRATCH_BYTES 8192
@@ -141,10 +142,13 @@ enum err smtp_envelope_add_remote(struct smtp_envelope *e, const struct smtp_rcp
         return ERR_LIMIT;
     }
     TRY(mail_find(e, r, t, &remote));
+    if (t->forwarder != 0 && e->mails[remote.mail].delivered_to == NULL && remote.dsn.orcpt[0] == '\0') {
+        TRY(orcpt_of_address(e->arena, r->address, &remote.dsn.orcpt)); /* nothing else says whose forward it is */
+    }
     if (find_domain(e, remote.mail, remote.domain) == e->n_remotes) {
         TRY(smtp_envelope_charge(e, strlen(remote.domain) + PARCEL_BYTES));
     }
-    TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(r->dsn.orcpt) + REMOTE_BYTES));
+    TRY(smtp_envelope_charge(e, strlen(remote.address) + strlen(remote.dsn.orcpt) + REMOTE_BYTES));
     TRY(smtp_envelope_grow(e, (void **)&e->remotes, &e->cap_remotes, e->n_remotes + 1, sizeof(*e->remotes)));
     remote.alias = arena_strdup(e->arena, t->alias);
     if (remote.alias == NULL) {

@@ -189,6 +189,57 @@ class Secure(Case):
         self.assertIn("cannot be held", found["warnings"][0])
 
 
+class PassedOn(Case):
+    """Mail that was submitted here lies in its sender's queue, also where the user's forward or script has added recipients."""
+
+    def setUp(self):
+        super().setUp()
+        self.remote.rules = [Rule("RCPT", "451 4.7.1 later")]
+        self.addCleanup(self.server.ctl, "queue", "drop", "--all")
+        self.bob = self.user_add(f"bob@{self.domain}")
+        _, self.other_domain, self.other = self.order()
+        self.server.passwords.update({self.bob: PASSWORD, self.other: PASSWORD})
+
+    def assert_holds(self, by, held, waiting):
+        self.wait_queued(held + waiting, "--state", "waiting")
+        self.assertEqual(by.post(f"{self.at}/secure", {"dry_run": True})["held_recipients"], len(held))
+        done = by.post(f"{self.at}/secure", {"password": NEW})
+        self.assertEqual((done["held_recipients"], self.queued("--state", "held")), (len(held), sorted(held)))
+        self.wait_queued(waiting, "--state", "waiting")
+
+    def test_the_targets_of_a_forward_are_held_and_no_other_recipient(self):
+        thief, fence, carol = "thief@one.test", "fence@one.test", self.user_add(f"carol@{self.domain}")
+        team, outer, theirs = f"team@{self.domain}", f"outer@{self.other_domain}", f"theirs@{self.other_domain}"
+        fillers = [f"filler{n}@{self.domain}" for n in range(5)]
+        aliases = {team: [self.ann, carol, "member@one.test"], outer: [self.ann, "guest@one.test"], theirs: [thief], f"inner@{self.domain}": [fence]}
+        for alias, targets in {**aliases, **{name: [f"f{n}@two.test"] for n, name in enumerate(fillers)}}.items():
+            self.provider.put(f"/aliases/{alias}", {"targets": targets})
+        self.admin.put(f"/users/{carol}/forward", {"targets": ["carol@one.test"]})
+        self.admin.put(f"{self.at}/forward", {"targets": [thief, f"inner@{self.domain}"]})
+        dave = self.user_add(f"dave@{self.other_domain}")
+        self.server.ctl("sieve", "put", dave, "--name", "on", "--activate", "--no-wait", stdin=f'redirect "{team}";')
+        bob, other = self.submission(self.bob), self.submission(self.other)
+        send(bob, self.ann, "direct@one.test")
+        send(other, self.ann.replace("@", "+detail@"))
+        bob.sendmail(self.bob, [self.ann], f"From: {self.bob}\r\n\r\n", ["HOLDFOR=86400"])
+        send(bob, team)
+        send(other, outer)
+        send(bob, *fillers, self.ann.replace("@", "+last@"), "late@one.test")  # more aliases than get a mail of their own
+        send(other, dave)
+        send(other, theirs)
+        send(other, thief)
+        others = ["direct", "guest", "late", "thief", "thief"] + ["carol", "member"] * 2
+        self.assert_holds(self.admin, [thief, fence] * 7, [f"{name}@one.test" for name in others] + [f"f{n}@two.test" for n in range(5)])
+        self.assertEqual([to for parcel in self.admin.items("/queue") for to in parcel["to"] if to == "guest@one.test"], [])
+
+    def test_redirects_are_held_whoever_has_sent_the_message(self):
+        self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')
+        self.activate("rules")
+        for sender in self.bob, self.other:
+            send(self.submission(sender), self.ann, "direct@one.test")
+        self.assert_holds(self.token("domain", self.domain), ["thief@one.test"] * 2, ["direct@one.test"] * 2)
+
+
 class Elsewhere(Case):
     def test_a_user_whom_another_server_signs_in_is_disabled(self):
         self.operator.patch(f"/domains/{self.domain}/login", {"url": "http://127.0.0.1:9"})

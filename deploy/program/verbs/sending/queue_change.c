@@ -4,6 +4,9 @@
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/sending/queue.h"
+#include "deploy/program/verbs/sending/queue_cause.h"
+#include "deploy/program/verbs/tenants/tenant.h"
+#include "proto/base/minmax.h"
 #include "proto/rpc/queue.h"
 
 #define STATE(name) (1u << PB__QUEUE_ITEM__STATE__##name)
@@ -274,36 +277,91 @@ struct stolen {
     const struct account_ref *user;
     struct change change;
     bool dry_run;
+    uint64_t since_ms; /* earlier mail of other accounts is not the caller's */
     uint64_t recipients;
 };
 
-/* While an account is held, what it forwards is queued under account 0. */
-static bool stolen_takes(const struct stolen *s, const Pb__QueueItem *item)
+/* *out has a bit for each recipient. The user's own queue is walked by itself. */
+static enum err stolen_choose(struct verb *v, const struct stolen *s, const Pb__QueueItem *item, uint64_t *out)
 {
-    if (s->change.filter.account == 0) {
-        return item->ref->account == 0 && strcmp(item->message->originator, s->user->name) == 0 && is_outgoing(item);
+    *out = 0;
+    if (!is_outgoing(item)) {
+        return OK;
     }
-    return is_outgoing(item);
+    if (s->change.filter.account != 0) {
+        *out = UINT64_MAX;
+        return OK;
+    }
+    if (item->ref->account == s->user->id.v || item->accepted_ms < s->since_ms) {
+        return OK;
+    }
+    return verb_queue_caused_by(v, s->user, item, out);
 }
 
-/* The hold of a whole account is its provider's, and stays as it is. ERR_EXISTS ends the walk of account 0. */
+/* Each chosen recipient gets a parcel of its own, so that the others leave. */
+static enum err stolen_hold_some(struct verb *v, struct shard_id shard, struct stolen *s, const Pb__QueueItem *item,
+                                 uint64_t chosen)
+{
+    for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
+        Pb__QueueRef *ref = item->ref;
+        Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+        op.refs = &ref;
+        op.n_refs = (chosen >> i) & 1;
+        op.recipient = item->parcel->rcpts[i]->address;
+        s->change.chosen = op.n_refs;
+        TRY(change_commit(v, shard, &s->change, &op));
+    }
+    return OK;
+}
+
+/* The hold of a whole account is its provider's, and stays as it is. */
 static enum err stolen_page(struct verb *v, struct shard_id shard, const void *page, void *user)
 {
-    Pb__ReadQueueListResult leaving = *(const Pb__ReadQueueListResult *)page;
+    Pb__ReadQueueListResult whole = *(const Pb__ReadQueueListResult *)page;
     struct stolen *s = user;
-    const size_t n = leaving.n_items;
-    const bool passed = s->change.filter.account == 0 && n > 0 && leaving.items[n - 1]->ref->account != 0;
-    leaving.n_items = 0;
+    const size_t n = whole.n_items;
+    whole.n_items = 0;
     for (size_t i = 0; i < n; i++) {
-        Pb__QueueItem *item = leaving.items[i];
-        if (stolen_takes(s, item)) {
-            s->recipients += item->parcel->n_rcpts;
-            leaving.items[leaving.n_items] = item;
-            leaving.n_items += !s->dry_run && item->state != PB__QUEUE_ITEM__STATE__HELD;
+        Pb__QueueItem *item = whole.items[i];
+        uint64_t chosen = 0;
+        TRY(stolen_choose(v, s, item, &chosen));
+        const size_t count = size_min((size_t)__builtin_popcountll(chosen), item->parcel->n_rcpts);
+        s->recipients += count;
+        if (count == 0 || s->dry_run || item->state == PB__QUEUE_ITEM__STATE__HELD) {
+            continue;
+        }
+        if (count == item->parcel->n_rcpts) {
+            whole.items[whole.n_items++] = item;
+        } else {
+            TRY(stolen_hold_some(v, shard, s, item, chosen));
         }
     }
-    TRY(change_page(v, shard, &leaving, &s->change));
-    return passed ? ERR_EXISTS : OK;
+    return change_page(v, shard, &whole, &s->change);
+}
+
+static enum err stolen_shard(struct verb *v, struct shard_id shard, void *user)
+{
+    struct stolen *s = user;
+    return verb_queue_parcels(v, shard, &s->change.filter, stolen_page, s);
+}
+
+/* What the user passes on may lie in its sender's queue, in any shard. Neither a shard without a leader nor a busy
+ * parcel must keep the account open. */
+static enum err stolen_hold_elsewhere(struct verb *v, struct stolen *s)
+{
+    struct verb_queue_read read = {.visit = stolen_shard, .user = s};
+    if (verb_is_scoped(v)) {
+        const Pb__HostedDomain *domain;
+        TRY(verb_domain_owner(v, s->user->name, &domain));
+        s->since_ms = domain->since_ms;
+    }
+    s->change.filter.account = 0;
+    TRY(verb_queue_read_begin(v, &read));
+    TRY(verb_queue_shards(v, verb_queue_read_shard, &read));
+    if (!s->dry_run && (s->change.busy > 0 || read.n_missing > 0)) {
+        verb_warn(v, "some mail that the user has forwarded may not be held yet: repeat the command");
+    }
+    return OK;
 }
 
 enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run, uint64_t *out_recipients)
@@ -315,15 +373,12 @@ enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, 
                                   .selection = user->name,
                                   .filter = PB__QUEUE_FILTER__INIT},
                        .dry_run = dry_run};
-    const enum err e = verb_queue_parcels(v, user->shard, &s.change.filter, stolen_page, &s);
-    if (e != ERR_EXISTS) {
-        TRY(e);
-    }
     s.change.filter.account = user->id.v;
-    TRY(verb_queue_parcels(v, user->shard, &s.change.filter, stolen_page, &s));
+    TRY(stolen_shard(v, user->shard, &s));
     if (s.change.busy > 0) {
         return verb_fail(v, ERR_UNAVAILABLE, NULL, "the account's queued mail is being moved: repeat the command");
     }
+    TRY(stolen_hold_elsewhere(v, &s));
     *out_recipients = s.recipients;
     return OK;
 }
