@@ -101,7 +101,7 @@ class ScriptStore : public NodeTest
     struct account_ref user(const std::string &name)
     {
         Account a = make_account(name, 1);
-        struct account_ref ref = {{a.id}, {a.shard}, 0, ""};
+        struct account_ref ref = {{a.id}, {a.shard}, 0, 0, ""};
         snprintf(ref.name, sizeof(ref.name), "%s", a.name.c_str());
         return ref;
     }
