@@ -1,4 +1,5 @@
-// The base, applied over the running cluster of the version that tests/data/upgrade_from names. It needs the project's history.
+// The base, applied over the running cluster of the version that tests/data/upgrade_from names, and of the release before it.
+// It needs the project's history.
 // Covers: deploy/kubernetes/base/**
 
 import { execFileSync } from 'node:child_process';
@@ -9,8 +10,7 @@ import { baseSet, finish, read, root, skip, unfound } from './sets.mjs';
 const IMMUTABLE = { StatefulSet: ['selector', 'serviceName', 'podManagementPolicy', 'volumeClaimTemplates'], Deployment: ['selector'],
   Service: ['clusterIP'] };
 
-function released() {
-  const commit = read('tests/data/upgrade_from').trim();
+function released(commit) {
   try {
     return baseSet((file) => execFileSync('git', ['show', `${commit}:deploy/kubernetes/base/${file}`], { cwd: root, encoding: 'utf8' }));
   } catch {
@@ -18,17 +18,17 @@ function released() {
   }
 }
 
-const old = released();
+const releases = ['0e5753664d6ef728e1b3d5116be737bf61b3cc54', read('tests/data/upgrade_from').trim()].map(released);
 const counterpart = (set, doc) => [...set.entries, ...set.local].map((e) => e.doc).find((d) => name(d) === name(doc));
 
 // An apply sets `replicas` to the manifest's number, or to 1 if the field is dropped. An overlay may have raised the number.
-function lowered(set) {
+function lowered(old, set) {
   const lines = lasting(old).filter((doc) => (counterpart(set, doc).spec.replicas ?? 1) < doc.spec.replicas).map((doc) => `${name(doc)} loses pods`);
   const scalers = kind(set, 'HorizontalPodAutoscaler').filter((s) => s.spec.behavior?.scaleDown?.selectPolicy !== 'Disabled');
   return [...lines, ...scalers.map((s) => `${name(s)} removes pods that an overlay asks for`)];
 }
 
-function changed(set) {
+function changed(old, set) {
   const storage = (s, key) => setting(s, component(s, 'storage'), key);
   const fields = old.entries.flatMap(({ doc }) => (IMMUTABLE[doc.kind] ?? [])
     .filter((field) => !isDeepStrictEqual(doc.spec[field], counterpart(set, doc).spec[field])).map((field) => `${name(doc)}: ${field} cannot be changed`));
@@ -48,11 +48,13 @@ function secrets(set) { // those without which a pod does not start, with the ke
   return sources.filter((s) => s && !s.optional).map((s) => [s.name ?? s.secretName, s.key, ...(s.items ?? []).map((i) => i.key)].join(' '));
 }
 
-function errors(set) {
+function errorsOver(old, set) {
   const places = old.entries.flatMap(({ doc }) => moved(doc, counterpart(set, doc), name(doc)));
   const wanted = secrets(set).filter((s) => !secrets(old).includes(s)).map((s) => `the cluster has no Secret ${s}`);
-  return [...lowered(set), ...changed(set), ...places, ...wanted];
+  return [...lowered(old, set), ...changed(old, set), ...places, ...wanted];
 }
+
+const errors = (set) => releases.flatMap((old) => errorsOver(old, set));
 
 const mistakes = {
   'an autoscaler in place of replicas': (s) => { delete component(s, 'frontend').spec.replicas; },
