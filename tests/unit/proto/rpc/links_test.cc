@@ -507,7 +507,7 @@ TEST(LinksPlain, ANodeBehindNatIsDialedByItsNameAgain)
     Node stranger(4, nullptr, kCluster, nat.url);
     behind.dial(a);
     ASSERT_TRUE(eventually([&] { return !a.heard().empty(); })) << "the stranger at the hello's IP address was tried";
-    Node forwarded(2, nullptr, kCluster, "tcp://127.0.0.1:" + nat.port, nat.name);
+    Node forwarded(2, nullptr, kCluster, nat.name, nat.name); /* at the first address of the name, which may be ::1 */
     EXPECT_TRUE(eventually([&] { return a.send(2, RPC_LANE_CONTROL, "by name") == OK && forwarded.count() > 0; }));
     EXPECT_EQ(0u, stranger.count());
 }
