@@ -69,6 +69,7 @@ struct op_context {
     bool precheck;             /* only prepare runs */
     bool changed;              /* commit changed something */
     bool body_used;            /* something refers to the attachment now */
+    bool handed_off;           /* commit made a handoff for another shard */
     /* The answer is not recorded for retries (dedupe.h): a late duplicate does no harm, whatever happens until then. */
     bool unrecorded;
     uint64_t ids;       /* given by op_new_id so far */
