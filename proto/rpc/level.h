@@ -85,5 +85,7 @@
 #define LEVEL_PENDING_DOMAINS 10  /* a domain is pending until DNS proves it */
 #define LEVEL_SECURE_ACCOUNT 10   /* a stolen account is secured; a suspension ends sessions for good */
 #define LEVEL_REMOVED_TARGETS 10  /* an alias passes over a target whose user was removed */
+#define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
+#define LEVEL_HANDOFF_CHANGE 10   /* OpQueueChange also holds, releases and drops what waits in handoffs */
 
 #endif /* PROTO_RPC_LEVEL_H */

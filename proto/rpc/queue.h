@@ -47,6 +47,7 @@ extern "C" {
 #define QUEUE_SEND_PARCELS_MAX 1000 /* of one OpSend */
 #define QUEUE_PREFIX_BYTES_MAX 8192
 #define QUEUE_REPLY_BYTES_MAX 500    /* of QueueReply.text, and of a reason */
+#define QUEUE_CHANGE_HANDOFFS_MAX 16 /* of one OpQueueChange */
 #define QUEUE_BATCH_MAX 256          /* parcels of one OpQueueBegin, OpQueueReport or answer to ReadQueueTake */
 #define QUEUE_SMALL_BODY_BYTES 16384 /* bodies up to this size come with their parcel */
 #define QUEUE_SITE_CREDIT 8          /* parcels that a relay takes of a site that it does not name */

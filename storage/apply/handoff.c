@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/delivery.h"
+#include "storage/apply/handoff_receipt.h"
 
 void handoff_key(struct key *k, const struct store *s, uint64_t index, uint32_t slot)
 {
@@ -51,11 +52,27 @@ bool handoff_row_body(struct slice key, struct slice value, struct body_ref *out
     return true;
 }
 
+enum err handoff_write(const struct store *s, const struct key *k, const struct handoff_head *head,
+                       const ProtobufCMessage *op)
+{
+    SCOPED_BUF(value, SIZE_MAX / 2);
+    TRY(buf_append(&value, head, sizeof(*head)));
+    TRY(pb_pack(op, &value));
+    return store_put_long(s, k, buf_slice(&value));
+}
+
+enum err handoff_delete(struct op_context *ox, const struct key *k, const struct handoff_head *head)
+{
+    ox->changed = true;
+    TRY(store_del_long(&ox->store, k));
+    TRY(handoff_last_end_put(ox));
+    return body_ref_drop(&ox->store, head->body_index, (uint16_t)head->body_ordinal, ox->head.entry_ms);
+}
+
 /* Adds the body to the head. */
 static enum err handoff_store(struct op_context *ox, const struct key *k, struct handoff_head head,
                               const ProtobufCMessage *op, struct op_body *body)
 {
-    SCOPED_BUF(value, SIZE_MAX / 2);
     head.body_index = body->ref.index;
     head.body_ordinal = body->ref.ordinal;
     head.body_bytes = body->ref.bytes;
@@ -67,9 +84,7 @@ static enum err handoff_store(struct op_context *ox, const struct key *k, struct
     }
     ox->changed = true;
     TRY(op_body_use(ox, body));
-    TRY(buf_append(&value, &head, sizeof(head)));
-    TRY(pb_pack(op, &value));
-    return store_put_long(&ox->store, k, buf_slice(&value));
+    return handoff_write(&ox->store, k, &head, op);
 }
 
 static enum err handoff_put_at(struct op_context *ox, const struct key *k, const Pb__OpDeliver *req,

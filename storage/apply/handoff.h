@@ -21,6 +21,7 @@ extern "C" {
 #define HANDOFF_ACTIVATED 8u /* it was a pending delivery (pending.h) */
 #define HANDOFF_RECEIPT 16u  /* made at LEVEL_HANDOFF_RECEIPTS: no try is without a receipt (handoff_receipt.h) */
 #define HANDOFF_RESTORED 32u /* it is from a backup, whose target may have been saved before the account arrived */
+#define HANDOFF_HELD 64u /* a postponed one waits for an operator; an OpSend's first mail has the reason as `hold` */
 
 /* A handoff's name is the index of its entry and a slot. The slot is the target shard. One entry may activate several
  * pending deliveries for a shard, so their slots have a number from 1 on above these bits. */
@@ -48,6 +49,11 @@ MUST_CHECK enum err handoff_put_pending(struct op_context *ox, const Pb__OpDeliv
 /* The same for an OpSend, whose body, record and wait are set here. release_ms 0: at once. */
 MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id to, uint64_t release_ms,
                                      struct op_mail *mail);
+/* Writes the row as it is. An older value has to be deleted first. */
+MUST_CHECK enum err handoff_write(const struct store *s, const struct key *k, const struct handoff_head *head,
+                                  const ProtobufCMessage *op);
+/* Ends a handoff: deletes its row, and drops its reference to the body. */
+MUST_CHECK enum err handoff_delete(struct op_context *ox, const struct key *k, const struct handoff_head *head);
 MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op);
 struct body_ref handoff_body(const struct handoff_head *head);
 /* The body that a row names, if it is the first of a handoff or a pending delivery. key: behind the state's prefix. */

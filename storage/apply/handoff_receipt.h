@@ -1,7 +1,7 @@
 /* Receipts of handoffs (deploy/docs/adr/0022). The shard that takes a handoff keeps its answer under the handoff's
  * name, until the source says that the handoff has ended. No clock takes part. The rows lie in SHARD_RECEIPTS:
  *
- *   (nothing)                           le64 this shard's last end: the index of its latest OpHandoffDone
+ *   (nothing)                           le64 this shard's last end: the latest entry that deleted a handoff
  *   source(4)                           le64 the fence: the source's last end at the latest release
  *   source(4) index(8) slot(4), long    a receipt: status and result, as in a dedupe record */
 #ifndef STORAGE_APPLY_HANDOFF_RECEIPT_H

@@ -8,6 +8,9 @@
 /* from: the shard that holds it. */
 static inline Pb__QueueItem__State handoff_state(const struct handoff_due *due, struct shard_id from, uint64_t wall_ms)
 {
+    if (due->held) {
+        return PB__QUEUE_ITEM__STATE__HELD;
+    }
     if (due->postponed && wall_ms < due->entry_ms) {
         return PB__QUEUE_ITEM__STATE__SCHEDULED;
     }

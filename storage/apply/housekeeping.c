@@ -53,7 +53,7 @@ struct u128 housekeeping_handoff_id(struct shard_id from, uint64_t index, uint32
     return id;
 }
 
-static enum err find_handoff(const struct store *s, uint64_t index, uint32_t slot, struct handoff_due *out)
+enum err housekeeping_handoff_find(const struct store *s, uint64_t index, uint32_t slot, struct handoff_due *out)
 {
     struct key prefix;
     struct key at;
@@ -88,6 +88,7 @@ static enum err load_handoff(const struct store *s, struct handoff_due *io, stru
     io->recipients = head.recipients;
     io->method = (head.flags & HANDOFF_SEND) != 0 ? METHOD_SEND : METHOD_DELIVER;
     io->postponed = (head.flags & HANDOFF_POSTPONED) != 0;
+    io->held = (head.flags & HANDOFF_HELD) != 0;
     io->activated = (head.flags & HANDOFF_ACTIVATED) != 0;
     io->older = (head.flags & HANDOFF_RECEIPT) == 0;
     io->restored = (head.flags & HANDOFF_RESTORED) != 0;
@@ -105,7 +106,7 @@ enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], ui
     struct handoff_due found;
     memcpy(s.prefix, prefix, sizeof(s.prefix));
     memset(&found, 0, sizeof(found));
-    TRY(find_handoff(&s, index, slot, &found));
+    TRY(housekeeping_handoff_find(&s, index, slot, &found));
     TRY(load_handoff(&s, &found, op));
     *out = found;
     return OK;

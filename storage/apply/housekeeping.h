@@ -23,6 +23,7 @@ struct handoff_due {
     uint32_t recipients;
     enum method method; /* DELIVER or SEND. A SEND is tried until it succeeds: it turns refusals into notices itself */
     bool postponed;     /* it must not be delivered before entry_ms */
+    bool held;          /* a postponed one must not be delivered at all */
     bool activated;     /* it was a pending delivery */
     bool older;         /* it was made below LEVEL_HANDOFF_RECEIPTS */
     bool restored;      /* it is from a backup */
@@ -40,6 +41,9 @@ static inline bool handoff_due_waits(const struct handoff_due *due, struct shard
  * housekeeping_handoff_done gives. */
 MUST_CHECK enum err housekeeping_handoff_next(struct kv_txn *t, const uint8_t prefix[5], uint64_t index, uint32_t slot,
                                               struct handoff_due *out, struct buf *op);
+/* Sets only the name of that handoff. */
+MUST_CHECK enum err housekeeping_handoff_find(const struct store *s, uint64_t index, uint32_t slot,
+                                              struct handoff_due *out);
 /* Appends the packed OpHandoffDone for a handoff whose target has answered so. */
 MUST_CHECK enum err housekeeping_handoff_done(const struct handoff_due *due, enum err status, struct slice result,
                                               struct buf *out);

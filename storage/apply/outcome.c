@@ -112,6 +112,21 @@ enum err outcome_carry_out(struct op_context *ox, struct op_mail *mail, struct o
 
 /* --- a look ahead --- */
 
+size_t outcome_mails_of(const Pb__Outcome *o, const char *originator, Pb__QueueMail *out[OUTCOME_ALL_MAILS_MAX])
+{
+    const Pb__Outcome *const choices[] = {o, o->beyond, o->otherwise,
+                                          o->otherwise != NULL ? o->otherwise->beyond : NULL};
+    size_t n = 0;
+    for (size_t i = 0; i < sizeof(choices) / sizeof(choices[0]); i++) {
+        for (size_t k = 0; choices[i] != NULL && k < choices[i]->n_mails; k++) {
+            if (strcmp(choices[i]->mails[k]->message->originator, originator) == 0) {
+                out[n++] = choices[i]->mails[k];
+            }
+        }
+    }
+    return n;
+}
+
 static enum err outcome_precheck(struct op_context *ox, const Pb__Recipient *r, uint32_t body_bytes)
 {
     struct op_account *a;

@@ -38,6 +38,7 @@ struct draft {
     Pb__QueueItem item;
     Pb__QueueMessage message;
     Pb__QueueParcel parcel;
+    size_t rcpts_max; /* that fit into the parcel */
     Pb__QueueReply reply;
 };
 
@@ -81,6 +82,20 @@ static void message_fill(struct draft *d)
     }
 }
 
+static enum err recipients_grow(struct draft *d)
+{
+    d->rcpts_max = 2 * d->rcpts_max + 8;
+    Pb__QueueRcpt **longer = arena_calloc(d->arena, d->rcpts_max, sizeof(*longer));
+    if (longer == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < d->parcel.n_rcpts; i++) {
+        longer[i] = d->parcel.rcpts[i];
+    }
+    d->parcel.rcpts = longer;
+    return OK;
+}
+
 static enum err recipient_add(struct draft *d, char *address)
 {
     const Pb__QueueFilter *f = d->filter;
@@ -90,6 +105,9 @@ static enum err recipient_add(struct draft *d, char *address)
     }
     if (f->domain[0] != '\0' && !queue_filter_domain(d->arena, f->domain, address)) {
         return OK;
+    }
+    if (d->parcel.n_rcpts == d->rcpts_max) {
+        TRY(recipients_grow(d));
     }
     rcpt.address = address;
     d->parcel.rcpts[d->parcel.n_rcpts] = arena_dup(d->arena, &rcpt, sizeof(rcpt));
@@ -102,7 +120,8 @@ static enum err recipient_add(struct draft *d, char *address)
 /* A copy without an address is the sender's own. */
 static enum err copies_add(struct draft *d)
 {
-    const bool released = d->item.state != PB__QUEUE_ITEM__STATE__SCHEDULED;
+    const bool released =
+        d->item.state != PB__QUEUE_ITEM__STATE__SCHEDULED && d->item.state != PB__QUEUE_ITEM__STATE__HELD;
     for (size_t i = 0; i < d->copies.n_recipients; i++) {
         char *address = d->copies.recipients[i]->address;
         if (d->submitted_in_scope || (released && queue_scope_has_address(d->filter->scope, address, d->accepted_ms))) {
@@ -128,17 +147,34 @@ static enum err mail_add(struct draft *d, const Pb__QueueMail *mail)
 static enum err recipients_add(struct draft *d)
 {
     const size_t mails = d->send != NULL ? d->send->n_mails : 0;
-    size_t n = d->copies.n_recipients;
-    for (size_t i = 0; i < mails; i++) {
-        n += sending_recipients(d->send->mails[i]);
-    }
-    d->parcel.rcpts = arena_calloc(d->arena, n + 1, sizeof(*d->parcel.rcpts));
-    if (d->parcel.rcpts == NULL) {
-        return ERR_NOMEM;
-    }
     TRY(copies_add(d));
     for (size_t i = 0; i < mails; i++) {
         TRY(mail_add(d, d->send->mails[i]));
+    }
+    return OK;
+}
+
+/* Of ReadQueueList.script_owner. */
+static enum err script_mails_add(struct draft *d, const struct handoff_due *due, const char *owner)
+{
+    bool held = true;
+    for (size_t i = 0; i < d->copies.n_recipients; i++) {
+        const Pb__Outcome *outcome;
+        Pb__QueueMail *mails[OUTCOME_ALL_MAILS_MAX];
+        if (!d->copies.outcomes || !d->copies.recipients[i]->has_outcome) {
+            continue;
+        }
+        TRY(outcome_unpack(d->arena, d->copies.recipients[i], due->body.bytes, &outcome));
+        const size_t n = outcome_mails_of(outcome, owner, mails);
+        for (size_t k = 0; k < n; k++) {
+            held = held && mails[k]->hold[0] != '\0';
+            TRY(mail_add(d, mails[k]));
+        }
+    }
+    if (held) {
+        d->item.state = PB__QUEUE_ITEM__STATE__HELD;
+    } else if (d->item.state == PB__QUEUE_ITEM__STATE__HELD) {
+        d->item.state = PB__QUEUE_ITEM__STATE__SCHEDULED;
     }
     return OK;
 }
@@ -150,6 +186,10 @@ static enum err wait_explain(struct draft *d, const struct handoff_due *due)
         d->reply.status = (char *)(uintptr_t) "4.2.2";
         d->reply.text = (char *)(uintptr_t) "the mailbox is full";
         d->item.expires_ms = d->send != NULL ? d->send->wait_until_ms : due->entry_ms + HANDOFF_ROOM_WAIT_MS;
+        return OK;
+    }
+    if (due->held) {
+        d->item.held = d->send != NULL && d->send->n_mails > 0 ? d->send->mails[0]->hold : d->item.held;
         return OK;
     }
     d->item.due_ms = due->entry_ms;
@@ -169,6 +209,7 @@ static enum err item_append(struct page *p, struct draft *d)
     Pb__ReadQueueListResult result = PB__READ_QUEUE_LIST_RESULT__INIT;
     Pb__QueueItem *item = &d->item;
     TRY(wait_explain(d, &p->last));
+    item->entry = p->last.index;
     item->size = p->last.body.bytes;
     item->message = &d->message;
     item->parcel = &d->parcel;
@@ -193,6 +234,9 @@ static enum err handoff_check(struct page *p, struct slice op)
     if (f->state != PB__QUEUE_ITEM__STATE__ANY && f->state != d.item.state) {
         return OK;
     }
+    if (p->last.activated && p->last.postponed && p->req->script_owner[0] == '\0') {
+        return OK; /* a pending delivery of a recipient who is listed with the message */
+    }
     TRY(request_unpack(&d, &p->last, op));
     message_fill(&d);
     d.item.accepted_ms = d.accepted_ms != 0 ? d.accepted_ms : u64_min(p->last.entry_ms, p->rc->wall_ms);
@@ -200,7 +244,8 @@ static enum err handoff_check(struct page *p, struct slice op)
         !queue_filter_message(&scratch, f, &d.message)) {
         return OK;
     }
-    TRY(recipients_add(&d));
+    const char *owner = p->req->script_owner;
+    TRY(owner[0] != '\0' ? script_mails_add(&d, &p->last, owner) : recipients_add(&d));
     if (d.parcel.n_rcpts == 0) {
         return OK;
     }
@@ -220,7 +265,8 @@ static enum err page_fill(struct page *p)
 {
     const Pb__QueueFilter *f = p->filter;
     const uint32_t items_max = p->req->limit == 0 ? ITEMS_MAX : u32_min(p->req->limit, ITEMS_MAX);
-    const bool wants_parcels = f->state != PB__QUEUE_ITEM__STATE__ANY && f->state < PB__QUEUE_ITEM__STATE__HANDOFF;
+    const bool wants_parcels = f->state != PB__QUEUE_ITEM__STATE__ANY && f->state != PB__QUEUE_ITEM__STATE__HELD &&
+                               f->state < PB__QUEUE_ITEM__STATE__HANDOFF;
     SCOPED_BUF(op, SCRATCH_BYTES);
     if (wants_parcels || f->site != 0 || f->account != 0) { /* a handoff has no site, and is in no account's queue */
         return ERR_NOTFOUND;

@@ -179,14 +179,45 @@ class Secure(Case):
         self.assertEqual(self.alive(child, by_link, unrelated), [False, False, True])
         self.assertIn("audit log", done["warnings"][0])
 
-    def test_mail_that_is_scheduled_for_our_own_users_is_counted(self):
-        bob, other = self.user_add(f"bob@{self.domain}"), self.order()[2]
+    def scheduled(self, sender, recipients, seconds):
+        self.submission(sender).sendmail(sender, recipients, f"From: {sender}\r\n\r\n", [f"HOLDFOR={seconds}"])
+
+    def messages(self, user):
+        return self.provider.get(f"/users/{user}")["messages"]
+
+    def test_mail_that_is_scheduled_for_our_own_users_is_held(self):
+        bob, (stranger, _, other) = self.user_add(f"bob@{self.domain}"), self.order()
         self.server.passwords[bob] = PASSWORD
-        for sender, recipients in (self.ann, [bob, other]), (bob, [self.ann]):
-            self.submission(sender).sendmail(sender, recipients, f"From: {sender}\r\n\r\n", ["HOLDFOR=86400"])
-        found = self.admin.post(f"{self.at}/secure", {"dry_run": True})
-        self.assertEqual((found["held_recipients"], found["scheduled_recipients"]), (0, 2))
-        self.assertIn("cannot be held", found["warnings"][0])
+        self.addCleanup(self.server.ctl, "queue", "drop", "--from", bob, "--state", "scheduled")
+        self.scheduled(self.ann, [bob, other], 86400)
+        self.scheduled(bob, [self.ann], 86400)
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"dry_run": True})["held_recipients"], 2)
+        self.assertEqual(self.queued("--state", "held"), [])
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"password": NEW})["held_recipients"], 2)
+        self.assertEqual((self.queued("--state", "held"), self.queued("--state", "scheduled")), (sorted([bob, other]), [self.ann]))
+        theirs = self.token("tenant", stranger)
+        self.assertEqual((theirs.items("/queue"), theirs.post("/queue/drop", {"all": True})["recipients"]), ([], 0))
+        self.assertEqual(self.admin.post("/queue/drop", {"from": self.domain})["recipients"], 2)
+        self.assertEqual(self.queued("--from", self.domain), [self.ann])
+        self.assertEqual([e["event"] for e in self.admin.items(f"/trace?from={self.ann}&to={bob}")], ["dropped", "held", "accepted"])
+
+    def test_held_mail_waits_beyond_its_time_and_arrives_once_when_released(self):
+        bob, carol = self.user_add(f"bob@{self.domain}"), self.user_add(f"carol@{self.domain}")
+        self.scheduled(self.ann, [bob], 86400)
+        self.assertIn("name no recipient", self.fails(2, "queue", "hold", "--to", bob, "--state", "scheduled"))
+        self.server.ctl("queue", "drop", "--from", self.ann, "--state", "scheduled")
+        for seconds in 3, 8, 16:  # a hold may come too late on a busy machine
+            before = self.messages(bob)
+            self.scheduled(self.ann, [bob], seconds)
+            if self.provider.post("/queue/hold", {"from": self.ann, "state": "scheduled"})["recipients"] == 1:
+                break
+            eventually(lambda: self.messages(bob) > before, "the message that was not held")
+        self.scheduled(self.ann, [carol], seconds + 1)
+        eventually(lambda: self.messages(carol) == 1, "a later message")
+        self.assertEqual((self.messages(bob), self.queued("--state", "held")), (before, [bob]))
+        self.server.ctl("queue", "release", "--from", self.ann)
+        eventually(lambda: self.queued("--from", self.ann) == [], "the release")
+        self.assertEqual(self.messages(bob), before + 1)
 
 
 class PassedOn(Case):
@@ -232,12 +263,38 @@ class PassedOn(Case):
         self.assert_holds(self.admin, [thief, fence] * 7, [f"{name}@one.test" for name in others] + [f"f{n}@two.test" for n in range(5)])
         self.assertEqual([to for parcel in self.admin.items("/queue") for to in parcel["to"] if to == "guest@one.test"], [])
 
+    def test_a_redirect_to_an_alias_does_not_tell_another_customer_whose_forward_it_has_met(self):
+        self.remote.rules = [Rule("RCPT", "550 5.1.1 gone")]
+        team = f"team@{self.domain}"
+        self.provider.put(f"/aliases/{team}", {"targets": [self.ann]})
+        self.admin.put(f"{self.at}/forward", {"targets": ["private@one.test"]})
+        self.server.ctl("sieve", "put", self.other, "--name", "on", "--activate", "--no-wait", stdin=f'redirect "{team}";')
+        send(self.submission(self.bob), self.other)
+        eventually(lambda: self.provider.get(f"/users/{self.bob}")["messages"] == 1, "the DSN")
+        client = self.imap(self.bob)
+        client.select("INBOX")
+        self.assertIn(f"Original-Recipient: rfc822;{team}".encode(), self.body_of(client, 1).replace(b"; ", b";"))
+
     def test_redirects_are_held_whoever_has_sent_the_message(self):
         self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')
         self.activate("rules")
         for sender in self.bob, self.other:
             send(self.submission(sender), self.ann, "direct@one.test")
         self.assert_holds(self.token("domain", self.domain), ["thief@one.test"] * 2, ["direct@one.test"] * 2)
+
+    def test_redirects_of_mail_that_waits_for_the_mailbox_start_on_hold(self):
+        self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')
+        self.activate("rules")
+        self.server.ctl("sieve", "put", self.bob, "--name", "own", "--activate", "--no-wait", stdin='require "copy"; redirect :copy "bob@one.test";')
+        self.provider.put(f"/aliases/pair@{self.domain}", {"targets": [self.fill(self.ann), self.fill(self.bob), self.other]})
+        self.deliver(f"pair@{self.domain}", b"Subject: for both\r\n\r\n")
+        self.wait_queued([f"pair@{self.domain}"] * 2, "--state", "quota")
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"password": NEW})["held_recipients"], 1)
+        for user in self.ann, self.bob:
+            self.server.ctl("user", "quota", user, "0")
+        self.wait_queued(["bob@one.test"], "--state", "waiting")
+        self.wait_queued(["thief@one.test"], "--state", "held")
+        self.assertEqual(self.queued("--state", "quota"), [])
 
 
 class Elsewhere(Case):

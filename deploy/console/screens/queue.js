@@ -20,7 +20,7 @@ const STATES = {
   ready: ['info', 'Ready'], sending: ['info', 'Sending'], waiting: ['warn', 'Waiting'], held: ['bad', 'Held'], notice: ['plain', 'Bouncing'],
   handoff: ['warn', 'Not stored yet'], scheduled: ['info', 'Scheduled'], quota: ['warn', 'Mailbox full'],
 };
-/** @type {Record<string, string>} the states of mail for our own mailboxes, which nobody can change */
+/** @type {Record<string, string>} the states of mail for our own mailboxes */
 const LOCAL_STATES = {
   handoff: 'Mail that the recipient’s storage has not taken yet',
   scheduled: 'Mail that its sender has scheduled for later',
@@ -53,7 +53,7 @@ const dropButton = (s) => button('', () => formDialog(
 function actions(state, s) {
   const hold = () => formDialog(
     { title: 'Hold this mail?', submit: 'Hold', save: (values) => apply('hold', 'is held', s, values.text('reason')) },
-    h('p', {}, 'This keeps ', text(s.what), ' from leaving until you release it. It still expires.'), reasonField());
+    h('p', {}, 'This keeps ', text(s.what), state === 'scheduled' ? ' from arriving until you release it.' : ' from leaving until you release it. It still expires.'), reasonField());
   return state !== 'notice' && row(
     state === 'waiting' && button('Retry', () => apply('retry', 'is tried again', s), { name: `Retry ${s.what}` }),
     state === 'held' ? button('Release', () => apply('release', 'is released', s), { name: `Release ${s.what}` }) : button('Hold', hold, { name: `Hold ${s.what}` }),
@@ -185,8 +185,9 @@ function messages(by, name) {
       { title: 'State', cell: (m) => stateBadge(m.state) },
       { title: 'Reason', cell: why },
       { title: 'Accepted', cell: (m) => when(m.accepted) },
-      { title: 'Actions', kind: 'actions', cell: ({ id, domain, state }) => domain &&
-        actions(state, { filter: { id, domain }, what: `message ${id} for ${domain}`, reload: list.reload }) },
+      { title: 'Actions', kind: 'actions', cell: ({ id, domain, state }) => (domain
+        ? actions(state, { filter: { id, domain }, what: `message ${id} for ${domain}`, reload: list.reload })
+        : ['scheduled', 'held'].includes(state) && actions(state, { filter: { id, state }, what: `message ${id} where it is ${state}`, reload: list.reload })) },
     ],
   });
   const title = by === 'state' ? LOCAL_STATES[name] ?? 'Queued mail' : [by === 'domain' ? 'Mail for ' : 'Mail from ', text(name)];

@@ -24,7 +24,6 @@ import { scriptSummary, sendsMail } from './scripts.js';
  * @property {import('./scripts.js').Script[]} scripts
  * @property {{folder: string, grantee: string}[]} shares
  * @property {number} held_recipients
- * @property {number | null} scheduled_recipients
  */
 
 const NAMES_SHOWN = 10;
@@ -56,12 +55,11 @@ function ending(found) {
 }
 
 /** What somebody has to look at. @param {Findings} found */
-function staying({ scripts, shares, administrator, scheduled_recipients: scheduled }) {
+function staying({ scripts, shares, administrator }) {
   const harmless = scripts.filter((s) => !sendsMail(s));
   const lines = [
     shares.length > 0 && h('p', {}, 'Folders stay shared with ', some(shares.map((s) => s.grantee)), ': ', some(shares.map((s) => s.folder || 'new folders'))),
     harmless.length > 0 && h('p', {}, 'The script ', texts(harmless.map((s) => s.name)), ' sends no mail and stays active. It may still hide mail.'),
-    scheduled ? h('p', {}, `Mail that is scheduled for ${count(scheduled, 'recipient')} on this server cannot be held, and will arrive.`) : null,
     administrator && h('p', {}, 'The user stays an administrator. The audit log shows what was changed under that name.'),
   ].filter(Boolean);
   return lines.length > 0 && notice('warn', lines);
@@ -69,7 +67,7 @@ function staying({ scripts, shares, administrator, scheduled_recipients: schedul
 
 /** @param {Findings} found @param {string} password */
 function showResult(found, password) {
-  const queue = may('provider') ? h('a', { href: '#/queue' }, 'Release or drop it in the queue.') : 'Ask your provider to release or drop it.';
+  const queue = may('provider') ? h('a', { href: '#/queue?state=held' }, 'Release or drop it in the queue.') : 'Ask your provider to release or drop it.';
   dialog([text(found.user), ' is secured'], (close) => [
     found.new_password && h('p', {}, 'Give the user the new password. It is not shown again.'),
     found.new_password && h('div', { class: 'secret' }, copyable(password, 'it')),

@@ -145,9 +145,7 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
         TRY(notify_refused(ox, req, p));
     }
     handoff_key(&k, &ox->store, req->index, req->shard);
-    TRY(store_del_long(&ox->store, &k));
-    TRY(handoff_last_end_put(ox));
-    return body_ref_drop(&ox->store, p->head.body_index, (uint16_t)p->head.body_ordinal, ox->head.entry_ms);
+    return handoff_delete(ox, &k, &p->head);
 }
 
 STORAGE_OP(handoff_done) = {

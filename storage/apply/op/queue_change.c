@@ -1,6 +1,7 @@
 /* OpQueueChange: an operator holds, releases, retries, drops or bounces parcels. A lease is never ended by it, since
  * the relay may be sending: the order waits in the parcel for the end of the attempt. Parcels that are gone, and those
- * that the command does not apply to, are left out. ERR_INVAL, ERR_LIMIT. */
+ * that the command does not apply to, are left out. For handoffs see apply/handoff_change.h. ERR_INVAL, ERR_LIMIT. */
+#include "storage/apply/handoff_change.h"
 #include "storage/apply/queue_failure.h"
 #include "storage/apply/queue_lifetime.h"
 
@@ -88,6 +89,7 @@ struct plan {
     const struct command *command;
     char *reason;
     struct slice recipient;
+    bool has_handoffs;
 };
 
 static enum err queue_change_prepare(struct op_context *ox, const void *request, void *plan)
@@ -99,6 +101,13 @@ static enum err queue_change_prepare(struct op_context *ox, const void *request,
     }
     if (req->n_refs > CHANGE_PARCELS_MAX) {
         return ERR_LIMIT;
+    }
+    p->has_handoffs = req->n_handoffs > 0 && ox->head.level >= LEVEL_HANDOFF_CHANGE;
+    if (p->has_handoffs && req->n_handoffs > QUEUE_CHANGE_HANDOFFS_MAX) {
+        return ERR_LIMIT;
+    }
+    if (p->has_handoffs && req->script_owner[0] != '\0' && req->how != PB__OP_QUEUE_CHANGE__HOW__HOLD) {
+        return ERR_INVAL;
     }
     p->recipient = slice_str(req->recipient);
     p->command = &commands[req->how];
@@ -168,23 +177,32 @@ static enum err change_one(struct queue_work *q, const struct plan *plan, const 
 static enum err queue_change_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const Pb__OpQueueChange *req = request;
+    const struct plan *p = plan;
     Pb__OpQueueChangeResult answer = PB__OP_QUEUE_CHANGE_RESULT__INIT;
     struct queue_work q;
     TRY(queue_work_begin(&q, ox));
     for (size_t i = 0; i < req->n_refs; i++) {
-        enum err e = change_one(&q, plan, req->refs[i], &answer);
+        enum err e = change_one(&q, p, req->refs[i], &answer);
         if (op_error_is_fatal(e)) {
             return e;
         }
         answer.busy += e == ERR_UNAVAILABLE || e == ERR_MOVED;
     }
+    if (p->has_handoffs) {
+        TRY(handoffs_change(&q, req, p->reason, &answer));
+    }
     TRY(queue_work_end(&q));
     return pb_pack(&answer.base, result);
 }
 
+static uint8_t queue_change_level(struct slice request)
+{
+    return op_highest_field(request) >= 5 ? LEVEL_HANDOFF_CHANGE : LEVEL_QUEUE; /* handoffs */
+}
+
 STORAGE_OP(queue_change) = {
     .method = METHOD_QUEUE_CHANGE,
-    .level = LEVEL_QUEUE,
+    .level_of = queue_change_level,
     .plan_bytes = sizeof(struct plan),
     .prepare = queue_change_prepare,
     .commit = queue_change_commit,

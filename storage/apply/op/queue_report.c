@@ -10,8 +10,6 @@
 #include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
-#define LEVEL_LAST_ATTEMPT 10 /* a first lapse, or a move to another site, expires no parcel */
-
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
 struct result_step {
     struct queue_work *q;

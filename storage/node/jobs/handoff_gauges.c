@@ -18,6 +18,7 @@
 
 WAITING(metric_due, "handoff");
 WAITING(metric_scheduled, "scheduled");
+WAITING(metric_held, "held");
 WAITING(metric_quota, "quota");
 OLDEST(metric_due_age, "handoff");
 OLDEST(metric_quota_age, "quota");
@@ -67,6 +68,7 @@ void handoff_gauges_tick(const struct worker *by, uint64_t *io_due_ms, const boo
     }
     metric_set(&metric_due, t.handoffs[STATE(HANDOFF)]);
     metric_set(&metric_scheduled, t.handoffs[STATE(SCHEDULED)]);
+    metric_set(&metric_held, t.handoffs[STATE(HELD)]);
     metric_set(&metric_quota, t.handoffs[STATE(QUOTA)]);
     metric_set(&metric_due_age, (int64_t)(t.age_ms[STATE(HANDOFF)] / 1000));
     metric_set(&metric_quota_age, (int64_t)(t.age_ms[STATE(QUOTA)] / 1000));

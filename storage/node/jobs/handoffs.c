@@ -14,6 +14,7 @@
 
 #define QUOTA_TRY_MS 1000 /* the least and the most between two tries */
 #define QUOTA_TRY_MS_MAX (512 * QUOTA_TRY_MS)
+#define HELD_LOOK_MS 3000 /* for the release of one that is held beyond its time */
 
 METRIC_COUNTER_L(metric_delivered, "pillarbox_handoffs_total", "Handoffs between shards", "result=\"delivered\"");
 
@@ -68,6 +69,10 @@ bool handoffs_put_off(struct handoffs_walk *walk, const struct handoff_due *due,
 {
     if (due->postponed && now_ms < due->entry_ms) {
         walk->release_ms = u64_min(walk->release_ms, due->entry_ms);
+        return true;
+    }
+    if (due->held) {
+        walk->release_ms = u64_min(walk->release_ms, now_ms + HELD_LOOK_MS);
         return true;
     }
     if (handoff_due_waits(due, walk->from) && !handoffs_is_due(due->entry_ms, walk->last_ms, now_ms)) {

@@ -57,7 +57,7 @@ static void parcel_say(struct verb *v, const Pb__QueueItem *item, size_t n_befor
     for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
         text_say(v, "to", item->parcel->rcpts[i]->address);
     }
-    if (item->state >= PB__QUEUE_ITEM__STATE__HANDOFF) {
+    if (item->ref == NULL) {
         handoff_say(v, item);
         return;
     }

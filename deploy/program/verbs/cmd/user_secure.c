@@ -46,8 +46,7 @@ static const struct verb_cell fields[] = {
     {"vacation", CELL_TEXT, "the text of an enabled reply, which is switched off and kept"},
     {"scripts", CELL_LIST, "that run; those that can send mail are switched off and kept", verb_running_script_cells},
     {"shares", CELL_LIST, "the rights on the user's folders, which stay", verb_share_cells},
-    {"held_recipients", CELL_NUMBER, "of the queued mail, which is held"},
-    {"scheduled_recipients", CELL_NUMBER, "our own users who still get mail that the user has scheduled"},
+    {"held_recipients", CELL_NUMBER, "of the queued and the scheduled mail, which is held"},
     {NULL},
 };
 
@@ -161,54 +160,6 @@ static enum err passes_repeat(struct verb *v, struct verb_secure *s, uint64_t *o
     return verb_fail(v, ERR_LOCKED, NULL, "somebody still changes the account; the audit log says who");
 }
 
-/* --- mail that is scheduled for our own users: it waits in handoffs, which cannot be held --- */
-
-struct scheduled {
-    const char *user;
-    uint64_t recipients;
-};
-
-static enum err scheduled_page(struct verb *v, struct shard_id shard, const void *page, void *user)
-{
-    const Pb__ReadQueueListResult *r = page;
-    struct scheduled *s = user;
-    (void)v;
-    (void)shard;
-    for (size_t i = 0; i < r->n_items; i++) {
-        if (strcmp(r->items[i]->message->originator, s->user) == 0) { /* the filter also takes a reverse-path */
-            s->recipients += r->items[i]->parcel->n_rcpts;
-        }
-    }
-    return OK;
-}
-
-static enum err scheduled_shard(struct verb *v, struct shard_id shard, void *user)
-{
-    Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
-    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
-    filter.from = (char *)(uintptr_t)((const struct scheduled *)user)->user;
-    filter.state = PB__QUEUE_ITEM__STATE__SCHEDULED;
-    req.filter = &filter;
-    return verb_queue_handoffs(v, shard, &req, scheduled_page, user);
-}
-
-/* Any shard may have some. One without a leader is warned of, and does not fail the command. */
-static enum err scheduled_give(struct verb *v, const char *user)
-{
-    struct scheduled s = {.user = user};
-    struct verb_queue_read read = {.visit = scheduled_shard, .user = &s};
-    TRY(verb_queue_read_begin(v, &read));
-    if (read.handoffs) {
-        TRY(verb_queue_shards(v, verb_queue_read_shard, &read));
-    }
-    VERB_FIELDS(v, {"scheduled_recipients", .number = s.recipients, .none = !read.handoffs});
-    if (s.recipients > 0) {
-        verb_warn(v, "mail that the user has scheduled for our own users cannot be held, and will arrive; the queue "
-                     "lists it in the state scheduled");
-    }
-    return OK;
-}
-
 static enum err user_secure_run(struct verb *v)
 {
     SCOPED_ARENA(arena, v->arena.limit_bytes);
@@ -228,7 +179,7 @@ static enum err user_secure_run(struct verb *v)
     verb_list(v, "shares");
     TRY(verb_share_rows(v, s.user, NULL));
     VERB_FIELDS(v, {"held_recipients", .number = held});
-    return scheduled_give(v, s.user.name);
+    return OK;
 }
 
 VERB(user_secure) = {

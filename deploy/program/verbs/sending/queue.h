@@ -135,6 +135,8 @@ extern const struct verb_cell verb_queue_change_fields[];
 /* All of hold, release, retry, drop or bounce. */
 MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how);
 
+/* --- the mail of a stolen account (queue_stolen.c) --- */
+
 #define VERB_QUEUE_STOLEN_REASON "the account was stolen, and has been secured"
 /* Holds what the user has sent, scheduled or forwarded, but not the account: later mail leaves, and no sending limit
  * starts anew. *out_recipients: of that mail, also where it was held before. */

@@ -16,7 +16,7 @@
 const struct verb_cell verb_queue_item_cells[] = {
     {"id", CELL_TEXT, "the message's id"},
     {"accepted", CELL_TIME_MS, "when it was accepted"},
-    {"state", CELL_TEXT, "ready, waiting, sending, held or notice; for a handoff: handoff, scheduled or quota"},
+    {"state", CELL_TEXT, "ready, waiting, sending, held or notice; for a handoff: handoff, scheduled, held or quota"},
     {"size", CELL_BYTES, "of the message"},
     {"from", CELL_TEXT, "the sender; empty for the null reverse-path"},
     {"to", CELL_TEXTS, "the parcel's recipients"},

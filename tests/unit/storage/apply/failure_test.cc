@@ -107,6 +107,29 @@ std::vector<Case> source_mail_cases()
     return all;
 }
 
+/* A scheduled message's redirects are held, and then it is held, released and dropped. */
+std::vector<Case> handoff_change_cases()
+{
+    using namespace outcome_requests;
+    Shard s;
+    set_up(s);
+    Delivery scheduled = {{{kAlice, outcome(rich_verdict(1), "alice@here")}, {77, {}, {}, 9}}, METHOD_SEND};
+    scheduled.release_ms = s.now_ms + queue_requests::kHourMs;
+    std::vector<Entry> before = {delivery_entry(scheduled)};
+    before[0].level = LEVEL_HANDOFF_CHANGE;
+    std::vector<Case> all;
+    for (const std::string &op : {handoffs_change_op(PB__OP_QUEUE_CHANGE__HOW__HOLD, s.index + 1, "alice@here"),
+                                  handoffs_change_op(PB__OP_QUEUE_CHANGE__HOW__HOLD, s.index + 1),
+                                  handoffs_change_op(PB__OP_QUEUE_CHANGE__HOW__RELEASE, s.index + 1),
+                                  handoffs_change_op(PB__OP_QUEUE_CHANGE__HOW__DROP, s.index + 1)}) {
+        Entry e = {METHOD_QUEUE_CHANGE, op, 0, ""};
+        e.level = LEVEL_HANDOFF_CHANGE;
+        all.push_back({e, {}, before});
+        before.push_back(e);
+    }
+    return all;
+}
+
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
@@ -118,6 +141,9 @@ void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
         loop(1, c);
     }
     for (const Case &c : source_mail_cases()) {
+        loop(1, c);
+    }
+    for (const Case &c : handoff_change_cases()) {
         loop(1, c);
     }
     for (const auto &[before, r, later_ms] : crossings) {

@@ -82,7 +82,7 @@ inline void fill_redirect(Parts &parts, Pb__QueueMail *out, const std::string &a
     parts.add(parcel->rcpts, parcel->n_rcpts, pb__queue_rcpt__init)->address = chars(address);
 }
 
-inline Pb__Outcome *make_outcome(Parts &parts, const Verdict &v)
+inline Pb__Outcome *make_outcome(Parts &parts, const Verdict &v, const std::string &originator)
 {
     Pb__Outcome *out = parts.make(pb__outcome__init);
     out->message = v.message;
@@ -91,6 +91,7 @@ inline Pb__Outcome *make_outcome(Parts &parts, const Verdict &v)
     }
     for (const std::string &address : v.redirects) {
         fill_redirect(parts, parts.add(out->mails, out->n_mails, pb__queue_mail__init), address);
+        out->mails[out->n_mails - 1]->message->originator = chars(originator);
     }
     for (const Mark &m : v.marks) {
         Pb__OutcomeDupRecord *mark = parts.add(out->dup_records, out->n_dup_records, pb__outcome_dup_record__init);
@@ -109,15 +110,25 @@ inline Pb__Outcome *make_outcome(Parts &parts, const Verdict &v)
         out->count->add = c.add;
         out->count->max = c.max;
     }
-    out->otherwise = v.otherwise.empty() ? nullptr : make_outcome(parts, v.otherwise[0]);
-    out->beyond = v.beyond.empty() ? nullptr : make_outcome(parts, v.beyond[0]);
+    out->otherwise = v.otherwise.empty() ? nullptr : make_outcome(parts, v.otherwise[0], originator);
+    out->beyond = v.beyond.empty() ? nullptr : make_outcome(parts, v.beyond[0], originator);
     return out;
 }
 
-inline std::string outcome(const Verdict &v)
+inline std::string outcome(const Verdict &v, const std::string &originator = "")
 {
     Parts parts;
-    return wire(make_outcome(parts, v)->base);
+    return wire(make_outcome(parts, v, originator)->base);
+}
+
+inline std::string handoffs_change_op(Pb__OpQueueChange__How how, uint64_t entry, const std::string &script_owner = "")
+{
+    Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+    op.how = how;
+    op.handoffs = &entry;
+    op.n_handoffs = 1;
+    op.script_owner = chars(script_owner);
+    return wire(op.base);
 }
 
 /* A Recipient. */

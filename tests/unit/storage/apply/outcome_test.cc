@@ -271,7 +271,8 @@ TEST_F(Outcomes, TheOwnMessagesOfAHeldAccountStayWithIt)
 {
     Parts parts;
     const Verdict v = {{}, {"a@x"}};
-    Pb__Outcome *msg = make_outcome(parts, v);
+    const std::string nobody;
+    Pb__Outcome *msg = make_outcome(parts, v, nobody);
     msg->mails[0]->message->flags = 0;
     msg->mails[0]->account = kBob; /* it is not looked at */
     hold(kAlice);

@@ -45,4 +45,8 @@ TEST(Handoffs, scheduled_mail_is_not_looked_at_again_before_the_first_release)
     EXPECT_FALSE(walk.left);
     EXPECT_EQ(7000u, walk.release_ms);
     EXPECT_FALSE(handoffs_put_off(&walk, &due, 8000));
+    due.held = true;
+    walk.release_ms = UINT64_MAX;
+    EXPECT_TRUE(handoffs_put_off(&walk, &due, 9000));
+    EXPECT_LT(walk.release_ms, 20000u) << "its release has to be noticed";
 }

@@ -1,0 +1,20 @@
+/* The part of OpQueueChange (op/queue_change.c) that concerns handoffs. Those of one message have the index of its
+ * entry, and are changed together. A handoff keeps its name, so it is applied once even if an attempt is under way. */
+#ifndef STORAGE_APPLY_HANDOFF_CHANGE_H
+#define STORAGE_APPLY_HANDOFF_CHANGE_H
+
+#include "storage/apply/queue_work.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* For commit. Handoffs that are gone, and those that the command does not apply to, are left out. */
+MUST_CHECK enum err handoffs_change(struct queue_work *q, const Pb__OpQueueChange *req, char *reason,
+                                    Pb__OpQueueChangeResult *io);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_APPLY_HANDOFF_CHANGE_H */
