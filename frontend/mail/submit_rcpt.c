@@ -103,13 +103,17 @@ static bool follows_forwards(const Pb__ReadResolveResult *forwarded, const struc
            (to->may_leave || count_local(forwarded) == forwarded->n_targets);
 }
 
-/* The ORCPT of a forward's target says whose forward it is. named: the directory's answer without forwards. */
+/* The ORCPT of a forward's target says whose forward it is. A DSN shows it, so it names no member of another domain's
+ * alias. named: the directory's answer without forwards. */
 static enum err rcpt_set_forwarder(struct submit_rcpt *rcpt, const Pb__ResolvedTarget *t,
-                                   const Pb__ReadResolveResult *named, const char *address, struct arena *arena)
+                                   const Pb__ReadResolveResult *named, const char *address, const char *originator,
+                                   struct arena *arena)
 {
     for (size_t i = 0; i < named->n_targets; i++) {
-        if (named->targets[i]->account == t->forwarder) {
-            address = named->targets[i]->name;
+        const char *name = named->targets[i]->name;
+        if (named->targets[i]->account == t->forwarder && mail_address_has_at(slice_str(originator)) &&
+            strcmp(mail_address_domain(name), mail_address_domain(originator)) == 0) {
+            address = name;
         }
     }
     return orcpt_of_address(arena, address, &rcpt->orcpt);
@@ -147,7 +151,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
             TRY(rcpts_add_target(list, t, to, arena));
         }
         if (list->n > next && t->account == 0 && t->forwarder != 0) {
-            TRY(rcpt_set_forwarder(&list->all[next], t, named, address, arena));
+            TRY(rcpt_set_forwarder(&list->all[next], t, named, address, to->originator, arena));
         }
     }
     return OK;
