@@ -40,6 +40,9 @@ class Case(tokens_e2e.Case, login_ways_e2e.Ways, QueueCase):
     def imap_session(self, user, password):
         return login_ways_e2e.Ways.session(self, user, password)
 
+    def messages(self, user):
+        return self.provider.get(f"/users/{user}")["used_messages"]
+
     def assert_clean(self):
         found = self.admin.post(f"{self.at}/secure", {"dry_run": True})
         self.assertEqual([found[name] for name in ("tokens", "application_passwords", "totp", "forward", "vacation", "scripts")],
@@ -182,9 +185,6 @@ class Secure(Case):
     def scheduled(self, sender, recipients, seconds):
         self.submission(sender).sendmail(sender, recipients, f"From: {sender}\r\n\r\n", [f"HOLDFOR={seconds}"])
 
-    def messages(self, user):
-        return self.provider.get(f"/users/{user}")["messages"]
-
     def test_mail_that_is_scheduled_for_our_own_users_is_held(self):
         bob, (stranger, _, other) = self.user_add(f"bob@{self.domain}"), self.order()
         self.server.passwords[bob] = PASSWORD
@@ -270,7 +270,7 @@ class PassedOn(Case):
         self.admin.put(f"{self.at}/forward", {"targets": ["private@one.test"]})
         self.server.ctl("sieve", "put", self.other, "--name", "on", "--activate", "--no-wait", stdin=f'redirect "{team}";')
         send(self.submission(self.bob), self.other)
-        eventually(lambda: self.provider.get(f"/users/{self.bob}")["messages"] == 1, "the DSN")
+        eventually(lambda: self.messages(self.bob) == 1, "the DSN")
         client = self.imap(self.bob)
         client.select("INBOX")
         self.assertIn(f"Original-Recipient: rfc822;{team}".encode(), self.body_of(client, 1).replace(b"; ", b";"))
