@@ -184,7 +184,8 @@ front_start() {
   folder=$(front_dir "$n")
   mkdir -p "$folder"
   if pid_in "$folder" >/dev/null; then return 0; fi
-  front_ports_free "$n" || die "frontend $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); --port-base says which"
+  # The kernel frees the ports of a killed frontend's io_uring only after the process has ended.
+  until_true 3 front_ports_free "$n" || die "frontend $n: another program listens on its ports, $(front_port "$n" 80) to $(front_port "$n" 995); --port-base says which"
   p() { echo "127.0.0.1:$(front_port "$n" "$1")"; }
   local more
   mapfile -t more < <(common_args)
@@ -245,17 +246,19 @@ metrics() { # metrics N: of storage node N, nothing when it does not answer
 metric() { metrics "$1" | awk -v name="$2" '$1 == name { value = $2 } END { print value + 0 }' || true; } # metric N NAME
 running() { pid_in "$(node_dir "$1")" >/dev/null; }
 paused() { grep -q '^State:.*T' "/proc/$(cat "$(node_dir "$1")/pid")/status" 2>/dev/null; }
-# Whether every shard is led and each group is what it should be, on the nodes that run.
+# Whether the nodes that run answer, every shard is led, and each group is what it should be.
+# The leaders alone cannot tell: they count a node as up for some seconds after its death, while it may still be starting.
 settled() {
   local i voters=$((nodes % 2 == 1 ? nodes : nodes - 1))
   if [ "$voters" -gt "$replicas" ]; then voters=$replicas; fi
   for ((i = 1; i <= nodes; i++)); do
-    if running "$i" && ! paused "$i"; then metrics "$i"; fi
+    if running "$i" && ! paused "$i"; then printf '\nasked 1\n' && metrics "$i"; fi
   done | awk -v voters="$voters" '
+    /^HTTP\// { answers++ }
     $1 == "pillarbox_shards" && $2 > shards { shards = $2 }
     { sum[$1] += $2 }
-    END { exit !(shards > 0 && sum["pillarbox_shards_led"] == shards && sum["pillarbox_shards_settled"] == shards &&
-                 sum["pillarbox_shards_voters"] >= shards * voters) }'
+    END { exit !(answers == sum["asked"] && shards > 0 && sum["pillarbox_shards_led"] == shards &&
+                 sum["pillarbox_shards_settled"] == shards && sum["pillarbox_shards_voters"] >= shards * voters) }'
 }
 front_ready() { pid_in "$(front_dir "$1")" >/dev/null && http 127.0.0.1 "$(front_port "$1" 80)" /readyz; }
 
