@@ -47,9 +47,8 @@ def a_node_moves():
             c.wait_ready()
             assert_votes(c, b)
             wait_for("its place is known", lambda: "zone=east\thost=two" in b.ctl("node", "list"), WAIT_S)
-            wait_for("the shared host is told", lambda: sum(p.metric(SHARING) for p in pods.all) == SHARDS + 1, WAIT_S)
-            for pod in pods.all:  # as the manual asks before a node stops
-                pod.wait_ready()
+            wait_for("the shared host is told", lambda: sum(p.metric(SHARING) or 0 for p in pods.all) == SHARDS + 1, WAIT_S)
+            pods.wait_all_up()
             a.stop()
             stays_ready([b, c], 1)
 

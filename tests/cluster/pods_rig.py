@@ -203,8 +203,13 @@ class Pods:
         first.ctl("domain", "add", pillarbox.DOMAIN)
         for user in USERS:
             first.ctl("user", "add", user, stdin=PASSWORD + "\n")
-        for pod in self.all:
-            pod.wait_ready()
+        self.wait_all_up()
+
+    def wait_all_up(self):
+        """All pods are ready, and none counts another as down. A ready node stays so for seconds after it has stood still, and may do that meanwhile."""
+        def answers():
+            return [pod.readyz() for pod in self.all]
+        wait_for("all are up", lambda: all(status == 200 and "is down" not in text for status, text in answers()), WAIT_S, answers)
 
     def __enter__(self):
         return self
