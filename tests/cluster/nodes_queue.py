@@ -11,6 +11,7 @@ import smtplib
 import subprocess
 import tempfile
 import types
+from concurrent.futures import ThreadPoolExecutor
 
 import api
 import pillarbox
@@ -76,10 +77,13 @@ def the_first_shard_is_lost(c: Cluster) -> None:
     with begin_message(c) as client:
         c.kill([3])
         assert client.data("Subject: stuck\r\n\r\nHello.\r\n")[0] == 250
-    stop = ctl(c, "queue", "stop")
+    eventually(lambda: "down" in ctl(c, "node", "list").stdout, "node 3 to count as down")
+    with ThreadPoolExecutor() as pool:  # each waits for the shard's leader
+        stopping = pool.submit(ctl, c, "queue", "stop")
+        ctl_must_show_the_handoff(c)
+        api_must_show_the_handoff(c, token)
+    stop = stopping.result()
     assert stop.returncode == 1 and "in shard 1: it has no leader" in stop.stderr and "is the node running" not in stop.stderr, stop
-    ctl_must_show_the_handoff(c)
-    api_must_show_the_handoff(c, token)
     c.run("start-node", "3")
     eventually(lambda: gauge(c, "waiting") == 0, "the delivery")
     status = json.loads(c.ctl("queue", "status", "--json"))

@@ -157,7 +157,7 @@ class Usual(Shares):
         self.assertEqual(self.shared_with(guest), before + [f"{owner}/Zoo"])
 
 
-class DomainRename(Shares):
+class Renaming(Shares):
     settings = {**Shares.settings, "auth.failures_per_minute_ip": "1000"}
 
     def killed(self, write, *verb):
@@ -182,6 +182,8 @@ class DomainRename(Shares):
     def count(self, c, folder):
         return int(re.search(rb"MESSAGES (\d+)", c.must(f'STATUS "{folder}" (MESSAGES)')[-1])[1])
 
+
+class EachStep(Renaming):
     def test_all_works_after_each_step(self):
         info, zoe = self.domain("d0.test", "info", "zoe")
         password, orders, others = self.password(zoe), 0, 0
@@ -223,6 +225,8 @@ class DomainRename(Shares):
         self.assertGreater(n, 15)
         self.assertLessEqual({0, 2}, halves)
 
+
+class DomainRename(Renaming):
     def test_a_recipient_that_was_accepted_before_two_renames_keeps_its_rules(self):
         info, zoe = self.domain("slow.test", "info", "zoe")
         self.ctl("team", "add", info, "zoe", "--folder", "Orders")

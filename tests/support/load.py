@@ -17,7 +17,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("bench_growth", 1, 40),
     ("e2e_switch_many", 4, 60),  # it measures its own time
     ("e2e_switch", 1, 70),
-    ("e2e_share_rename", 1, 60),
+    ("e2e_share_(rename|ctl)", 1, 60),
     ("e2e_api_load", 4, 80),  # it measures how long others wait
     ("e2e_hostile_", 3, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports|moving)", 1, 45),
