@@ -115,12 +115,9 @@ class Moving(QueueRig):
     def copied(self, user: str) -> int:
         return self.ask("user", "show", user)["used_messages"]
 
-    def leader_of(self, user: str) -> int:
-        return self.ask("shard", "status", str(self.ask("user", "show", user)["shard"]))[0]["leader"]
-
     def interrupt(self, victim: str, words: list[str], user: str, in_its_midst: Callable[[], bool]) -> None:
         """Kills the victim while the command works on the user. The command is stopped for each look, so it cannot end between look and kill."""
-        node = self.leader_of(user) % self.cluster.nodes + 1
+        node = self.cluster.leader_of(user) % self.cluster.nodes + 1
         argv = [self.cluster.program, "ctl", "--data", self.cluster.data(node), *words]
         ctl = subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
 
@@ -136,7 +133,7 @@ class Moving(QueueRig):
             if victim == "ctl":
                 ctl.kill()
             else:
-                pid = self.cluster.pid(f"node-{self.leader_of(user)}" if victim == "leader" else "frontend-1")
+                pid = self.cluster.pid(f"node-{self.cluster.leader_of(user)}" if victim == "leader" else "frontend-1")
                 ctl.send_signal(signal.SIGCONT)
                 self.kill([{"pid": pid}], [])
                 if pid == self.cluster.pid(f"node-{node}"):  # it has become the leader, and ctl knows no other node

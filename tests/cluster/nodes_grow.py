@@ -86,8 +86,8 @@ class Grow:
         now = groups(c)[shard]
         assert set(now) == set(servers) - {source} | {target} and set(now.values()) == {"voter"}, f"{servers}, {source} to {target}: {now}"
         c.ctl("shard", "transfer", str(shard), str(target))
-        assert f"{shard}\tleader={target}" in c.ctl("shard", "status", str(shard))
-        assert f"pin\tshard={shard}\t" in c.ctl("cluster", "status")
+        assert c.groups()[shard]["leader"] == target
+        assert f"pin\tshard={shard}\t" in c.ctl_status("cluster")
         self.rig.must_go_on("a shard was moved and transferred")
         c.ctl("shard", "unpin", str(shard))
         wait_settled(c)

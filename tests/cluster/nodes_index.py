@@ -58,8 +58,7 @@ class Story:
         assert self.column("indexed") == [ENOUGH] * 3 and self.column("waiting") == [0] * 3, self.ask("index", "status")
 
     def a_new_leader_has_its_index(self):
-        shard = self.ask("user", "show", USER)["shard"]
-        leader = self.ask("shard", "status", str(shard))[0]["leader"]
+        leader = self.c.leader_of(USER)
         self.c.kill([leader])
         self.must_narrow()
         eventually(lambda: "down" in [row["state"] for row in self.ask("node", "list")], "the node to be known as down")

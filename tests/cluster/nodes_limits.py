@@ -7,7 +7,6 @@ accepted without a hold, and his domain's total has counted exactly these."""
 
 import json
 import os
-import re
 import signal
 import smtplib
 import threading
@@ -42,10 +41,8 @@ def main() -> None:
 
     def counts_are_exact_over_frontends_and_leaders() -> None:
         c.ctl("limit", "set", pillarbox.DOMAIN, "--total", "--messages-hour", "1000")
-        shard, = re.findall(rf"(?m)^{USER}\t.*shard=(\d+)", c.ctl("user", "list"))
-        leader, = re.findall(r"leader=(\d+)", c.ctl("shard", "status", shard))
         status = c.status()
-        pid, = (node["pid"] for node in status["nodes"] if node["id"] == int(leader))
+        pid = c.pid(f"node-{c.leader_of(USER)}")
         under_way = threading.Event()
         with ThreadPoolExecutor() as pool:
             counts = [pool.submit(free_messages, door["submission"], under_way) for door in status["frontends"] * 2]

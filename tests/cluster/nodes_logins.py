@@ -11,19 +11,20 @@ import os
 import re
 import sys
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pillarbox
 from abuse_rig import eventually, imap_login, offer
 from crash_disk import need, wait_for
-from nodes_rig import SHARDS, Cluster
+from nodes_rig import SHARDS, Cluster, metrics
 from wire import Closed, Imap, Pop3, Smtp
 
 USERS = [f"u{i:04}@example.test" for i in range(1, 61)]
 EACH = 10     # users of a try, who live in all shards
 ENDED_S = 10  # a report of the frontends, and one more that finds no leader
 ELECTED_S = 20
+TOLD_S = 30   # for a frontend to tell new leaders what it knows; it looks for them each second
+ROUNDS = 5
 FAILURES = 12
 GOOD, TRIED = ([f"127.{n}.{i}.1" for i in range(8)] for n in (6, 7))  # so many that each shard has some of their keys
 SPREAD_S = 60  # nodes lead ten seconds after they came up, and shards are handed over a few at a time
@@ -89,6 +90,18 @@ def guess_is_throttled(door, n):
     return b"Too many" in imap_login(door["imap"], "127.8.0.1", f"guess{n}@example.test", "guess")
 
 
+def tries(n):
+    """0 to n - 1, at once and then after pauses that grow, over TOLD_S. For checks that can be made only so often."""
+    for i in range(n):
+        time.sleep(TOLD_S * i / sum(range(n)))
+        yield i
+
+
+def metric(door, name):
+    """It is missing while it is 0."""
+    return sum(map(int, re.findall(rf"(?m)^{name} (\d+)$", metrics("127.0.0.1", door["admin"]))))
+
+
 class Logins:
     def __init__(self):
         release = os.environ.get("PB_RELEASE_BIN", "")
@@ -100,11 +113,7 @@ class Logins:
 
     def hashes(self):
         """Of all frontends, since their starts."""
-        n = 0
-        for door in self.doors():
-            with urllib.request.urlopen(f"http://127.0.0.1:{door['admin']}/metrics", timeout=10) as r:
-                n += sum(map(int, re.findall(r"(?m)^pillarbox_auth_hashes_total (\d+)$", r.read().decode())))  # not there: none yet
-        return n
+        return sum(metric(door, "pillarbox_auth_hashes_total") for door in self.doors())
 
     def log_in(self, door, users):
         """All of them at once; how many hashes it took."""
@@ -124,9 +133,9 @@ class Logins:
         wait_for("the frontends are ready", lambda: all(self.ready(d) for d in self.doors()), ELECTED_S, self.c.logs)
 
     def ready(self, door):
+        """/readyz says so earlier, but a frontend greylists nobody until it has read the cluster's records of clients."""
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{door['admin']}/readyz", timeout=5) as r:
-                return r.status == 200
+            return metric(door, "pillarbox_guard_notes_current") == 1
         except OSError:
             return False
 
@@ -137,24 +146,25 @@ class Logins:
         leads = [n["leads"] for n in self.c.status()["nodes"]]
         return sum(leads) == SHARDS + 1 and max(leads) - min(leads) <= 1
 
+    def terms(self):
+        return [group["term"] for group in self.c.groups()]
+
     def kill_leader(self, user):
         """Of the user's shard; its number."""
-        shard = re.search(rf"(?m)^{re.escape(user)}\t.*shard=(\d+)", self.c.ctl("user", "list")).group(1)
-        node = int(re.search(r"leader=(\d+)", self.c.ctl("shard", "status", shard)).group(1))
+        node = self.c.leader_of(user)
         self.c.kill([node])
         return node
 
     def make_clients_known(self, door):
         assert offers(door, TRIED + GOOD) == {451}
-        assert not any(guess_is_throttled(door, n) for n in range(FAILURES))
         eventually(lambda: offers(door, GOOD) == {250}, "they pass", 0.3)
         eventually(lambda: all("known_good\tyes" in self.c.ctl("client", "show", ip) for ip in GOOD), "storage has the notes")
+        assert not any(guess_is_throttled(door, n) for n in range(FAILURES))  # last, since they count for a minute only
 
     def must_know_clients(self, door):
-        numbers = iter(range(1000))
-        eventually(lambda: offers(door, ["127.8.1.1"], f"s@{next(numbers)}.test") == {451}, "it has read the notes", 0.2)
+        assert offers(door, ["127.8.1.1"]) == {451}
         assert offers(door, TRIED) == offers(door, GOOD, "s@another.test") == {250}
-        assert any(guess_is_throttled(door, n) or time.sleep(0.5) for n in range(FAILURES)), "it counts for itself"
+        assert any(guess_is_throttled(door, n) for n in tries(FAILURES)), "it counts for itself"
 
     # --- the stories ---
 
@@ -163,11 +173,17 @@ class Logins:
         wait_for("each node leads its share", self.spread, SPREAD_S, self.c.logs)
 
     def one_hash_is_enough_for_all(self):
+        """Leaders have the logins in memory only, so the counts hold only in a round without an election. A busy machine causes some."""
         first, second = self.doors()
-        assert self.log_in(first, USERS) >= len(USERS)
-        assert self.log_in(second, USERS) == 0
-        self.restart_frontends(1, 2)
-        assert self.log_in(first, USERS) == 0
+        for n in range(ROUNDS):
+            terms = self.terms()
+            assert self.log_in(first, USERS) >= len(USERS) or n > 0
+            taken = [self.log_in(second, USERS)]
+            self.restart_frontends(1, 2)
+            taken.append(self.log_in(first, USERS))
+            if self.terms() == terms:
+                break
+        assert taken == [0, 0], f"hashes in round {n}: {taken}"
 
     def new_leaders_are_told(self):
         """By frontend 1, which knows everybody; frontend 2 has forgotten them."""
@@ -178,11 +194,10 @@ class Logins:
         self.restart_frontends(2)
         self.must_know_clients(self.doors()[1])
         taken = []
-        for i in range(0, len(USERS), EACH):
-            taken.append(self.log_in(self.doors()[1], USERS[i:i + EACH]))
+        for n in tries(len(USERS) // EACH):
+            taken.append(self.log_in(self.doors()[1], USERS[n * EACH:][:EACH]))
             if taken[-1] == 0:
                 break
-            time.sleep(1)  # frontend 1 looks for new leaders each second
         assert taken[-1] == 0, f"frontend 2 had to make hashes: {taken}"
         self.c.run("start-node", str(node))
         self.c.wait_settled()

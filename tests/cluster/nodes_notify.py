@@ -51,7 +51,7 @@ def main() -> None:
         assert shard() == to
 
     def its_leader_is_killed() -> None:
-        leader = next(s["leader"] for s in json.loads(c.ctl("shard", "status", "--json")) if s["shard"] == shard())
+        leader = c.leader_of(USER)
         for _ in range(10):
             mirror.change(clients["writer"], rng)
         c.kill([leader])

@@ -119,6 +119,20 @@ class Cluster:
     def ctl(self, *words, stdin=None):
         return self.run("ctl", "--", *words, stdin=stdin).stdout
 
+    def ctl_status(self, subject, *words):
+        """What `ctl SUBJECT status` prints. Its exit status is also 1 while a shard changes its leader, or a node still counts as down."""
+        r = self.run("ctl", "--", subject, "status", *words, check=False)
+        assert r.stdout, f"ctl {subject} status: {r.returncode}\n{r.stderr}"
+        return r.stdout
+
+    def groups(self):
+        """Of all shards, by their numbers."""
+        return json.loads(self.ctl_status("shard", "--json"))
+
+    def leader_of(self, user):
+        """The node that leads the user's shard."""
+        return self.groups()[json.loads(self.ctl("user", "show", user, "--json"))["shard"]]["leader"]
+
     def wait_settled(self, seconds=SETTLE_S):
         deadline = time.monotonic() + seconds
         while not self.status()["settled"]:

@@ -166,7 +166,7 @@ class Test:
 
     def all_is_there(self):
         assert self.each_user(lambda n: inventory(self.ports, n)) == self.saved
-        assert self.cluster.ctl("cluster", "status").split()[1] == self.cluster_id
+        assert self.cluster.ctl_status("cluster").split()[1] == self.cluster_id
         with Smtp.greeted(self.ports["smtp"]) as c:
             assert [c.ask(line)[0] for line in ("MAIL FROM:<>", f"RCPT TO:<{address(0)}>", f"RCPT TO:<{address(99999)}>")] == [250, 250, 550]
         self.restore()
@@ -186,7 +186,7 @@ class Test:
         self.cluster.run(*self.cluster.first)
         self.cluster.ctl("domain", "remove", pillarbox.DOMAIN)
         self.ports = self.cluster.frontends()[0].ports
-        self.cluster_id = self.cluster.ctl("cluster", "status").split()[1]
+        self.cluster_id = self.cluster.ctl_status("cluster").split()[1]
 
     def run(self):
         try:
