@@ -63,6 +63,7 @@ class Late(unittest.TestCase):
 
     def wait_handoffs(self, n):
         eventually(lambda: self.counter('handoffs_total{result="delivered"}') >= n, "the handoffs")
+        eventually(lambda: json.loads(self.server.ctl("queue", "status", "--json").stdout).get("handoff") == 0, "their ends, which follow the count")
 
     def crash_between_delivery_and_end(self, octets):
         self.restart(0, PILLARBOX_FAULT="handoff.after:1")

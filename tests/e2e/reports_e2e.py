@@ -22,7 +22,7 @@ from dkim_e2e import keys_of
 from dkim_verify import verify
 from queue_case import eventually
 from remote import Remote
-from wall_clock import WallClock
+from wall_clock import SEEN_S, WallClock
 from routing_case import main
 
 DAY_S = 86400
@@ -136,7 +136,7 @@ class Reports(unittest.TestCase):
         self.set_clock(hours=25.1)
         self.remote.wait_messages(to="d@a.test")
         self.set_clock(hours=26.1)  # the dedupe record of its request is gone by then
-        time.sleep(1.1)  # until the processes see the move
+        time.sleep(SEEN_S)
         first.processes.pop().kill()
         eventually(lambda: len(events(second, "report.sent")) == 2 and events(second, "report.unwanted"), "the second frontend takes over")
         self.assertEqual(self.waiting(first), [])

@@ -5,9 +5,11 @@ import os
 import pathlib
 import unittest
 
+SEEN_S = 2  # libfaketime counts the age of its cache in whole seconds
+
 
 class WallClock:
-    """Start the server with `environment`. It sees a move within a second."""
+    """Start the server with `environment`. It sees a move within SEEN_S."""
 
     def __init__(self, folder: str | os.PathLike, ahead_s: float = 0) -> None:
         library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
