@@ -1,7 +1,10 @@
 #include "frontend/backend/resolve_pending.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+
+#define ARENA_BYTES (1024 * 1024)
 
 static enum err resolve_in(struct backend *b, struct slice local, const char *domain, enum resolve_mode mode,
                            struct arena *arena, const Pb__ReadResolveResult **out)
@@ -14,23 +17,48 @@ static enum err resolve_in(struct backend *b, struct slice local, const char *do
 }
 
 /* A domain without a tenant is a customer by itself, together with its other domain in a rename. */
+static enum err shares_customer(struct backend *b, const char *address, const Pb__ReadResolveResult *r,
+                                struct arena *arena, bool *out)
+{
+    const Pb__ReadResolveResult *own;
+    const char *domain = mail_address_domain(address);
+    *out = strcmp(domain, r->domain) == 0;
+    if (*out || !mail_address_has_at(slice_str(address))) {
+        return OK;
+    }
+    TRY(resolve_in(b, slice_str("postmaster"), domain, RESOLVE_CACHED, arena, &own));
+    *out = strcmp(own->domain, r->domain) == 0 || strcmp(own->other_domain, r->domain) == 0 ||
+           (own->tenant != 0 && own->tenant == r->tenant);
+    return OK;
+}
+
 enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
                               const Pb__ReadResolveResult **io)
 {
     static const Pb__ReadResolveResult not_local = PB__READ_RESOLVE_RESULT__INIT;
-    const Pb__ReadResolveResult *from = &not_local;
-    const char *domain = mail_address_domain(sender);
-    if (!(*io)->pending || strcmp(domain, (*io)->domain) == 0) {
-        return OK;
+    bool shares = true;
+    if ((*io)->pending) {
+        TRY(shares_customer(b, sender, *io, arena, &shares));
     }
-    if (mail_address_has_at(slice_str(sender))) {
-        TRY(resolve_in(b, slice_str("postmaster"), domain, RESOLVE_CACHED, arena, &from));
-    }
-    if (strcmp(from->domain, (*io)->domain) != 0 && strcmp(from->other_domain, (*io)->domain) != 0 &&
-        (from->tenant == 0 || from->tenant != (*io)->tenant)) {
+    if (!shares) {
         *io = &not_local;
     }
     return OK;
+}
+
+enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out)
+{
+    const Pb__ReadResolveResult *r;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    *out = strcmp(mail_address_domain(sender), mail_address_domain(user)) == 0;
+    if (*out) {
+        return OK;
+    }
+    TRY(resolve_in(b, slice_str("postmaster"), mail_address_domain(user), RESOLVE_CACHED, &arena, &r));
+    if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        return OK;
+    }
+    return shares_customer(b, sender, r, &arena, out);
 }
 
 /* While a domain yields, a name is still there, or leads aside, or has just been taken away. */

@@ -15,6 +15,9 @@ extern "C" {
 MUST_CHECK enum err backend_resolved_for(struct backend *b, const char *sender, struct arena *arena,
                                          const Pb__ReadResolveResult **io);
 
+/* Whether a user of ours belongs to the customer of such a sender. */
+MUST_CHECK enum err backend_same_customer(struct backend *b, const char *sender, const char *user, bool *out);
+
 /* As RESOLVE_FRESH, for an address in mail that was queued at that time. If its domain has yielded since, it means the
  * former owner's name, which was renamed aside. */
 MUST_CHECK enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t accepted_ms,

@@ -108,6 +108,25 @@ enum err identity_confirm(struct backend *b, const struct account_ref *a, const 
 
 /* --- the author --- */
 
+/* The operator's grant of an address elsewhere stays a proof when another customer orders that domain. */
+static enum err pending_look_up(struct backend *b, const struct account_ref *a, const char *address, bool *io)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    TRY(backend_resolve(b, slice_str(address), &arena, &r));
+    if (r->pending && identity_by_targets(r, a->id) == IDENTITY_NONE) {
+        TRY(backend_resolved_for(b, a->name, &arena, &r));
+    }
+    *io = *io || r->pending;
+    return OK;
+}
+
+enum err identity_note_pending(struct backend *b, const struct account_ref *a, const char *address, bool *io)
+{
+    enum err e = pending_look_up(b, a, address, io);
+    return e == ERR_INVAL ? OK : e;
+}
+
 /* The question is the same for all addresses of a domain, so one cached answer serves them. */
 enum err identity_domain_is_ours(struct backend *b, const char *user, struct slice domain, bool *out)
 {
@@ -168,7 +187,7 @@ static enum err check_author(struct backend *b, const struct account_ref *a, con
     if (io->domain == NULL) {
         return ERR_NOMEM;
     }
-    return OK;
+    return identity_note_pending(b, a, address, &io->pending);
 }
 
 /* Where a field has no address, lenient programs find one in quotes or in an encoded word. */

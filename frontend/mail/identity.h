@@ -22,12 +22,17 @@ MUST_CHECK enum err identity_confirm(struct backend *b, const struct account_ref
                                      enum identity *out);
 /* For this user, to whom another customer's pending domain is not ours. */
 MUST_CHECK enum err identity_domain_is_ours(struct backend *b, const char *user, struct slice domain, bool *out);
+/* Sets *io if the address is in a pending domain that the user may send from. To other customers the login does not
+ * prove such an author. */
+MUST_CHECK enum err identity_note_pending(struct backend *b, const struct account_ref *a, const char *address,
+                                          bool *io);
 
 #define IDENTITY_AUTHORS_BYTES_MAX (64 * 1024)
 
 struct identity_authors {
     const char *domain; /* of the first identity, in the arena; NULL: there is none */
     bool foreign;       /* an address is no identity, so the login does not prove it */
+    bool pending;       /* an identity is in a pending domain */
 };
 
 /* Whether the user may send a message with these From fields: each address is an identity, or in a domain that is not

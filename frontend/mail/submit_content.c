@@ -158,10 +158,13 @@ enum err submit_content_of_reply(struct submit_content *c, const struct spooled_
                                  const struct account_ref *owner, const char *author)
 {
     enum identity identity;
+    bool pending = false;
     if (!utf8_is_ascii(buf_slice(&mail->header))) {
         c->flags |= QUEUE_FLAG_UTF8;
     }
     TRY(identity_find(c->cfg->backend, owner, author, &identity));
+    TRY(identity_note_pending(c->cfg->backend, owner, author, &pending));
+    c->flags |= pending ? QUEUE_FLAG_PENDING : 0;
     TRY(submit_content_begin_signed(c));
     TRY(submit_content_set_author(c, owner->name, identity == IDENTITY_NONE ? NULL : mail_address_domain(author)));
     return content_take_spooled(c, mail);

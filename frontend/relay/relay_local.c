@@ -20,6 +20,7 @@ struct local_delivery {
     struct arena *arena;
     const Pb__ResolvedTarget *target;
     const char *detail;
+    uint32_t flags; /* QUEUE_FLAG_*, as they hold for this recipient */
     bool junk;
     const char *status; /* not NULL: the recipient does not take it */
     const char *reason;
@@ -159,7 +160,7 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
         .id = work->message->id,
         .reverse_path = work->message->reverse_path,
         .address = work->parcel->rcpts[0]->address,
-        .flags = work->message->flags,
+        .flags = d->flags,
         .submitter = work->message->submitter,
         .account = {.id = {d->target->account}, .shard = {d->target->shard}},
         .has_sieve = d->target->has_sieve,
@@ -180,12 +181,23 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
     return e;
 }
 
+static enum err find_flags(struct local_delivery *d)
+{
+    const Pb__QueueMessage *m = d->parcel->work->message;
+    bool proven = true;
+    if ((m->flags & QUEUE_FLAG_PENDING) != 0) {
+        TRY(backend_same_customer(d->parcel->relay->config.backend, m->originator, d->target->name, &proven));
+    }
+    d->flags = m->flags | (proven ? 0 : QUEUE_FLAG_UNVERIFIED);
+    return OK;
+}
+
 static enum err check_author(struct local_delivery *d, struct spooled_message *content)
 {
     const struct script_config *scripts = d->parcel->relay->config.scripts;
     const Pb__QueueMessage *m = d->parcel->work->message;
     const struct local_dmarc_mail mail = {
-        .content = content, .flags = m->flags, .originator = m->originator, .recipient = d->target->name};
+        .content = content, .flags = d->flags, .originator = m->originator, .recipient = d->target->name};
     struct local_dmarc_outcome outcome;
     TRY(local_dmarc_check(scripts->backend, &scripts->dmarc, &mail, &outcome));
     d->junk = outcome.junk || ((m->flags & QUEUE_FLAG_EXPENDABLE) != 0 && m->mailbox[0] != '\0');
@@ -213,6 +225,7 @@ static enum err try_local_delivery(struct local_delivery *d)
     } else {
         TRY(find_local_user(d));
     }
+    TRY(find_flags(d));
     TRY(spool_queued_message(p, &mail));
     TRY(check_author(d, &mail));
     return deliver_spooled(d, &mail);

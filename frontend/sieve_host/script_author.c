@@ -28,19 +28,16 @@ static bool has_lone_line_end(struct slice header)
 /* A redirect leaves from our domain, so DMARC vouches for a From there. If the owner has written that field, by
  * editheader or by storing the message, it must pass as at a submission. */
 static enum err check_written_author(const struct script_plan *p, struct slice header, struct slice from,
-                                     bool *out_proven)
+                                     struct identity_authors *out)
 {
-    struct identity_authors authors;
     if (has_lone_line_end(header) || p->mail->content->state == SPOOLED_CUT) {
         return ERR_AUTH;
     }
-    enum err e = identity_check_authors(p->host->backend, p->host->account, from, p->host->arena, &authors);
+    enum err e = identity_check_authors(p->host->backend, p->host->account, from, p->host->arena, out);
     if (e == ERR_PERM || e == ERR_INVAL || e == ERR_LIMIT) {
         return ERR_AUTH;
     }
-    TRY(e);
-    *out_proven = !authors.foreign;
-    return OK;
+    return e;
 }
 
 /* Whether a recipient with any setting would have taken the message as it came. */
@@ -66,20 +63,34 @@ static bool may_edit(const struct script_plan *p, struct slice from)
            msg_authors_next(&a) == ERR_NOTFOUND;
 }
 
+/* Only a message that was verified, and is passed on as it came, needs no look at its author's domain. */
+static enum err check_kept_author(const struct script_plan *p, struct slice header, struct slice from,
+                                  struct identity_authors *out)
+{
+    const bool alike = submit_headers_sign_alike(p->job->message->header, header);
+    struct msg_authors a = {.fields = from};
+    out->foreign = !came_proven(p->mail) || !(alike || may_edit(p, from));
+    out->pending = (p->mail->flags & QUEUE_FLAG_PENDING) != 0;
+    if (out->foreign || (alike && p->mail->verdicts != NULL) || msg_authors_next(&a) != OK) {
+        return OK;
+    }
+    return identity_note_pending(p->host->backend, p->host->account, a.address, &out->pending);
+}
+
 enum err script_author_check(const struct script_plan *p, struct slice header, uint32_t *out_flags)
 {
-    const struct slice original = p->job->message->header;
     const bool stored = p->job->facts->occasion != SIEVE_AT_DELIVERY;
-    bool proven;
+    struct identity_authors authors = {.domain = NULL};
     SCOPED_BUF(now, 2 * SPOOLED_HEADER_BYTES_MAX);
     SCOPED_BUF(before, 2 * SPOOLED_HEADER_BYTES_MAX);
     TRY(from_fields_of(header, &now));
-    TRY(from_fields_of(original, &before));
+    TRY(from_fields_of(p->job->message->header, &before));
     if (stored || !slice_eq(buf_slice(&now), buf_slice(&before))) {
-        TRY(check_written_author(p, header, buf_slice(&now), &proven));
+        TRY(check_written_author(p, header, buf_slice(&now), &authors));
     } else {
-        proven = came_proven(p->mail) && (submit_headers_sign_alike(original, header) || may_edit(p, buf_slice(&now)));
+        TRY(check_kept_author(p, header, buf_slice(&now), &authors));
     }
-    *out_flags = (proven ? 0 : QUEUE_FLAG_UNVERIFIED) | (stored ? QUEUE_FLAG_STORED : 0);
+    *out_flags = (authors.foreign ? QUEUE_FLAG_UNVERIFIED : 0) | (authors.pending ? QUEUE_FLAG_PENDING : 0) |
+                 (stored ? QUEUE_FLAG_STORED : 0);
     return OK;
 }

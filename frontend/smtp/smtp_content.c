@@ -225,6 +225,7 @@ static enum err check_header(struct smtp_content *c)
         st = smtp_sender_check_authors(s, &people, &authors);
         c->inspect.verifies = authors.foreign && smtp_inspect_may_verify_submission(s);
         c->inspected = c->inspected || c->inspect.verifies;
+        c->outgoing.flags |= authors.pending ? QUEUE_FLAG_PENDING : 0;
     }
     if (st.code == 250) {
         st = smtp_srs_check(s, c->head.auto_submitted);

@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_sender.h"
 
+#include "frontend/backend/resolve_pending.h"
 #include "proto/message/author.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
@@ -86,12 +87,29 @@ static enum err check_passed_on(struct smtp_session *s, const struct smtp_head_p
     return other ? OK : ERR_PERM;
 }
 
+/* An author in a pending domain is foreign to other customers. A message without From gets the login as its author. */
+static enum err check_pending(struct smtp_session *s, const struct smtp_head_people *people,
+                              struct identity_authors *io)
+{
+    if (people->from.n == 0) {
+        TRY(identity_note_pending(s->cfg->backend, &s->account, s->account.name, &io->pending));
+    }
+    for (uint32_t i = 0; io->pending && !io->foreign && i < s->envelope.n_targets; i++) {
+        bool same;
+        TRY(backend_same_customer(s->cfg->backend, s->account.name, s->envelope.targets[i].name, &same));
+        io->foreign = !same;
+    }
+    return OK;
+}
+
 struct smtp_status smtp_sender_check_authors(struct smtp_session *s, const struct smtp_head_people *people,
                                              struct identity_authors *out)
 {
     *out = (struct identity_authors){.foreign = true};
     enum err e = identity_check_authors(s->cfg->backend, &s->account, people->from, &s->arena, out);
-    if (e == ERR_PERM) {
+    if (e == OK) {
+        e = check_pending(s, people, out);
+    } else if (e == ERR_PERM) {
         e = check_passed_on(s, people);
     }
     if (e == ERR_PERM) {
