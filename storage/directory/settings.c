@@ -49,7 +49,9 @@ const struct dir_setting_kind dir_setting_kinds[] = {
     {PB__SETTING_KIND__SETTING_DOMAIN_MASTERS, LEVEL_MASTERS, DIR_SETTING_DOMAIN, 4096, ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SHARING, LEVEL_SHARES, DIR_SETTING_CLUSTER | DIR_SETTING_DOMAIN, 1024,
      ONE_FOR_EACH_OWNER},
-    {PB__SETTING_KIND__SETTING_CLAIMS, LEVEL_TENANTS, DIR_SETTING_WORD, 8 * 1024, ONE_FOR_EACH_OWNER},
+    /* A tenant's are named by its id. A domain's bucket has the order that no tenant's claims could take. */
+    {PB__SETTING_KIND__SETTING_CLAIMS, LEVEL_TENANTS, DIR_SETTING_WORD | DIR_SETTING_BUCKET, 8 * 1024,
+     ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_ANYONE_OWNERS, LEVEL_SHARES, DIR_SETTING_DOMAIN, DIR_SETTING_BYTES_MAX,
      ONE_FOR_EACH_OWNER},
     {PB__SETTING_KIND__SETTING_SOURCE, LEVEL_SOURCES, DIR_SETTING_WORD, DIR_SETTING_BYTES_MAX, 1000},
@@ -78,14 +80,17 @@ bool dir_setting_followed(Pb__SettingKind kind)
 
 static enum dir_setting_form form_of(const struct dir_setting_kind *kind, struct slice name)
 {
-    if (kind->forms == DIR_SETTING_WORD) {
+    if ((kind->forms & DIR_SETTING_BUCKET) != 0 && mail_address_has_at(name)) {
+        return DIR_SETTING_BUCKET;
+    }
+    if ((kind->forms & ~(unsigned)DIR_SETTING_BUCKET) == DIR_SETTING_WORD) {
         return DIR_SETTING_WORD;
     }
     if (slice_eq_str(name, "*")) {
         return DIR_SETTING_CLUSTER;
     }
     if (mail_address_has_at(name)) {
-        return (kind->forms & DIR_SETTING_BUCKET) != 0 ? DIR_SETTING_BUCKET : DIR_SETTING_USER;
+        return DIR_SETTING_USER;
     }
     return DIR_SETTING_DOMAIN;
 }
@@ -177,6 +182,10 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
         if (setting != NULL && k->level > level && (setting->kind == k->id || has_field(setting, k->id))) {
             level = k->level;
         }
+    }
+    if (setting != NULL && setting->kind == PB__SETTING_KIND__SETTING_CLAIMS &&
+        mail_address_has_at(slice_str(setting->name))) {
+        return LEVEL_PENDING_DOMAINS;
     }
     if (setting != NULL && setting->route != NULL && setting->route->dkim[0] != '\0' && level < LEVEL_ROUTE_DKIM) {
         return LEVEL_ROUTE_DKIM;

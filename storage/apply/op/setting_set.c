@@ -114,6 +114,10 @@ static enum err setting_set_prepare(struct op_context *ox, const void *request, 
     if (name.kind->level > LEVEL_QUEUE && name.kind->level > ox->head.level) {
         return ERR_INVAL; /* an older leader has let it pass, and older replicas answer so to a kind they do not know */
     }
+    if (name.kind->id == PB__SETTING_KIND__SETTING_CLAIMS && name.form == DIR_SETTING_BUCKET &&
+        ox->head.level < LEVEL_PENDING_DOMAINS) {
+        return ERR_INVAL;
+    }
     TRY(dir_setting_check_owner(&ox->store, &name));
     TRY(store_optional(dir_setting_get(&ox->store, name.kind->id, name.text, ox->arena, &stored)));
     p->setting = *req->setting;

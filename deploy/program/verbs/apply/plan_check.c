@@ -5,7 +5,8 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/verbs/access.h"
-#include "deploy/program/verbs/tenants/tenant.h"
+#include "deploy/program/verbs/tenants/pending.h"
+#include "deploy/program/verbs/tokens/bearer.h"
 #include "proto/message/mail_address.h"
 
 /* --- names --- */
@@ -30,7 +31,8 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
         return verb_step_fail(v, s, ERR_NOTFOUND, "", "it is not one of yours; a new domain must be claimed first");
     }
     enum err e = verb_domain_owner(v, s->name, &owner);
-    if (e == OK && json_is_true(json_object_get(s->wanted, "pending"))) {
+    if (e == OK &&
+        (json_is_true(json_object_get(s->wanted, "pending")) || (verb_domain_is_pending(owner) && !verb_may_move(v)))) {
         return second_order_fail(v, p, s);
     }
     if (e == OK) {

@@ -45,6 +45,8 @@ static const struct verb_param params[] = {
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only say what would be done"},
     {"update", PARAM_FLAG, PARAM_OPTION, "also change users and aliases that differ from the file"},
     {"create_domains", PARAM_FLAG, PARAM_OPTION, "add the domains that are not ours yet", .role = ROLE_PROVIDER},
+    {"pending", PARAM_FLAG, PARAM_OPTION, "add them as pending, until DNS proves them", .role = ROLE_PROVIDER,
+     .needs = "create_domains"},
     {"skip_bad", PARAM_FLAG, PARAM_OPTION, "import the other addresses if some have problems"},
     {"format", PARAM_WORD, PARAM_OPTION | PARAM_UNSCOPED, "otherwise it is guessed", .label = "NAME",
      .check = import_format_check},
@@ -336,6 +338,7 @@ static enum err account_import_run(struct verb *v)
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),
+                              .pending = verb_given(v, "pending"),
                               .disable_missing = verb_given(v, "disable_missing"),
                               .dry_run = verb_given(v, "dry_run")};
     import_set_init(&job.set, &options);

@@ -45,6 +45,9 @@ static enum err claims_visit(struct verb *v, const Pb__Setting *setting, void *d
 {
     const Pb__Tenant *tenant;
     uint64_t id;
+    if (setting->claims->n_claims == 0) { /* verb_contest_add */
+        return OK;
+    }
     TRY(slice_u64(slice_str(setting->name), &id));
     enum err e = verb_tenant_by_id(v, id, &tenant);
     if (e == ERR_NOTFOUND) { /* removed meanwhile */

@@ -1,5 +1,6 @@
 #include "deploy/program/verbs/domains/add.h"
-#include "deploy/program/verbs/tenants/owner.h"
+#include "deploy/program/verbs/domains/add_pending.h"
+#include "deploy/program/verbs/verb.h"
 
 static const struct verb_param params[] = {
     {"domain", PARAM_NEW_DOMAIN, PARAM_SUBJECT, "its name, in either spelling"},
@@ -8,25 +9,10 @@ static const struct verb_param params[] = {
     {NULL},
 };
 
-static enum err pending_add(struct verb *v, const char *domain)
-{
-    struct verb_transfer t;
-    TRY(verb_transfer_open(v, domain, &t));
-    TRY(verb_transfer_plan_pending(v, &t));
-    TRY(verb_transfer_run(v, &t));
-    if (!t.pending) {
-        verb_warn_on(v, t.domain, "it is hosted already, and does not become pending");
-    }
-    if (t.exists || verb_given(v, "no_dkim")) {
-        return OK;
-    }
-    return verb_domain_first_keys(v, t.domain);
-}
-
 static enum err domain_add_run(struct verb *v)
 {
     if (verb_given(v, "pending")) {
-        return pending_add(v, verb_text(v, "domain"));
+        return verb_domain_add_pending(v, verb_text(v, "domain"), !verb_given(v, "no_dkim"));
     }
     return verb_domain_add(v, verb_text(v, "domain"), !verb_given(v, "no_dkim"));
 }

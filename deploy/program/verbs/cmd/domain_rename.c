@@ -33,6 +33,7 @@ static const struct verb_param params[] = {
     {"domain", PARAM_DOMAIN, PARAM_SUBJECT, "the old domain"},
     {"new_domain", PARAM_NEW_DOMAIN, PARAM_ARG | PARAM_OWNED, "the new one; it may be ours already", .member = "to"},
     {"no_alias", PARAM_FLAG, PARAM_OPTION, "remove the old domain"},
+    {"pending", PARAM_FLAG, PARAM_OPTION, "add the new domain as pending, until DNS proves it"},
     {NULL},
 };
 
@@ -175,7 +176,7 @@ static enum err arrival_plan(struct verb *v, struct renaming *r, bool *out_limit
     const Pb__Tenant *owner;
     TRY(verb_transfer_open(v, r->old_domain, &old));
     TRY(verb_transfer_open(v, r->new_domain, &r->arrival));
-    if (old.pending) { /* a rename proves nothing */
+    if (old.pending || verb_given(v, "pending")) { /* a rename proves nothing */
         TRY(verb_transfer_plan_pending(v, &r->arrival));
     }
     if (verb_is_scoped(v) && r->arrival.from != old.from) { /* one of them has gone meanwhile */

@@ -193,7 +193,8 @@ static bool share_domain(const char *a, const char *b)
 enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r, const struct verb_transfer *arrival)
 {
     const Pb__HostedDomain *old;
-    if (!r->keep_old || !arrival->pending || share_domain(r->from, r->to)) {
+    const bool whole = mail_address_is_whole_domain(r->from);
+    if ((whole && !r->keep_old) || !arrival->pending || share_domain(r->from, r->to)) {
         return OK;
     }
     TRY(verb_domain_owner(v, r->from, &old));
@@ -202,8 +203,9 @@ enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r, co
     }
     return verb_fail(v, ERR_LOCKED, NULL,
                      "mail for the old address would follow the MX records of the pending domain %s; give both domains "
-                     "to one tenant, prove that one first, or use --no-alias",
-                     arrival->domain);
+                     "to one tenant%s",
+                     arrival->domain,
+                     whole ? ", prove that one first, or use --no-alias" : ", or prove that one first");
 }
 
 /* To another customer an address in a pending domain is one elsewhere. So its alias or grant does not follow from

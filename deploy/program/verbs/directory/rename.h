@@ -30,7 +30,8 @@ MUST_CHECK enum err verb_rename_check_user(struct verb *v, const char *name, str
                                            struct account_id account);
 MUST_CHECK enum err verb_rename_check_domain(struct verb *v, const char *domain);
 /* Refuses, with ERR_LOCKED, old addresses that would be aliases into another customer's pending domain, since their
- * mail would leave for its MX records. arrival: of the new domain. */
+ * mail would leave for its MX records. A single user's is such an alias for a while even if it is not kept, and no
+ * record of a rename keeps that mail here. arrival: of the new domain. */
 MUST_CHECK enum err verb_rename_check_alias(struct verb *v, const struct verb_rename *r,
                                             const struct verb_transfer *arrival);
 

@@ -9,6 +9,7 @@
 #include "deploy/program/zone/zone.h"
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
+#include "storage/directory/settings.h"
 
 #define CLAIMED_BYTES_MAX (DIR_DOMAIN_BYTES_MAX - 17) /* the record's name has a label more */
 
@@ -176,6 +177,38 @@ enum err verb_claim_open(struct verb *v, const Pb__Tenant *tenant, const char *d
 enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *domain)
 {
     return claims_write(v, &(struct claims_change){.tenant = tenant, .domain = domain, .drop = true});
+}
+
+/* --- an order without a claim --- */
+
+static enum err contest_edit(struct verb *v, Pb__OpSettingSet *op, void *none)
+{
+    (void)v;
+    op->setting->claims = none;
+    return op->setting->version == 0 ? OK : ERR_EXISTS;
+}
+
+enum err verb_contest_add(struct verb *v, const char *domain)
+{
+    Pb__DomainClaims none = PB__DOMAIN_CLAIMS__INIT;
+    const char *name = dir_setting_bucket_name(&v->arena, slice_str(domain), 0);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_CLAIMS, name, contest_edit, &none);
+    return e == ERR_EXISTS ? OK : e;
+}
+
+enum err verb_contest_exists(struct verb *v, const char *domain, bool *out)
+{
+    Pb__Setting *setting;
+    const char *name = dir_setting_bucket_name(&v->arena, slice_str(domain), 0);
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_CLAIMS, name, &setting));
+    *out = setting != NULL;
+    return OK;
 }
 
 /* --- the record --- */

@@ -30,6 +30,10 @@ MUST_CHECK enum err verb_claim_open(struct verb *v, const Pb__Tenant *tenant, co
 MUST_CHECK enum err verb_claim_token(struct verb *v, uint64_t tenant, const char *domain, char **out);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err verb_claim_drop(struct verb *v, const Pb__Tenant *tenant, const char *domain);
+/* Records that somebody has ordered a pending domain and has got no claim of it. That is a SETTING_CLAIMS without
+ * claims, which is named after the domain and is removed with it. */
+MUST_CHECK enum err verb_contest_add(struct verb *v, const char *domain);
+MUST_CHECK enum err verb_contest_exists(struct verb *v, const char *domain, bool *out);
 /* Whether DNS has the record with this token. The errors are those of dns_lookup. */
 MUST_CHECK enum err verb_claim_look_up(const struct zone_dns *dns, const char *domain, const char *token,
                                        bool *out_found);

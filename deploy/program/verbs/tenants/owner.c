@@ -183,7 +183,7 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
 {
     const Pb__Tenant *to;
     if (e == ERR_EXISTS && t->pending) { /* another order was quicker */
-        return verb_order_refuse(v, t->domain, t->to_name);
+        return verb_order_refuse(v, t->domain, t->to == 0 ? NULL : t->to_name);
     }
     if (e == ERR_LOCKED) {
         return verb_fail_on(v, e, "domain", t->domain, "it is being renamed aside, since another tenant has proven it");

@@ -73,7 +73,11 @@ static enum err rival_claim_open(struct verb *v, const char *domain, const char 
         return verb_fail_on(v, ERR_INVAL, "tenant", tenant, VERB_NO_TENANT);
     }
     TRY(e);
-    TRY(verb_claim_open(v, rival, domain, &claim, &is_new));
+    e = verb_claim_open(v, rival, domain, &claim, &is_new);
+    if (e == ERR_LIMIT) { /* a limit of the tenant's, which is reported */
+        TRY(verb_contest_add(v, domain));
+    }
+    TRY(e);
     return zone_claim_record(domain, claim->token, &v->arena, out);
 }
 
@@ -82,6 +86,9 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     const Pb__HostedDomain *d;
     struct zone_record r = {.name = NULL};
     TRY(verb_domain_owner(v, domain, &d));
+    if (tenant == NULL && d->state == PB__DOMAIN_STATE__DOMAIN_PENDING) {
+        TRY(verb_contest_add(v, d->name));
+    }
     if (tenant == NULL || d->state != PB__DOMAIN_STATE__DOMAIN_PENDING) {
         verb_code(v, "domain_taken");
         return verb_fail_on(v, ERR_EXISTS, "domain", domain,

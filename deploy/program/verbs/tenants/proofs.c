@@ -19,6 +19,7 @@
 #define LOOKUPS_AT_ONCE 32 /* a name server that does not answer takes one of them for dns.timeout */
 #define PAUSES_IN_AGE 60   /* a domain waits for at most this part of its age */
 #define PAUSE_FACTOR_MAX 128
+#define WILDCARD_PROBE "_pillarbox-probe" /* a label that no zone has */
 
 struct open_claim {
     const char *domain;
@@ -70,6 +71,9 @@ static enum err open_claims_add(struct verb *v, const Pb__Setting *setting, void
     struct open_claims *all = user;
     uint64_t tenant;
     (void)v;
+    if (setting->claims->n_claims == 0) { /* verb_contest_add */
+        return OK;
+    }
     TRY(slice_u64(slice_str(setting->name), &tenant));
     for (size_t i = 0; i < setting->claims->n_claims; i++) {
         const Pb__DomainClaim *c = setting->claims->claims[i];
@@ -186,22 +190,73 @@ static enum err client_lookup(void *dns, const char *name, enum dns_type type, s
 }
 
 /* Names are compared, and no addresses: other servers may share ours. */
-static enum err mx_look_up(const struct proof_round *r, const struct zone_dns *dns, struct proof_verdict *io)
+static bool mx_names_us(const struct proof_round *r, const struct dns_answer *mx)
 {
-    struct dns_answer mx;
-    TRY(zone_dns_lookup(dns, slice_str(io->domain->name), DNS_MX, &mx));
-    for (size_t i = 0; i < mx.n_records; i++) {
+    for (size_t i = 0; i < mx->n_records; i++) {
         for (size_t k = 0; k < r->n_hosts; k++) {
-            if (slice_ieq_str(mx.records[i].data, r->hosts[k])) {
-                io->kind = VERDICT_BY_MX;
+            if (slice_ieq_str(mx->records[i].data, r->hosts[k])) {
+                return true;
             }
+        }
+    }
+    return false;
+}
+
+/* Whether another customer has a domain above this one. The search ends at a proven one of the same tenant's. */
+static enum err is_below_other_customer(struct verb *v, const Pb__HostedDomain *d, bool *out)
+{
+    *out = false;
+    for (const char *dot = strchr(d->name, '.'); dot != NULL && !*out; dot = strchr(dot + 1, '.')) {
+        const Pb__HostedDomain *parent = NULL;
+        TRY(store_optional(verb_domain_owner(v, dot + 1, &parent)));
+        *out = parent != NULL && (parent->tenant == 0 || parent->tenant != d->tenant);
+        if (parent != NULL && !verb_domain_is_pending(parent)) {
+            break;
         }
     }
     return OK;
 }
 
+/* Whether the answer was made for another name: it comes by a CNAME, or a name beside the domain that nobody has gets
+ * such an answer too, by a wildcard (RFC 4592). The domain has a parent. */
+static enum err mx_is_borrowed(const struct proof_round *r, const struct zone_dns *dns, const char *domain,
+                               const struct dns_answer *mx, bool *out)
+{
+    struct dns_answer beside;
+    *out = !slice_ieq_str(slice_str(mx->name), domain);
+    if (*out) {
+        return OK;
+    }
+    const char *name = arena_printf(dns->arena, WILDCARD_PROBE "%s", strchr(domain, '.'));
+    if (name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(zone_dns_lookup(dns, slice_str(name), DNS_MX, &beside));
+    *out = mx_names_us(r, &beside);
+    return OK;
+}
+
+/* A customer's wildcard or CNAME leads here for that customer, and so proves no subdomain for another one. */
+static enum err mx_look_up(struct verb *v, const struct proof_round *r, const struct zone_dns *dns,
+                           struct proof_verdict *io)
+{
+    struct dns_answer mx;
+    bool doubtful;
+    TRY(zone_dns_lookup(dns, slice_str(io->domain->name), DNS_MX, &mx));
+    if (!mx_names_us(r, &mx)) {
+        return OK;
+    }
+    TRY(is_below_other_customer(v, io->domain, &doubtful));
+    if (doubtful) {
+        TRY(mx_is_borrowed(r, dns, io->domain->name, &mx, &doubtful));
+    }
+    io->kind = doubtful ? VERDICT_WAITS : VERDICT_BY_MX;
+    return OK;
+}
+
 /* The owner's record goes before a claimant's. */
-static enum err verdict_find(const struct proof_round *r, const struct zone_dns *dns, struct proof_verdict *io)
+static enum err verdict_find(struct verb *v, const struct proof_round *r, const struct zone_dns *dns,
+                             struct proof_verdict *io)
 {
     const Pb__HostedDomain *d = io->domain;
     const struct claim_span claims = open_claims_of(&r->claims, d->name);
@@ -220,7 +275,7 @@ static enum err verdict_find(const struct proof_round *r, const struct zone_dns 
     if (found || is_contested(&r->claims, d)) {
         return OK;
     }
-    return mx_look_up(r, dns, io);
+    return mx_look_up(v, r, dns, io);
 }
 
 /* A domain whose name servers fail stays pending, and `domain dns --check` says why. */
@@ -228,7 +283,7 @@ static enum err verdict_step(struct verb *v, size_t i, void *round)
 {
     struct proof_round *r = round;
     const struct zone_dns dns = {.lookup = client_lookup, .user = r->given->dns, .arena = &v->arena};
-    enum err e = verdict_find(r, &dns, &r->due[i]);
+    enum err e = verdict_find(v, r, &dns, &r->due[i]);
     return e == ERR_SHUTDOWN ? e : OK;
 }
 
@@ -238,8 +293,12 @@ static enum err verdict_step(struct verb *v, size_t i, void *round)
 static enum err mx_proof_confirm(struct verb *v, struct proof_verdict *io)
 {
     SCOPED(open_claims_fini) struct open_claims now = {0};
-    TRY(open_claims_read(v, &now));
-    if (is_contested(&now, io->domain)) {
+    bool ordered;
+    TRY(verb_contest_exists(v, io->domain->name, &ordered));
+    if (!ordered) {
+        TRY(open_claims_read(v, &now));
+    }
+    if (ordered || is_contested(&now, io->domain)) {
         io->kind = VERDICT_WAITS;
     }
     return OK;

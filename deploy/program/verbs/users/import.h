@@ -60,7 +60,7 @@ struct verb_import_missing {
 };
 
 struct verb_import {
-    bool update, create_domains, disable_missing, dry_run;
+    bool update, create_domains, pending, disable_missing, dry_run;
     const char *source; /* NULL: none */
     bool digests;       /* the cluster keeps them */
     struct digest_key key;

@@ -16,7 +16,9 @@
 #include "frontend/auth/credentials_hash.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/domains/add.h"
+#include "deploy/program/verbs/domains/add_pending.h"
 #include "deploy/program/verbs/users/account.h"
 
 #define TARGETS_BYTES_MAX (64 * 1024)
@@ -67,6 +69,14 @@ static uint64_t given_or(struct import_number n, uint64_t otherwise)
 
 /* --- domains --- */
 
+static enum err pending_make(struct verb *v, struct verb_import *job, const char *name, const char **out_stored)
+{
+    TRY(verb_domain_add_pending(v, name, true));
+    TRY(verb_domain_find(v, name, &name));
+    *out_stored = arena_strdup(&job->set.arena, name);
+    return *out_stored == NULL ? ERR_NOMEM : OK;
+}
+
 static enum err domains_make(struct verb *v, struct verb_import *job)
 {
     for (size_t i = 0; i < job->set.n_domains; i++) {
@@ -76,7 +86,7 @@ static enum err domains_make(struct verb *v, struct verb_import *job)
         }
         arena_reset(&v->arena);
         job->domains[i].stored = name;
-        TRY(verb_domain_add(v, name, true));
+        TRY(job->pending ? pending_make(v, job, name, &job->domains[i].stored) : verb_domain_add(v, name, true));
         verb_progress_add(&job->progress, 1);
     }
     return OK;
