@@ -191,6 +191,42 @@ class Mail(Pending):
         second.delete("/domain-claims/claimed.test")
         self.await_state("claimed.test", "first")
 
+    def test_an_order_that_opens_no_claim_ends_the_proof_by_mx_too(self):
+        self.tenant("early"), self.tenant("at-limit"), self.tenant("by-apply")
+        many = self.tenant("many-claims")
+        self.provider.patch("/tenants/at-limit", {"limits": {"domains": 1}})
+        for n in range(20):
+            many.post("/domain-claims", {"domain": f"wish{n}.test"}, 201)
+        domains = [f"rival{n}.test" for n in range(5)]
+        first = [self.order(domain, "early") for domain in domains][0]
+        for domain, tenant in zip(domains, (None, "at-limit", "many-claims")):
+            self.order(domain, tenant, 409)
+        self.assertIn("somebody else", self.server.ctl("domain", "add", domains[3], "--pending", check=False).stderr)
+        billing = self.api.client(self.provider.post("/tokens", {"name": "applies", "role": "provider", "domain_moves": False})["token"])
+        billing.post("/apply", {"tenant": "by-apply", "domains": [{"domain": domains[4]}]}, 409)
+        self.dns.publish("\n".join(f"{domain} MX 10 {HOST}" for domain in domains))
+        self.await_rounds(domains[0])
+        self.assertEqual([self.state(d) for d in domains], [("early", True)] * 5)
+        self.assertIn(domains[0], self.server.ctl("claim", "list").stdout)
+
+        self.publish(first)
+        self.await_state(domains[0], "early")
+        self.provider.delete(f"/domains/{domains[1]}")
+        self.order(domains[1], "early")
+        self.await_state(domains[1], "early")
+
+    def test_another_customers_wildcard_or_cname_proves_no_subdomain(self):
+        self.tenant("wild"), self.tenant("plain"), self.tenant("below")
+        self.dns.publish(f"*.wild.test MX 10 {HOST}\nplain.test MX 10 {HOST}\nwww.plain.test CNAME plain.test\nown.plain.test MX 10 {HOST}")
+        borrowed = ("pay.wild.test", "deep.pay.wild.test", "www.plain.test")
+        for domain in (*borrowed, "own.plain.test"):
+            self.order(domain, "below")
+        self.order("mine.wild.test", "wild")
+        self.await_state("own.plain.test", "below")
+        self.await_state("mine.wild.test", "wild")
+        self.await_rounds(borrowed[0])
+        self.assertEqual([self.state(d) for d in borrowed], [("below", True)] * 3)
+
     def test_only_a_provider_declares_it_proven(self):
         t = self.tenant("stays")
         self.order("stays2.test", "stays")
@@ -250,6 +286,72 @@ class Mail(Pending):
         self.assertEqual((len(self.inbox(ann)), self.count(f"ann@{aside}")), (1, 2))
 
 
+class Authors(Pending):
+    """The tenant `holder` has ordered domains whose real owners publish p=reject. All recipients enforce DMARC."""
+    interval = "1 d"
+
+    def contest(self, name):
+        """Returns a user of the pending domain, one of a proven domain of the same tenant, and one of another tenant."""
+        self.dns.publish(f'_dmarc.{name}.test TXT "v=DMARC1; p=reject"')
+        for tenant in (f"{name}-holder", f"{name}-other"):
+            self.tenant(tenant).patch(f"/domains/{tenant}.test", {"dmarc": "reject"})
+        self.order(f"{name}.test", f"{name}-holder", dmarc="reject")
+        return self.user(f"ceo@{name}.test"), f"u@{name}-holder.test", f"u@{name}-other.test"
+
+    def submit(self, user, to, message):
+        with smtplib.SMTP("127.0.0.1", self.server.ports["submission"], local_hostname="client.example.test") as c:
+            c.login(user, PASSWORD)
+            return transact(c, user, to, message)
+
+    def script(self, user, text):
+        self.server.ctl("sieve", "put", user, "--activate", stdin=text)
+
+    def results(self, user, n):
+        eventually(lambda: self.count(user) == n, f"{n} messages of {user}")
+        return ["dmarc=fail" in m.get("Authentication-Results", "") for m in self.inbox(user)]
+
+    def test_the_login_proves_the_author_only_to_the_own_tenant(self):
+        ceo, colleague, other = self.contest("bank")
+        self.provider.put("/aliases/info@bank.test", {"targets": [colleague]})
+        self.provider.put("/aliases/away@bank.test", {"targets": [other]})
+        for user, to, author in ((ceo, other, ceo), (ceo, "away@bank.test", ceo), (colleague, other, "info@bank.test")):
+            self.assertRegex(self.submit(user, [to], make_message(author)), "^550 5.7.26 ")
+        for to in (ceo, colleague):
+            self.send(ceo, to)
+            self.assertEqual(self.results(to, 1), [False])
+        self.send(colleague, other)
+
+        self.provider.patch("/domains/bank-other.test", {"dmarc": "mark"})
+        eventually(lambda: self.submit(ceo, [other], make_message(ceo)).startswith("250 "), "the milder setting")
+        self.assertRegex(self.submit(ceo, [other, "elsewhere@outside.test"], b"Subject: we add From\r\n\r\nHello.\r\n"), "^250 ")
+        self.provider.patch("/domains/bank.test", {"pending": False})
+        self.send(ceo, other)
+        self.assertEqual(self.results(other, 4), [False, True, True, False])
+
+    def test_what_scripts_send_in_its_name_is_checked_for_other_customers(self):
+        ceo, colleague, other = self.contest("shop")
+        self.provider.patch("/domains/shop-other.test", {"dmarc": "mark"})
+        both = f'redirect "{other}"; redirect "{colleague}";'
+        self.script(self.user("passes@shop-holder.test"), both)
+        self.send(ceo, "passes@shop-holder.test")
+        self.script(self.user("writes@shop.test"), f'require "editheader"; deleteheader "From"; addheader "From" "writes@shop.test"; {both}')
+        self.send(colleague, "writes@shop.test")
+        self.script(ceo, f'require ["vacation", "enotify"]; vacation "Away."; notify "mailto:{other},{colleague}";')
+        self.deliver(ceo, make_message(other, f"To: {ceo}\r\n"), other)
+        self.assertEqual((self.results(other, 4), self.results(colleague, 3)), ([True] * 4, [False] * 3))
+
+    def test_scheduled_mail_is_still_checked_when_the_domain_is_gone(self):
+        ceo, colleague, other = self.contest("gone")
+        self.provider.put("/aliases/info@gone.test", {"targets": [colleague]})
+        self.provider.patch("/domains/gone-other.test", {"dmarc": "mark"})
+        self.script(colleague, f'redirect "{other}";')
+        self.server.ctl("queue", "stop")
+        self.send(colleague, colleague, "HOLDFOR=2", author="info@gone.test")
+        self.server.ctl("domain", "remove", "gone.test", "--recursive")
+        self.server.ctl("queue", "start")
+        self.assertEqual(self.results(other, 1), [True])
+
+
 class Renames(Pending):
     interval = "1 d"
 
@@ -276,10 +378,20 @@ class Renames(Pending):
         self.server.ctl("domain", "add", "old.test", "--pending", "--no-dkim")
         self.server.ctl("domain", "add", "new.test", "--pending", "--no-dkim")
         self.provider.put("/aliases/info@old.test", {"targets": [self.user("ann@old.test")]})
-        for words in (("user", "rename", "ann@old.test", "ann@new.test"), ("domain", "rename", "old.test", "new.test"),
-                      ("domain", "rename", "old.test", "newer.test")):
-            self.assertIn("--no-alias", self.server.ctl(*words, check=False).stderr)
+        for new in ("new.test", "newer.test"):
+            self.assertIn("--no-alias", self.server.ctl("domain", "rename", "old.test", new, check=False).stderr)
+        for options in ((), ("--no-alias",)):
+            self.assertIn("MX records", self.server.ctl("user", "rename", "ann@old.test", "ann@new.test", *options, check=False).stderr)
         self.provider.get("/domains/newer.test", 404)
+
+    def test_a_rename_and_an_import_can_add_their_domains_as_pending(self):
+        self.tenant("renames")
+        self.provider.post("/domains/renames.test/rename", {"to": "chosen.test", "pending": True})
+        self.assertEqual([self.state(d) for d in ("renames.test", "chosen.test")], [("renames", False), ("renames", True)])
+        table = "address,password_hash\n" + "".join(f'ann@{domain},"{HASH}"\n' for domain in ("imported.test", "bücher.test", "renames.test"))
+        self.server.ctl("account", "import", "-", "--create-domains", "--pending", stdin=table)
+        self.assertEqual([self.state(d)[1] for d in ("imported.test", "xn--bcher-kva.test", "renames.test")], [True, True, False])
+        self.assertEqual(self.count("ann@xn--bcher-kva.test"), 0)
 
     def test_mail_stays_here_while_a_domain_without_a_tenant_is_renamed(self):
         self.dns.publish("from.test MX 10 mx.real.test\nto.test MX 10 mx.real.test")
@@ -348,6 +460,39 @@ class Interrupted(Pending):
             aside = self.aside("former", domain)
             self.assertEqual((len(self.inbox(f"ann@{aside}")), self.provider.get(f"/aliases/@{aside}")["targets"]), (1, [f"ann@{aside}"]))
         eventually(lambda: not self.provider.items("/domain-claims"), "the end of the claims")
+
+
+class Restored(Pending):
+    interval = "1 d"
+
+    def test_orders_and_claims_go_on_in_a_restored_cluster(self):
+        self.tenant("holder"), self.tenant("rival")
+        domains = ("by-txt.test", "by-mx.test", "ordered.test", "yields.test")
+        backup, data = (os.path.join(self.server.folder, name) for name in ("backup", "restored"))
+        first = self.order(domains[0], "holder")
+        self.server.ctl("backup", backup)
+        for domain in domains[1:]:
+            self.order(domain, "holder")
+        self.deliver(self.user("ann@yields.test"), make_message())
+        self.order("ordered.test", None, 409)
+        claim = self.provider.post("/domain-claims", {"domain": "yields.test", "tenant": "rival"}, 201)
+        self.server.ctl("backup", backup, "--incremental")
+        subprocess.run([self.server.program, "ctl", "--data", data, "restore", "--from", backup], check=True, capture_output=True)
+
+        restored = pillarbox.Server({**self.dns.settings(), "data_dir": data, "hostname": HOST, "dns.proof_interval": "200 ms"}, split=False)
+        self.addCleanup(restored.abandon)
+        restored.start()
+
+        def states():
+            return [(d["tenant"], d["pending"]) for d in (json.loads(restored.ctl("domain", "show", name, "--json").stdout) for name in domains)]
+        self.assertEqual(states(), [("holder", True)] * 4)
+        self.dns.publish("\n".join(f"{domain} MX 10 {HOST}" for domain in domains[1:]))
+        self.await_rounds("ordered.test")
+        self.publish(first, claim)
+        eventually(lambda: states() == [("holder", False), ("holder", False), ("holder", True), ("rival", False)], "the proofs")
+        ann, = [u for u in restored.ctl("user", "list").stdout.split() if u.startswith("ann@yields.test.")]
+        self.assertEqual(json.loads(restored.ctl("user", "show", ann, "--json").stdout)["used_messages"], 1)
+        restored.stop()
 
 
 class Level9(api.ApiCase):
