@@ -215,6 +215,8 @@ class SingleSignOn(Roundcube):
 
 
 class InChromium(Roundcube):
+    """Run by hand, since it times out on a machine that is very busy."""
+
     packages = Roundcube.packages + ("chromium",)
     users = ("alice", "bob", "carol")
     # In the order of arrival: the sender's name, the subject, the day in the Date field, and the message that it answers.

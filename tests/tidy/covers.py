@@ -3,6 +3,7 @@
 The names stand below the script's description, in one or more lines `# Covers: frontend/relay frontend/relay/client`. A name means that
 folder alone, and `deploy/console/**` also means the folders below. `tests/run.sh --changed` chooses suites by these lines."""
 
+import ast
 import os
 import re
 from collections.abc import Iterable, Iterator
@@ -13,6 +14,8 @@ LINE = re.compile(r"^(?:#|//) Covers:(.*)$", re.M)
 BELOW = "/**"
 PRODUCT = ("proto/", "storage/", "replication/", "frontend/", "deploy/")
 SUITE = re.compile(r"tests/(?:e2e|console)/\w+_e2e\.py")
+E2E_LIST = "tests/e2e/CMakeLists.txt"
+E2E_ROW = re.compile(r"^pb_(e2e|hostile)\(\w+ (\w+)(.*)\)$", re.M)
 CLUSTER_LIST = "tests/cluster/CMakeLists.txt"  # the folder also has rigs, so only this list says which files are suites
 
 
@@ -51,4 +54,27 @@ def covered(tree: Tree) -> Iterator[str]:
             yield f"{folder}: no suite covers this folder; add '{folder}' to the line '# Covers:' of a suite in tests/e2e or tests/cluster that runs it"
 
 
-ALL = [covered]
+def unlisted_tests(script: str, named: set[str]) -> Iterator[str]:
+    """A class also counts as named if a named one inherits from it."""
+    classes = [node for node in ast.parse(script).body if isinstance(node, ast.ClassDef)]
+    for node in reversed(classes):
+        if node.name in named or (ast.get_docstring(node) or "").startswith("Run by hand"):
+            named = named | {base.id for base in node.bases if isinstance(base, ast.Name)}
+            continue
+        tests = (f"{node.name}.{f.name}" for f in node.body if isinstance(f, ast.FunctionDef) and f.name.startswith("test_"))
+        yield from (test for test in tests if test not in named)
+
+
+def listed(tree: Tree) -> Iterator[str]:
+    """A suite that ctest runs by its classes would never run a class that was forgotten."""
+    rows: dict[str, list[list[str]]] = {}
+    for kind, suite, rest in E2E_ROW.findall(tree.text(E2E_LIST) if E2E_LIST in tree.paths else ""):
+        words = rest.split() if kind == "hostile" else rest.partition("ARGS")[2].split()
+        rows.setdefault(f"tests/e2e/{'hostile_' * (kind == 'hostile')}{suite}_e2e.py", []).append(words)
+    for path, selections in rows.items():
+        if path in tree.paths and all(words and words[0][0].isupper() for words in selections):
+            for test in unlisted_tests(tree.text(path), {word for words in selections for word in words}):
+                yield f"{path}: nothing runs {test}; add its class to a row of {E2E_LIST}"
+
+
+ALL = [covered, listed]

@@ -313,6 +313,14 @@ class Covers(Case):
             self.put(covers.CLUSTER_LIST, row)
             self.fails(covers.covered, "tests/cluster/nodes_new.py", "", "names no folder")
 
+    def test_a_class_that_no_row_names_is_found(self):
+        script = "class Base:\n    def test_a(self): ...\nclass One(Base): ...\nclass Two:\n    def test_b(self): ...\n"
+        self.put(covers.E2E_LIST, "pb_e2e(new new ARGS One)\n")
+        self.fails(covers.listed, "tests/e2e/new_e2e.py", script, "nothing runs Two.test_b")
+        for more in ("pb_e2e(new_more new LONG ARGS Two)\n", "pb_e2e(new_all new LONG)\n"):
+            self.put(covers.E2E_LIST, "pb_e2e(new new ARGS One)\n" + more)
+            self.assertEqual(self.found(covers.listed), [])
+
 
 class Circles(Case):
     def setUp(self):
