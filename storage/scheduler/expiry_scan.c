@@ -101,7 +101,8 @@ static void grace_update(struct expiry_grace *g, struct scheduler_time now, bool
     }
 }
 
-/* Only the parcels that were overdue at its beginning can prolong a grace, so it ends. */
+/* Only the parcels that were overdue at its beginning can prolong a grace, each once by leaving the queue. So it ends.
+ */
 static void grace_after_scan(const struct scheduler *sched, struct expiry_scan *w)
 {
     if (w->seen.overdue < w->last.overdue) {
@@ -127,6 +128,7 @@ static enum err may_have_last_attempt(const struct store *s, const struct parcel
     return OK;
 }
 
+/* A parcel gets one grace at most. */
 static enum err grace_covers(const struct step *st, const struct parcel *p, bool *out)
 {
     struct expiry_grace *g = &st->expiry_scan->grace;
@@ -136,7 +138,7 @@ static enum err grace_covers(const struct step *st, const struct parcel *p, bool
         return OK;
     }
     const bool missed = expires_ms <= g->resumed_wall_ms || st->now.wall_ms - expires_ms >= MISSED_MS;
-    if (g->on || (missed && expires_ms > g->ended_wall_ms)) {
+    if ((g->on || missed) && expires_ms > g->ended_wall_ms) {
         TRY(may_have_last_attempt(st->store, p, out));
     }
     if (*out && !g->on) {
@@ -144,6 +146,18 @@ static enum err grace_covers(const struct step *st, const struct parcel *p, bool
     }
     st->expiry_scan->seen.overdue += *out && expires_ms <= g->began.wall_ms;
     return OK;
+}
+
+/* A lease is no progress, since the relay may give the parcel back untried. */
+static enum err grace_count_leased(const struct step *st, struct parcel_id id)
+{
+    struct parcel p;
+    bool covered;
+    if (!st->expiry_scan->grace.on) {
+        return OK;
+    }
+    TRY(parcel_get(st->store, id, &p));
+    return grace_covers(st, &p, &covered);
 }
 
 /* --- the scan --- */
@@ -154,8 +168,11 @@ static enum err add_if_aged(struct step *st, const struct queue_index_entry *e)
     struct parcel p;
     bool live;
     bool covered;
-    if (st->stopped || e->subqueue == SUBQUEUE_LEASED) {
+    if (st->stopped) {
         return OK;
+    }
+    if (e->subqueue == SUBQUEUE_LEASED) {
+        return grace_count_leased(st, e->id);
     }
     if (e->aged_ms <= st->now.wall_ms) {
         TRY(rows_account_live(st->store, e->id.account, &live));

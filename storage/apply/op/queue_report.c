@@ -10,6 +10,8 @@
 #include "storage/apply/source_turn.h"
 #include "storage/queue/hold.h"
 
+#define OVERDUE_RETRY_MS_MIN 5000 /* the expiry scan has to find the parcel between two leases */
+
 /* One result in work. Its functions give ERR_STALE when it comes too late. */
 struct result_step {
     struct queue_work *q;
@@ -152,12 +154,17 @@ static enum err catch_up(struct queue_parcel *p)
     return queue_parcel_close(p);
 }
 
-/* For a lease that has ended without an attempt. An expiry is left to the scheduler, which may grant a last one. */
-static enum err catch_up_untried(struct queue_parcel *p)
+/* For a lease that has ended without an attempt. An expiry is left to the scheduler, which may grant a last one after
+ * retry_ms. */
+static enum err catch_up_untried(struct queue_parcel *p, uint64_t retry_ms)
 {
     const struct queue_work *q = p->mail.q;
     if (q->ox->head.level < LEVEL_LAST_ATTEMPT || q->now_ms < p->row.expires_ms || parcel_is_source_mail(&p->row)) {
         return catch_up(p);
+    }
+    if (retry_ms != 0) { /* queue_schedule has cut it at the expiry */
+        p->row.state = PARCEL_WAITING;
+        p->row.due_ms = q->now_ms + retry_ms;
     }
     TRY(queue_parcel_obey(p));
     return queue_parcel_close(p);
@@ -223,9 +230,9 @@ static enum err result_release(const struct result_step *r)
     TRY(lease_end(r, &p));
     p.row.silent--;                           /* nothing was tried, so earlier silence still counts */
     if (p.row.passed > r->found.row.passed) { /* at most once between two attempts */
-        return catch_up_untried(&p);
+        return catch_up_untried(&p, 0);
     }
-    return catch_up(&p);
+    return catch_up_untried(&p, u32_max(r->result->retry_ms, OVERDUE_RETRY_MS_MIN));
 }
 
 static enum err result_aged(const struct result_step *r)
@@ -253,7 +260,7 @@ static enum err result_lapsed(const struct result_step *r)
     }
     p.content->in_doubt = parcel_is_source_mail(&p.row);
     if (p.row.silent == 1) {
-        return catch_up_untried(&p);
+        return catch_up_untried(&p, 0);
     }
     return catch_up(&p);
 }

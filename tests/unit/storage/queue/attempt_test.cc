@@ -206,6 +206,51 @@ TEST_F(Attempt, mail_gets_a_last_attempt_at_its_expiry)
     EXPECT_EQ("ready failed 4.4.7 a@x", queue());
 }
 
+TEST_F(Attempt, a_lease_without_an_attempt_expires_mail_only_below_its_level)
+{
+    const std::function<void()> untried[] = {
+        [&] {
+            report({lease(), {}, PB__QUEUE_RESULT__WHAT__RELEASE, 0});
+        },
+        [&] {
+            report({lease(), {}, PB__QUEUE_RESULT__WHAT__RELEASE, 0, 0, 4711});
+        },
+        [&] { lease(), lapse(parcel()); },
+    };
+    const std::pair<uint8_t, std::string> levels[] = {
+        {LEVEL_LAST_ATTEMPT - 1, "ready failed 4.4.7 a@x; ready failed 4.4.7 a@x; ready failed 4.4.7 a@x; "},
+        {LEVEL_LAST_ATTEMPT, "waiting a@x; ready a@x; ready a@x; "},
+    };
+    for (const auto &[level, expected] : levels) {
+        std::string left;
+        one.level = level;
+        for (const auto &end_lease : untried) {
+            post();
+            one.now_ms += 5 * kDayMs;
+            end_lease();
+            left += queue() + "; ";
+            drop_all();
+        }
+        EXPECT_EQ(expected, left);
+    }
+}
+
+TEST_F(Attempt, overdue_mail_that_was_released_waits_and_a_second_lapse_expires_it)
+{
+    one.level = LEVEL_LAST_ATTEMPT;
+    post();
+    one.now_ms += 5 * kDayMs;
+    report({lease(), {}, PB__QUEUE_RESULT__WHAT__RELEASE, 60000});
+    one.now_ms += 59999;
+    EXPECT_FALSE(begin(parcel().ref));
+    one.now_ms += 1;
+    for (const char *left : {"ready a@x", "ready failed 4.4.7 a@x"}) {
+        lease();
+        lapse(parcel());
+        EXPECT_EQ(left, queue());
+    }
+}
+
 TEST_F(Attempt, deliverby_warns_or_returns)
 {
     TestMail l = make_message();

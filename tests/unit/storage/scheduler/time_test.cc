@@ -159,6 +159,22 @@ TEST_F(ExpiryScan, mail_is_warned_of_and_expires_without_any_relay)
     EXPECT_EQ(0u, counted().totals.parcels[PARCEL_READY]);
 }
 
+TEST_F(ExpiryScan, overdue_mail_that_a_relay_keeps_giving_back_is_offered_again_until_the_grace_ends)
+{
+    const uint64_t kRound = kLease / 5;
+    one.level = LEVEL_LAST_ATTEMPT;
+    send();
+    now.wall_ms += 2 * kDay;
+    restart();
+    const uint64_t began_ms = now.mono_ms;
+    for (size_t round = 0; round < 20 && counted().totals.notices == 0; round++) {
+        ASSERT_EQ(round + 1, serve(kRound));
+        report(relay.work.back(), PB__QUEUE_RESULT__WHAT__RELEASE, 0);
+    }
+    EXPECT_GE(now.mono_ms - began_ms, 2 * kLease);
+    EXPECT_LT(now.mono_ms - began_ms, 3 * kLease);
+}
+
 TEST_F(ExpiryScan, notices_of_a_message_come_in_one_batch_with_one_body_even_for_a_held_account)
 {
     send({kAlice, "a", 20, kSite, 1});
