@@ -278,7 +278,7 @@ class Rotation(LabCase):
         self.wait_signed(client, new)
         self.assertEqual(keys_of(self.zone("turn.test")), old | new)
         keys = self.ask("dkim", "list", "turn.test")
-        self.assertEqual([(k["state"], k["publish_until"] - k["sign_until"]) for k in keys], [("retired", 5 * DAY_S)] * 2 + [("signing", 0)] * 2)
+        self.assertEqual([(k["state"], k["publish_until"] - k["sign_until"]) for k in keys], [("retired", (30 + 3 + 2) * DAY_S)] * 2 + [("signing", 0)] * 2)
         for key in keys:
             self.assertIn("--force", self.fails(1, "dkim", "remove", "turn.test", key["selector"]))
             self.server.ctl("dkim", "remove", "turn.test", key["selector"], "--force")

@@ -1,9 +1,11 @@
 #include "deploy/program/verbs/domains/dkim.h"
 #include "deploy/program/verbs/domains/zone.h"
 #include "deploy/program/verbs/verb.h"
+#include "frontend/smtp/smtp_options.h"
 #include "proto/base/scope.h"
 
-/* After our queue has let go of a message, it may wait in others before it is verified. */
+/* A message is signed when it is submitted, also if it is scheduled. After our queue has let go of it, it may wait in
+ * others for so long before it is verified. */
 #define TRANSIT_S (2 * 24 * 3600)
 
 static const struct verb_param params[] = {
@@ -71,7 +73,8 @@ static enum err dkim_activate_run(struct verb *v)
     TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
     TRY(verb_config(v, &config));
     struct activation a = {.selector = verb_text(v, "selector"),
-                           .overlap_s = (int64_t)(config.relay_lifetime_ms / 1000) + TRANSIT_S};
+                           .overlap_s =
+                               SMTP_RELEASE_DELAY_S_MAX + (int64_t)(config.relay_lifetime_ms / 1000) + TRANSIT_S};
     if (!verb_given(v, "force")) {
         TRY(verb_zone_dns_open(v, &config, &dns));
         a.dns = &dns;
