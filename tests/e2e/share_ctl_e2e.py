@@ -274,7 +274,8 @@ class DomainRename(Renaming):
         self.assertTrue(self.killed(3, "domain", "rename", "back.test", "forth.test"))
         self.ctl("user", "rename", info, "info@forth.test")  # as the next step would
         self.ctl("share", "add", "info@forth.test", "anyone", "Junk")
-        self.assertEqual(self.server.ctl("domain", "rename", "forth.test", "back.test", "--no-alias").stderr, "")
+        warning, = self.server.ctl("domain", "rename", "forth.test", "back.test", "--no-alias").stderr.splitlines()
+        self.assertIn("Sieve scripts and IMAP subscriptions that name forth.test", warning)
         self.assertEqual(self.shared_with(zoe), [f"{info}/Junk"])
 
     def test_a_merge_keeps_named_rights_and_opens_nothing_to_strangers(self):

@@ -641,6 +641,12 @@ static enum err domain_rename_run(struct verb *v)
     verb_say(v, "users moved: %" PRIu64 "\naliases moved: %" PRIu64, r.users, r.aliases);
     verb_say(v, "Users log in with their new addresses. %s %s.\nPublish what `pillarbox ctl domain dns %s` prints.",
              r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
+    if (!r.names.keep_old) {
+        verb_warn(v,
+                  "Sieve scripts and IMAP subscriptions that name %s are not changed, and no longer work; users must "
+                  "name %s there",
+                  r.old_domain, r.new_domain);
+    }
     return OK;
 }
 
