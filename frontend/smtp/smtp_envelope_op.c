@@ -65,6 +65,39 @@ static bool alias_forwards(const struct smtp_envelope *e, const struct smtp_targ
     return false;
 }
 
+/* A target of the same alias that has its row under an earlier RCPT, which has led to it too. NULL: there is none. */
+static const struct smtp_target *shared_member(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    for (const struct smtp_rcpt *r = e->rcpts + 1; r < e->rcpts + e->n_rcpts; r++) {
+        for (uint32_t i = 0; r->address == t->address && i < r->n; i++) {
+            if (e->targets[r->targets[i]].address != t->address) {
+                return &e->targets[r->targets[i]];
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Storage finds the members of an alias by their address, so it has to be told of one that has another. */
+static enum err fill_shared_member(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
+                                   Pb__Recipient *r)
+{
+    const struct smtp_target *shared = shared_member(e, t);
+    Pb__AliasMember member = PB__ALIAS_MEMBER__INIT;
+    if (shared == NULL) {
+        return OK;
+    }
+    member.account = shared->account.v;
+    member.shard = shared->shard.v;
+    Pb__AliasMember *kept = arena_dup(arena, &member, sizeof(member));
+    r->other_members = arena_dup(arena, &kept, sizeof(Pb__AliasMember *));
+    if (kept == NULL || r->other_members == NULL) {
+        return ERR_NOMEM;
+    }
+    r->n_other_members = 1;
+    return OK;
+}
+
 static enum err fill_target(const struct smtp_envelope *e, const struct smtp_target *t, struct arena *arena,
                             Pb__OpDeliver *op)
 {
@@ -74,6 +107,9 @@ static enum err fill_target(const struct smtp_envelope *e, const struct smtp_tar
     }
     r->member = t->may_wait && e->skips_removed;
     r->alias_served = r->member && alias_forwards(e, t);
+    if (r->member && e->commit_shards[t->commit_shard].queues) {
+        TRY(fill_shared_member(e, t, arena, r));
+    }
     if (t->sieve != NULL) {
         script_decision_fill(t->sieve, r);
         op->outcomes = true;

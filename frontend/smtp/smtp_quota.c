@@ -119,10 +119,11 @@ static bool delivery_answers_for_room(struct smtp_session *s, const struct smtp_
  * transaction, or for all accounts of an alias. An alias is refused when all of its mailboxes are full; while storage
  * cannot keep copies for full mailboxes (envelope.copies_wait), when one is. */
 enum err smtp_quota_check(struct smtp_session *s, const struct smtp_rcpt_options *options,
-                          const Pb__ReadResolveResult *r, struct arena *arena)
+                          const Pb__ReadResolveResult *r, enum resolve_mode mode, struct arena *arena)
 {
     size_t n = smtp_lookup_count_local(r);
     size_t full = 0;
+    size_t gone = 0;
     if (n < r->n_targets && s->envelope.relays) { /* somebody elsewhere gets it */
         return OK;
     }
@@ -136,11 +137,16 @@ enum err smtp_quota_check(struct smtp_session *s, const struct smtp_rcpt_options
         enum err err = check_account(s, r->targets[i], arena);
         if (err == ERR_QUOTA && s->envelope.copies_wait) {
             full++;
+        } else if (err == ERR_NOTFOUND && mode == RESOLVE_FRESH && s->envelope.skips_removed) {
+            gone++; /* a removal has left its name, and storage passes over it */
         } else if (err != OK) {
             return err;
         }
     }
-    if (full == n) {
+    if (gone > 0 && gone == n) {
+        return ERR_NOTFOUND;
+    }
+    if (full + gone == n) {
         return ERR_QUOTA;
     }
     return OK;

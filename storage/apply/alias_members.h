@@ -4,7 +4,11 @@
  * The frontend names the targets that were gone at RCPT. An account may also go later, while its copy waits in a
  * handoff. The recipients of one alias have the same address, and Recipient.alias_served tells each shard what the
  * shards before it know. A member without that mark fails as any recipient does, so one of them always answers for the
- * alias. */
+ * alias.
+ *
+ * An OpSend may be scheduled, so its first entry may store no copy at all. It then marks all members but one, and gives
+ * that one the list of the others. If that member is gone when its copy arrives, it is handed from shard to shard until
+ * one has an account of the list. It fails only if none has. */
 #ifndef STORAGE_APPLY_ALIAS_MEMBERS_H
 #define STORAGE_APPLY_ALIAS_MEMBERS_H
 
@@ -16,6 +20,8 @@ extern "C" {
 
 /* Marks the request's recipients. It is called when the copies are stored, and before the handoffs are made. */
 void alias_members_mark(const struct op_context *ox, const struct delivery *d);
+/* The same for an OpSend with mails. It may also send a removed member away. */
+MUST_CHECK enum err alias_members_mark_send(struct op_context *ox, struct delivery *d);
 /* Marks the removed members whose alias has a member that was not refused. errs: an `enum err` for each recipient. */
 void alias_members_mark_removed(const Pb__OpDeliver *req, const uint32_t *errs);
 /* Whether a recipient that was refused so is passed over. */

@@ -2,10 +2,12 @@
 """Mail that got a 250 and is given up: its proven sender hears of it, else the account that it was for, else it is held."""
 # Covers: frontend/relay storage/queue storage/apply/op
 
+import base64
 import email
 import email.policy
 import os
 import tempfile
+from unittest import mock
 
 import case
 import dkim_sign
@@ -232,6 +234,18 @@ class Leavers(Case):
         self.assertEqual(len(self.skipped(staff, 2)), 2)
         self.assertNotIn("handoff.refused", self.server.logs())
 
+    def test_an_interrupted_removal_keeps_no_other_member_from_the_mail(self):
+        going, stays = self.in_shard("going", 1), self.in_shard("staying", 2)
+        shift = self.alias("shift", going, stays)
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:2"):
+            self.assertNotEqual(self.server.ctl("user", "remove", going, check=False).returncode, 0)
+        self.assertRegex(transact(self.smtp(), STRANGER, [going], make_message()), "^451 ")
+        self.receive(STRANGER, shift)
+        self.deliver(shift, make_message())
+        self.submission(stays).sendmail(stays, [shift], make_message(stays))
+        self.stored(stays, 3)
+        self.assertEqual(len(self.skipped(shift, 3)), 3)
+
     def test_all_of_many_missing_members_are_traced_and_more_need_another_transaction(self):
         gone = [f"gone{n:03}@example.test" for n in range(99)]
         first, second = (self.alias(name, self.new_user(name + "-member"), *gone) for name in ("hundred", "further"))
@@ -240,6 +254,41 @@ class Leavers(Case):
         client = self.smtp()
         client.ehlo()
         self.assertEqual([client.mail(STRANGER)[0], client.rcpt(first)[0], client.rcpt(second)[0]], [250, 250, 452])
+
+
+class ScheduledLeavers(Case):
+    settings = {"storage.shards": "3"}
+    in_shard = Leavers.in_shard
+
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def test_scheduled_mail_comes_back_only_from_an_alias_that_has_nobody_left(self):
+        sender, stays = self.in_shard("sender", 1), self.in_shard("stays", 3)
+        near, far, moves = self.in_shard("near", 2), self.in_shard("far", 2), self.in_shard("moves", 1)
+        self.server.ctl("account", "move", near, "--to-shard", "1")  # shard 2 keeps a forwarding row
+        first, second = self.alias("first", near, stays), self.alias("second", self.alias("nested", far), stays)
+        empty = self.alias("empty", near, moves, far)
+        client, staged = self.submission(sender), base64.encodebytes(noise(200_000)).decode().replace("\n", "\r\n")
+        for recipients in [first], [second], [first, second], [empty]:
+            client.sendmail(sender, recipients, make_message(sender, body=staged), [f"HOLDFOR={DAY_S}"])
+        self.server.ctl("account", "move", moves, "--to-shard", "3")
+        for user in near, far, moves:
+            self.server.ctl("user", "remove", user)
+        self.server.kill9()
+        self.clock.move(DAY_S + 60)
+        self.server.restart()
+        self.stored(stays, 3)
+        for alias, expected in (first, (2, 0)), (second, (2, 0)), (empty, (2, 1)):
+            def ends():
+                events = [e["event"] for e in self.ask("trace", alias) if alias in e["to"]]
+                return events.count("skipped"), events.count("failed")
+            eventually(lambda: sum(ends()) >= sum(expected), "the trace")
+            self.assertEqual(ends(), expected, alias)
+        self.assertEqual(outcomes(wait_inbox(self.imap(sender))), [(empty, "failed", "5.1.1")])
 
 
 class Damaged(Case):

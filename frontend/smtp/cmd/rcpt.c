@@ -27,9 +27,9 @@ static enum err find_folders(struct smtp_session *s, const Pb__ReadResolveResult
 }
 
 static enum err check_targets(struct smtp_session *s, const struct smtp_rcpt_options *options,
-                              const Pb__ReadResolveResult *r, struct arena *arena)
+                              const Pb__ReadResolveResult *r, enum resolve_mode mode, struct arena *arena)
 {
-    TRY(smtp_quota_check(s, options, r, arena));
+    TRY(smtp_quota_check(s, options, r, mode, arena));
     return find_folders(s, r, arena);
 }
 
@@ -56,7 +56,7 @@ static struct smtp_status check_queue(struct smtp_session *s, const struct smtp_
 /* *out_gone: storage does not have one of the accounts. */
 static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_path *to,
                                       struct smtp_rcpt_options *options, const Pb__ReadResolveResult *r,
-                                      struct arena *arena, bool *out_gone)
+                                      enum resolve_mode mode, struct arena *arena, bool *out_gone)
 {
     if (r->no_domains) {
         return no_domains;
@@ -74,7 +74,7 @@ static struct smtp_status rcpt_accept(struct smtp_session *s, const struct smtp_
     if (st.code != 250) {
         return st;
     }
-    enum err err = check_targets(s, options, r, arena);
+    enum err err = check_targets(s, options, r, mode, arena);
     *out_gone = err == ERR_NOTFOUND;
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
@@ -138,7 +138,7 @@ static struct smtp_status rcpt_try(struct smtp_session *s, const struct smtp_pat
         smtp_metric_add(s->role, SMTP_METRIC_SENDERS_BLOCKED, 1);
     }
     if (st.code == 250) {
-        st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), &arena, &gone);
+        st = rcpt_accept(s, to, options, smtp_lookup_follow(s, r), mode, &arena, &gone);
     }
     if (st.code == 250) {
         s->envelope.rcpts[s->envelope.n_rcpts - 1].srs_sender = srs_sender;

@@ -89,7 +89,7 @@ static enum err log_recipients(const struct handoff_outcome *c, struct arena *ar
             log_info("handoff.queued", "mail is queued for a remote or held account", LOG_STR("id", op.id),
                      LOG_STR("recipient", op.recipients[i]->address), LOG_U64("account_id", op.recipients[i]->account),
                      LOG_STR("from", op.reverse_path));
-        } else if (!res->recipients[i]->waits) {
+        } else if (!res->recipients[i]->waits && !res->recipients[i]->skipped) {
             log_recipient(c, &op, op.recipients[i], err_from_wire(res->recipients[i]->err));
         }
     }

@@ -326,6 +326,34 @@ TEST_F(GivingUp, a_removed_member_of_scheduled_mail_is_passed_over_while_another
     EXPECT_EQ("", queue());
 }
 
+TEST_F(GivingUp, scheduled_mail_fails_once_and_only_if_no_shard_has_a_member)
+{
+    const std::pair<std::vector<Local>, const char *> cases[] = {
+        {{member(kNobody), member(kCarol, 2)}, ""},
+        {{member(kNobody), member(kNobody + 1, 2), member(kCarol, 2)}, ""},
+        {{member(kBob), member(kNobody, 2)}, ""},
+        {{member(kNobody), member(kNobody + 1), member(kNobody + 2, 2)}, "ready failed 5.1.1 all@here"},
+    };
+    one.level = two.level = LEVEL_REMOVED_TARGETS;
+    for (const auto &[members, expected] : cases) {
+        TestMail later{kAlice};
+        std::string told;
+        later.release_ms = one.now_ms + 1000;
+        at = &one;
+        EXPECT_EQ(OK, send({{later}, members}));
+        one.now_ms = two.now_ms = later.release_ms + 1000;
+        for (Shard *from : {&one, &one, &one, &one, &two}) {
+            at = from;
+            EXPECT_EQ(OK, store_optional(follow_handoff()));
+        }
+        for (Shard *each : {&one, &two}) {
+            at = each;
+            told += clear();
+        }
+        EXPECT_EQ(expected, told);
+    }
+}
+
 TEST_F(GivingUp, the_last_member_of_an_alias_fails_as_any_recipient)
 {
     one.level = two.level = LEVEL_REMOVED_TARGETS;
