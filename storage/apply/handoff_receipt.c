@@ -75,6 +75,11 @@ const Pb__HandoffAttempt *handoff_attempt_of(const struct entry_head *head, cons
     return NULL;
 }
 
+uint64_t handoff_taken_at(const struct op_context *ox, const ProtobufCMessage *req)
+{
+    return handoff_attempt_of(&ox->head, req) != NULL ? ox->pos.index : 0;
+}
+
 enum err handoff_receipt_find(const struct store *s, const Pb__HandoffAttempt *a, struct buf *answer, bool *out_found)
 {
     struct key k;

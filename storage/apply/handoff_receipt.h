@@ -32,6 +32,8 @@ MUST_CHECK enum err handoff_last_end_put(struct op_context *ox);
 
 /* What an OpDeliver or OpSend says of the handoff that it delivers. NULL: the request gets no receipt. */
 const Pb__HandoffAttempt *handoff_attempt_of(const struct entry_head *head, const ProtobufCMessage *req);
+/* For the answer's `taken_at`. 0: the request is no attempt. */
+uint64_t handoff_taken_at(const struct op_context *ox, const ProtobufCMessage *req);
 /* Appends the answer that the handoff has got. For an older handoff a dedupe record of any age counts too. */
 MUST_CHECK enum err handoff_receipt_find(const struct store *s, const Pb__HandoffAttempt *a, struct buf *answer,
                                          bool *out_found);

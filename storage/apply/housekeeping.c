@@ -119,11 +119,13 @@ enum err housekeeping_handoff_done(const struct handoff_due *due, enum err statu
     SCOPED_ARENA(arena, SIZE_MAX / 2);
     done.index = due->index;
     done.shard = due->slot;
+    TRY(pb_unpack(method_info(due->method)->reply, status == OK ? result : slice_str(""), &arena, &m));
     if (due->method == METHOD_SEND) { /* its target has made the notices */
+        done.taken_at = ((const Pb__OpSendResult *)m)->taken_at;
         return pb_pack(&done.base, out);
     }
-    TRY(pb_unpack(&pb__op_deliver_result__descriptor, status == OK ? result : slice_str(""), &arena, &m));
     const Pb__OpDeliverResult *answer = (const Pb__OpDeliverResult *)m;
+    done.taken_at = answer->taken_at;
     done.statuses = arena_calloc(&arena, due->recipients + 1, sizeof(*done.statuses));
     if (done.statuses == NULL) {
         return ERR_NOMEM;

@@ -28,7 +28,7 @@ struct search {
     const struct backup_entry *counted;   /* the directory's next file. The shards were counted before it */
     uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
-    struct buf unended;                   /* of those, by move: the deliveries of handoffs whose ends are in no log */
+    struct buf unended;                   /* of those, by move: the first attempts of handoffs whose ends are in no log */
     /* The shard that is read, and its last complete file so far. */
     uint32_t shard;
     const struct backup_entry *complete;
@@ -233,9 +233,29 @@ static enum err unseen_arrival_record(struct search *x, const struct step_seen *
     return effect_add(x, end->shard, end->index, (struct backup_cause){to, BACKUP_INDEX_UNKNOWN});
 }
 
+/* An attempt may arrive after its handoff has ended, so the end names the entry that took the mail. If an end of a
+ * lower level does not, any attempt may have been the one. arrival: the last that may be meant; NULL: none was read. */
+static enum err end_record(struct search *x, const struct step_seen *end, const struct step_seen *arrival)
+{
+    const struct backup_move_step *step = &end->step;
+    if (step->taken != 0) {
+        if (step->to > x->in->set->shards || step->taken > x->out->spans[step->to].most) {
+            return unseen_arrival_record(x, end);
+        }
+        return effect_add(x, end->shard, end->index, (struct backup_cause){step->to, step->taken});
+    }
+    if (step->refused) {
+        return OK; /* the destination has stored nothing */
+    }
+    if (arrival == NULL) {
+        return unseen_arrival_record(x, end);
+    }
+    return effect_add(x, end->shard, end->index, (struct backup_cause){arrival->shard, arrival->index});
+}
+
 /* steps: all of one move or handoff. If the logs lack its arrival, that may lie in a gap. If they lack its end, that
- * may lie in a base. An account arrives with the first try, but a handoff is tried until it is taken. A handoff that
- * was made to pass another one on must not arrive without the entry that took that one, or it would come twice. */
+ * may lie in a base. An account arrives with the first try, but a handoff is tried until it is taken. No attempt of a
+ * handoff that passes another one on may arrive without the entry that took that one, or it would come twice. */
 static enum err move_record(struct search *x, const struct step_seen *steps, size_t n)
 {
     const struct step_seen *end = steps;
@@ -243,20 +263,19 @@ static enum err move_record(struct search *x, const struct step_seen *steps, siz
         end++;
     }
     if (end == steps) {
-        return unseen_arrival_record(x, end);
+        return end_record(x, end, NULL);
     }
     const struct step_seen *arrival = steps->step.account != 0 ? steps : end - 1;
-    const struct backup_cause cause = {arrival->shard, arrival->index};
     if (end < steps + n) {
-        TRY(effect_add(x, arrival->shard, arrival->index, (struct backup_cause){end->shard, end->step.made}));
-        return effect_add(x, end->shard, end->index, cause);
+        TRY(effect_add(x, steps->shard, steps->index, (struct backup_cause){end->shard, end->step.made}));
+        return end_record(x, end, arrival);
     }
     if (arrival->step.account == 0) {
-        TRY(buf_append(&x->unended, arrival, sizeof(*arrival)));
-        x->out->spans[arrival->shard].has_unended = true;
+        TRY(buf_append(&x->unended, steps, sizeof(*steps)));
+        x->out->spans[steps->shard].has_unended = true;
     }
     if (arrival->before_base) {
-        return base_effect_add(x, cause);
+        return base_effect_add(x, (struct backup_cause){arrival->shard, arrival->index});
     }
     return OK;
 }

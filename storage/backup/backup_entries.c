@@ -47,9 +47,16 @@ uint64_t backup_handoff_move(struct shard_id from, uint64_t index, uint32_t slot
 
 static struct backup_move_step handoff_end(struct shard_id from, const Pb__OpHandoffDone *done)
 {
-    const uint64_t move = backup_handoff_move(from, done->index, done->shard);
-    return (struct backup_move_step){
-        .kind = BACKUP_MOVE_LEAVES, .to = done->shard & HANDOFF_SHARD_MAX, .made = done->index, .move = move};
+    bool refused = done->n_statuses > 0;
+    for (size_t i = 0; i < done->n_statuses; i++) {
+        refused = refused && done->statuses[i] != OK;
+    }
+    return (struct backup_move_step){.kind = BACKUP_MOVE_LEAVES,
+                                     .to = done->shard & HANDOFF_SHARD_MAX,
+                                     .made = done->index,
+                                     .taken = done->taken_at,
+                                     .refused = refused,
+                                     .move = backup_handoff_move(from, done->index, done->shard)};
 }
 
 static struct backup_move_step step_of(const struct entry_head *head, const void *op)

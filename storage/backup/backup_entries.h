@@ -26,6 +26,8 @@ struct backup_move_step {
     } kind;
     uint32_t to;      /* of a handoff's end: the destination */
     uint64_t made;    /* and the index of the entry that made the handoff */
+    uint64_t taken;   /* and of the destination's entry that took it. 0: the end does not say */
+    bool refused;     /* and whether it gives all recipients up */
     uint64_t account; /* 0: it is a handoff */
     uint64_t move;    /* half of the move's id, or of the handoff's request id */
     uint64_t entry_ms;

@@ -96,6 +96,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
     answer.recipients = d->statuses;
     answer.n_recipients = req->n_recipients;
     answer.handed_off = d->any_away || d->activated > 0;
+    answer.taken_at = handoff_taken_at(ox, &req->base);
     if (!ox->changed) {
         enum err refusal = common_refusal(&answer);
         ox->unrecorded =

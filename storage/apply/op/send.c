@@ -10,6 +10,7 @@
 #include "proto/rpc/frame.h"
 #include "proto/base/plant.h"
 #include "storage/apply/alias_members.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/apply/sending.h"
 #include "storage/mailbox/dup_records.h"
@@ -295,6 +296,7 @@ static enum err send_now(struct op_context *ox, struct sending *s, struct buf *r
     TRY(delivery_end(ox, &s->delivery));
     s->answer.recipients = s->delivery.statuses;
     s->answer.n_recipients = req->n_recipients;
+    s->answer.taken_at = handoff_taken_at(ox, &req->base);
     return pb_pack(&s->answer.base, result);
 }
 

@@ -223,22 +223,22 @@ Answer Post::ask_directory(enum method m, const ProtobufCMessage *op)
     return c->answer;
 }
 
-void Post::name_accounts(const std::function<Answer(enum method, const ProtobufCMessage *)> &ask)
+void Post::name_accounts()
 {
     Pb__OpClusterSet cluster = PB__OP_CLUSTER_SET__INIT;
     Pb__OpDomainSet domain = PB__OP_DOMAIN_SET__INIT;
     char name[] = "sim.test";
     cluster.level = LEVEL_NOW;
-    ASSERT_EQ(ask(METHOD_CLUSTER_SET, &cluster.base).status, OK);
+    ASSERT_EQ(ask_directory(METHOD_CLUSTER_SET, &cluster.base).status, OK);
     domain.name = name;
-    ASSERT_EQ(ask(METHOD_DOMAIN_SET, &domain.base).status, OK);
+    ASSERT_EQ(ask_directory(METHOD_DOMAIN_SET, &domain.base).status, OK);
     for (const auto &[id, a] : accounts_) {
         Pb__OpDirAccountAdd add = PB__OP_DIR_ACCOUNT_ADD__INIT;
         const std::string address = "u" + std::to_string(id) + "@sim.test";
         add.name = mail::text(address);
         add.shard = a->shard;
         add.shards = options.shards - 1 - post.empty_shards;
-        const Answer added = ask(METHOD_DIR_ACCOUNT_ADD, &add.base);
+        const Answer added = ask_directory(METHOD_DIR_ACCOUNT_ADD, &add.base);
         ASSERT_EQ(mail::unpack<Pb__OpDirAccountAddResult>(added.meta)->account, id);
     }
 }
@@ -290,7 +290,7 @@ void Post::prepare()
         ASSERT_EQ(a->boxes.size(), 6u);
     }
     if (post.named) {
-        name_accounts([this](enum method m, const ProtobufCMessage *op) { return ask_directory(m, op); });
+        name_accounts();
     }
     if (post.grow_per_min > 0) {
         list_nodes();

@@ -203,7 +203,7 @@ class Post : public cluster::World
     }
     void housekeep();
     Answer ask_directory(enum method m, const ProtobufCMessage *op);
-    void name_accounts(const std::function<Answer(enum method, const ProtobufCMessage *)> &ask);
+    void name_accounts();
     void read_everything(Account *a);
     void later(uint64_t ms, std::function<void()> what);
     uint64_t stamp()

@@ -267,7 +267,7 @@ post::PostOptions source_options(uint64_t seed)
     o.dead_ms = 1000;
     o.election_ms = 600;
     o.delay_ms = o.commit_ms = o.call_delay_ms = 2;
-    o.handoffs = true;
+    o.handoffs = o.named = true;
     o.backup_per_min = o.move_per_min = o.jump_per_min = o.table_per_min = o.change_per_min = 0;
     o.partition_per_min = o.stall_per_min = o.blackout_per_min = o.call_partition_per_min = o.call_loss_percent = 0;
     o.packed_from_ms = 0;

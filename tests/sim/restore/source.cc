@@ -31,7 +31,6 @@ std::string address_of(uint64_t account)
 void Source::prepare()
 {
     Post::prepare();
-    name_accounts([this](enum method m, const ProtobufCMessage *op) { return ask(0, m, op); });
     partners_make();
 }
 

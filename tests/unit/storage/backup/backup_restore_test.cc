@@ -588,6 +588,77 @@ TEST_F(Handoffs, ATimeBetweenTheClocksOfBothShardsLosesNone)
     EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
 }
 
+TEST_F(Handoffs, AnAttemptThatComesAfterTheEndCutsNothingOff)
+{
+    const uint32_t mail = accept(1, 2);
+    take(false);
+    tick(10000);
+    handoff(1);
+    const uint32_t later = append(1);
+    const uint64_t until_ms = at(1).now_ms;
+    tick(5000);
+    ASSERT_EQ(OK, attempt_again().status);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}, {later, 1}}), restored(until_ms));
+}
+
+TEST_F(Handoffs, AnAttemptThatComesAfterARefusalCutsNothingOff)
+{
+    accept(1, 2);
+    Pb__OpAccountRemove remove = PB__OP_ACCOUNT_REMOVE__INIT;
+    remove.account = 2;
+    ASSERT_EQ(OK, send(2, METHOD_ACCOUNT_REMOVE, 2, packed(&remove.base)).status);
+    take(false);
+    tick(10000);
+    handoff(1);
+    const uint64_t until_ms = at(1).now_ms;
+    tick(5000);
+    ASSERT_EQ(ERR_NOTFOUND, attempt_again().status);
+    take(true);
+    RestoredCluster r(dir, until_ms);
+    ASSERT_EQ(OK, r.status) << r.why.text();
+    EXPECT_FALSE(r.handoff_step(1)) << "shard 1 ends before the handoff does";
+}
+
+TEST_F(Handoffs, ATimeBetweenARefusedAttemptAndTheOneThatIsTakenLosesNone)
+{
+    const uint32_t mail = accept(1, 2);
+    take(false);
+    tick(10000);
+    move_until(2, 3, MOVE_FENCED);
+    handoff_step(1);
+    ASSERT_EQ(0u, handoff_ends.count(1));
+    while (move_step(2, 2)) {
+    }
+    at(2).now_ms += 5000;
+    handoff(1);
+    const uint64_t until_ms = at(1).now_ms;
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms));
+}
+
+/* The clock of shard 3 is behind, so the time lies after the first attempt there, and before the handoff was made. */
+TEST_F(Handoffs, OneThatIsPassedOnAndTriedTwiceIsNotDoubled)
+{
+    const uint32_t mail = accept(1, 2);
+    move_until(2, 3, MOVE_OVER);
+    take(false);
+    tick(10000);
+    at(1).now_ms += 5000;
+    at(2).now_ms += 5000;
+    handoff(1);
+    handoff_step(2);
+    const uint64_t until_ms = at(3).now_ms;
+    ASSERT_EQ(OK, attempt_again().status);
+    tick(20000);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms)) << "without its end";
+    handoff_step(2);
+    take(true);
+    EXPECT_EQ(Owners({{mail, 2}}), restored(until_ms)) << "with its end";
+}
+
 /* Account 1 has a message, which moves. */
 class MovedMail : public Shards
 {

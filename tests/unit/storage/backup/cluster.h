@@ -148,7 +148,10 @@ class Cluster
             return false;
         }
         const struct u128 id = housekeeping_handoff_id({shard}, due.index, due.slot);
-        const Result got = send(due.to.v, METHOD_DELIVER, 0, op.str(), body.str(), &id);
+        attempt_again = [this, due, id, request = op.str(), mail = body.str()] {
+            return send(due.to.v, METHOD_DELIVER, 0, request, mail, &id);
+        };
+        const Result got = attempt_again();
         if (got.status != ERR_UNAVAILABLE) {
             packed_mail::Buffer done;
             EXPECT_EQ(OK, housekeeping_handoff_done(&due, got.status, slice_of(got.bytes), &done.b));
@@ -175,6 +178,7 @@ class Cluster
 
     std::vector<shard_test::Shard *> shards;
     std::map<uint32_t, std::string> handoff_ends; /* by shard: the OpHandoffDone that it sends next */
+    std::function<Result()> attempt_again;        /* the latest attempt of a handoff arrives once more */
 
   private:
     struct Driver {
