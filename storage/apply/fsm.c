@@ -112,6 +112,7 @@ static enum err fsm_answer_keep(struct storage_fsm *f, struct op_context *ox, co
     const Pb__HandoffAttempt *attempt = handoff_attempt_of(&ox->head, req);
     if (attempt != NULL) {
         TRY(handoff_receipt_put(&ox->store, attempt, buf_slice(&f->value)));
+        TRY(handoff_last_passed_on_put(ox));
     }
     if (attempt != NULL && !attempt->older) {
         return OK;

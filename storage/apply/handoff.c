@@ -123,6 +123,7 @@ enum err handoff_put(struct op_context *ox, const Pb__OpDeliver *req, const Pb__
 {
     struct key k;
     handoff_key(&k, &ox->store, ox->pos.index, h->shard);
+    ox->handed_off = ox->handed_off || h->shard != ox->head.shard.v;
     return handoff_put_at(ox, &k, req, h, mail);
 }
 
@@ -155,5 +156,6 @@ enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struct shard_id 
     }
     struct key k;
     handoff_key(&k, &ox->store, ox->pos.index, to.v);
+    ox->handed_off = ox->handed_off || to.v != ox->head.shard.v;
     return handoff_store(ox, &k, head, &op.base, &mail->body);
 }

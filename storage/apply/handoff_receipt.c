@@ -9,6 +9,7 @@
 #include "storage/apply/housekeeping.h"
 
 #define FENCE_REST_BYTES 4
+#define PASSED_ON_SOURCE 0 /* the directory makes no handoffs, so the key of its fence is free */
 #define RECEIPT_REST_BYTES (FENCE_REST_BYTES + HANDOFF_NAME_BYTES + 2)
 
 static void fence_key(struct key *k, const struct store *s, uint32_t from)
@@ -128,6 +129,23 @@ enum err handoff_receipts_release(const struct store *s, struct shard_id from, s
     TRY(index_get(s, &k, &fence));
     fence = u64_max(fence, last_end);
     return store_put_row(s, &k, &fence, sizeof(fence));
+}
+
+enum err handoff_last_passed_on_get(const struct store *s, uint64_t *out)
+{
+    struct key k;
+    fence_key(&k, s, PASSED_ON_SOURCE);
+    return index_get(s, &k, out);
+}
+
+enum err handoff_last_passed_on_put(struct op_context *ox)
+{
+    struct key k;
+    if (!ox->handed_off) {
+        return OK;
+    }
+    fence_key(&k, &ox->store, PASSED_ON_SOURCE);
+    return store_put_row(&ox->store, &k, &ox->pos.index, sizeof(ox->pos.index));
 }
 
 /* The first source with rows, from this one on. ERR_NOTFOUND. */

@@ -3,7 +3,8 @@
  *
  *   (nothing)                           le64 this shard's last end: the latest entry that deleted a handoff
  *   source(4)                           le64 the fence: the source's last end at the latest release
- *   source(4) index(8) slot(4), long    a receipt: status and result, as in a dedupe record */
+ *   source(4) index(8) slot(4), long    a receipt: status and result, as in a dedupe record
+ *   0(4)                                le64 the latest entry that took a handoff and made one for another shard */
 #ifndef STORAGE_APPLY_HANDOFF_RECEIPT_H
 #define STORAGE_APPLY_HANDOFF_RECEIPT_H
 
@@ -44,6 +45,10 @@ MUST_CHECK enum err handoff_receipt_put(const struct store *s, const Pb__Handoff
 /* Deletes the receipts of these names, and raises the source's fence. */
 MUST_CHECK enum err handoff_receipts_release(const struct store *s, struct shard_id from, struct slice names,
                                              uint64_t last_end);
+/* For backups: the latest entry that has passed a handoff on. 0: none has since the cluster has receipts. */
+MUST_CHECK enum err handoff_last_passed_on_get(const struct store *s, uint64_t *out);
+/* After the commit of an attempt. */
+MUST_CHECK enum err handoff_last_passed_on_put(struct op_context *ox);
 /* For a restore: a source may be back before its fence, and no attempt of the saved cluster can arrive. */
 MUST_CHECK enum err handoff_fences_drop(const struct store *s);
 

@@ -28,7 +28,7 @@ struct search {
     const struct backup_entry *counted;   /* the directory's next file. The shards were counted before it */
     uint32_t gap_shard;                   /* one whose span ends in a gap; 0: none does */
     struct buf steps;                     /* struct step_seen */
-    struct buf unended;                   /* of those, by move: the first attempts of handoffs whose ends are in no log */
+    struct buf unended; /* of those, by move: the first attempts of handoffs whose ends are in no log */
     /* The shard that is read, and its last complete file so far. */
     uint32_t shard;
     const struct backup_entry *complete;

@@ -210,6 +210,17 @@ bool backup_handoffs_is_due(struct backup_handoffs *h, struct shard_id shard)
     return due;
 }
 
+bool backup_handoffs_may_have_passed_on(const struct backup_handoffs *h, struct shard_id shard)
+{
+    return h->shards[shard.v].has_gap && h->shards[shard.v].passes_on;
+}
+
+void backup_handoffs_last_passed_on(struct backup_handoffs *h, struct shard_id shard, uint64_t index)
+{
+    struct shard_state *s = &h->shards[shard.v];
+    s->passes_on = s->passes_on && index > s->first_index;
+}
+
 /* A handoff that is passed on within a gap leaves no trace of its origin. One that a file still has is known as
  * delivered only while its target has the dedupe record. */
 const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id shard, uint64_t latest_ms)
@@ -222,7 +233,7 @@ const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id sha
     if (backup_handoffs_is_due(h, shard)) {
         return "handoffs end as fast as the shards are saved";
     }
-    if (s->has_gap && s->passes_on) {
+    if (backup_handoffs_may_have_passed_on(h, shard)) {
         return "it passes mail on to accounts that have moved";
     }
     if (s->has_gap && (s->has_handoffs || tip->kind == BACKUP_LOG) &&

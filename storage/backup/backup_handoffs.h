@@ -13,7 +13,7 @@
 struct backup_base_handoffs {
     struct backup_numbers written; /* handoffs for other shards */
     struct backup_numbers deleted; /* those that ended during the copy */
-    bool passes_on;                /* it sends the mail of a moved account to another shard */
+    bool passes_on;                /* it has the forwarding row of a moved account */
 };
 
 void backup_base_handoffs_fini(struct backup_base_handoffs *b);
@@ -41,6 +41,10 @@ void backup_handoffs_gap(struct backup_handoffs *h, struct shard_id shard);
 
 /* Whether the shard has to be saved up to the present. */
 bool backup_handoffs_is_due(struct backup_handoffs *h, struct shard_id shard);
+/* At the run's end: whether the shard may have passed a handoff on in a gap. */
+bool backup_handoffs_may_have_passed_on(const struct backup_handoffs *h, struct shard_id shard);
+/* The shard says that it has passed none on after this entry. */
+void backup_handoffs_last_passed_on(struct backup_handoffs *h, struct shard_id shard, uint64_t index);
 /* At the run's end: why a restore may lose or double a handoff of this shard. NULL: it cannot. latest_ms: the time of
  * the latest file. */
 const char *backup_handoffs_doubt(struct backup_handoffs *h, struct shard_id shard, uint64_t latest_ms);

@@ -4,6 +4,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "proto/schema/handoff_receipt.pb-c.h"
 #include "storage/backup/backup_pull.h"
 
 #define ROUNDS_MAX 20
@@ -180,6 +182,21 @@ static enum err step_causes(const struct backup_link *l, struct shard_id shard, 
     t->run.causes[shard.v] = 0;
     pthread_mutex_unlock(&t->run.lock);
     return base_after_gap(&p, backup_pull_until(&p, index));
+}
+
+/* Forwarding rows stay for good, and few are ever used. Without an answer the doubt remains. */
+static enum err step_passed_on(const struct backup_link *l, struct shard_id shard, void *user, struct buf *why)
+{
+    struct taking *t = user;
+    const Pb__ReadHandoffsEnded question = PB__READ_HANDOFFS_ENDED__INIT;
+    ProtobufCMessage *reply = NULL;
+    (void)why;
+    if (t->run.cfg->level >= LEVEL_HANDOFF_RECEIPTS && backup_handoffs_may_have_passed_on(t->run.unlogged, shard) &&
+        l->call(l, shard, METHOD_HANDOFFS_ENDED, &question.base, &reply, NULL) == OK) {
+        const Pb__ReadHandoffsEndedResult *answer = (const Pb__ReadHandoffsEndedResult *)(const void *)reply;
+        backup_handoffs_last_passed_on(t->run.unlogged, shard, answer->last_passed_on);
+    }
+    return OK;
 }
 
 /* --- rounds --- */
@@ -401,6 +418,7 @@ static enum err run_take(const struct backup_link *l, const struct backup_take_c
     TRY(rounds_close(&t));
     if (has_directory(&t)) {
         TRY(shards_catch_up(&t));
+        TRY(backup_each_in_order(l, 1, cfg->set->shards, step_passed_on, &t, why));
         doubts_tell(&t, out_again);
     }
     *io = t.run.taken;

@@ -17,6 +17,7 @@ struct backup_take_config {
     bool incremental;
     bool logs_held;   /* the nodes keep their logs meanwhile, so a gap is unlikely to come twice */
     uint64_t wall_ms; /* now */
+    uint32_t level;   /* the cluster's, when the run begins */
     void *ctx;
     /* NULL: all shards are. Others are added to where the backup would not be whole without that. Any thread. */
     bool (*wanted)(void *ctx, struct shard_id shard);

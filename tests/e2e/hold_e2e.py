@@ -13,21 +13,21 @@ import ports
 import rpc_proxy
 import rpc_wire
 
-BACKUP_LOG, BACKUP_HOLD = 201, 202  # proto/rpc/method.h
+HANDOFFS_ENDED, BACKUP_LOG, BACKUP_HOLD = 172, 201, 202  # proto/rpc/method.h
 UNSURE = "a restore of its last run may lack or double mail that was on its way between shards"
 
 
 class Busy(rpc_proxy.Proxy):
-    """Calls `meanwhile` when a run first asks for a log."""
+    """Calls `meanwhile` when a run first asks for a log, and does not know some methods."""
 
-    def __init__(self, port: int, meanwhile, older: bool) -> None:
-        self.meanwhile, self.older = [meanwhile], older
+    def __init__(self, port: int, meanwhile, unknown: list[int]) -> None:
+        self.meanwhile, self.unknown = [meanwhile], unknown
         super().__init__(port)
 
     def fault_for(self, frame: bytes) -> str | None:
         if rpc_wire.method_of(frame) == BACKUP_LOG and self.meanwhile:
             self.meanwhile.pop()()
-        return rpc_proxy.UNKNOWN if self.older and rpc_wire.method_of(frame) == BACKUP_HOLD else None
+        return rpc_proxy.UNKNOWN if rpc_wire.method_of(frame) in self.unknown else None
 
 
 class Hold(case.ServerCase):
@@ -57,7 +57,7 @@ class Hold(case.ServerCase):
         return r.stdout, r.stderr.decode()
 
     def backup(self, *words: str, older: bool) -> tuple[bytes, str]:
-        proxy = Busy(self.rpc, self.mail_comes, older)
+        proxy = Busy(self.rpc, self.mail_comes, [BACKUP_HOLD, HANDOFFS_ENDED] if older else [])
         self.addCleanup(proxy.stop)
         return self.ctl("--node", f"tcp://127.0.0.1:{proxy.port}", "backup", *words, status=int(older))
 
@@ -68,6 +68,12 @@ class Hold(case.ServerCase):
         self.assertRegex(self.backup(self.dir, older=False)[0], rb"^3 bases")
         self.assertRegex(self.backup("-", older=False)[1], r"^3 bases")
         self.assertNotIn("node.hold", os.listdir(self.server.data))
+
+    def test_a_forwarding_row_that_is_not_used_makes_no_run_unsure(self) -> None:
+        proxy = Busy(self.rpc, self.mail_comes, [BACKUP_HOLD])
+        self.addCleanup(proxy.stop)
+        self.ctl("--node", f"tcp://127.0.0.1:{proxy.port}", "backup", self.dir)
+        self.assertNotIn(UNSURE, self.restore())
 
     def test_an_unsure_run_fails_and_its_restore_warns_until_an_increment_succeeds(self) -> None:
         _, said = self.backup(self.dir, older=True)

@@ -131,6 +131,7 @@ static enum err files_take(struct ctl_backup *b, const Pb__ReadMapResult *map, s
                                            .incremental = b->incremental,
                                            .logs_held = ctl_hold_is_known(hold),
                                            .wall_ms = clock_wall_ms(clock_system()),
+                                           .level = map->cluster != NULL ? map->cluster->level : 0,
                                            .ctx = &choice,
                                            .wanted = shard_is_wanted,
                                            .renews = shard_renews,

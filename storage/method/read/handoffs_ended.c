@@ -1,5 +1,5 @@
 /* ReadHandoffsEnded: which of some handoffs of this shard have ended, so that their target can release the receipts.
- * ERR_INVAL. */
+ * A backup asks without names, for `last_passed_on`. ERR_INVAL. */
 #include "proto/base/scope.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "storage/apply/handoff.h"
@@ -36,6 +36,7 @@ static enum err handoffs_ended_run(struct read_context *rc, const ProtobufCMessa
         return ERR_INVAL;
     }
     TRY(handoff_last_end_get(&s, &answer.last_end));
+    TRY(handoff_last_passed_on_get(&s, &answer.last_passed_on));
     for (size_t at = 0; at < names.n; at += HANDOFF_NAME_BYTES) {
         TRY(ended_add(&s, names.p + at, answer.last_end, &ended));
     }

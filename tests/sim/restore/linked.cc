@@ -48,16 +48,6 @@ bool is_temporary(enum err e)
            e == ERR_FULL || e == ERR_OVERLOAD || e == ERR_IO || e == ERR_EXPIRED;
 }
 
-const ProtobufCMessageDescriptor *result_of(enum method m)
-{
-    const std::map<enum method, const ProtobufCMessageDescriptor *> all = {
-        {METHOD_RESTORE, &pb__op_restore_result__descriptor},
-        {METHOD_SHARD, &pb__read_shard_result__descriptor},
-        {METHOD_BACKUP_ROWS, &pb__read_backup_rows_result__descriptor},
-        {METHOD_BACKUP_LOG, &pb__read_backup_log_result__descriptor}};
-    return all.at(m);
-}
-
 } // namespace
 
 Linked::Ctl::Ctl(Linked *w, uint64_t calls) : link(), world(w), calls_left(calls)
@@ -113,6 +103,9 @@ void Linked::serve_ctl(cluster::Node *n, const post::CallRef &c, const Reply &re
 {
     if (c->method == METHOD_SHARD) {
         return reply(group_of(n, c->shard));
+    }
+    if (c->method == METHOD_HANDOFFS_ENDED) {
+        return serve(n, c, reply);
     }
     if (c->method == METHOD_BACKUP_LOG) {
         return serve(n, c, [n, reply](post::Answer a) { /* the simulated node has no facts */
@@ -173,12 +166,14 @@ struct backup_taken Linked::back_up(Saved *saved, bool incremental, uint64_t ctl
     cfg.incremental = incremental;
     cfg.wall_ms = ctl_ms;
     cfg.logs_held = true;
-    cfg.unsure = [](void *, struct shard_id shard, const char *reason) {
-        ADD_FAILURE() << "the run is unsure of shard " << shard.v << ": " << reason;
+    cfg.level = level();
+    cfg.ctx = this;
+    cfg.unsure = [](void *ctx, struct shard_id shard, const char *reason) {
+        Linked *me = static_cast<Linked *>(ctx);
+        /* With long time nobody holds the logs, and they end by their age. The caller looks at the set. */
+        EXPECT_TRUE(me->has_long_time()) << "the run is unsure of shard " << shard.v << ": " << reason;
+        me->happened[std::string("unsure backups: ") + reason]++;
     };
-    if (has_long_time()) {
-        cfg.unsure = nullptr; /* logs have ended by their age; the caller looks at the set */
-    }
     EXPECT_EQ(backup_take(&ctl.link, &cfg, &taken, &why.b), OK) << why.str();
     return taken;
 }
@@ -194,7 +189,7 @@ enum err Linked::link_call(const struct backup_link *l, struct shard_id shard, e
     ctl->world->calling();
     const post::Answer a = ctl->world->ask(shard.v, m, request);
     TRY(a.status);
-    ctl->reply.reset(protobuf_c_message_unpack(result_of(m), nullptr, a.meta.size(),
+    ctl->reply.reset(protobuf_c_message_unpack(method_info(m)->reply, nullptr, a.meta.size(),
                                                reinterpret_cast<const uint8_t *>(a.meta.data())),
                      [](ProtobufCMessage *p) { protobuf_c_message_free_unpacked(p, nullptr); });
     *out_reply = ctl->reply.get();

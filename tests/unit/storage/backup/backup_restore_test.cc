@@ -240,6 +240,18 @@ class Handoffs : public Shards
         return std::count_if(dir.set.files, dir.set.files + dir.set.n,
                              [shard](const backup_entry &f) { return f.shard.v == shard && f.kind == BACKUP_BASE; });
     }
+    /* Shard 2 gets other mail, and its log keeps no entry. It passes shard 1's handoff on, if there is one, once it has
+     * this many bases. */
+    void gaps_make(long bases_before_handoff)
+    {
+        before = [this, bases_before_handoff](uint32_t) {
+            if (bases(2) == bases_before_handoff && handoff_step(1)) {
+                handoff_step(1);
+            }
+            append(4);
+            log_drop(2);
+        };
+    }
     /* A handoff waits in shard 2. Whenever a shard is asked, 1 and 2 hand each other more mail. */
     void busy_run_check(bool all_logs_are_short)
     {
@@ -512,27 +524,48 @@ TEST_F(Handoffs, ARunWarnsIfOldOnesEndAsFastAsItSaves)
     EXPECT_NE(std::string::npos, warnings.find("as fast as")) << warnings;
 }
 
-TEST_F(Handoffs, ARunWarnsIfAShardThatPassesMailOnHasAGap)
+TEST_F(Handoffs, ARunWarnsIfAShardPassesMailOnInAGap)
 {
+    accept(1, 2);
     move_until(2, 3, MOVE_OVER);
     take(false);
     EXPECT_EQ("", warnings);
-    log_drop(2);
-    before = [this](uint32_t) {
-        append(4);
-        log_drop(2);
-    };
+    gaps_make(2);
     take(true);
     EXPECT_EQ("2: it passes mail on to accounts that have moved\n", warnings);
 }
 
+TEST_F(Handoffs, AForwardingRowThatIsNotUsedInAGapLeavesNoDoubt)
+{
+    const uint32_t mail = accept(1, 2);
+    move_until(2, 3, MOVE_OVER);
+    handoff(1);
+    handoff(2);
+    tick(365 * 24 * UINT64_C(3600000));
+    at(2).purge_all();
+    gaps_make(1);
+    take(false);
+    EXPECT_EQ("", warnings);
+    EXPECT_FALSE(dir.set.unsure);
+    EXPECT_EQ(1u, restored().count(mail));
+}
+
+TEST_F(Handoffs, BelowTheLevelOfReceiptsEveryForwardingRowLeavesADoubt)
+{
+    for (shard_test::Shard *s : shards) {
+        s->level = LEVEL_HANDOFF_RECEIPTS - 1;
+    }
+    move_until(2, 3, MOVE_OVER);
+    gaps_make(1);
+    take(false);
+    EXPECT_TRUE(dir.set.unsure);
+}
+
 TEST_F(Handoffs, ABackupIsUnsureUntilARunOfAllShardsIsNot)
 {
+    accept(1, 2);
     move_until(2, 3, MOVE_OVER);
-    before = [this](uint32_t) {
-        append(4);
-        log_drop(2);
-    };
+    gaps_make(1);
     take(false);
     EXPECT_TRUE(dir.set.unsure);
     before = [](uint32_t) {};
@@ -546,11 +579,11 @@ TEST_F(Handoffs, ABackupIsUnsureUntilARunOfAllShardsIsNot)
 
 TEST_F(Handoffs, OneGapInHeldLogsIsRepairedWithinTheRun)
 {
+    const uint32_t mail = accept(1, 2);
     move_until(2, 3, MOVE_OVER);
-    uint32_t mail = 0;
-    before = [&](uint32_t) {
-        if (bases(2) == 1 && mail == 0) {
-            mail = accept(2, 1);
+    before = [this, due = true](uint32_t) mutable {
+        if (bases(2) == 1 && std::exchange(due, false)) {
+            handoff(1);
             handoff(2);
             log_drop(2);
         }
@@ -559,7 +592,7 @@ TEST_F(Handoffs, OneGapInHeldLogsIsRepairedWithinTheRun)
     take(false);
     EXPECT_EQ("", warnings);
     EXPECT_FALSE(dir.set.unsure);
-    EXPECT_EQ(Owners({{mail, 1}}), restored());
+    EXPECT_EQ(Owners({{mail, 2}}), restored());
 }
 
 TEST_F(Handoffs, ARunWarnsIfARecordMayHaveExpiredBehindAShortLog)

@@ -321,6 +321,9 @@ class SavedCluster : public Cluster
                        const ProtobufCMessage *request, ProtobufCMessage **reply, struct buf *attach) {
             SavedCluster *me = static_cast<SavedCluster *>(l->ctx);
             Source &from = *me->sources_[shard.v];
+            if (method == METHOD_HANDOFFS_ENDED) {
+                return me->ended_answer(from, request, reply);
+            }
             buf_reset(attach);
             me->before(shard.v);
             me->tick(10);
@@ -337,6 +340,7 @@ class SavedCluster : public Cluster
         cfg.incremental = incremental;
         cfg.wall_ms = at(0).now_ms;
         cfg.logs_held = logs_held;
+        cfg.level = at(0).level;
         cfg.ctx = this;
         cfg.wanted = [](void *ctx, struct shard_id shard) {
             return shard.v != static_cast<SavedCluster *>(ctx)->left_out;
@@ -409,9 +413,19 @@ class SavedCluster : public Cluster
         *reply = &entries_.base;
         return OK;
     }
+    enum err ended_answer(Source &from, const ProtobufCMessage *request, ProtobufCMessage **reply)
+    {
+        const Result r = from.s.read(METHOD_HANDOFFS_ENDED, request);
+        TRY(r.status);
+        auto ended = UNPACK(Pb__ReadHandoffsEndedResult, pb__read_handoffs_ended_result, r);
+        ended_.last_passed_on = ended->last_passed_on;
+        *reply = &ended_.base;
+        return OK;
+    }
     std::vector<std::unique_ptr<Source>> sources_;
     size_t mails_ = 0;
     Pb__ReadBackupRowsResult rows_ = PB__READ_BACKUP_ROWS_RESULT__INIT;
+    Pb__ReadHandoffsEndedResult ended_ = PB__READ_HANDOFFS_ENDED_RESULT__INIT;
     Pb__ReadBackupLogResult entries_ = PB__READ_BACKUP_LOG_RESULT__INIT;
 };
 
