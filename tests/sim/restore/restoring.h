@@ -70,6 +70,7 @@ class Source : public Linked
     Saved *saved_ = nullptr;
     uint64_t grows_at_ = UINT64_MAX;
     uint64_t renews_at_ = UINT64_MAX;
+    uint64_t slow_until_ = 0;
     std::set<uint64_t> holding_; /* the nodes that have the file node.hold */
     post::Account partners_[2];
     uint64_t inbox_ = 0; /* of both */

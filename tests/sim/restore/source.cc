@@ -9,6 +9,7 @@ namespace restoring
 
 constexpr int MOVES_PER_MIN = 300;
 constexpr uint64_t NOTE_MS = 100;
+constexpr uint64_t SLOW_MS = 15000;
 constexpr uint64_t HOLD_MS = 60000, RENEW_MS = 5000; /* as in ctl_hold.c */
 
 Saved::Saved() : dir(testing::TempDir() + "pb-sim-backup-XXXXXX")
@@ -116,16 +117,18 @@ void Source::clients()
     }
 }
 
-/* A large shard takes long enough for whole moves, and for a short log to be trimmed. */
+/* A large shard takes long enough for whole moves, and for a short log to be trimmed. But a ctl that stays slower
+ * than the logs grow would never catch up with them. */
 void Source::calling()
 {
-    if (chance(options.log_entries_max < 100 ? 30 : 10)) {
+    if (now() < slow_until_ && chance(options.log_entries_max < 100 ? 30 : 10)) {
         step_ms(below(1500));
     }
 }
 
 void Source::take(bool incremental)
 {
+    slow_until_ = now() + SLOW_MS;
     logs_hold(HOLD_MS);
     const struct backup_taken taken = back_up(saved_, incremental, node_wall_ms(false));
     logs_hold(0);
