@@ -2,7 +2,6 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/delivery.h"
-#include "storage/apply/handoff_receipt.h"
 
 void handoff_key(struct key *k, const struct store *s, uint64_t index, uint32_t slot)
 {
@@ -59,14 +58,6 @@ enum err handoff_write(const struct store *s, const struct key *k, const struct 
     TRY(buf_append(&value, head, sizeof(*head)));
     TRY(pb_pack(op, &value));
     return store_put_long(s, k, buf_slice(&value));
-}
-
-enum err handoff_delete(struct op_context *ox, const struct key *k, const struct handoff_head *head)
-{
-    ox->changed = true;
-    TRY(store_del_long(&ox->store, k));
-    TRY(handoff_last_end_put(ox));
-    return body_ref_drop(&ox->store, head->body_index, (uint16_t)head->body_ordinal, ox->head.entry_ms);
 }
 
 /* Adds the body to the head. */

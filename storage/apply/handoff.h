@@ -52,8 +52,6 @@ MUST_CHECK enum err handoff_put_send(struct op_context *ox, Pb__OpSend op, struc
 /* Writes the row as it is. An older value has to be deleted first. */
 MUST_CHECK enum err handoff_write(const struct store *s, const struct key *k, const struct handoff_head *head,
                                   const ProtobufCMessage *op);
-/* Ends a handoff: deletes its row, and drops its reference to the body. */
-MUST_CHECK enum err handoff_delete(struct op_context *ox, const struct key *k, const struct handoff_head *head);
 MUST_CHECK enum err handoff_decode(struct slice value, struct handoff_head *out, struct slice *out_op);
 struct body_ref handoff_body(const struct handoff_head *head);
 /* The body that a row names, if it is the first of a handoff or a pending delivery. key: behind the state's prefix. */

@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/apply/handoff.h"
+#include "storage/apply/handoff_receipt.h"
 #include "storage/apply/housekeeping.h"
 #include "storage/apply/op_internal.h"
 #include "storage/apply/sending.h"
@@ -108,7 +109,7 @@ static enum err scheduled_change(const struct change *c, struct row *r)
         return scheduled_tell(c, r, PB__TRACE_EVENT__KIND__RELEASED);
     }
     if (c->req->how == PB__OP_QUEUE_CHANGE__HOW__DROP && (scheduled || held)) {
-        TRY(handoff_delete(c->q->ox, &r->key, &r->head));
+        TRY(handoff_row_delete(c->q->ox, &r->key, handoff_body(&r->head)));
         return scheduled_tell(c, r, PB__TRACE_EVENT__KIND__DROPPED);
     }
     return OK;

@@ -44,7 +44,7 @@ enum err handoff_last_end_get(const struct store *s, uint64_t *out)
 }
 
 /* Once the row exists, entries of every level keep it exact: a new leader may not have heard of the level yet. */
-enum err handoff_last_end_put(struct op_context *ox)
+static enum err last_end_put(struct op_context *ox)
 {
     struct key k;
     struct slice row;
@@ -56,6 +56,14 @@ enum err handoff_last_end_put(struct op_context *ox)
         }
     }
     return store_put_row(&ox->store, &k, &ox->pos.index, sizeof(ox->pos.index));
+}
+
+enum err handoff_row_delete(struct op_context *ox, const struct key *k, struct body_ref body)
+{
+    ox->changed = true;
+    TRY(store_del_long(&ox->store, k));
+    TRY(last_end_put(ox));
+    return body_ref_drop(&ox->store, body.index, body.ordinal, ox->head.entry_ms);
 }
 
 /* --- the target --- */

@@ -26,8 +26,8 @@ static inline bool handoff_names_are_valid(struct slice names)
 
 /* 0: no handoff has ended since the cluster has receipts. */
 MUST_CHECK enum err handoff_last_end_get(const struct store *s, uint64_t *out);
-/* For the commit that deletes a handoff. */
-MUST_CHECK enum err handoff_last_end_put(struct op_context *ox);
+/* Deletes the handoff with this key and its reference to the body, and makes the entry the last end. */
+MUST_CHECK enum err handoff_row_delete(struct op_context *ox, const struct key *k, struct body_ref body);
 
 /* --- the target --- */
 

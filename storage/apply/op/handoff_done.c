@@ -145,7 +145,7 @@ static enum err handoff_done_commit(struct op_context *ox, const void *request, 
         TRY(notify_refused(ox, req, p));
     }
     handoff_key(&k, &ox->store, req->index, req->shard);
-    return handoff_delete(ox, &k, &p->head);
+    return handoff_row_delete(ox, &k, handoff_body(&p->head));
 }
 
 STORAGE_OP(handoff_done) = {
