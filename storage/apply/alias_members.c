@@ -49,13 +49,10 @@ static void mark_if_taken(const struct delivery *d, Pb__Recipient *r)
     }
 }
 
-void alias_members_mark(const struct op_context *ox, const struct delivery *d)
+static void served_mark(const struct delivery *d)
 {
     const Pb__OpDeliver *req = d->req;
     uint32_t errs[OP_RECIPIENTS_MAX];
-    if (ox->head.level < LEVEL_REMOVED_TARGETS) {
-        return;
-    }
     for (size_t i = 0; i < req->n_recipients; i++) {
         errs[i] = d->statuses[i]->err;
         if (d->away[i] != 0) {
@@ -70,7 +67,7 @@ void alias_members_mark(const struct op_context *ox, const struct delivery *d)
     }
 }
 
-/* --- an OpSend: one member answers for the alias --- */
+/* --- one member answers for the alias --- */
 
 /* A recipient of the request, and the shard to which a handoff takes its copy. 0: none does. */
 struct placed_recipient {
@@ -199,6 +196,9 @@ static enum err removed_pass_on(struct op_context *ox, struct delivery *d, size_
     }
     TRY(others_look_up(ox, r));
     status->skipped = r->alias_served;
+    if (status->skipped && d->req->handoff && ox->head.method == METHOD_DELIVER) {
+        status->err = OK; /* the handoff's source would report a refusal */
+    }
     if (!r->alias_served && r->n_other_members > 0 && d->req->handoff) {
         r->account = 0; /* a shard in which it has lived before would send it back */
         status->err = OK;
@@ -208,7 +208,7 @@ static enum err removed_pass_on(struct op_context *ox, struct delivery *d, size_
     return OK;
 }
 
-enum err alias_members_mark_send(struct op_context *ox, struct delivery *d)
+enum err alias_members_mark(struct op_context *ox, struct delivery *d)
 {
     if (ox->head.level < LEVEL_REMOVED_TARGETS) {
         return OK;
@@ -219,7 +219,7 @@ enum err alias_members_mark_send(struct op_context *ox, struct delivery *d)
     for (size_t i = 0; i < d->req->n_recipients; i++) {
         TRY(removed_pass_on(ox, d, i));
     }
-    alias_members_mark(ox, d);
+    served_mark(d);
     return OK;
 }
 

@@ -6,9 +6,9 @@
  * shards before it know. A member without that mark fails as any recipient does, so one of them always answers for the
  * alias.
  *
- * An OpSend may be scheduled, so its first entry may store no copy at all. It then marks all members but one, and gives
- * that one the list of the others. If that member is gone when its copy arrives, it is handed from shard to shard until
- * one has an account of the list. It fails only if none has. */
+ * The first entry may store no copy at all, since the mail is scheduled or mailboxes are full. It then marks all
+ * members but one, and gives that one the list of the others. If that member is gone when its copy arrives, it is
+ * handed from shard to shard until one has an account of the list. It fails only if none has. */
 #ifndef STORAGE_APPLY_ALIAS_MEMBERS_H
 #define STORAGE_APPLY_ALIAS_MEMBERS_H
 
@@ -18,10 +18,11 @@
 extern "C" {
 #endif
 
-/* Marks the request's recipients. It is called when the copies are stored, and before the handoffs are made. */
-void alias_members_mark(const struct op_context *ox, const struct delivery *d);
-/* The same for an OpSend with mails. It may also send a removed member away. */
-MUST_CHECK enum err alias_members_mark_send(struct op_context *ox, struct delivery *d);
+#define ALIAS_MEMBER_SKIPPED_REASON "the alias names a user who was removed or is unknown"
+
+/* Marks the request's recipients, and may send a removed member away. It is called when the copies are stored, and
+ * before the handoffs are made. */
+MUST_CHECK enum err alias_members_mark(struct op_context *ox, struct delivery *d);
 /* Marks the removed members whose alias has a member that was not refused. errs: an `enum err` for each recipient. */
 void alias_members_mark_removed(const Pb__OpDeliver *req, const uint32_t *errs);
 /* Whether a recipient that was refused so is passed over. */

@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "storage/apply/alias_members.h"
 #include "storage/apply/queue_lifetime.h"
 #include "storage/mailbox/secret.h"
 
@@ -74,6 +75,11 @@ static enum err recipient_trace(struct op_context *ox, const struct delivery *d,
                           .n_recipients = 1,
                           .scoped = true,
                           .local = true};
+    if (d->statuses[recipient]->skipped) {
+        event.kind = PB__TRACE_EVENT__KIND__SKIPPED;
+        event.reason = ALIAS_MEMBER_SKIPPED_REASON;
+        return trace_append(&ox->store, &ox->trace_end, &event);
+    }
     if (d->statuses[recipient]->waits) {
         TRY(queue_reply_new(ox, "4.2.2", "the mailbox is full", &full));
         event.kind = PB__TRACE_EVENT__KIND__DEFERRED;

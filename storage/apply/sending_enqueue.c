@@ -271,7 +271,7 @@ static enum err trace_skipped(const struct intake *in, const Pb__Recipient *r)
     return queue_mail_trace(&in->mail, (struct trace){.kind = PB__TRACE_EVENT__KIND__SKIPPED,
                                                       .recipients = &alias,
                                                       .n_recipients = 1,
-                                                      .reason = "the alias names a user who was removed or is unknown",
+                                                      .reason = ALIAS_MEMBER_SKIPPED_REASON,
                                                       .local = true,
                                                       .account = r->failure != NULL ? r->failure->skipped : ""});
 }

@@ -234,6 +234,18 @@ class Leavers(Case):
         self.assertEqual(len(self.skipped(staff, 2)), 2)
         self.assertNotIn("handoff.refused", self.server.logs())
 
+    def test_a_member_who_is_removed_while_its_copy_waits_for_room_is_passed_over(self):
+        members = [self.in_shard(f"waiter{shard}", shard) for shard in (1, 2)]
+        for n, user in enumerate(members):  # either shard may be the first of the delivery
+            full = self.fill(self.in_shard(f"full{n}", 2 - n))
+            pair = self.alias(f"pair{n}", full, user)
+            self.deliver(pair, make_message(), STRANGER)
+            self.stored(user, 1)
+            self.wait_queued([pair], "--state", "quota")
+            self.server.ctl("user", "remove", full)
+            self.assertEqual(len(self.skipped(pair, 1)), 1)
+        self.assertNotIn("handoff.refused", self.server.logs())
+
     def test_an_interrupted_removal_keeps_no_other_member_from_the_mail(self):
         going, stays = self.in_shard("going", 1), self.in_shard("staying", 2)
         shift = self.alias("shift", going, stays)

@@ -84,7 +84,7 @@ static enum err deliver_now(struct op_context *ox, struct delivery *d, struct bu
     Pb__OpDeliverResult answer = PB__OP_DELIVER_RESULT__INIT;
     TRY(delivery_store(ox, d));
     delivery_let_wait(ox, d);
-    alias_members_mark(ox, d);
+    TRY(alias_members_mark(ox, d));
     TRY(delivery_plan_handoffs(ox, d, 0));
     for (size_t i = 0; i < d->n_handoffs; i++) {
         TRY(handoff_put(ox, req, d->handoffs[i], &d->mail));

@@ -281,11 +281,7 @@ static enum err send_now(struct op_context *ox, struct sending *s, struct buf *r
     if (room_may_come(ox, req)) {
         delivery_let_wait(ox, &s->delivery);
     }
-    if (req->n_mails > 0) {
-        TRY(alias_members_mark_send(ox, &s->delivery));
-    } else { /* a DSN is handed off as an OpDeliver */
-        alias_members_mark(ox, &s->delivery);
-    }
+    TRY(alias_members_mark(ox, &s->delivery));
     TRY(sending_hand_off(ox, s));
     TRY(delivery_activate_pending(ox, &s->delivery, s->release_ms));
     s->answer.handed_off = s->answer.handed_off || s->delivery.activated > 0;
