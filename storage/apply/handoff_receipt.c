@@ -66,6 +66,16 @@ enum err handoff_row_delete(struct op_context *ox, const struct key *k, struct b
     return body_ref_drop(&ox->store, body.index, body.ordinal, ox->head.entry_ms);
 }
 
+enum err handoff_last_end_raise(const struct store *s, uint64_t index)
+{
+    struct key k;
+    uint64_t last_end;
+    key_shard(&k, s, SHARD_RECEIPTS);
+    TRY(index_get(s, &k, &last_end));
+    last_end = u64_max(last_end, index + 1);
+    return store_put_row(s, &k, &last_end, sizeof(last_end));
+}
+
 /* --- the target --- */
 
 const Pb__HandoffAttempt *handoff_attempt_of(const struct entry_head *head, const ProtobufCMessage *req)

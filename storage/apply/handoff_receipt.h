@@ -28,6 +28,8 @@ static inline bool handoff_names_are_valid(struct slice names)
 MUST_CHECK enum err handoff_last_end_get(const struct store *s, uint64_t *out);
 /* Deletes the handoff with this key and its reference to the body, and makes the entry the last end. */
 MUST_CHECK enum err handoff_row_delete(struct op_context *ox, const struct key *k, struct body_ref body);
+/* For a restore that drops the handoff of this entry: its target can then release the receipt. */
+MUST_CHECK enum err handoff_last_end_raise(const struct store *s, uint64_t index);
 
 /* --- the target --- */
 

@@ -241,6 +241,9 @@ static enum err handoff_drop(const struct store *s, const struct restoring_hando
     }
     TRY(handoff_decode(buf_slice(&value), &head, &op));
     TRY(store_del_long(s, &k));
+    if ((head.flags & HANDOFF_RECEIPT) != 0) {
+        TRY(handoff_last_end_raise(s, h->index));
+    }
     return body_ref_drop(s, head.body_index, (uint16_t)head.body_ordinal, head.entry_ms);
 }
 

@@ -62,6 +62,19 @@ TEST_F(Handoffs, MailThatTheOtherShardHasIsNotDeliveredAgain)
     EXPECT_EQ(Owners({{mail, 2}}), restored());
 }
 
+TEST_F(Handoffs, TheReceiptOfOneThatARestoreHasDroppedIsReleased)
+{
+    struct handoff_receipt_place place = {};
+    packed_mail::Buffer names;
+    accept(1, 2);
+    handoff_step(1);
+    take(false);
+    RestoredCluster r(dir, BACKUP_NOW);
+    r.receipts_release(2);
+    EXPECT_EQ(ERR_NOTFOUND,
+              r.look(2, [&](const struct store *s) { return handoff_receipts_next(s, &place, &names.b); }));
+}
+
 TEST_F(Handoffs, MailThatItHasNotIsStillOwed)
 {
     const uint32_t mail = accept(1, 2);
