@@ -4,6 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "storage/directory/nodes.h"
+#include "storage/node/cluster/clock_watch.h"
 #include "storage/node/cluster/maps.h"
 #include "storage/node/cluster/peers.h"
 
@@ -17,6 +18,7 @@ struct conditions {
     const struct node_common *node;
     struct maps *maps;
     struct peers *peers;
+    struct clock_watch clock;
     /* The cluster's thread: the members at this tick and at the last one, in two arrays that are swapped. */
     struct condition *now;
     struct condition *was;
@@ -102,6 +104,7 @@ void conditions_tick(struct conditions *c)
         }
         const struct condition *was = k < c->n_was && c->was[k].node.v == now[i].node.v ? &c->was[k] : &well;
         if (now[i].node.v == c->node->self.v) {
+            clock_watch_tick(&c->clock, c->node->clock, &now[i], n);
             log_self(was, &now[i]);
         } else {
             log_other(was, &now[i]);
@@ -147,6 +150,11 @@ uint64_t conditions_wall_ms(struct conditions *c)
 {
     const struct condition self = conditions_get(c, c->node->self);
     return clock_wall_ms(c->node->clock) - (self.clock_off ? (uint64_t)self.clock_ms : 0);
+}
+
+bool conditions_doubts_clock(const struct conditions *c)
+{
+    return clock_watch_is_doubted(&c->clock, c->node->clock);
 }
 
 static enum err note_condition(const struct condition *c, bool self, struct buf *out)

@@ -31,6 +31,8 @@ void conditions_tick(struct conditions *c);
 size_t conditions_list(struct conditions *c, struct condition *out, size_t max);
 /* This machine's clock, put right when it is off: what other nodes take for now. Any thread. */
 uint64_t conditions_wall_ms(struct conditions *c);
+/* Whether this node must propose nothing, since its clock may be far ahead (clock_watch.h). Any thread; no lock. */
+bool conditions_doubts_clock(const struct conditions *c);
 /* Appends a line for each thing that an operator should see to. Any thread. */
 void conditions_notes(struct conditions *c, struct buf *out);
 /* Whether the node can be reached: by the link with it, or as other nodes say while no link is needed. Any thread. */

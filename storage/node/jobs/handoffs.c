@@ -7,6 +7,7 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/flags.h"
 #include "storage/apply/handoff_driver.h"
+#include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/handoff_delivery.h"
 #include "storage/node/jobs/handoffs_log.h"
@@ -239,6 +240,9 @@ enum err handoffs_deliver(const struct worker *by, struct handoffs_walk *walk, c
         walk->release_ms = UINT64_MAX;
     }
     TRY(worker_led_prefix(by, walk->from, prefix));
+    if (conditions_doubts_clock(by->cluster->conditions)) {
+        return ERR_UNAVAILABLE; /* scheduled mail would leave early */
+    }
     struct batch *b = batch_new(by, walk->from, prefix);
     if (b == NULL) {
         return ERR_NOMEM;

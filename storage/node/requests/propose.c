@@ -14,6 +14,7 @@
 #include "storage/mailbox/row.h"
 #include "storage/method/activity.h"
 #include "storage/method/proxy_table.h"
+#include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/requests/damage.h"
@@ -258,7 +259,7 @@ void propose_request(struct proposer *p, struct rpc_request *r)
         return;
     }
     uint64_t term;
-    enum err e = check_bytes(p, r);
+    enum err e = conditions_doubts_clock(p->cluster->conditions) ? ERR_UNAVAILABLE : check_bytes(p, r);
     if ((e == ERR_UNSUPPORTED || e == ERR_UNAVAILABLE) && !volume_leads(p->node->volume, r->head.shard, &term)) {
         forward_or_refuse(p->cluster, r); /* a node that has just joined does not know the cluster's level yet */
         return;
@@ -396,6 +397,9 @@ enum err propose_own(struct proposer *p, const struct proposal_spec *spec)
     }
     if (spec->staged_raw_bytes != 0 && node_table_level(p->cluster->table) < LEVEL_PACKED) {
         return ERR_UNSUPPORTED; /* a chunk has no op that would say so */
+    }
+    if (conditions_doubts_clock(p->cluster->conditions)) {
+        return ERR_UNAVAILABLE;
     }
     struct node_write *w = write_new(p, spec->op.n, spec->shard.v, spec->account, spec->method);
     if (w == NULL) {

@@ -193,6 +193,8 @@ class World
     friend class Node;
     friend class Backup;
     friend class Disks;
+    /* Its clock alone has jumped ahead, so it proposes nothing (storage/node/cluster/clock_watch.h). */
+    bool doubts_clock(const Node *n) const;
     /* --- the workload --- */
     /* The node's process starts: a fresh state machine for the shard, and its key prefix. stopped: the process ended,
      * the volume is closed. */

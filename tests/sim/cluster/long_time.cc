@@ -72,6 +72,11 @@ void World::set_clocks_wrong()
     after_leap(0);
 }
 
+bool World::doubts_clock(const Node *n) const
+{
+    return n == ailing_ && n->clock.wall_ms > wall_ms() + LEAP_MS_MIN / 2;
+}
+
 /* A node learns from the others that its clock is wrong, and leaves its shards to them (deploy/docs/CLUSTER.md). */
 void World::hand_over_if_ailing()
 {

@@ -121,6 +121,10 @@ void Post::propose(cluster::Node *n, const CallRef &c, const Reply &reply)
 {
     cluster::Proposal p;
     bool chunk = c->staged_index != 0;
+    if (doubts_clock(n)) {
+        later(1, [reply] { reply(status_answer(ERR_UNAVAILABLE)); });
+        return;
+    }
     p.shard = c->shard;
     p.grows = storage_op_grows(c->method);
     p.body = c->body;
