@@ -53,7 +53,8 @@ const dropButton = (s) => button('', () => formDialog(
 function actions(state, s) {
   const hold = () => formDialog(
     { title: 'Hold this mail?', submit: 'Hold', save: (values) => apply('hold', 'is held', s, values.text('reason')) },
-    h('p', {}, 'This keeps ', text(s.what), state === 'scheduled' ? ' from arriving until you release it.' : ' from leaving until you release it. It still expires.'), reasonField());
+    h('p', {}, 'This keeps ', text(s.what),
+      state === 'scheduled' ? ' from arriving until you release it.' : ' from leaving until you release it. It still expires.'), reasonField());
   return state !== 'notice' && row(
     state === 'waiting' && button('Retry', () => apply('retry', 'is tried again', s), { name: `Retry ${s.what}` }),
     state === 'held' ? button('Release', () => apply('release', 'is released', s), { name: `Release ${s.what}` }) : button('Hold', hold, { name: `Hold ${s.what}` }),
