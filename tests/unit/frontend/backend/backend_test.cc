@@ -71,7 +71,8 @@ TEST_F(SessionTest, WithoutANodeACallEndsAtItsDeadline)
     Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
     req.account = a.id;
     uint64_t before = clock_mono_ms(clock_system());
-    EXPECT_EQ(ERR_UNAVAILABLE, call_on(s, a, METHOD_ACCOUNT, &req.base, 600));
+    const enum err e = call_on(s, a, METHOD_ACCOUNT, &req.base, 600);
+    EXPECT_TRUE(e == ERR_UNAVAILABLE || e == ERR_TIMEOUT) << e; /* the second if a pause ends after the deadline */
     uint64_t took = clock_mono_ms(clock_system()) - before;
     EXPECT_LT(took, 3000u);
     EXPECT_FALSE(backend_ready(backend));
