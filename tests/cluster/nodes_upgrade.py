@@ -32,7 +32,7 @@ FULL = "full@filtered.test"
 PASSWORD = "spare password"
 FRIEND = "friend@remote.test"
 SCRIPT = f'require "fileinto";\nfileinto "Junk";\nredirect "{SPARE}";\n'
-OLD_LEVEL = int(sys.argv[1]) if sys.argv[1:] else older.LEVEL
+OLD_LEVEL = int(sys.argv[1]) if __name__ == "__main__" and sys.argv[1:] else older.LEVEL  # another story imports this one
 NEEDS_LEVEL = {8: ("route", "add", "unsigned", "--to", "unsigned.test", "--dkim", "none"),
                9: ("domain", "add", "ordered.test", "--pending")}[OLD_LEVEL]
 
