@@ -643,7 +643,7 @@ static enum err domain_rename_run(struct verb *v)
              r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
     if (!r.names.keep_old) {
         verb_warn(v,
-                  "Sieve scripts and IMAP subscriptions that name %s are not changed, and no longer work; users must "
+                  "Sieve scripts and IMAP subscriptions that name %s are not changed, so they do not work; users must "
                   "name %s there",
                   r.old_domain, r.new_domain);
     }

@@ -22,7 +22,7 @@ MUST_CHECK enum err verb_pending_pages(struct verb *v, uint64_t tenant, verb_dom
 MUST_CHECK enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d);
 
 /* Refuses an order for this tenant, or with NULL for none, since the domain is somebody else's: ERR_EXISTS, with the
- * code domain_taken. If it is pending, an MX record no longer proves it, and the tenant gets a claim of it if its
+ * code domain_taken. If it is pending, the order rules out a proof by MX, and the tenant gets a claim of it if its
  * limits allow. */
 enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenant);
 
