@@ -19,6 +19,14 @@ function(pb_gtest target)
   target_precompile_headers(${target} REUSE_FROM pb_gtest_headers)
 endfunction()
 
+# Starting `ctl` is much of the work of the suites with real processes. Without relocations and with fewer globals it costs half as much.
+if(PB_SANITIZE STREQUAL "address" AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+  add_library(pb_asan_globals OBJECT support/asan_globals.c)
+  target_compile_options(pb_asan_globals PRIVATE ${PB_WARNINGS})
+  target_sources(pillarbox PRIVATE $<TARGET_OBJECTS:pb_asan_globals>)
+  target_link_options(pillarbox PRIVATE -no-pie LINKER:--wrap=__asan_register_globals,--wrap=__asan_unregister_globals)
+endif()
+
 # One test program a folder of tests/unit, which mirrors the tree: tests/unit/storage/kv -> unit_storage_kv.
 file(GLOB_RECURSE unit_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*_test.cc)
 set(unit_dirs "")

@@ -297,7 +297,7 @@ class Server:
         return r.returncode, r.stdout
 
     def arrange(self, *argv, stdin=""):
-        """A command that only prepares a test. It runs PB_ARRANGE_BIN, if set: sanitizers take a tenth of a second to start."""
+        """A command that only prepares a test. It runs PB_ARRANGE_BIN, if set: with sanitizers it takes six times as long to start."""
         same = copy.copy(self)
         if self.program == binary():
             same.program = os.environ.get("PB_ARRANGE_BIN", self.program)
