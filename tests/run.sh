@@ -185,7 +185,7 @@ if setarch "$(uname -m)" -R true 2>/dev/null; then plain=(setarch "$(uname -m)" 
 status=0
 before=$SECONDS
 echo "== tests"
-"${plain[@]}" python3 tests/support/summary.py --logs "build/log/$run-$(date +%Y%m%d-%H%M%S)" --count "$count" build/tests -j $((jobs * 3)) --timeout 600 2>&1 |
+"${plain[@]}" python3 tests/support/summary.py --logs "build/log/$run-$(date +%Y%m%d-%H%M%S)" --count "$count" build/tests -j $((jobs * 7 / 2)) --timeout 600 2>&1 |
   tee "build/log/ctest-$run.log" || status=$?
 took "$before" tests
 took "$started" "in all"

@@ -13,20 +13,20 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("cluster_", 2, 90),
     ("package_service", 2, 150),
     ("console_tasks", 2, 90),
-    ("tidy_clang", 4, 85),
+    ("tidy_clang", 4, 10),  # minutes after a change, but it keeps both processors busy: the best test to end with
     ("bench_growth", 1, 40),
-    ("e2e_switch_many", 4, 60),  # it measures its own time
+    ("e2e_switch_many", 5, 60),  # it measures its own time
     ("e2e_switch", 1, 70),
     ("e2e_share_(rename|ctl)", 1, 60),
-    ("e2e_api_load", 4, 80),  # it measures how long others wait
-    ("e2e_hostile_", 3, 20),  # they measure how long others wait
+    ("e2e_api_load", 5, 80),  # it measures how long others wait
+    ("e2e_hostile_", 4, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports|moving)", 1, 45),
-    ("e2e_(sieve|ctl|ctl_record|undelete|dkim|relay|disk|index|accounts|audit|acme_faults)$", 1, 55),
+    ("e2e_(sieve|ctl|ctl_record|undelete|dkim|relay|disk|index|accounts|audit|acme_faults|secure|pending)$", 1, 55),
     ("e2e_", 1, 30),
-    ("unit_frontend_(net|session)", 1, 60),
-    ("unit_proto_rpc", 1, 25),
+    ("unit_frontend_(net|backend)", 1, 90),
+    ("unit_(proto_rpc|storage_node)$", 1, 30),
     ("sim_", 2, 60),
-    ("unit_storage_(kv|apply|backup)", 2, 35),
+    ("unit_storage_(kv|apply|backup)|unit_frontend_auth", 2, 35),
 )]
 
 
