@@ -175,6 +175,27 @@ TEST_F(ExpiryScan, overdue_mail_that_a_relay_keeps_giving_back_is_offered_again_
     EXPECT_LT(now.mono_ms - began_ms, 3 * kLease);
 }
 
+TEST_F(ExpiryScan, mail_that_has_had_its_grace_gets_no_second_one_with_later_mail)
+{
+    const uint64_t kRound = kLease / 5;
+    one.level = LEVEL_LAST_ATTEMPT;
+    send();
+    now.wall_ms += 2 * kDay;
+    restart();
+    for (size_t round = 0; round < 9; round++) {
+        ASSERT_EQ(round + 1, serve(kRound));
+        report(relay.work.back(), PB__QUEUE_RESULT__WHAT__RELEASE, 0);
+    }
+    ASSERT_EQ(10u, serve(3 * kRound)); /* the grace ends during this lease */
+    relay.credit = 0;
+    send({kAlice, "later", 1});
+    now.wall_ms += 2 * kDay;
+    pass(kRound);
+    report(relay.work[9], PB__QUEUE_RESULT__WHAT__RELEASE, 0);
+    pass(2 * kRound);
+    EXPECT_EQ(1u, counted().totals.notices);
+}
+
 TEST_F(ExpiryScan, notices_of_a_message_come_in_one_batch_with_one_body_even_for_a_held_account)
 {
     send({kAlice, "a", 20, kSite, 1});
