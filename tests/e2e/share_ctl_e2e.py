@@ -11,10 +11,13 @@ import re
 import shutil
 import signal
 import smtplib
+import tempfile
+import time
 from unittest import mock
 
 import case
 from queue_case import eventually
+from wall_clock import WallClock
 from wire import Closed
 
 MESSAGE = b"From: info@example.test\r\nSubject: an order\r\n\r\nText.\r\n"
@@ -181,6 +184,37 @@ class Renaming(Shares):
 
     def count(self, c, folder):
         return int(re.search(rb"MESSAGES (\d+)", c.must(f'STATUS "{folder}" (MESSAGES)')[-1])[1])
+
+
+class Leavers(Renaming):
+    settings = {}
+
+    @classmethod
+    def setUpClass(cls):
+        cls.clock = WallClock(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.environment = cls.clock.environment
+        super().setUpClass()
+
+    def test_the_next_user_gets_no_rights_that_an_interrupted_removal_has_left(self):
+        owner, guest, plain = (self.new_user(name) for name in ("owner", "guest", "plain"))
+        self.ctl("share", "add", owner, guest, "INBOX")
+        for user in guest, plain:
+            self.assertTrue(self.killed(2, "user", "remove", user))
+        with mock.patch.dict(os.environ, self.clock.environment):
+            for hours in range(1, 7):  # a try that comes before the purge puts it off, until its dedupe record has expired
+                self.server.kill9()
+                self.clock.move(hours * 3600)
+                self.server.restart()
+                time.sleep(2 ** hours / 2)
+                if self.server.ctl("user", "add", plain, stdin="password\n", check=False).returncode == 0:
+                    break
+            else:
+                self.fail("an address without rights stays taken")
+            for verb, given in (("user", "add", guest), "password\n"), (("account", "import", "-"), f"address,password\n{guest},*\n"):
+                self.assertIn("exists", self.server.ctl(*verb, stdin=given, check=False).stderr, verb)
+            self.ctl("user", "remove", guest)
+            self.new_user(guest)
+        self.assertEqual(self.wire_imap(guest).ask(f'SELECT "Other Users/{owner}/INBOX"')[0], "NO")
 
 
 class EachStep(Renaming):

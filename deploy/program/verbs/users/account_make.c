@@ -5,8 +5,21 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/default_namespace.h"
+#include "deploy/program/verbs/users/left_rights.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "proto/message/mail_address.h"
+
+/* ERR_EXISTS: the name has an account, or what an interrupted removal has left of one. */
+static enum err reservation_check(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
+{
+    const Pb__ReadAccountResult *row;
+    TRY(verb_removed_name_check(v, name));
+    const enum err e = verb_account_read(v, shard, account, &row);
+    if (e != ERR_NOTFOUND) {
+        return e == OK ? ERR_EXISTS : e;
+    }
+    return verb_left_rights_check(v, mail_address_domain(name), &account.v, 1);
+}
 
 /* Reserves the name and the quota. An attempt that died before the account was made, or one that runs beside this, may
  * have reserved both. Its quota counts then. */
@@ -20,7 +33,7 @@ static enum err name_reserve(struct verb *v, Pb__OpAccountCreate *io, struct sha
     TRY(verb_shards(v, &add.shards));
     enum err e = verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD, &add.base, &reply);
     if (e == ERR_EXISTS && verb_account(v, io->name, out_shard, &account) == OK) {
-        TRY(verb_removed_name_check(v, io->name));
+        TRY(reservation_check(v, io->name, *out_shard, account));
         io->account = account.v;
         return verb_quota_reserved(v, io->name, account, &io->quota_bytes);
     }

@@ -11,6 +11,7 @@
 #include "deploy/program/verbs/logins/login_names.h"
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/default_namespace.h"
+#include "deploy/program/verbs/users/left_rights.h"
 #include "deploy/program/verbs/users/quota.h"
 #include "deploy/program/verbs/users/removed.h"
 #include "frontend/auth/credentials_hash.h"
@@ -185,6 +186,38 @@ static void round_add(struct round *r, const struct import_entry *e)
     }
 }
 
+/* Each domain that has reserved names is searched once, for all of them. */
+static enum err reserved_rights_check(struct verb *v, struct verb_import *job, size_t n_max)
+{
+    uint64_t *ids = arena_calloc(&job->set.arena, n_max + 1, sizeof(*ids));
+    const struct import_entry **reserved = arena_calloc(&job->set.arena, n_max + 1, sizeof(struct import_entry *));
+    size_t n = 0;
+    if (ids == NULL || reserved == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0 && job->found[i].account.v != 0) {
+            reserved[n++] = import_entry_at(&job->set, i);
+        }
+    }
+    while (n > 0) {
+        const struct import_entry *first = reserved[0];
+        size_t n_ids = 0;
+        char *name;
+        for (size_t i = 0; i < n; i++) {
+            if (reserved[i]->domain == first->domain) {
+                ids[n_ids++] = job->found[reserved[i]->index].account.v;
+            } else {
+                reserved[i - n_ids] = reserved[i];
+            }
+        }
+        n -= n_ids;
+        TRY(stored_name(v, job, first, &name));
+        TRY(verb_left_rights_check(v, mail_address_domain(name), ids, n_ids));
+    }
+    return OK;
+}
+
 static enum err users_make(struct verb *v, struct verb_import *job)
 {
     struct arena *arena = &job->set.arena;
@@ -198,6 +231,7 @@ static enum err users_make(struct verb *v, struct verb_import *job)
     if (r.users == NULL || r.reserved == NULL || r.clear == NULL || r.hashes == NULL) {
         return ERR_NOMEM;
     }
+    TRY(reserved_rights_check(v, job, n));
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if ((verb_import_changes(job, i) & CHANGE_USER_NEW) != 0) {
             round_add(&r, import_entry_at(&job->set, i));
