@@ -20,6 +20,7 @@ static Pb__OpSend request_for(const struct op_context *ox, const struct sending 
     op.outcomes = delivery_has_outcomes(ox, &s->local);
     if (s->release_ms != 0 && ox->head.level >= LEVEL_HANDOFF_LIST) {
         op.accepted_ms = ox->head.entry_ms;
+        op.sender_account = s->req->mails[0]->account;
     }
     op.wait_until_ms = s->req->wait_until_ms;
     if (op.wait_until_ms == 0) {

@@ -80,6 +80,9 @@ static void message_fill(struct draft *d)
     if (d->submitted_in_scope) {
         d->message.originator = login_of(d);
     }
+    if (d->filter->scope == NULL && d->send != NULL) {
+        d->item.sender_account = d->send->sender_account;
+    }
 }
 
 static enum err recipients_grow(struct draft *d)
@@ -122,10 +125,17 @@ static enum err copies_add(struct draft *d)
 {
     const bool released =
         d->item.state != PB__QUEUE_ITEM__STATE__SCHEDULED && d->item.state != PB__QUEUE_ITEM__STATE__HELD;
+    d->item.copy_accounts = arena_calloc(d->arena, d->copies.n_recipients + 1, sizeof(*d->item.copy_accounts));
+    if (d->item.copy_accounts == NULL) {
+        return ERR_NOMEM;
+    }
     for (size_t i = 0; i < d->copies.n_recipients; i++) {
         char *address = d->copies.recipients[i]->address;
         if (d->submitted_in_scope || (released && queue_scope_has_address(d->filter->scope, address, d->accepted_ms))) {
             TRY(recipient_add(d, address[0] != '\0' ? address : login_of(d)));
+        }
+        if (d->filter->scope == NULL && d->item.n_copy_accounts < d->parcel.n_rcpts) {
+            d->item.copy_accounts[d->item.n_copy_accounts++] = d->copies.recipients[i]->account;
         }
     }
     return OK;

@@ -201,6 +201,16 @@ class Secure(Case):
         self.assertEqual(self.queued("--from", self.domain), [self.ann])
         self.assertEqual([e["event"] for e in self.admin.items(f"/trace?from={self.ann}&to={bob}")], ["dropped", "held", "accepted"])
 
+    def test_scheduled_mail_is_found_under_a_former_name_and_not_by_that_names_next_user(self):
+        bob, renamed = self.user_add(f"bob@{self.domain}"), f"renamed@{self.domain}"
+        self.addCleanup(self.server.ctl, "queue", "drop", "--from", self.ann, "--state", "held")
+        self.scheduled(self.ann, [bob], 86400)
+        self.server.ctl("user", "rename", self.ann, renamed, "--no-alias")
+        self.user_add(self.ann)
+        self.assertEqual(self.admin.post(f"{self.at}/secure", {"dry_run": True})["held_recipients"], 0)
+        self.assertEqual(self.admin.post(f"/users/{renamed}/secure", {"password": NEW})["held_recipients"], 1)
+        self.assertEqual(self.queued("--from", self.ann, "--state", "held"), [bob])
+
     def test_held_mail_waits_beyond_its_time_and_arrives_once_when_released(self):
         bob, carol = self.user_add(f"bob@{self.domain}"), self.user_add(f"carol@{self.domain}")
         self.scheduled(self.ann, [bob], 86400)
@@ -262,6 +272,28 @@ class PassedOn(Case):
         others = ["direct", "guest", "late", "thief", "thief"] + ["carol", "member"] * 2
         self.assert_holds(self.admin, [thief, fence] * 7, [f"{name}@one.test" for name in others] + [f"f{n}@two.test" for n in range(5)])
         self.assertEqual([to for parcel in self.admin.items("/queue") for to in parcel["to"] if to == "guest@one.test"], [])
+
+    def test_scheduled_mail_that_is_forwarded_to_a_mailbox_here_is_held_unless_others_wait_for_it(self):
+        def held(body):
+            done = self.admin.post(f"{self.at}/secure", body)
+            return done["held_recipients"], any("cannot be held" in warning for warning in done.get("warnings", []))
+
+        def schedule(*recipients):
+            client.sendmail(self.bob, recipients, f"From: {self.bob}\r\n\r\n", ["HOLDFOR=86400"])
+
+        client, carol, team = self.submission(self.bob), self.user_add(f"carol@{self.domain}"), f"team@{self.domain}"
+        for state in "held", "scheduled":
+            self.addCleanup(self.server.ctl, "queue", "drop", "--from", self.bob, "--state", state)
+        self.provider.put(f"/aliases/{team}", {"targets": [self.ann, carol]})
+        schedule(self.ann)
+        schedule(team)
+        self.admin.put(f"{self.at}/forward", {"targets": [self.other], "keep_copy": True})
+        self.assertEqual(held({"dry_run": True}), (0, False))
+        schedule(self.ann.replace("@", "+alone@"))
+        self.assertEqual(held({"dry_run": True}), (2, False))
+        schedule(self.ann.replace("@", "+both@"), carol)
+        self.assertEqual(held({"password": NEW}), (2, True))
+        self.assertEqual(self.queued("--state", "held"), [self.ann.replace("@", "+alone@")] * 2)
 
     def test_a_redirect_to_an_alias_does_not_tell_another_customer_whose_forward_it_has_met(self):
         self.remote.rules = [Rule("RCPT", "550 5.1.1 gone")]

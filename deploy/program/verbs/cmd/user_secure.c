@@ -129,7 +129,7 @@ static enum err secure_prepare(struct verb *v, struct arena *arena, struct verb_
 /* --- passes --- */
 
 /* Queued mail is changed in the shard that is named, so the account is looked up anew: it may have moved. */
-static enum err pass_run(struct verb *v, struct verb_secure *s, uint64_t *out_held)
+static enum err pass_run(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
 {
     const Pb__ResolvedTarget *user;
     TRY(verb_account_find(v, s->user.name, &user));
@@ -142,16 +142,16 @@ static enum err pass_run(struct verb *v, struct verb_secure *s, uint64_t *out_he
         TRY(steps[i](v, s));
     }
     s->first_pass = false;
-    return verb_queue_hold_stolen(v, &s->user, s->dry_run, out_held);
+    return verb_queue_hold_stolen(v, &s->user, s->dry_run, out_queued);
 }
 
-static enum err passes_repeat(struct verb *v, struct verb_secure *s, uint64_t *out_held)
+static enum err passes_repeat(struct verb *v, struct verb_secure *s, struct verb_queue_stolen *out_queued)
 {
     for (int waits = 0; waits < WAITS_MAX; waits++) {
         (void)verb_flush(v);
         TRY(verb_sessions_kick(v, s->user.shard, s->user.id, s->user.name));
         backend_pause(VERB_SESSIONS_UPDATE_MS);
-        TRY(pass_run(v, s, out_held));
+        TRY(pass_run(v, s, out_queued));
         if (s->found == 0) {
             return OK;
         }
@@ -165,20 +165,24 @@ static enum err user_secure_run(struct verb *v)
     SCOPED_ARENA(arena, v->arena.limit_bytes);
     struct verb_secure s = {.dry_run = verb_given(v, "dry_run"), .first_pass = true};
     bool partial = false;
-    uint64_t held;
+    struct verb_queue_stolen queued = {.held = 0};
     TRY(secure_prepare(v, &arena, &s));
     verb_list(v, "sessions");
     TRY(verb_session_rows(v, s.user.shard, s.user.id, &partial));
     if (partial) {
         verb_warn(v, "the list of sessions is not whole; those that it lacks end too");
     }
-    TRY(pass_run(v, &s, &held));
+    TRY(pass_run(v, &s, &queued));
     if (!s.dry_run) {
-        TRY(passes_repeat(v, &s, &held));
+        TRY(passes_repeat(v, &s, &queued));
+    }
+    if (queued.unheld > 0) {
+        verb_warn(v, "some waiting mail was forwarded to mailboxes here and cannot be held: it has other recipients "
+                     "too, or waits for room");
     }
     verb_list(v, "shares");
     TRY(verb_share_rows(v, s.user, NULL));
-    VERB_FIELDS(v, {"held_recipients", .number = held});
+    VERB_FIELDS(v, {"held_recipients", .number = queued.held});
     return OK;
 }
 

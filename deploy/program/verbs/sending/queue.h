@@ -138,10 +138,17 @@ MUST_CHECK enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how
 /* --- the mail of a stolen account (queue_stolen.c) --- */
 
 #define VERB_QUEUE_STOLEN_REASON "the account was stolen, and has been secured"
+
+/* Numbers of recipients. */
+struct verb_queue_stolen {
+    uint64_t held;   /* also those that were held before */
+    uint64_t unheld; /* local mailboxes that wait for a copy from the user's forward, and will get it */
+};
+
 /* Holds what the user has sent, scheduled or forwarded, but not the account: later mail leaves, and no sending limit
- * starts anew. *out_recipients: of that mail, also where it was held before. */
+ * starts anew. */
 MUST_CHECK enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run,
-                                           uint64_t *out_recipients);
+                                           struct verb_queue_stolen *out);
 
 /* --- held accounts (queue_release.c) --- */
 

@@ -102,3 +102,56 @@ enum err verb_queue_caused_by(struct verb *v, const struct account_ref *user, co
     v->arena = callers;
     return e;
 }
+
+/* --- copies for our own mailboxes --- */
+
+static bool reaches_account_without_user(const Pb__ReadResolveResult *r, const struct account_ref *user,
+                                         uint64_t account)
+{
+    for (size_t i = 0; r != NULL && i < r->n_targets; i++) {
+        if (r->targets[i]->account == account && strcmp(r->targets[i]->alias, user->name) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* given: the address that the sender gave. */
+static enum err copy_is_forwarded(struct verb *v, const struct account_ref *user, const char *given, uint64_t account,
+                                  bool *out)
+{
+    const Pb__ReadResolveResult *r = NULL;
+    const enum err e = account != 0 && in_users_domain(given, user) ? verb_resolve(v, given, &r) : OK;
+    if (e != ERR_INVAL && e != ERR_LIMIT) {
+        TRY(e);
+    }
+    *out = r != NULL && reaches_user(r, user) && !reaches_account_without_user(r, user, account) &&
+           !reaches_account_without_user(r->forwarded, user, account);
+    return OK;
+}
+
+static enum err copies_count(struct verb *v, const struct account_ref *user, const Pb__QueueItem *item,
+                             struct verb_queue_copies *io)
+{
+    for (size_t i = 0; i < item->parcel->n_rcpts; i++) {
+        const uint64_t account = i < item->n_copy_accounts ? item->copy_accounts[i] : 0;
+        bool forwarded = false;
+        if (account != user->id.v) {
+            TRY(copy_is_forwarded(v, user, item->parcel->rcpts[i]->address, account, &forwarded));
+            io->forwarded += forwarded;
+            io->others += !forwarded;
+        }
+    }
+    return OK;
+}
+
+enum err verb_queue_copies_count(struct verb *v, const struct account_ref *user, const Pb__QueueItem *item,
+                                 struct verb_queue_copies *io)
+{
+    struct arena callers = v->arena;
+    arena_init(&v->arena, callers.limit_bytes);
+    const enum err e = copies_count(v, user, item, io);
+    arena_fini(&v->arena);
+    v->arena = callers;
+    return e;
+}

@@ -8,4 +8,14 @@
 MUST_CHECK enum err verb_queue_caused_by(struct verb *v, const struct account_ref *user, const Pb__QueueItem *item,
                                          uint64_t *out);
 
+/* The recipients of handoffs, by what the user has to do with them. */
+struct verb_queue_copies {
+    size_t forwarded; /* local mailboxes to which only the user's forward has led */
+    size_t others;    /* neither those nor the user */
+};
+
+/* Adds those of one item, which was read without a scope. */
+MUST_CHECK enum err verb_queue_copies_count(struct verb *v, const struct account_ref *user, const Pb__QueueItem *item,
+                                            struct verb_queue_copies *io);
+
 #endif /* DEPLOY_PROGRAM_VERBS_SENDING_QUEUE_CAUSE_H */

@@ -6,13 +6,22 @@
 #include "proto/base/minmax.h"
 #include "proto/rpc/queue.h"
 
+/* Another sender's message. Its handoffs are listed one after the other, and can be held only together. */
+struct waiting {
+    uint64_t entry;
+    Pb__QueueItem__State state;
+    size_t recipients;
+    struct verb_queue_copies copies;
+};
+
 struct stolen {
     const struct account_ref *user;
     struct queue_change change;
     bool dry_run;
     bool handoffs;     /* the cluster can change them */
     uint64_t since_ms; /* earlier mail of other accounts is not the caller's */
-    uint64_t recipients;
+    struct waiting waiting;
+    struct verb_queue_stolen found;
 };
 
 /* --- parcels --- */
@@ -69,7 +78,7 @@ static enum err stolen_page(struct verb *v, struct shard_id shard, const void *p
         uint64_t chosen = 0;
         TRY(stolen_choose(v, s, item, &chosen));
         const size_t count = size_min((size_t)__builtin_popcountll(chosen), item->parcel->n_rcpts);
-        s->recipients += count;
+        s->found.held += count;
         if (count == 0 || s->dry_run || item->state == PB__QUEUE_ITEM__STATE__HELD) {
             continue;
         }
@@ -84,15 +93,59 @@ static enum err stolen_page(struct verb *v, struct shard_id shard, const void *p
 
 /* --- handoffs --- */
 
-/* The filter of the sender also takes a reverse-path, which others may give. */
+static bool is_scheduled(Pb__QueueItem__State state)
+{
+    return state == PB__QUEUE_ITEM__STATE__SCHEDULED || state == PB__QUEUE_ITEM__STATE__HELD;
+}
+
+/* A handoff from below LEVEL_HANDOFF_LIST has only its sender's address of that time. */
 static bool is_stolen_handoff(const struct stolen *s, const Pb__QueueItem *item)
 {
-    if (item->accepted_ms < s->since_ms) {
+    if (s->change.script_owner != NULL) {
+        return item->accepted_ms >= s->since_ms;
+    }
+    if (!is_scheduled(item->state)) {
         return false;
     }
-    return s->change.script_owner != NULL ||
-           (strcmp(item->message->originator, s->user->name) == 0 &&
-            (item->state == PB__QUEUE_ITEM__STATE__SCHEDULED || item->state == PB__QUEUE_ITEM__STATE__HELD));
+    if (item->sender_account != 0) {
+        return item->sender_account == s->user->id.v;
+    }
+    return item->accepted_ms >= s->since_ms && strcmp(item->message->originator, s->user->name) == 0;
+}
+
+/* A hold must not keep the message from other recipients, who may be other customers. */
+static enum err waiting_end(struct verb *v, struct shard_id shard, struct stolen *s)
+{
+    struct waiting w = s->waiting;
+    Pb__OpQueueChange op = PB__OP_QUEUE_CHANGE__INIT;
+    s->waiting = (struct waiting){.entry = 0};
+    if (w.copies.forwarded == 0 || (w.state != PB__QUEUE_ITEM__STATE__HELD &&
+                                    (w.state != PB__QUEUE_ITEM__STATE__SCHEDULED || w.copies.others > 0))) {
+        s->found.unheld += w.copies.forwarded;
+        return OK;
+    }
+    s->found.held += w.recipients;
+    if (s->dry_run || w.state == PB__QUEUE_ITEM__STATE__HELD) {
+        return OK;
+    }
+    op.handoffs = &w.entry;
+    op.n_handoffs = 1;
+    s->change.chosen = w.recipients;
+    return verb_queue_change_commit(v, shard, &s->change, &op);
+}
+
+static enum err waiting_add(struct verb *v, struct shard_id shard, struct stolen *s, const Pb__QueueItem *item)
+{
+    if (item->accepted_ms < s->since_ms || item->state == PB__QUEUE_ITEM__STATE__HANDOFF) {
+        return OK;
+    }
+    if (item->entry != s->waiting.entry) {
+        TRY(waiting_end(v, shard, s));
+    }
+    s->waiting.entry = item->entry;
+    s->waiting.state = item->state;
+    s->waiting.recipients += item->parcel->n_rcpts;
+    return verb_queue_copies_count(v, s->user, item, &s->waiting.copies);
 }
 
 static enum err stolen_handoffs_page(struct verb *v, struct shard_id shard, const void *page, void *user)
@@ -102,26 +155,28 @@ static enum err stolen_handoffs_page(struct verb *v, struct shard_id shard, cons
     const size_t n = chosen.n_items;
     chosen.n_items = 0;
     for (size_t i = 0; i < n; i++) {
-        if (is_stolen_handoff(s, chosen.items[i])) {
-            s->recipients += chosen.items[i]->parcel->n_rcpts;
-            chosen.items[chosen.n_items++] = chosen.items[i];
+        Pb__QueueItem *item = chosen.items[i];
+        if (is_stolen_handoff(s, item)) {
+            s->found.held += item->parcel->n_rcpts;
+            chosen.items[chosen.n_items++] = item;
+        } else if (s->change.script_owner == NULL) {
+            TRY(waiting_add(v, shard, s, item));
         }
     }
     return s->dry_run ? OK : verb_queue_change_handoffs(v, shard, &chosen, &s->change);
 }
 
-/* What the user has scheduled for our own users, and what its scripts will send when waiting mail arrives. */
+/* What the user has scheduled for our own users, what its forward will pass on to them, and what its scripts will send
+ * when waiting mail arrives. A scope would hide the mail of other senders, and of the user's former domain. */
 static enum err stolen_handoffs(struct verb *v, struct shard_id shard, struct stolen *s)
 {
     Pb__QueueFilter filter = PB__QUEUE_FILTER__INIT;
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
     req.filter = &filter;
-    filter.from = (char *)(uintptr_t)s->user->name;
-    TRY(verb_queue_scope(v, &filter.scope));
     s->change.script_owner = NULL;
+    s->waiting = (struct waiting){.entry = 0};
     TRY(verb_queue_handoffs(v, shard, &req, stolen_handoffs_page, s));
-    filter.from = NULL;
-    filter.scope = NULL; /* a reply in a pending delivery does not say since when it waits */
+    TRY(waiting_end(v, shard, s));
     s->change.script_owner = req.script_owner = (char *)(uintptr_t)s->user->name;
     return verb_queue_handoffs(v, shard, &req, stolen_handoffs_page, s);
 }
@@ -157,7 +212,8 @@ static enum err stolen_hold_elsewhere(struct verb *v, struct stolen *s)
     return OK;
 }
 
-enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run, uint64_t *out_recipients)
+enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, bool dry_run,
+                                struct verb_queue_stolen *out)
 {
     struct stolen s = {.user = user,
                        .change = {.how = PB__OP_QUEUE_CHANGE__HOW__HOLD,
@@ -171,6 +227,6 @@ enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, 
         return verb_fail(v, ERR_UNAVAILABLE, NULL, "the account's queued mail is being moved: repeat the command");
     }
     TRY(stolen_hold_elsewhere(v, &s));
-    *out_recipients = s.recipients;
+    *out = s.found;
     return OK;
 }
