@@ -27,7 +27,7 @@ MUST_CHECK enum err copy_call(struct backend *b, const struct copy_request *req,
                               const Pb__OpCopyResult **out);
 /* Removes the last OP_UIDS_MAX copies that the steps have made, whatever has become of a guest's rights. The result's
  * `to_mailbox` is 0 when none was left. req->uids covers the originals: within an account the call fails with ERR_STALE
- * if one of them has gone since it was copied. */
+ * if one of them was expunged or marked \Deleted since it was copied. */
 MUST_CHECK enum err copy_undo_call(struct backend *b, const struct copy_request *req, struct arena *arena,
                                    const Pb__OpCopyResult **out);
 

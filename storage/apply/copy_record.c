@@ -2,6 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "storage/apply/rows.h"
+#include "storage/mailbox/changes.h"
 
 #define HEAD_BYTES 24
 
@@ -158,6 +159,26 @@ static enum err first_copy_modseq(struct op_context *ox, struct op_account *a, c
     return OK;
 }
 
+/* ERR_STALE: an original has changed after `since` and is \Deleted, or too many messages have changed to tell. */
+static enum err check_not_marked(struct op_context *ox, struct account_id a, uint32_t source, uint64_t since,
+                                 const struct uidset *originals)
+{
+    SCOPED(changes_walk_close) struct changes_walk walk = {.store = NULL};
+    TRY(changes_walk_open(&walk, &ox->store, a, source, since));
+    for (uint32_t n = 0; n <= CHANGES_ONE_BY_ONE_MAX; n++) {
+        struct message_row row;
+        uint32_t uid;
+        const enum err e = changes_walk_next(&walk, &uid, &row);
+        if (e != OK) {
+            return store_optional(e);
+        }
+        if ((row.flags & FLAG_DELETED) != 0 && uidset_has(originals, uid)) {
+            break;
+        }
+    }
+    return ERR_STALE;
+}
+
 enum err copy_undo_check(struct op_context *ox, struct op_account *a, const struct copy_record *r, uint64_t source,
                          const struct uidset *originals)
 {
@@ -178,7 +199,7 @@ enum err copy_undo_check(struct op_context *ox, struct op_account *a, const stru
     if (lost.n > 0) {
         return ERR_STALE;
     }
-    return OK;
+    return check_not_marked(ox, a->id, from->id, since, originals);
 }
 
 static enum err remove_copies(struct op_context *ox, struct op_mailbox *m, const struct uidset *uids,

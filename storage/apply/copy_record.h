@@ -64,8 +64,9 @@ MUST_CHECK enum err copy_step_commit(struct op_context *ox, struct copy_step *s,
 /* The next step is under way, and takes long: the copy does not count as idle. */
 MUST_CHECK enum err copy_step_touch(struct op_context *ox, struct account_id a, ProtobufCBinaryData copy_id);
 
-/* For prepare. ERR_STALE: the source is deleted, or has lost a message with one of these UIDs since the copies were
- * made that the next step of undoing would remove. One of them may be the only one left. */
+/* For prepare. ERR_STALE: the source is deleted, or a message with one of these UIDs was expunged or marked
+ * \Deleted since the copies were made that the next step of undoing would remove. One of them may be the only one left.
+ */
 MUST_CHECK enum err copy_undo_check(struct op_context *ox, struct op_account *a, const struct copy_record *r,
                                     uint64_t source, const struct uidset *originals);
 /* One step of undoing, in commit: removes up to OP_UIDS_MAX messages, the latest first, and puts or deletes the record.

@@ -249,6 +249,14 @@ class Failures(InSteps):
                 self.expunge("1:2000")
         self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
 
+    def test_the_copies_stay_if_an_original_is_marked_while_the_undo_is_on_its_way(self):
+        with contextlib.ExitStack() as step:
+            step.enter_context(self.before_third_step())
+            self.use_up_quota()
+            with self.proxy.holding(self.COPY, b"", step.close):
+                self.other.must("STORE 2000 +FLAGS (\\Deleted)")
+        self.assertEqual((self.answer(), self.count("Archive")), ("BYE", 2000))
+
     def test_the_copies_stay_if_the_source_is_deleted(self):
         self.other.must("RENAME INBOX Source")
         self.copier = self.wire_imap(self.user, "Source")

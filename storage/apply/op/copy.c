@@ -1,6 +1,6 @@
 /* OpCopy. Without copy_id the copy is one atomic step. With copy_id it is a step of a larger copy (copy_record.h):
  * `last` completes that, `undo` removes what was copied so far, up to 1,000 messages an entry (dest_uids names them).
- * An undo that names the source and the originals is refused if one of these has gone. ERR_NOTFOUND (destination),
+ * An undo that names the source and the originals is refused if one of these is deleted. ERR_NOTFOUND (destination),
  * ERR_STALE (source; or the copy is being undone), ERR_QUOTA, ERR_LIMIT, ERR_INVAL. */
 #include "storage/apply/copy_record.h"
 #include "storage/apply/copying.h"

@@ -358,7 +358,7 @@ Outcome Model::move(const Entry &e)
     return o;
 }
 
-/* Whether the source has lost one of the originals since the copies were made that an undo would remove next. */
+/* Whether an original was expunged or marked since the copies were made that an undo would remove next. */
 static bool lacks_original(const Account &a, const Copy &c, const Pb__OpCopy &req)
 {
     auto there = [&c](uint32_t uid) { return c.to->messages.count(uid) != 0; };
@@ -374,6 +374,13 @@ static bool lacks_original(const Account &a, const Copy &c, const Pb__OpCopy &re
     const uint64_t since = c.to->messages.at(*first).created;
     SCOPED_UIDSET(originals);
     EXPECT_EQ(uidset_decode(&originals, slice_make(req.uids.data, req.uids.len), SIZE_MAX), OK);
+    size_t changed = 0;
+    for (const auto &[uid, m] : from->second->messages) {
+        if (m.modseq > since && m.modseq != m.created &&
+            (++changed > 4000 || ((m.flags.system & FLAG_DELETED) != 0 && uidset_has(&originals, uid)))) {
+            return true;
+        }
+    }
     return std::any_of(from->second->gone.begin(), from->second->gone.end(),
                        [&](const auto &gone) { return gone.first > since && uidset_has(&originals, gone.second); });
 }
