@@ -1,7 +1,7 @@
 /* Whether this node's wall clock may be put into entries. An entry expires what is older than its time. So one from a
  * clock that is far ahead would drop dedupe records that a retry at the next leader still needs, and kept mail with
  * them. The other nodes need a moment to tell that the clock is off, so a jump against the monotonic clock counts at
- * once. */
+ * once, and so does a start. */
 #ifndef STORAGE_NODE_CLUSTER_CLOCK_WATCH_H
 #define STORAGE_NODE_CLUSTER_CLOCK_WATCH_H
 
@@ -20,6 +20,8 @@ extern "C" {
 /* All zero is a new one. */
 struct clock_watch {
     bool has_peers;
+    uint64_t starting_until_ms; /* monotonic; the start is over earlier once the clock has been compared */
+    bool ticked;
     int64_t offset_ms;         /* of the wall clock from the monotonic one, at the last tick */
     uint64_t doubted_until_ms; /* monotonic */
 };

@@ -121,7 +121,8 @@ static void clock_evaluate(const struct gossip *x, struct member *m, int64_t tim
     const bool measured = m == x->self || m->watch.has_clock;
     now->clock_off = false;
     now->clock_ms = 0;
-    if (measured && x->has_time && m->has_clock) {
+    now->clock_compared = measured && x->has_time && m->has_clock;
+    if (now->clock_compared) {
         now->clock_ms = m->ahead_ms - time_ms;
         now->clock_off = !clocks_are_near(now->clock_ms, 0, limit_ms);
     } else if (!measured && now->reached && m->health.clock_off) {

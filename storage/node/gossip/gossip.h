@@ -109,6 +109,7 @@ struct condition {
     bool reached;   /* it answers this node, or one that is reached */
     bool misses_us; /* a neighbour says that this node is down */
     bool full;
+    bool clock_compared; /* with the cluster's time, by this node */
     bool clock_off;
     bool ailing;
     Pb__ReplicaHealth damage; /* of its worst replica */

@@ -3,7 +3,7 @@
 #include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "storage/node/cluster/clock_watch.h"
+#include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/audit_collect.h"
 #include "storage/node/jobs/handoff_gauges.h"
@@ -51,18 +51,19 @@ static void purge_all(struct housekeeper *h)
 static void housekeeper_run(void *arg)
 {
     struct housekeeper *h = arg;
-    struct clock *clock = h->worker.node->clock;
-    const uint64_t checked_ms = clock_mono_ms(clock) + CLOCK_WATCH_VERDICT_MS; /* it may start with a wrong clock */
     do {
         handoff_gauges_tick(&h->worker, &h->handoff_gauges_ms, &h->job.stopping);
         audit_collect_tick(&h->worker, h->audit, &h->job.stopping);
-        if (clock_mono_ms(clock) >= checked_ms || node_table_is_alone(h->worker.cluster->table)) {
+        if (!conditions_doubts_clock(h->worker.cluster->conditions)) {
             purge_all(h);
             retention_tick(&h->worker, &h->job.stopping);
             trace_prune_tick(&h->worker, &h->job.stopping);
         }
         summaries_tick(&h->worker, h->summaries);
     } while (job_sleep(&h->job, REST_MS) == OK);
+    for (uint32_t i = 0; i < node_n_shards(h->worker.node); i++) {
+        handoff_receipts_walk_fini(&h->receipts[i]);
+    }
 }
 
 static void housekeeper_free(struct housekeeper *h)

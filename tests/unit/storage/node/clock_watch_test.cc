@@ -18,6 +18,7 @@ class ClockWatch : public testing::Test
 
     ClockWatch()
     {
+        self.clock_compared = true;
         now.wall_ms = [](struct clock *c) { return static_cast<Clock *>(c)->wall; };
         now.mono_ms = [](struct clock *c) { return static_cast<Clock *>(c)->mono; };
     }
@@ -59,8 +60,38 @@ TEST_F(ClockWatch, a_clock_that_the_others_find_far_ahead_stays_doubted)
     self.clock_ms++;
     pass(kHourMs);
     EXPECT_TRUE(doubted());
-    self = {};
+    self.clock_off = false;
     pass(CLOCK_WATCH_VERDICT_MS);
+    EXPECT_FALSE(doubted());
+}
+
+TEST_F(ClockWatch, a_start_is_doubted_until_the_clock_has_been_compared)
+{
+    self.clock_compared = false;
+    pass(2000);
+    EXPECT_TRUE(doubted());
+    self.clock_compared = true;
+    pass(1000);
+    EXPECT_FALSE(doubted());
+    self.clock_compared = false;
+    pass(1000);
+    EXPECT_FALSE(doubted());
+}
+
+TEST_F(ClockWatch, a_start_is_trusted_if_no_verdict_comes)
+{
+    self.clock_compared = false;
+    pass(CLOCK_WATCH_VERDICT_MS);
+    EXPECT_TRUE(doubted());
+    pass(1000);
+    EXPECT_FALSE(doubted());
+}
+
+TEST_F(ClockWatch, a_node_that_starts_alone_is_not_doubted_when_others_join)
+{
+    self.clock_compared = false;
+    pass(1000, 1);
+    pass(1000);
     EXPECT_FALSE(doubted());
 }
 
