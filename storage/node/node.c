@@ -388,7 +388,8 @@ static void requests_end(struct node *n)
 
 static struct worker worker_of(const struct node *n)
 {
-    return (struct worker){.node = &n->common, .cluster = &n->cluster, .proposer = n->requests.proposer};
+    return (struct worker){
+        .node = &n->common, .cluster = &n->cluster, .proposer = n->requests.proposer, .writer = n->writer};
 }
 
 static enum err maintenance_make(struct node *n)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A leader stands still with a handoff in hand, and goes on 21 minutes later: nodes_handoffs.py.
 
-Meanwhile the other two nodes deliver the handoff, end it and release its receipt. Nobody gets a message twice."""
+Meanwhile the other two nodes deliver the handoff and end it. They keep its receipt until the third has the end. Nobody gets a message twice."""
 # Covers: storage/node/jobs
 
 import os
@@ -52,15 +52,15 @@ class Standstill:
         with open(f"/proc/{self.c.pid('node-1')}/stat") as f:
             return f.read().rsplit(")", 1)[1].split()[0] == "T"
 
-    def all_are_released_later(self):
+    def receipts_later(self, what, nodes):
         """Each move of the clock begins a release."""
         if time.monotonic() > self.moved_at + MOVE_EVERY_S:
             self.moved_at = time.monotonic()
             self.ahead_s += OUTAGE_S
             self.clock.move(self.ahead_s)
         time.sleep(0.3)
-        text = "".join(metrics(self.c.host(n), self.c.base + 81) for n in (2, 3))
-        return sum(map(int, re.findall(r"(?m)^pillarbox_handoff_receipts_released_total (\d+)", text))) >= self.sent * (SHARDS - 1)
+        text = "".join(metrics(self.c.host(n), self.c.base + 81) for n in nodes)
+        return sum(map(int, re.findall(rf"(?m)^pillarbox_handoff_receipts_{what}_total (\d+)", text)))
 
     def a_leader_stands_still(self):
         self.ports = self.c.status()["frontends"][0]
@@ -70,10 +70,11 @@ class Standstill:
         wait_for("node 1 leads again", lambda: self.c.status()["nodes"][0]["leads"] > 1, WAIT_S)
         wait_for("node 1 stands still", self.stands_after_a_message, WAIT_S)
         wait_for("the others deliver", lambda: self.counts() == [self.sent] * SHARDS, WAIT_S, self.counts)
-        wait_for("the receipts are released", self.all_are_released_later, WAIT_S)
+        wait_for("a receipt is kept", lambda: self.receipts_later("postponed", (2, 3)) > 0, WAIT_S)
         os.kill(self.c.pid("node-1"), signal.SIGCONT)
         self.c.wait_settled()
         self.send()
+        wait_for("the receipts are released", lambda: self.receipts_later("released", (1, 2, 3)) >= self.sent * (SHARDS - 1), WAIT_S)
         wait_for("each has each message once", lambda: self.counts() == [self.sent] * SHARDS, WAIT_S, self.counts)
 
     def run(self):

@@ -8,6 +8,7 @@
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/node_rpc.h"
 #include "storage/node/cluster/node_table.h"
+#include "storage/node/requests/facts.h"
 
 #define READ_MS 2000
 
@@ -31,7 +32,9 @@ enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_
 static enum err read_here(const struct worker *w, struct shard_id shard, enum method method, struct slice request,
                           struct arena *arena, struct buf *reply)
 {
-    struct read_context rc = {.shard = shard, .arena = arena};
+    struct facts facts = {.node = w->node, .cluster = w->cluster, .writer = w->writer};
+    const struct node_info info = facts_info(&facts);
+    struct read_context rc = {.shard = shard, .node = &info, .arena = arena};
     SCOPED_TXN(t);
     TRY(worker_led_prefix(w, shard, rc.prefix));
     TRY(volume_snapshot(w->node->volume, shard, &t));

@@ -16,6 +16,7 @@ struct worker {
     const struct node_common *node;
     const struct cluster *cluster;
     struct proposer *proposer;
+    struct writer *writer;
 };
 
 /* The term in which this node runs a shard's background jobs: it leads the shard, and no restore is under way. 0: it
@@ -23,8 +24,8 @@ struct worker {
 uint64_t worker_term(const struct worker *w, struct shard_id shard);
 /* Key prefix of the state of a shard whose background jobs this node runs. ERR_UNAVAILABLE: it does not. */
 MUST_CHECK enum err worker_led_prefix(const struct worker *w, struct shard_id shard, uint8_t out_prefix[5]);
-/* Asks a shard's leader, which may be this node, by a method that needs nothing but a snapshot. It blocks for some
- * seconds at most. The answer lies in the arena. */
+/* Asks a shard's leader, which may be this node, by a method that needs nothing but a snapshot, or for its group.
+ * It blocks for some seconds at most. The answer lies in the arena. */
 MUST_CHECK enum err worker_read(const struct worker *w, struct shard_id shard, enum method method,
                                 const ProtobufCMessage *request, struct arena *arena, ProtobufCMessage **out);
 
