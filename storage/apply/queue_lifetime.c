@@ -6,6 +6,8 @@
 #include "storage/queue/hold.h"
 
 #define HELD_FORWARD_EXTRA_MS (5u * 24 * 3600 * 1000)
+#define WARNING_MISSED_MS 600000 /* a warning that is seen so late was missed in an outage */
+#define FIRST_ATTEMPT_MS 300000
 
 /* --- notices --- */
 
@@ -125,6 +127,14 @@ static enum err mail_expire(struct queue_parcel *p)
     return parcel_expire(p);
 }
 
+/* After an outage, mail that was never tried may leave before its sender is warned. */
+static bool warning_can_wait(const struct queue_parcel *p)
+{
+    const struct queue_work *q = p->mail.q;
+    return q->ox->head.level >= LEVEL_LAST_ATTEMPT && p->row.attempt == 0 && p->row.state != PARCEL_HELD &&
+           p->mail.message->deliver_by_ms == 0 && q->now_ms - p->row.warn_ms > WARNING_MISSED_MS;
+}
+
 enum err queue_parcel_age(struct queue_parcel *p)
 {
     uint64_t now_ms = p->mail.q->now_ms;
@@ -142,6 +152,10 @@ enum err queue_parcel_age(struct queue_parcel *p)
     }
     if (now_ms >= p->row.expires_ms) {
         return mail_expire(p);
+    }
+    if (warning_can_wait(p)) {
+        p->row.warn_ms = now_ms + FIRST_ATTEMPT_MS;
+        return OK;
     }
     return parcel_warn(p);
 }

@@ -198,6 +198,16 @@ TEST_F(Attempt, it_warns_once_and_expires_with_the_last_reply)
     EXPECT_EQ("busy", parcel(1).reply);
 }
 
+TEST_F(Attempt, a_warning_that_an_outage_has_missed_waits_for_the_first_attempt)
+{
+    one.level = LEVEL_LAST_ATTEMPT;
+    post();
+    age(9 * kHourMs);
+    EXPECT_EQ("ready a@x", queue());
+    age(300000);
+    EXPECT_EQ("ready a@x, waiting delayed 4.4.5 a@x", queue());
+}
+
 TEST_F(Attempt, mail_gets_a_last_attempt_at_its_expiry)
 {
     post();
