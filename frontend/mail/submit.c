@@ -369,7 +369,7 @@ static enum err row_append(struct submit *s, const struct submit_mail *mail, str
     m->deliver_by_ms = s->deliver_by_ms;
     m->flags = s->content->flags | (s->kind == SUBMIT_REDIRECT ? s->flags & REDIRECT_KEEPS_FLAGS : s->flags);
     if (!is_own_mail(s, mail)) {
-        m->flags |= QUEUE_FLAG_FORWARDED;
+        m->flags |= QUEUE_FLAG_FORWARDED | (s->kind == SUBMIT_REDIRECT ? QUEUE_FLAG_REDIRECTED : 0);
     }
     s->mails[s->n_mails++] = &row->mail;
     *out = row;

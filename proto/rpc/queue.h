@@ -30,6 +30,7 @@ extern "C" {
 #define QUEUE_FLAG_BY_TRACE (1u << 8)     /* DELIVERBY's T */
 #define QUEUE_FLAG_OWNER_TOLD (1u << 9)   /* a redirect's DSN goes to the script's owner, and no script runs on it */
 #define QUEUE_FLAG_EXPENDABLE (1u << 10)  /* spam or a notice: only a NOTIFY that asks for it tells of its failure */
+#define QUEUE_FLAG_REDIRECTED (1u << 11)  /* the originator's script passes on what somebody else has written */
 #define QUEUE_FLAG_PENDING (1u << 12)     /* its From is in a pending domain: UNVERIFIED to other customers' users */
 #define QUEUE_FLAG_STORED (1u << 13)      /* with LOCAL: it comes from a mailbox, and its owner may have written it */
 #define QUEUE_FLAG_UNVERIFIED (1u << 14)  /* with LOCAL: its From is not proven, and DMARC checks it at its delivery */

@@ -41,7 +41,11 @@ bool queue_filter_message(struct arena *arena, const Pb__QueueFilter *f, const P
         return message->reverse_path[0] == '\0';
     }
     /* Mail that an account forwards was written to its owner, and must not go when the account's spam is dropped. */
-    bool submitted = (message->flags & QUEUE_FLAG_FORWARDED) == 0;
+    if ((message->flags & QUEUE_FLAG_REDIRECTED) != 0 &&
+        strcmp(queue_filter_sender(message), message->originator) == 0) {
+        return false;
+    }
+    bool submitted = (message->flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REDIRECTED)) == 0;
     return queue_filter_from(arena, f->from, queue_filter_sender(message)) ||
            (submitted && queue_filter_from(arena, f->from, message->originator));
 }
