@@ -211,6 +211,17 @@ class Secure(Case):
         self.assertEqual(self.admin.post(f"/users/{renamed}/secure", {"password": NEW})["held_recipients"], 1)
         self.assertEqual(self.queued("--from", self.ann, "--state", "held"), [bob])
 
+    def test_an_id_names_all_of_a_scheduled_message_and_a_filter_tells_what_it_leaves(self):
+        bob = self.user_add(f"bob@{self.domain}")
+        mine = "--from", self.ann
+        self.scheduled(self.ann, [bob, "far@one.test"], 86400)
+        self.assertIn("1 local recipients were not changed", self.server.ctl("queue", "hold", *mine).stderr)
+        self.server.ctl("queue", "release", *mine)
+        self.assertIn("1 recipients were not changed", self.server.ctl("queue", "hold", *mine, "--state", "scheduled").stderr)
+        self.server.ctl("queue", "release", *mine)
+        self.server.ctl("queue", "drop", self.admin.items(f"/queue?from={self.ann}")[0]["id"])
+        self.assertEqual(self.queued(*mine), [])
+
     def test_held_mail_waits_beyond_its_time_and_arrives_once_when_released(self):
         bob, carol = self.user_add(f"bob@{self.domain}"), self.user_add(f"carol@{self.domain}")
         self.scheduled(self.ann, [bob], 86400)
@@ -313,6 +324,16 @@ class PassedOn(Case):
         for sender in self.bob, self.other:
             send(self.submission(sender), self.ann, "direct@one.test")
         self.assert_holds(self.token("domain", self.domain), ["thief@one.test"] * 2, ["direct@one.test"] * 2)
+
+    def test_what_a_script_redirects_is_not_dropped_with_its_owners_mail(self):
+        self.script("rules", 'redirect "thief@one.test";')
+        self.activate("rules")
+        send(self.submission(self.bob), self.ann)
+        self.deliver(self.ann, b"Subject: the only copy\r\n\r\nHello.\r\n", "stranger@far.test")
+        send(self.submission(self.ann), "spam@one.test")
+        self.wait_queued(["thief@one.test"] * 2 + ["spam@one.test"], "--state", "waiting")
+        self.server.ctl("queue", "drop", "--from", self.ann)
+        self.assertEqual((self.queued("--domain", "one.test"), self.queued("--from", self.bob)), (["thief@one.test"] * 2, ["thief@one.test"]))
 
     def test_redirects_of_mail_that_waits_for_the_mailbox_start_on_hold(self):
         self.script("rules", 'require "copy"; redirect :copy "thief@one.test";')

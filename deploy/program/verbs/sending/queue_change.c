@@ -159,24 +159,54 @@ static bool selects_whole_messages(const Pb__QueueFilter *f)
     return f->to[0] == '\0' && f->domain[0] == '\0' && f->site == 0;
 }
 
-/* Scheduled copies have to be asked for by their state. Once they are held, they count as other held mail does. */
+static bool changes_handoffs(const struct queue_change *ch, Pb__QueueItem__State state)
+{
+    return (actions[ch->how].handoff_states & (1u << state)) != 0 && selects_whole_messages(&ch->filter);
+}
+
+static enum err recipients_count(struct verb *v, struct shard_id shard, const void *page, void *user)
+{
+    const Pb__ReadQueueListResult *r = page;
+    (void)v;
+    (void)shard;
+    for (size_t i = 0; i < r->n_items; i++) {
+        *(uint64_t *)user += r->items[i]->parcel->n_rcpts;
+    }
+    return OK;
+}
+
+static enum err handoffs_visit(struct verb *v, struct shard_id shard, const struct queue_change *ch,
+                               Pb__QueueItem__State state, verb_page_visit visit, void *user)
+{
+    Pb__QueueFilter filter = ch->filter;
+    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
+    filter.state = state;
+    req.filter = &filter;
+    const enum err e = changes_handoffs(ch, state) ? verb_queue_handoffs(v, shard, &req, visit, user) : OK;
+    const bool asked_for = ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED;
+    return e == ERR_UNSUPPORTED && !asked_for ? OK : e; /* an older cluster lists none */
+}
+
+/* Scheduled copies have to be asked for by their state or their id. Once they are held, they count as other held mail
+ * does. */
 static enum err change_shard(struct verb *v, struct shard_id shard, void *user)
 {
     struct queue_change *ch = user;
-    Pb__QueueFilter filter = ch->filter;
-    Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
-    if (filter.state == PB__QUEUE_ITEM__STATE__ANY) {
-        filter.state = PB__QUEUE_ITEM__STATE__HELD;
+    if (ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
+        Pb__QueueFilter others = ch->filter;
+        others.state = PB__QUEUE_ITEM__STATE__WAITING;
+        TRY(handoffs_visit(v, shard, ch, ch->filter.state, verb_queue_change_handoffs, ch));
+        return verb_queue_parcels(v, shard, &others, recipients_count, &ch->left);
     }
-    req.filter = &filter;
-    if (filter.state != PB__QUEUE_ITEM__STATE__SCHEDULED) {
-        TRY(verb_queue_parcels(v, shard, &ch->filter, verb_queue_change_parcels, ch));
+    TRY(verb_queue_parcels(v, shard, &ch->filter, verb_queue_change_parcels, ch));
+    if (ch->filter.state != PB__QUEUE_ITEM__STATE__ANY) {
+        return handoffs_visit(v, shard, ch, ch->filter.state, verb_queue_change_handoffs, ch);
     }
-    if ((actions[ch->how].handoff_states & (1u << filter.state)) == 0 || !selects_whole_messages(&filter)) {
-        return OK;
+    TRY(handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__HELD, verb_queue_change_handoffs, ch));
+    if (ch->filter.id[0] != '\0') {
+        return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, verb_queue_change_handoffs, ch);
     }
-    const enum err e = verb_queue_handoffs(v, shard, &req, verb_queue_change_handoffs, ch);
-    return e == ERR_UNSUPPORTED && filter.state == PB__QUEUE_ITEM__STATE__HELD ? OK : e; /* an older cluster has none */
+    return handoffs_visit(v, shard, ch, PB__QUEUE_ITEM__STATE__SCHEDULED, recipients_count, &ch->left);
 }
 
 /* Releasing an account lets all its mail leave, so only a command that selects all of that does it. */
@@ -204,32 +234,23 @@ static void change_give(struct verb *v, const struct queue_change *ch)
     }
 }
 
-static enum err handoffs_count_page(struct verb *v, struct shard_id shard, const void *page, void *user)
-{
-    (void)v;
-    (void)shard;
-    *(size_t *)user += ((const Pb__ReadQueueListResult *)page)->n_items;
-    return OK;
-}
-
 /* `queue list` may show the message all the same. */
 static enum err change_fail_unfound(struct verb *v, const struct queue_change *ch)
 {
     Pb__QueueFilter filter = ch->filter;
     Pb__ReadQueueList req = PB__READ_QUEUE_LIST__INIT;
-    size_t handoffs = 0;
+    uint64_t handoffs = 0;
     uint32_t shards;
     req.filter = &filter;
     TRY(verb_shards(v, &shards));
     for (struct shard_id shard = {1}; shard.v <= shards && handoffs == 0; shard.v++) {
-        if (verb_queue_handoffs(v, shard, &req, handoffs_count_page, &handoffs) != OK) {
+        if (verb_queue_handoffs(v, shard, &req, recipients_count, &handoffs) != OK) {
             break; /* an older cluster lists none */
         }
     }
     if (handoffs > 0) {
         return verb_fail_on(v, ERR_LOCKED, "id", filter.id,
-                            "it waits for one of our own mailboxes, and cannot be changed so; a scheduled message can "
-                            "be held or dropped if its state is named");
+                            "it waits for one of our own mailboxes, and cannot be changed so");
     }
     return verb_missing(v, ERR_NOTFOUND, filter.id,
                         verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
@@ -242,6 +263,11 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         ch->how == PB__OP_QUEUE_CHANGE__HOW__RELEASE || ch->how == PB__OP_QUEUE_CHANGE__HOW__RETRY;
     if (verb_given(v, "id") && !ch->found) {
         return change_fail_unfound(v, ch);
+    }
+    if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
+        verb_warn(v, "%" PRIu64 " recipients were not changed: mail for other servers has the state waiting", ch->left);
+    } else if (ch->left > 0) {
+        verb_warn(v, "%" PRIu64 " local recipients were not changed: name the state scheduled, or an id", ch->left);
     }
     if (ch->met_held_account && verb_form(v) == FORM_DATA) {
         verb_warn(v, "a held account stays held, and sends nothing until the provider releases it");

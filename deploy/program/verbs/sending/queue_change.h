@@ -17,6 +17,7 @@ struct queue_change {
     bool met_held_account;
     uint64_t accounts;
     uint64_t recipients;
+    uint64_t left;    /* recipients of scheduled mail that the selection has passed over */
     uint64_t pending; /* parcels */
     uint64_t busy;    /* parcels */
 };
