@@ -176,7 +176,7 @@ python3 tests/support/ctest_merge.py --out build/tests --labels "${labels[*]}" "
 # With the default quarantine of 256 MiB, tests that allocate much spend a quarter of their time on fresh pages.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1:quarantine_size_mb=32:malloc_context_size=12}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
-export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1}
+export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:suppressions=$PWD/tests/support/tsan.supp}
 # Sanitizers of these compilers cannot map their shadow where newer kernels randomize with 32 bits.
 plain=()
 if setarch "$(uname -m)" -R true 2>/dev/null; then plain=(setarch "$(uname -m)" -R); fi

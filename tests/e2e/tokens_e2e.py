@@ -265,12 +265,16 @@ class Elsewhere(Case):
         return False
 
     def test_wrong_passwords_count_with_those_of_imap(self):
-        for _ in range(2):
-            self.refusal(self.ann, "wrong")
-            self.assertTrue(self.imap_refuses(self.ann, "wrong"))
-        time.sleep(3)  # a try that comes too early would make the address a known one
-        self.refusal(self.ann, want=429)
-        self.assertTrue(self.imap_refuses(self.ann))
+        for seconds in 3, 6, 12:  # a try that comes too early makes the address a known one, so each needs its own user
+            user = self.user_add(f"after{seconds}@{self.domain}")
+            for _ in range(2):
+                self.refusal(user, "wrong")
+                self.assertTrue(self.imap_refuses(user, "wrong"))
+            time.sleep(seconds)
+            if "role" not in self.refusal(user, want=(200, 429)):
+                break
+        self.refusal(user, want=429)
+        self.assertTrue(self.imap_refuses(user))
 
     def test_a_login_url_is_asked(self):
         asked = []

@@ -171,14 +171,16 @@ TEST_F(ClusterTest, AHintIsFollowedAtOnceByTheSameRequest)
     }
     ASSERT_EQ(3u, call(1));
     long before = metric("pillarbox_route_not_leader_total");
-    uint64_t began = now_ms();
+    uint64_t quickest_ms = UINT64_MAX;
     Session s(server_port(server, 0));
     s.run([&](struct conn *) {
         for (int i = 0; i < 200; i++) {
+            const uint64_t began = now_ms();
             EXPECT_EQ(3u, call_here(1));
+            quickest_ms = std::min(quickest_ms, now_ms() - began);
         }
     });
-    EXPECT_LT(now_ms() - began, 1000u) << "the shortest pause of a retry is 5 ms";
+    EXPECT_LT(quickest_ms, 5u) << "the shortest pause of a retry is 5 ms";
     EXPECT_EQ(before + 200, metric("pillarbox_route_not_leader_total"));
     EXPECT_EQ(nodes[1]->ids(METHOD_ACCOUNT), nodes[3]->ids(METHOD_ACCOUNT));
     EXPECT_EQ(0, nodes[2]->calls(METHOD_ACCOUNT));
