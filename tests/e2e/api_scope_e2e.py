@@ -225,7 +225,8 @@ def nobodys(value):
 
 
 class Scopes(api.ApiCase):
-    settings = {"storage.undelete_retention": "1 d", "auth.failures_per_minute_user": 100000, "auth.failures_per_minute_ip": 100000}
+    settings = {"storage.undelete_retention": "1 d", "auth.failures_per_minute_user": 100000, "auth.failures_per_minute_ip": 100000,
+                "smtp.timeout": "1 h"}  # the rival has a session, which is part of its state
     numbers = itertools.count()
     thorough = "PB_THOROUGH" in os.environ  # all roles and all spellings; else the strongest role that has a scope
 
