@@ -250,7 +250,7 @@ class LocalMail(Tenants):
         self.assertIn("for our own mailboxes: 0 handoff, 2 scheduled, 1 quota\n", self.server.ctl("queue", "status").stdout)
         item = self.a.items("/queue?state=scheduled")[0]
         self.assertAlmostEqual(item["due"] - item["accepted"], 86400, delta=120)
-        self.assertIn("cannot be changed", self.fails(1, "queue", "drop", item["id"]))
+        self.assertIn("cannot be changed", self.fails(1, "queue", "drop", self.b.items("/queue?state=quota")[0]["id"]))
         gauges = 'pillarbox_handoffs_waiting{state="scheduled"} 2\n', 'pillarbox_handoffs_waiting{state="quota"} 1\n'
         eventually(lambda: all(line in self.server.get("/metrics")[1] for line in gauges), "the gauges")
         self.server.ctl("user", "quota", full, "0")
