@@ -4,6 +4,7 @@
 
 import case
 import cyrus
+import unpacked
 from moving_case import MovingCase, letter
 from queue_case import eventually
 
@@ -84,5 +85,5 @@ class FromCyrus(MovingCase):
 
 
 if __name__ == "__main__":
-    cyrus.skip_unless_available()
+    unpacked.skip_unless_available("cyrus")
     case.main()

@@ -5,20 +5,18 @@ Its packages conflict with Dovecot's, so they are not installed. Run as a progra
 import contextlib
 import glob
 import os
-import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from typing import Iterator
 
 import account_view
 import pillarbox
 import ports
+import unpacked
 from queue_case import eventually
 from wire import Imap, ManageSieve
 
-UNPACKED = os.path.join(pillarbox.ROOT, "build", "cyrus")
 PACKAGES = ["cyrus-common", "cyrus-imapd", "cyrus-pop3d", "sasl2-bin"]
 ADMIN, ADMIN_PASSWORD = "mover", "pw-mover"
 HOST = "old.test"
@@ -46,26 +44,6 @@ sasl_mech_list: PLAIN LOGIN CRAM-MD5
 """
 
 
-def unpack() -> None:
-    """Downloads the packages, and the libraries that they need and the machine lacks."""
-    if os.path.isdir(UNPACKED):
-        return
-    plan = subprocess.run(["apt-get", "--simulate", "install", "--no-install-recommends", "cyrus-common"], check=True, capture_output=True, text=True)
-    os.makedirs(os.path.dirname(UNPACKED), exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=os.path.dirname(UNPACKED)) as folder:
-        subprocess.run(["apt-get", "download", "-q", *PACKAGES, *re.findall(r"(?m)^Inst (lib\S+)", plan.stdout)], cwd=folder, check=True, timeout=600)
-        for package in glob.glob(f"{folder}/*.deb"):
-            subprocess.run(["dpkg-deb", "--extract", package, f"{folder}/root"], check=True)
-        os.rename(f"{folder}/root", UNPACKED)
-
-
-def skip_unless_available() -> None:
-    """Ends the program as a skipped test."""
-    if os.geteuid() != 0 or not os.path.isdir(UNPACKED):
-        print("skipped: this needs root, and `python3 tests/support/cyrus.py` before it")
-        sys.exit(pillarbox.SKIP)
-
-
 class Cyrus:
     """For `with`. Its namespace is "INBOX." with ".", or if `modern` has no prefix and "/". Users are named by their address."""
 
@@ -76,7 +54,7 @@ class Cyrus:
         self.passwords: dict[str, str] = {}
         self.process: pillarbox.Process | None = None
         os.chmod(self.folder, 0o755)
-        shutil.copytree(f"{UNPACKED}/usr", f"{self.folder}/usr", symlinks=True)  # its user may not reach the project's folder
+        shutil.copytree(unpacked.folder("cyrus") + "/usr", f"{self.folder}/usr", symlinks=True)  # its user may not reach the project's folder
         self.environment = dict(os.environ, LD_LIBRARY_PATH=":".join(glob.glob(f"{self.folder}/usr/lib/*-linux-*")))
         for name in ("config/db", "config/socket", "mail", "sieve"):
             os.makedirs(f"{self.folder}/data/{name}")
@@ -156,4 +134,4 @@ class Cyrus:
 
 
 if __name__ == "__main__":  # tests/run.sh does it before the long run
-    unpack()
+    unpacked.unpack("cyrus", PACKAGES)
