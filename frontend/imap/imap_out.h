@@ -24,6 +24,8 @@ struct imap_out {
     bool utf8;      /* the session has IMAP_ENABLED_UNICODE */
     bool dots;      /* the session has IMAP_ENABLED_DOTS */
     uint64_t total; /* bytes given to the sink since the start, for the log */
+
+    const char *shared_prefix; /* the session's, with `dots`; may be NULL */
 };
 
 void imap_out_init(struct imap_out *o, enum err (*sink)(void *user, struct slice bytes), void *user);

@@ -24,6 +24,8 @@ struct imap_cursor {
     bool more;          /* the text ends within a literal that has not come yet: not an error of the client */
     uint32_t depth;     /* of nesting, now */
     unsigned enabled;   /* IMAP_ENABLED_* of the session; none after imap_cursor_init */
+
+    const char *shared_prefix; /* the session's, with IMAP_ENABLED_DOTS; NULL after imap_cursor_init */
 };
 
 void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *arena, const struct imap_limits *limits);
