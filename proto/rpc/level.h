@@ -84,6 +84,7 @@
 #define LEVEL_DOMAIN_MOVES 10     /* a token may be unable to change a domain's owner */
 #define LEVEL_PENDING_DOMAINS 10  /* a domain is pending until DNS proves it */
 #define LEVEL_SPECIAL_FOLDERS 10  /* special uses follow the usual names, and a missing special folder is made */
+#define LEVEL_UNVERIFIED_EMAIL 10 /* an issuer's addresses may count although it has not verified them */
 #define LEVEL_SECURE_ACCOUNT 10   /* a stolen account is secured; a suspension ends sessions for good */
 #define LEVEL_REMOVED_TARGETS 10  /* an alias passes over a target whose user was removed */
 #define LEVEL_LAST_ATTEMPT 10     /* a first lapse, or a move to another site, expires no parcel */
