@@ -49,6 +49,8 @@
 #define FETCH_COL_WHOLE (1u << 13)
 #define FETCH_COL_PREVIEW (1u << 14) /* RFC 8970, made on reading; needs LEVEL_PREVIEW */
 #define FETCH_COL_POP3 (1u << 15)    /* no column: ReadFetchResult.pop3. Older nodes have no such entries */
+/* ReadFetchResult.estimates, which older nodes leave empty. */
+#define FETCH_COL_ESTIMATE (1u << 16)
 #define FETCH_CONTENT_MAX (128u * 1024)
 #define FETCH_COL_TEXT_MASK                                                                                            \
     (FETCH_COL_ENVELOPE | FETCH_COL_BODY | FETCH_COL_BODYSTRUCTURE | FETCH_COL_HEADERS | FETCH_COL_RECORD |            \

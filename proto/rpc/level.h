@@ -80,6 +80,8 @@
 #define LEVEL_HANDOFF_RECEIPTS 10 /* a handoff is applied once, however late, and follows its account */
 #define LEVEL_HANDOFF_LIST 10     /* nodes count and list the handoffs that wait */
 #define LEVEL_DOMAIN_RENAME 10    /* the directory knows that a domain is being renamed */
+#define LEVEL_SIZE_ESTIMATES 10   /* an imported message keeps the size that its source has estimated */
+#define LEVEL_SOURCE_LOGINS 10    /* a source's master logs in by a name of its own form, or by a token */
 #define LEVEL_COPY_STEPS 10       /* a COPY in steps keeps what it has shown */
 #define LEVEL_DOMAIN_MOVES 10     /* a token may be unable to change a domain's owner */
 #define LEVEL_PENDING_DOMAINS 10  /* a domain is pending until DNS proves it */

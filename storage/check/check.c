@@ -89,6 +89,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_PARCELS:
     case ACCOUNT_REMOTE:
     case ACCOUNT_POP3:
+    case ACCOUNT_ESTIMATES:
     case ACCOUNT_IMPORTED:
         return true;
     }

@@ -90,6 +90,7 @@ enum account_table {
     ACCOUNT_POP3 = 'p',             /* mailbox(4) uid(4) */
     ACCOUNT_PARCELS = 'q',          /* email(8) parcel(4) */
     ACCOUNT_EMAIL_REFS = 'r',       /* email(8) */
+    ACCOUNT_ESTIMATES = 's',        /* mailbox(4) uid(4) */
     ACCOUNT_THREADS = 't',          /* message-id hash(8) subject hash(8) */
     ACCOUNT_KEYWORD_USES = 'u',     /* mailbox(4) keyword(2) */
     ACCOUNT_CHANGES = 'v',          /* mailbox(4) modseq(8) uid(4) */
