@@ -211,6 +211,7 @@ struct config {
     uint64_t smtp_received_max;
     const char *smtp_bare_line_ends;
     char *smtp_postmaster;
+    char *smtp_recipient_delimiter;
     bool smtp_detail_folders;
     bool smtp_quota_permanent;
     uint64_t smtp_body_budget_bytes;

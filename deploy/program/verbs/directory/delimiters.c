@@ -1,0 +1,17 @@
+#include "deploy/program/verbs/directory/delimiters.h"
+
+#include "deploy/program/verbs/directory/setting.h"
+
+enum err verb_delimiters(struct verb *v, struct detail_delimiters *out)
+{
+    Pb__Setting *setting = NULL;
+    enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DELIMITERS, "*", &setting);
+    if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
+        TRY(e);
+    }
+    if (setting == NULL || setting->delimiters == NULL) {
+        *out = detail_delimiters_usual();
+        return OK;
+    }
+    return detail_delimiters_parse(setting->delimiters->characters, out);
+}

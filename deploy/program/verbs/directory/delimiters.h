@@ -1,0 +1,11 @@
+/* The delimiters of addresses' details, as the cluster has them (proto/message/detail.h). */
+#ifndef DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H
+#define DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H
+
+#include "deploy/program/verbs/verb.h"
+#include "proto/message/detail.h"
+
+/* One call to the directory. The key smtp.recipient_delimiter of the frontends sets them. */
+MUST_CHECK enum err verb_delimiters(struct verb *v, struct detail_delimiters *out);
+
+#endif /* DEPLOY_PROGRAM_VERBS_DIRECTORY_DELIMITERS_H */
