@@ -70,6 +70,7 @@
     X(PURGE, purge, 67, OpPurge, NONE)                                                                                 \
     X(SUMMARIZE, summarize, 68, OpSummarize, NONE)                                                                     \
     X(ACCOUNT_FORWARD, account_forward, 69, OpAccountForward, NONE)                                                    \
+    X(REFERRERS_INDEX, referrers_index, 70, OpReferrersIndex, NONE)                                                    \
     X(CROSS_COPY_OPEN, cross_copy_open, 72, OpCrossCopyOpen, NONE)                                                     \
     X(CROSS_COPY_ADD, cross_copy_add, 73, OpCrossCopyAdd, RESULT(cross_copy_end))                                      \
     X(CROSS_COPY_END, cross_copy_end, 74, OpCrossCopyEnd, RESULT(cross_copy_end))                                      \

@@ -56,6 +56,7 @@ static bool is_account_table(uint8_t table)
     case ACCOUNT_MAILBOXES:
     case ACCOUNT_NODES:
     case ACCOUNT_SUBSCRIBED:
+    case ACCOUNT_SUBSCRIBED_NAMES:
     case ACCOUNT_TREE:
     case ACCOUNT_SCRIPTS:
     case ACCOUNT_SCRIPT_DATA:

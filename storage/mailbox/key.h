@@ -84,6 +84,7 @@ enum account_table {
     ACCOUNT_RECEIPTS = 'i',         /* id(16) piece(2) */
     ACCOUNT_RECEIPT_EMAILS = 'j',   /* id(16) uid(4) */
     ACCOUNT_KEYWORDS = 'k',         /* mailbox(4) keyword(2) */
+    ACCOUNT_SUBSCRIBED_NAMES = 'l', /* name 0 name hash(8) sequence(1) */
     ACCOUNT_MESSAGES = 'm',         /* mailbox(4) uid(4) */
     ACCOUNT_ANNOTATIONS = 'n',      /* one row, and node(4) name 0 piece(2) */
     ACCOUNT_OVERFLOW = 'o',         /* mailbox(4) uid(4) */
