@@ -24,7 +24,7 @@ enum verb_role {
 
 /* --- parameters --- */
 
-#define VERB_PARAMS_MAX 24
+#define VERB_PARAMS_MAX 32
 
 /* Each type has its check. A bad name or size fails the verb; any other bad value refuses the request. */
 enum verb_param_type {
