@@ -4,6 +4,7 @@
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/pop3_entry.h"
 #include "storage/mailbox/remote.h"
+#include "storage/mailbox/size_estimate.h"
 
 struct check_remote {
     struct check_account *a;
@@ -30,26 +31,43 @@ static enum err imported_row(void *ctx, const struct key *prefix, struct slice r
     return OK;
 }
 
-static enum err pop3_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+/* The key is that of a message. */
+static enum err imported_message_require(const struct check_remote *c, const struct key *prefix, struct slice rest,
+                                         const char *problem)
 {
-    const struct check_remote *c = ctx;
     const struct store *s = &c->a->run->store;
-    struct pop3_entry entry;
     struct mailbox_row mailbox;
     struct message_row message;
     bool found;
-    if (rest.n != 8 || pop3_entry_decode(value, &entry) != OK) {
-        check_problem_row(c->a->run, prefix, rest, "a POP3 entry that cannot be read");
-        return OK;
-    }
     TRY(check_found(mailbox_get(s, c->a->id, get_be32(rest.p), &mailbox), &found));
     if (found && mailbox.imported != 0) {
         TRY(check_found(message_get(s, c->a->id, get_be32(rest.p), get_be32(rest.p + 4), &message), &found));
     }
     if (!found || mailbox.imported == 0) {
-        check_problem_row(c->a->run, prefix, rest, "a POP3 entry without an imported message");
+        check_problem_row(c->a->run, prefix, rest, problem);
     }
     return OK;
+}
+
+static enum err pop3_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    const struct check_remote *c = ctx;
+    struct pop3_entry entry;
+    if (rest.n != 8 || pop3_entry_decode(value, &entry) != OK) {
+        check_problem_row(c->a->run, prefix, rest, "a POP3 entry that cannot be read");
+        return OK;
+    }
+    return imported_message_require(c, prefix, rest, "a POP3 entry without an imported message");
+}
+
+static enum err estimate_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    const struct check_remote *c = ctx;
+    if (rest.n != 8 || value.n != SIZE_ESTIMATE_BYTES) {
+        check_problem_row(c->a->run, prefix, rest, "a size estimate that cannot be read");
+        return OK;
+    }
+    return imported_message_require(c, prefix, rest, "a size estimate without an imported message");
 }
 
 /* check_mailboxes reports a row that cannot be read. */
@@ -82,7 +100,10 @@ enum err check_remote(struct check_account *a)
     static const struct {
         enum account_table table;
         enum err (*row)(void *ctx, const struct key *prefix, struct slice rest, struct slice value);
-    } walks[] = {{ACCOUNT_IMPORTED, imported_row}, {ACCOUNT_POP3, pop3_row}, {ACCOUNT_MAILBOXES, imported_mailbox_row}};
+    } walks[] = {{ACCOUNT_IMPORTED, imported_row},
+                 {ACCOUNT_POP3, pop3_row},
+                 {ACCOUNT_ESTIMATES, estimate_row},
+                 {ACCOUNT_MAILBOXES, imported_mailbox_row}};
     struct check_remote c = {.a = a};
     struct key k;
     bool readable;

@@ -188,6 +188,10 @@ uint8_t dir_setting_level(const Pb__Setting *setting)
         mail_address_has_at(slice_str(setting->name))) {
         return LEVEL_PENDING_DOMAINS;
     }
+    if (setting != NULL && setting->source != NULL &&
+        (setting->source->login_format[0] != '\0' || setting->source->token_url[0] != '\0')) {
+        return LEVEL_SOURCE_LOGINS; /* an older frontend would send the secret as a master's password */
+    }
     if (setting != NULL && setting->route != NULL && setting->route->dkim[0] != '\0' && level < LEVEL_ROUTE_DKIM) {
         return LEVEL_ROUTE_DKIM;
     }

@@ -4,6 +4,7 @@
 #include "proto/base/plant.h"
 #include "proto/base/scope.h"
 #include "storage/mailbox/pop3_entry.h"
+#include "storage/mailbox/size_estimate.h"
 
 static void change_key(struct key *k, const struct mailbox_work *w, uint64_t modseq, uint32_t uid)
 {
@@ -159,6 +160,7 @@ enum err message_remove(struct mailbox_work *w, uint32_t uid, const struct messa
     TRY(summary_edit_change(w->summary, w->row, uid, uid, summary_of_flags(row->flags), SUMMARY_OF_GONE));
     if (w->row->imported != 0) {
         TRY(pop3_entry_put(w->store, w->account, w->mailbox, uid, (struct pop3_entry){.place = 0}));
+        TRY(size_estimate_put(w->store, w->account, w->mailbox, uid, 0));
     }
     if (!keep_email) {
         TRY(email_ref_drop(w->store, w->account, row->email, w->entry_ms));

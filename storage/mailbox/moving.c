@@ -15,6 +15,7 @@
 #include "storage/mailbox/script.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/share_pointer.h"
+#include "storage/mailbox/size_estimate.h"
 #include "storage/mailbox/summary.h"
 
 /* --- the source's row --- */
@@ -218,6 +219,7 @@ static const struct {
     {ACCOUNT_REMOTE, 0, 0, 1, KV_CHUNK_BYTES},
     {ACCOUNT_IMPORTED, IMPORTED_KEY_BYTES, IMPORTED_KEY_BYTES, 1, KV_CHUNK_BYTES},
     {ACCOUNT_POP3, 8, 8, POP3_ENTRY_HEAD_BYTES, POP3_ENTRY_HEAD_BYTES + POP3_UIDL_BYTES_MAX},
+    {ACCOUNT_ESTIMATES, 8, 8, SIZE_ESTIMATE_BYTES, SIZE_ESTIMATE_BYTES},
     {ACCOUNT_QUEUED_BYTES, 0, 0, 8, 8},
     {ACCOUNT_HOLD, 0, 0, 8, 8 + QUEUE_REPLY_BYTES_MAX},
     {ACCOUNT_INDEX_OFF, 0, 0, 0, 0},

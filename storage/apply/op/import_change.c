@@ -1,6 +1,7 @@
-/* OpImportChange: sets the flags and the POP3 entries of imported messages, or removes them. ERR_INVAL, ERR_LIMIT,
- * ERR_NOTFOUND, and the errors of import_op_account. */
+/* OpImportChange: sets the flags, POP3 entries and size estimates of imported messages, or removes them. ERR_INVAL,
+ * ERR_LIMIT, ERR_NOTFOUND, and the errors of import_op_account. */
 #include "storage/apply/import_op.h"
+#include "storage/mailbox/size_estimate.h"
 
 struct plan {
     struct import_target target;
@@ -85,6 +86,9 @@ static enum err change_message(struct changing *x, const Pb__ImportedChange *c)
     }
     if (c->pop3 != NULL) {
         TRY(change_pop3(&x->work, c, &updated));
+    }
+    if (c->estimate != 0 && x->ox->head.level >= LEVEL_SIZE_ESTIMATES) {
+        TRY(size_estimate_put(x->work.store, x->work.account, x->work.mailbox, c->uid, c->estimate));
     }
     x->answer.updated += updated;
     return OK;

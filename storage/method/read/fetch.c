@@ -9,6 +9,7 @@
 #include "storage/mailbox/content.h"
 #include "storage/mailbox/email.h"
 #include "storage/mailbox/pop3_entry.h"
+#include "storage/mailbox/size_estimate.h"
 #include "storage/method/read.h"
 
 #define TEXT_BYTES_LIKELY 48
@@ -36,6 +37,8 @@ struct fetch {
     struct overflow_columns overflow;
     Pb__Pop3Entry **pop3; /* NULL: they were not asked for, or the mailbox has none */
     size_t n_pop3;
+    uint8_t *estimates; /* NULL: they were not asked for, or the mailbox is not imported */
+    bool has_estimates;
     struct msg_preview preview; /* of the row that is being added */
     struct buf *attach;
 };
@@ -277,6 +280,16 @@ static enum err add_pop3(struct fetch *f, uint32_t uid)
     return OK;
 }
 
+static enum err add_estimate(struct fetch *f, uint32_t uid)
+{
+    uint32_t estimate;
+    TRY(size_estimate_get(f->store, f->account, f->mailbox, uid, &estimate));
+    put_le32(f->estimates + (size_t)f->rows * SIZE_ESTIMATE_BYTES, estimate);
+    f->has_estimates = f->has_estimates || estimate != 0;
+    page_spend(f, SIZE_ESTIMATE_BYTES);
+    return OK;
+}
+
 /* ERR_LIMIT: the page is full. */
 static enum err add_row(struct fetch *f, uint32_t uid, const struct message_row *row)
 {
@@ -291,6 +304,9 @@ static enum err add_row(struct fetch *f, uint32_t uid, const struct message_row 
     }
     if (f->pop3 != NULL) {
         TRY(add_pop3(f, uid));
+    }
+    if (f->estimates != NULL) {
+        TRY(add_estimate(f, uid));
     }
     add_fixed(f, uid, row);
     f->rows++;
@@ -344,6 +360,12 @@ static enum err read_page(struct read_context *rc, struct fetch *f, const struct
             return ERR_NOMEM;
         }
     }
+    if ((f->req->columns & FETCH_COL_ESTIMATE) != 0 && row->imported != 0) {
+        f->estimates = arena_alloc(rc->arena, (size_t)f->rows_max * SIZE_ESTIMATE_BYTES);
+        if (f->estimates == NULL) {
+            return ERR_NOMEM;
+        }
+    }
     if (f->changed_since != 0) {
         TRY(narrow_to_changed(f, row, uids));
     }
@@ -366,6 +388,9 @@ static enum err answer_pack(const struct fetch *f, const struct keyword_table *t
     answer.overflow_more = column_data(&f->overflow.more);
     answer.pop3 = f->pop3;
     answer.n_pop3 = f->n_pop3;
+    if (f->has_estimates) {
+        answer.estimates = (ProtobufCBinaryData){(size_t)f->rows * SIZE_ESTIMATE_BYTES, f->estimates};
+    }
     answer.keywords = table->names;
     answer.n_keywords = table->n;
     return pb_pack(&answer.base, meta);

@@ -59,6 +59,7 @@ struct Change {
     std::optional<uint64_t> flags = {};
     std::vector<std::string> keywords = {};
     std::optional<Pop3> pop3 = {};
+    uint32_t estimate = 0;
 };
 
 /* The requests of one run of the importer. */
@@ -180,6 +181,7 @@ class Run
             p.change.keywords = p.keywords.data();
             p.change.n_keywords = p.keywords.size();
             p.change.pop3 = entry(c.pop3, &p.pop3);
+            p.change.estimate = c.estimate;
             list.push_back(&p.change);
         }
         Pb__OpImportChange op = PB__OP_IMPORT_CHANGE__INIT;

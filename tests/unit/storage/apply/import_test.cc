@@ -661,15 +661,33 @@ TEST_F(Import, pop3_entries_come_in_pages_and_go_with_their_messages)
     EXPECT_EQ(997, rows_of(s, ACCOUNT_POP3));
 }
 
+TEST_F(Import, size_estimates_need_their_level_and_go_with_their_messages)
+{
+    const uint64_t inbox = put({"INBOX"});
+    add(run.message(inbox, letter(5)));
+    add(run.message(inbox, letter(6)));
+    const Request estimates = run.change(inbox, {{5, false, {}, {}, {}, 900}, {6, false, {}, {}, {}, 901}});
+    auto older = s.head_of(estimates.method, kAlice, {});
+    older.level = LEVEL_SIZE_ESTIMATES - 1;
+    EXPECT_EQ(OK, s.apply_head(older, estimates.op, estimates.body).status);
+    EXPECT_EQ(0, rows_of(s, ACCOUNT_ESTIMATES));
+    ASSERT_EQ(OK, status(estimates));
+    EXPECT_EQ(2, rows_of(s, ACCOUNT_ESTIMATES));
+    ASSERT_EQ(OK, status(run.change(inbox, {{5, true}})));
+    EXPECT_EQ(1, rows_of(s, ACCOUNT_ESTIMATES));
+}
+
 TEST_F(Import, its_rows_move_with_the_account_and_go_with_it)
 {
     const uint64_t inbox = put({"INBOX"});
     add(run.message(inbox, letter(5, 0, {}, Pop3{1, "u"})));
+    ASSERT_EQ(OK, status(run.change(inbox, {{5, false, {}, {}, {}, 900}})));
     ASSERT_EQ(OK, status(last.hold(true)));
     s.purge_all(); /* a move waits for the INBOX that was replaced */
     ASSERT_EQ(OK, rig.start());
     ASSERT_TRUE(rig.run());
     EXPECT_EQ((std::map<uint32_t, Pop3>{{5, {1, "u"}}}), pop3_of(rig.two, inbox));
+    EXPECT_EQ(1, rows_of(rig.two, ACCOUNT_ESTIMATES));
     const Request more = last.message(inbox, letter(6));
     EXPECT_EQ(ERR_MOVED, status(more));
     EXPECT_EQ(OK, rig.two.apply_head(rig.two.head_of(more.method, kAlice, {}), more.op, more.body).status);
@@ -680,6 +698,7 @@ TEST_F(Import, its_rows_move_with_the_account_and_go_with_it)
     for (Shard *in : {&rig.one, &rig.two}) {
         in->purge_all();
         EXPECT_EQ(0, rows_of(*in, ACCOUNT_REMOTE) + rows_of(*in, ACCOUNT_POP3) + rows_of(*in, ACCOUNT_IMPORTED));
+        EXPECT_EQ(0, rows_of(*in, ACCOUNT_ESTIMATES));
     }
 }
 
@@ -708,6 +727,8 @@ TEST_F(Import, the_check_finds_each_kind_of_damage)
         const char *finding;
     } cases[] = {{ACCOUNT_POP3, {inbox, 1}, "1234u", "a POP3 entry without an imported message"},
                  {ACCOUNT_POP3, {inbox, 1}, "1234 ", "a POP3 entry that cannot be read"},
+                 {ACCOUNT_ESTIMATES, {inbox, 1}, "1234", "a size estimate without an imported message"},
+                 {ACCOUNT_ESTIMATES, {inbox, 1}, "123", "a size estimate that cannot be read"},
                  {ACCOUNT_IMPORTED, {7}, "x", "an imported folder that cannot be read"}};
     for (const auto &c : cases) {
         struct key k;
