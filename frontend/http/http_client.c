@@ -4,6 +4,7 @@
 
 #include "frontend/net/fiber.h"
 #include "frontend/net/loop.h"
+#include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -83,9 +84,15 @@ static enum err tls_handshake(const struct fetch *f)
 
 /* --- the response --- */
 
+static uint64_t fetch_mono_ms(void)
+{
+    const struct loop *loop = fiber_loop();
+    return loop != NULL ? loop_mono_ms(loop) : clock_mono_ms(clock_system());
+}
+
 static uint64_t left_ms(const struct fetch *f)
 {
-    return u64_minus(f->deadline_ms, loop_mono_ms(fiber_loop()));
+    return u64_minus(f->deadline_ms, fetch_mono_ms());
 }
 
 static enum err take_input(const struct fetch *f)
@@ -207,7 +214,7 @@ enum err http_exchange(struct dial *dial, const struct http_client_request *r, s
                        struct buf *why)
 {
     struct fetch f = {.request = r, .response = response, .dial = dial, .why = why};
-    f.deadline_ms = loop_mono_ms(fiber_loop()) + r->timeout_ms;
+    f.deadline_ms = fetch_mono_ms() + r->timeout_ms;
     return exchange(&f);
 }
 

@@ -50,7 +50,8 @@ MUST_CHECK enum err http_field_add(struct buf *fields, const char *name, struct 
 /* Blocks the fiber. OK with any status, also one that came before the content was sent whole. ERR_AUTH: the certificate
  * is not valid. That and other errors have their reason in why, but for those of the source. */
 MUST_CHECK enum err http_fetch(const struct http_client_request *r, struct http_response *response, struct buf *why);
-/* The same on a connection that the caller has made. It does not look at host, port, tls, stopped and addresses. */
+/* The same on a connection that the caller has made, also on a thread without a loop. It does not look at host, port,
+ * tls, stopped and addresses. */
 MUST_CHECK enum err http_exchange(struct dial *dial, const struct http_client_request *r,
                                   struct http_response *response, struct buf *why);
 

@@ -290,6 +290,19 @@ static enum err escapes_decode(struct slice text, uint8_t plus, struct buf *out)
     return OK;
 }
 
+enum err http_percent_encode(struct buf *out, struct slice text)
+{
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = ascii_lower(text.p[i]);
+        if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~') {
+            TRY(buf_append_u8(out, text.p[i]));
+        } else {
+            TRY(buf_printf(out, "%%%02X", text.p[i]));
+        }
+    }
+    return OK;
+}
+
 enum err http_percent_decode(struct slice text, struct buf *out)
 {
     return escapes_decode(text, '+', out);

@@ -54,6 +54,8 @@ struct slice http_request_field(const struct http_request *r, const char *name);
 /* `host` without the port and without a final dot. */
 struct slice http_request_host_name(const struct http_request *r);
 
+/* Appends a name or a value of a form, with %XX for all but unreserved characters. ERR_LIMIT, ERR_NOMEM. */
+MUST_CHECK enum err http_percent_encode(struct buf *out, struct slice text);
 /* Appends a segment of a path without its %XX. ERR_INVAL: a % lacks its digits, or stands for NUL. ERR_LIMIT,
  * ERR_NOMEM. */
 MUST_CHECK enum err http_percent_decode(struct slice text, struct buf *out);

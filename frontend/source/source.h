@@ -40,9 +40,10 @@ MUST_CHECK enum err source_connect(struct sources *s, const Pb__Source *source, 
 MUST_CHECK enum err source_start_tls(struct sources *s, const Pb__Source *source, const Pb__SourceServer *server,
                                      struct dial *dial, struct buf *why);
 
-/* Connects as above, and logs in. What the server sends after its answer stays in the dial. `answer` may be NULL; it
- * gets what source_dialogue_init describes. ERR_UNSUPPORTED: the source has no server for the protocol. ERR_OVERLOAD:
- * too many logins wait. Else the errors of a dial, and those of source_dialogue_feed. */
+/* Connects as above, and logs in: with the user's password, or else as the source has it for its master user. What the
+ * server sends after its answer stays in the dial. `answer` may be NULL; it gets what source_dialogue_init describes.
+ * ERR_UNSUPPORTED: the source has no server for the protocol. ERR_OVERLOAD: too many logins wait. Else the errors of a
+ * dial, and those of source_dialogue_feed. */
 MUST_CHECK enum err source_log_in(struct sources *s, const Pb__Source *source, const struct source_login *login,
                                   struct dial **io_dial, struct buf *answer, struct buf *why);
 

@@ -53,7 +53,7 @@ enum err source_password_check(struct sources *s, struct backend *b, const char 
     if (password.n == 0) { /* it would be the master's login */
         return ERR_AUTH;
     }
-    const struct source_login login = {.user = address, .password = password, .client = client};
+    const struct source_login login = {.user = address, .password = password, .client = client, .proves_mailbox = true};
     enum err e = password_try(s, b, source_name, login, &why);
     if (e == OK || e == ERR_AUTH) {
         return e;

@@ -38,6 +38,9 @@ void sources_close(struct sources *s)
     tls_clients_close(s->verifying);
     tls_client_free(s->unverifying);
     dns_close(s->dns);
+    for (size_t i = 0; i < SOURCE_TOKENS; i++) {
+        source_token_drop(&s->tokens[i]);
+    }
     (void)pthread_mutex_destroy(&s->lock);
     mem_free(s);
 }

@@ -142,12 +142,23 @@ enum err source_wants_tls(struct source_dialogue *d, bool *out)
     return OK;
 }
 
-/* message = [authzid] NUL authcid NUL passwd (RFC 4616) */
-enum err source_plain_write(struct source_dialogue *d, struct buf *out)
+const char *source_sasl_name(const struct source_dialogue *d)
+{
+    return d->login->token.n > 0 ? "XOAUTH2" : "PLAIN";
+}
+
+/* PLAIN:   [authzid] NUL authcid NUL passwd (RFC 4616)
+ * XOAUTH2: "user=" user %x01 "auth=Bearer " token %x01 %x01 */
+enum err source_sasl_write(struct source_dialogue *d, struct buf *out)
 {
     const struct source_login *login = d->login;
     SCOPED(buf_wipe) struct buf message;
     buf_init(&message, COMMANDS_BYTES_MAX);
+    if (login->token.n > 0) {
+        TRY(buf_printf(&message, "user=%s\1auth=Bearer %.*s\1\1", login->user, (int)login->token.n,
+                       (const char *)login->token.p));
+        return b64_encode(out, buf_slice(&message));
+    }
     if (login->password.n == 0) {
         TRY(buf_printf(&message, "%s%c%s%c%s", login->user, 0, d->source->user, 0, d->source->password));
         return b64_encode(out, buf_slice(&message));

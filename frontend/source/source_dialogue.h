@@ -36,6 +36,8 @@ struct source_login {
     const char *user;
     struct slice password;                 /* the user's own; empty: the source's master user logs in for the user */
     const struct sockaddr_storage *client; /* whose address the source is told; NULL: nobody's */
+    struct slice token;                    /* for XOAUTH2, in the place of the master's password */
+    bool proves_mailbox;                   /* IMAP: the login counts only once the server has listed INBOX */
 };
 
 enum source_next {

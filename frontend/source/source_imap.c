@@ -1,4 +1,5 @@
 /* A login by IMAP (RFC 3501). The client's address goes into ID (RFC 2971), under the names that Dovecot reads. */
+#include "frontend/source/source_busy.h"
 #include "frontend/source/source_steps.h"
 
 #define TAG "pb"
@@ -70,11 +71,35 @@ static enum err imap_listed_after(struct source_dialogue *d, struct slice respon
 /* RFC 5530, 3. A server without codes says no more than NO. */
 static enum err imap_refusal(const struct imap_response *r)
 {
-    if (slice_ieq_str(r->status, "NO") &&
+    if (slice_ieq_str(r->status, "NO") && source_busy_of(r->text).kind != SOURCE_THROTTLES &&
         (r->code.n == 0 || slice_iamong(r->code, "AUTHENTICATIONFAILED AUTHORIZATIONFAILED EXPIRED "))) {
         return ERR_AUTH;
     }
     return ERR_UNAVAILABLE;
+}
+
+static enum err imap_logged_in(struct source_dialogue *d)
+{
+    if (d->capabilities.len == 0) {
+        return source_send(d, TAG " CAPABILITY", imap_listed_after);
+    }
+    return imap_conclude(d);
+}
+
+/* Exchange can answer a wrong password with OK, and then refuse each command: "User is authenticated but not
+ * connected". */
+static enum err imap_mailbox_listed(struct source_dialogue *d, struct slice response)
+{
+    struct imap_response r;
+    TRY(imap_response_read(d, response, &r));
+    if (!r.tagged) {
+        return OK;
+    }
+    if (!r.ok) {
+        const enum err e = source_busy_of(r.text).kind == SOURCE_THROTTLES ? ERR_UNAVAILABLE : ERR_AUTH;
+        return source_fail(d, e, "took the login, and shows no mailbox", response);
+    }
+    return imap_logged_in(d);
 }
 
 static enum err imap_answered(struct source_dialogue *d, struct slice response)
@@ -85,16 +110,19 @@ static enum err imap_answered(struct source_dialogue *d, struct slice response)
         TRY(buf_append_slice(d->answer, response));
         return buf_append_str(d->answer, "\r\n");
     }
+    if (slice_eq_str(r.tag, "+") && d->login->token.n > 0) { /* XOAUTH2 may tell of a bad token in a challenge */
+        return source_send(d, "", imap_answered);
+    }
     if (!r.tagged) {
         return OK;
     }
     if (!r.ok) {
         return source_fail(d, imap_refusal(&r), "refused the login", slice_sub(response, sizeof(TAG), response.n));
     }
-    if (d->capabilities.len == 0) {
-        return source_send(d, TAG " CAPABILITY", imap_listed_after);
+    if (d->login->proves_mailbox) {
+        return source_send(d, TAG " LIST \"\" INBOX", imap_mailbox_listed);
     }
-    return imap_conclude(d);
+    return imap_logged_in(d);
 }
 
 static enum err imap_challenged(struct source_dialogue *d, struct slice response)
@@ -102,13 +130,13 @@ static enum err imap_challenged(struct source_dialogue *d, struct slice response
     struct imap_response r;
     TRY(imap_response_read(d, response, &r));
     if (r.tagged) {
-        return source_fail(d, ERR_UNAVAILABLE, "refused AUTHENTICATE PLAIN", response);
+        return source_fail(d, ERR_UNAVAILABLE, "refused AUTHENTICATE", response);
     }
     if (!slice_eq_str(r.tag, "+")) {
         return OK;
     }
     buf_reset(&d->capabilities);
-    TRY(source_plain_write(d, &d->commands));
+    TRY(source_sasl_write(d, &d->commands));
     return source_send(d, "", imap_answered);
 }
 
@@ -127,7 +155,8 @@ static enum err imap_quoted_write(struct buf *out, struct slice text)
 static enum err imap_authenticate(struct source_dialogue *d)
 {
     if (!source_needs_no_sasl(d) || source_has_word(buf_slice(&d->capabilities), "LOGINDISABLED")) {
-        return source_send(d, TAG " AUTHENTICATE PLAIN", imap_challenged);
+        TRY(buf_append_str(&d->commands, TAG " AUTHENTICATE "));
+        return source_send(d, source_sasl_name(d), imap_challenged);
     }
     buf_reset(&d->capabilities);
     TRY(buf_append_str(&d->commands, TAG " LOGIN"));

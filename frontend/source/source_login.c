@@ -1,5 +1,6 @@
 /* Runs the dialogue of a login over a connection. */
 #include "frontend/source/source_internal.h"
+#include "frontend/source/source_name.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -46,12 +47,59 @@ static enum err dialogue_run(struct sources *s, struct source_dialogue *d, const
     return OK;
 }
 
+static enum err login_try(struct sources *s, const Pb__Source *source, const struct source_login *login,
+                          struct dial **io_dial, struct buf *answer, struct buf *why)
+{
+    const Pb__SourceServer *server = login->protocol->server(source);
+    SCOPED(source_dialogue_fini) struct source_dialogue d;
+    source_dialogue_init(&d, source, login, server->implicit_tls, answer, why);
+    return dialogue_run(s, &d, server, io_dial);
+}
+
+static enum err login_by_name(struct sources *s, const Pb__Source *source, struct source_login login,
+                              struct dial **io_dial, struct buf *answer, struct buf *why)
+{
+    SCOPED_BUF(name, SOURCE_NAME_BYTES_MAX);
+    TRY(source_name_write(source->login_format, source->user, login.user, &name, why));
+    login.user = (const char *)buf_slice(&name).p;
+    login.password = slice_str(source->password);
+    return login_try(s, source, &login, io_dial, answer, why);
+}
+
+/* A token that was kept may have been revoked, or have been given before the application got its rights. */
+static enum err login_by_token(struct sources *s, const Pb__Source *source, struct source_login login,
+                               struct dial **io_dial, struct buf *answer, struct buf *why)
+{
+    const size_t why_bytes = why->len;
+    for (bool kept = true;; kept = false) {
+        SCOPED(buf_wipe) struct buf token = {.limit_bytes = SOURCE_TOKEN_BYTES_MAX};
+        TRY(source_token_get(s, source, &kept, &token, why));
+        login.token = buf_slice(&token);
+        const enum err e = login_try(s, source, &login, io_dial, answer, why);
+        if (e != ERR_AUTH || !kept) {
+            return e;
+        }
+        buf_truncate(why, why_bytes);
+    }
+}
+
+static enum err login_run(struct sources *s, const Pb__Source *source, const struct source_login *login,
+                          struct dial **io_dial, struct buf *answer, struct buf *why)
+{
+    if (login->password.n == 0 && source->token_url[0] != '\0') {
+        return login_by_token(s, source, *login, io_dial, answer, why);
+    }
+    if (login->password.n == 0 && source->login_format[0] != '\0') {
+        return login_by_name(s, source, *login, io_dial, answer, why);
+    }
+    return login_try(s, source, login, io_dial, answer, why);
+}
+
 enum err source_log_in(struct sources *s, const Pb__Source *source, const struct source_login *login,
                        struct dial **io_dial, struct buf *answer, struct buf *why)
 {
     static _Thread_local uint32_t waiting;
-    const Pb__SourceServer *server = login->protocol->server(source);
-    if (server == NULL) {
+    if (login->protocol->server(source) == NULL) {
         return EXPLAIN(why, ERR_UNSUPPORTED, "the source has no server for %s", login->protocol->name);
     }
     if (login->password.n == 0 && source->user[0] == '\0') {
@@ -61,13 +109,11 @@ enum err source_log_in(struct sources *s, const Pb__Source *source, const struct
         return EXPLAIN(why, ERR_OVERLOAD, "too many logins wait for sources");
     }
     SCOPED_BUF(unused, SOURCE_ANSWER_BYTES_MAX);
-    SCOPED(source_dialogue_fini) struct source_dialogue d;
     if (answer == NULL) {
         answer = &unused;
     }
-    source_dialogue_init(&d, source, login, server->implicit_tls, answer, why);
     waiting++;
-    enum err e = dialogue_run(s, &d, server, io_dial);
+    enum err e = login_run(s, source, login, io_dial, answer, why);
     waiting--;
     if (e != OK && why->len == 0) {
         return EXPLAIN(why, e, "%s", err_text(e));

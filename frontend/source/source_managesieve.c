@@ -43,8 +43,8 @@ static enum err sieve_authenticate(struct source_dialogue *d, struct slice respo
     if (!sieve_is_status(response)) {
         return OK;
     }
-    TRY(source_plain_write(d, &plain));
-    TRY(buf_append_str(&d->commands, "AUTHENTICATE \"PLAIN\" "));
+    TRY(source_sasl_write(d, &plain));
+    TRY(buf_printf(&d->commands, "AUTHENTICATE \"%s\" ", source_sasl_name(d)));
     if (plain.len > QUOTED_BYTES_MAX) {
         TRY(buf_printf(&d->commands, "{%zu+}\r\n", plain.len));
         TRY(buf_append_slice(&d->commands, buf_slice(&plain)));

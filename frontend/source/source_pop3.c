@@ -36,9 +36,9 @@ static enum err pop3_answered(struct source_dialogue *d, struct slice response)
 static enum err pop3_challenged(struct source_dialogue *d, struct slice response)
 {
     if (!slice_eq_str(slice_trim(response), "+")) {
-        return source_fail(d, ERR_UNAVAILABLE, "refused AUTH PLAIN", response);
+        return source_fail(d, ERR_UNAVAILABLE, "refused AUTH", response);
     }
-    TRY(source_plain_write(d, &d->commands));
+    TRY(source_sasl_write(d, &d->commands));
     return source_send(d, "", pop3_answered);
 }
 
@@ -57,7 +57,8 @@ static enum err pop3_authenticate(struct source_dialogue *d, struct slice respon
 {
     (void)response;
     if (!source_needs_no_sasl(d)) {
-        return source_send(d, "AUTH PLAIN", pop3_challenged);
+        TRY(buf_append_str(&d->commands, "AUTH "));
+        return source_send(d, source_sasl_name(d), pop3_challenged);
     }
     TRY(buf_append_str(&d->commands, "USER "));
     return source_send(d, d->login->user, pop3_named);

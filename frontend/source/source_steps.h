@@ -20,8 +20,10 @@ MUST_CHECK enum err source_fail(struct source_dialogue *d, enum err e, const cha
 MUST_CHECK enum err source_succeed(struct source_dialogue *d, struct slice line);
 /* Whether STARTTLS comes next. ERR_TLS: it has to, and is not offered. */
 MUST_CHECK enum err source_wants_tls(struct source_dialogue *d, bool *out);
-/* Appends the message of SASL PLAIN in base64. */
-MUST_CHECK enum err source_plain_write(struct source_dialogue *d, struct buf *out);
+/* "PLAIN", or "XOAUTH2" for a login with a token. */
+const char *source_sasl_name(const struct source_dialogue *d);
+/* Appends the message of that mechanism in base64. */
+MUST_CHECK enum err source_sasl_write(struct source_dialogue *d, struct buf *out);
 /* Whether the login has to use LOGIN or USER, and can: SASL is not offered, and the texts fit into a line. */
 bool source_needs_no_sasl(const struct source_dialogue *d);
 

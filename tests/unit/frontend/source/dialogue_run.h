@@ -16,6 +16,7 @@ struct Wish {
     const source_protocol *protocol;
     Pb__Source__Tls tls = PB__SOURCE__TLS__OFF;
     std::string password = ""; /* empty: the master logs in */
+    std::string token = "";
 };
 
 struct Outcome {
@@ -50,7 +51,7 @@ inline Outcome run(const Wish &wish, const std::string &server, size_t first, si
     v4->sin_port = htons(4711);
     v4->sin_addr.s_addr = htonl(0xc0000201);
     const source_login login = {wish.protocol, "alice", slice_make(wish.password.data(), wish.password.size()),
-                                &client};
+                                &client, slice_str(wish.token.c_str())};
     SCOPED_BUF(answer, SOURCE_ANSWER_BYTES_MAX);
     SCOPED_BUF(why, 1024);
     SCOPED(source_dialogue_fini) struct source_dialogue d;

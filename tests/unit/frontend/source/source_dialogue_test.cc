@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "frontend/source/source_name.h"
 #include "proto/base/mem.h"
 #include "tests/unit/frontend/source/dialogue_run.h"
 
@@ -89,6 +90,7 @@ TEST(SourceDialogue, only_a_plain_refusal_is_a_wrong_password)
         {&source_imap, imap + "pb NO [AUTHENTICATIONFAILED] no\r\n", ERR_AUTH},
         {&source_imap, imap + "pb NO no\r\n", ERR_AUTH},
         {&source_imap, imap + "pb NO [UNAVAILABLE] later\r\n", ERR_UNAVAILABLE},
+        {&source_imap, imap + "pb NO Request is throttled. Suggested Backoff Time: 9 milliseconds\r\n", ERR_UNAVAILABLE},
         {&source_imap, imap + "pb BAD what\r\n", ERR_UNAVAILABLE},
         {&source_imap, imap + "* BYE full\r\n", ERR_UNAVAILABLE},
         {&source_imap, kImapGreeting + "pb NO no such mechanism\r\n", ERR_UNAVAILABLE},
@@ -117,6 +119,25 @@ TEST(SourceDialogue, a_users_password_stays_one_argument)
     EXPECT_EQ("CAPA\r\nAUTH PLAIN\r\n",
               talk({&source_pop3, PB__SOURCE__TLS__OFF, "a\nDELE 1"}, "+OK\r\n-ERR\r\n").sent);
     EXPECT_EQ(ERR_AUTH, talk({&source_managesieve, PB__SOURCE__TLS__OFF, std::string("a\0b", 3)}, "OK\r\n").error);
+}
+
+TEST(SourceDialogue, a_token_goes_by_xoauth2)
+{
+    const std::string message = "dXNlcj1hbGljZQFhdXRoPUJlYXJlciB0AQE="; /* user=alice ^A auth=Bearer t ^A ^A */
+    Outcome o = talk({&source_imap, PB__SOURCE__TLS__OFF, "", "t"}, kImapGreeting + "+ \r\n+ e30=\r\npb NO no\r\n");
+    EXPECT_EQ("pb AUTHENTICATE XOAUTH2\r\n" + message + "\r\n\r\n", o.sent);
+    EXPECT_EQ(ERR_AUTH, o.error);
+    EXPECT_EQ("CAPA\r\nAUTH XOAUTH2\r\n" + message + "\r\n",
+              talk({&source_pop3, PB__SOURCE__TLS__OFF, "", "t"}, "+OK\r\n-ERR\r\n+ \r\n+OK\r\n").sent);
+}
+
+TEST(SourceDialogue, a_users_name_cannot_add_a_part_to_the_masters_login)
+{
+    SCOPED_BUF(name, SOURCE_NAME_BYTES_MAX);
+    SCOPED_BUF(why, 1024);
+    EXPECT_EQ(ERR_INVAL, source_name_write("%m\\%n", "mover", "boss\\x@a.test", &name, &why));
+    ASSERT_EQ(OK, source_name_write("%d\\%m\\%n%%%u", "mover", "a%m@a.test", &name, &why));
+    EXPECT_STREQ("a.test\\mover\\a%m%a%m@a.test", text_of(name).c_str());
 }
 
 TEST(SourceDialogue, a_response_has_a_limit)
