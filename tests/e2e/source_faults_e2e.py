@@ -117,7 +117,7 @@ FAULTS = [
     ("imap FETCH", "c999 OK done\r\n", "not under way"),
     ("imap FETCH", "* 1 FETCH (UID 1 BODY[] {4000000000}\r\n", "too large"),
     ("imap FETCH", "* OK " + "x" * 2000000, "too large"),
-    ("imap UID FETCH 1:3 .RFC822", CUT, "did not finish"),
+    ("imap UID FETCH", CUT, "did not finish"),
     ("pop3 UIDL", "+OK\r\n1 old-1\r\n.\r\n", "fewer messages"),
     ("pop3 STAT", "-ERR no\r\n", "does not list"),
     ("managesieve LISTSCRIPTS", 'NO "later"\r\n', "refused LISTSCRIPTS"),
@@ -172,9 +172,8 @@ class Faults(ScriptedCase):
     def test_half_a_body_is_not_stored_and_later_runs_ask_only_for_new_headers(self):
         address = self.remote_user("cat")
         self.old.faults = {r"imap UID FETCH 1:3 .*PEEK\[\]": self.old.fetched("1", "[]")[:-10] + CUT}
-        self.assertIn("did not finish", self.run_import(address, status=1)["problems"])
+        self.assertEqual(self.changes(address), (3, 0, 0))
         self.old.faults = {}
-        self.run_import(address)
         self.server.ctl("mail", "compare", address, "--octets")
         self.old.messages[9], self.old.commands = letter("new").decode(), []
         self.assertEqual(self.changes(address), (1, 0, 0))

@@ -14,7 +14,7 @@
 #include "storage/mailbox/pb.h"
 
 #define PAGE_BYTES_MAX ((size_t)16 << 20)
-#define LIST_COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE)
+#define LIST_COLUMNS (FETCH_COL_FLAGS | FETCH_COL_INTERNAL | FETCH_COL_SAVED | FETCH_COL_SIZE | FETCH_COL_ESTIMATE)
 #define BODY_COLUMNS (FETCH_COL_SIZE | FETCH_COL_CONTENT)
 
 struct cluster_reader {
@@ -216,6 +216,9 @@ static enum err listing_row_add(void *user, const Pb__ReadFetchResult *page, con
                                  .flags = (uint8_t)(row->flags & FLAG_SYSTEM_MASK),
                                  .internal_s = row->internal_s,
                                  .saved_s = row->saved_s};
+    if (page->estimates.len == (size_t)page->rows * sizeof(uint32_t)) {
+        m->estimate = get_le32(page->estimates.data + row->index * sizeof(uint32_t));
+    }
     TRY(listing_keywords_set(l, page, row, m));
     return listing_pop3_set(l, page, m);
 }
@@ -359,6 +362,26 @@ static enum err cluster_bodies(struct mail_reader *base, const struct reader_fol
     const enum err e = bodies_read_all(&b);
     TRY(b.refused);
     return cluster_explain(e, "a message", why);
+}
+
+static enum err newest_row_give(void *user, const Pb__ReadFetchResult *page, const struct fetch_row *row)
+{
+    const struct cluster_bodies *b = user;
+    (void)page;
+    return b->fn(b->user, &(struct reader_body){.octets = row->content});
+}
+
+enum err cluster_reader_newest(struct mail_reader *r, const struct reader_folder *folder, uint32_t n, reader_body_fn fn,
+                               void *user)
+{
+    const Pb__MailboxInfo *info = folder->own;
+    struct cluster_bodies b = {.fn = fn, .user = user};
+    SCOPED_UIDSET(uids);
+    if (info->uidnext <= 1) {
+        return OK;
+    }
+    TRY(uidset_add_range(&uids, info->uidnext > n ? info->uidnext - n : 1, info->uidnext - 1));
+    return cluster_rows_visit(cluster_of(r), info->mailbox, &uids, BODY_COLUMNS, newest_row_give, &b);
 }
 
 /* --- opening --- */

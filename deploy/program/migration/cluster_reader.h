@@ -11,5 +11,8 @@ MUST_CHECK enum err cluster_reader_open(struct verb *v, const char *address, str
 /* The same for an account that has been looked up. The verb has made a call before. */
 MUST_CHECK enum err cluster_reader_open_account(struct verb *v, const struct account_ref *account,
                                                 struct mail_reader **out);
+/* Gives those of the folder's last n UIDs that are small enough to come in a page, without a `message`. */
+MUST_CHECK enum err cluster_reader_newest(struct mail_reader *r, const struct reader_folder *folder, uint32_t n,
+                                          reader_body_fn fn, void *user);
 
 #endif /* DEPLOY_PROGRAM_MIGRATION_CLUSTER_READER_H */

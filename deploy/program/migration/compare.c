@@ -4,6 +4,7 @@
 
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
+#include "deploy/program/migration/size_check.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 
@@ -65,7 +66,7 @@ static void messages_compare(struct folder_comparison *f)
             continue;
         }
         difference_note(f, m->internal_s != copy->internal_s, DIFF_DATE, m->uid);
-        difference_note(f, m->size != 0 && m->size != copy->size, DIFF_SIZE, m->uid);
+        difference_note(f, !lists_same_size(m, copy), DIFF_SIZE, m->uid);
         difference_note(f, !lists_same_flags(m, copy), DIFF_FLAGS, m->uid);
         if (strcmp(f->at_source->name, "INBOX") == 0 && import_pop3_entry(m, &entry)) {
             difference_note(f, !slice_eq_str(slice_str(m->uidl), copy->uidl), DIFF_UIDL, m->uid);
@@ -184,7 +185,9 @@ static enum err folder_lists_compare(struct folder_comparison *f, struct buf *wh
         job_problem(j, "%s: UIDNEXT is %" PRIu32 " at the source and %" PRIu32 " here", name, f->source.uidnext,
                     f->copy.uidnext);
     }
-    if (strcmp(name, "INBOX") == 0 && pop3_compare(f) != OK) {
+    SCOPED(size_check_fini) struct size_check sizes = size_check_make(j, name);
+    if (size_check_copies(&sizes, &f->source, &f->copy) != OK ||
+        (strcmp(name, "INBOX") == 0 && pop3_compare(f) != OK)) {
         return OK;
     }
     messages_compare(f);

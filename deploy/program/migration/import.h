@@ -4,6 +4,7 @@
 #define DEPLOY_PROGRAM_MIGRATION_IMPORT_H
 
 #include "deploy/program/migration/job.h"
+#include "deploy/program/migration/size_check.h"
 
 /* With `thorough` it also lists the folders whose stamps are those of the last run. False: it has stopped before
  * it had gone through all folders. */
@@ -35,7 +36,8 @@ MUST_CHECK enum err import_folder_remove(struct import *im, const Pb__ImportedFo
 struct import_target {
     const struct reader_folder *folder; /* at the source; it was listed last */
     uint64_t mailbox;
-    Pb__Late *late; /* its mark follows the messages that are stored */
+    Pb__Late *late;           /* its mark follows the messages that are stored */
+    struct size_check *sizes; /* gets each body. Late mail that it doubts is not stored */
 };
 /* Copies these messages. */
 MUST_CHECK enum err import_messages(struct account_job *j, const struct import_target *to,

@@ -42,6 +42,7 @@ struct folder_import {
     struct reader_list copy;
     uint64_t mailbox;
     struct arena arena;
+    struct size_check sizes;
 
     /* The next OpImportChange. */
     Pb__ImportedChange *changes[OP_UIDS_MAX];
@@ -53,6 +54,7 @@ struct folder_import {
 static void folder_import_fini(struct folder_import *f)
 {
     arena_fini(&f->arena);
+    size_check_fini(&f->sizes);
 }
 
 static enum err copy_list(struct folder_import *f)
@@ -237,6 +239,39 @@ static enum err changes_send(struct folder_import *f, const struct reader_messag
     return OK;
 }
 
+/* Stores the estimates of the doubts that were checked last, and forgets the doubts. */
+static enum err estimates_send(struct folder_import *f)
+{
+    size_t n;
+    const struct reader_measure *doubts = size_check_doubts(&f->sizes, &n);
+    for (size_t i = 0; i < n && !f->job->run->dry_run; i++) {
+        Pb__ImportedChange change = PB__IMPORTED_CHANGE__INIT;
+        change.uid = doubts[i].message->uid;
+        change.estimate = size_check_estimate(&f->sizes, &doubts[i]);
+        if (change.estimate != 0) {
+            TRY(change_add(f, &change));
+        }
+    }
+    buf_reset(&f->sizes.measures);
+    return changes_flush(f);
+}
+
+/* A body that may be cut short stays, since it is better than none. The next run finds that its size differs. */
+static enum err bodies_copy(struct folder_import *f, const struct reader_message *const *wanted, size_t n_wanted)
+{
+    const struct import_target to = {.folder = f->folder, .mailbox = f->mailbox, .sizes = &f->sizes};
+    size_t n;
+    TRY(import_messages(f->job, &to, wanted, n_wanted));
+    const bool checked = size_check_run(&f->sizes) == OK;
+    const struct reader_measure *doubts = size_check_doubts(&f->sizes, &n);
+    for (size_t i = 0; i < n && checked; i++) {
+        if (size_check_estimate(&f->sizes, &doubts[i]) == 0) {
+            size_check_refuse(&f->sizes, &doubts[i]);
+        }
+    }
+    return estimates_send(f);
+}
+
 /* --- the mailbox --- */
 
 static bool must_be_replaced(const struct folder_import *f)
@@ -320,13 +355,18 @@ static enum err mailbox_sync(struct folder_import *f)
         return ERR_NOMEM;
     }
     TRY(mailbox_put(f));
+    const bool sizes_known = size_check_copies(&f->sizes, &f->source, &f->copy) == OK;
+    TRY(estimates_send(f));
+    if (!sizes_known) {
+        return OK;
+    }
     if (strcmp(f->name, "INBOX") == 0 && job_pop3_read(j, &f->source, &f->copy, &f->arena) != OK) {
         for (size_t i = 0; i < f->source.n; i++) { /* the mail is copied all the same */
             f->source.messages[i].uidl = NULL;
         }
     }
     TRY(changes_send(f, wanted, &n));
-    TRY(import_messages(j, &(struct import_target){.folder = f->folder, .mailbox = f->mailbox}, wanted, n));
+    TRY(bodies_copy(f, wanted, n));
     if (j->problems > problems_before) {
         return OK;
     }
@@ -335,7 +375,7 @@ static enum err mailbox_sync(struct folder_import *f)
 
 static struct folder_import folder_import_make(struct import *im, const char *name)
 {
-    struct folder_import f = {.import = im, .job = im->job, .name = name};
+    struct folder_import f = {.import = im, .job = im->job, .name = name, .sizes = size_check_make(im->job, name)};
     f.imported = job_folder_find(&im->imported, name);
     if (f.imported != NULL && f.imported->mailbox == 0) {
         f.imported = NULL;

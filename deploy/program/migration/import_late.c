@@ -4,6 +4,31 @@
 #include "deploy/program/migration/lists.h"
 #include "proto/base/scope.h"
 
+/* No later run replaces it, so a body with another size is checked first, and then fetched again. */
+static enum err late_message_send(struct account_job *j, struct import_target to, const struct reader_message *m)
+{
+    SCOPED(size_check_fini) struct size_check sizes = size_check_make(j, to.folder->name);
+    struct reader_message measured = *m;
+    size_t n;
+    to.sizes = &sizes;
+    TRY(import_messages(j, &to, &m, 1));
+    const struct reader_measure *doubt = size_check_doubts(&sizes, &n);
+    if (n == 0 || size_check_run(&sizes) != OK) {
+        return OK;
+    }
+    if (size_check_estimate(&sizes, doubt) != 0) {
+        measured.size = doubt->octets;
+        m = &measured;
+        buf_reset(&sizes.measures);
+        TRY(import_messages(j, &to, &m, 1));
+        doubt = size_check_doubts(&sizes, &n);
+    }
+    if (n > 0) {
+        size_check_refuse(&sizes, doubt);
+    }
+    return OK;
+}
+
 /* One by one, and not past a failure: the mark would pass over that message for good. */
 static enum err late_messages_send(struct account_job *j, const struct import_target *to,
                                    const struct reader_list *list)
@@ -12,7 +37,7 @@ static enum err late_messages_send(struct account_job *j, const struct import_ta
     const uint32_t first_uid = to->late->mark;
     for (const struct reader_message *m = list->messages; m < list->messages + list->n; m++) {
         if (m->uid >= first_uid && (j->problems == problems_before || j->run->force)) {
-            TRY(import_messages(j, to, &m, 1));
+            TRY(late_message_send(j, *to, m));
         }
     }
     return OK;

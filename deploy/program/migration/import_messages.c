@@ -2,6 +2,7 @@
  * requests share the node's commits. */
 #include <inttypes.h>
 
+#include "deploy/program/migration/customer_notes.h"
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
 #include "deploy/program/verbs/parallel.h"
@@ -190,6 +191,10 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
 
 static enum err body_send(struct message_batch *b, const struct reader_body *body)
 {
+    TRY(size_check_body(b->to->sizes, body->message, body->octets.n));
+    if (b->to->late != NULL && b->to->sizes->measures.len > 0) {
+        return OK;
+    }
     const enum err e = outgoing_add(b, body->message, body->octets);
     if (job_error_is_of_item(e)) {
         message_refuse(b, body->message->uid, err_text(e));
@@ -219,6 +224,7 @@ static enum err body_take(void *user, const struct reader_body *body)
                  body->message->uid);
         return OK;
     }
+    customer_notes_take_message(b->job, body->octets);
     b->stopped = body_send(b, body);
     return b->stopped;
 }
@@ -228,6 +234,8 @@ static void dry_run_count(struct account_job *j, const struct reader_message *co
     for (size_t i = 0; i < n; i++) {
         run_count(&j->run->counts.added, !wanted[i]->empty);
         run_count(&j->run->counts.bytes, wanted[i]->size);
+        j->uncopied_messages += !wanted[i]->empty;
+        j->uncopied_bytes += wanted[i]->size;
     }
 }
 

@@ -10,11 +10,15 @@
 #include "deploy/program/migration/mixed_reader.h"
 #include "deploy/program/migration/protocols/protocols_reader.h"
 #include "deploy/program/migration/shared_names.h"
+#include "deploy/program/migration/skipped_folders.h"
 #include "frontend/source/source.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
-#define FINDINGS_TOLD_MAX 100 /* of each kind, for one account */
+#define FINDINGS_TOLD_MAX 100  /* of each kind, for one account */
+#define HELD_WAIT_MS_MAX 30000 /* for a source that throttles, under a hold that ends by itself */
+#define ADDRESSES_BYTES_MAX 2048
 #define ACCOUNT_BYTES_MAX ((size_t)1 << 30)
 
 void job_init(struct account_job *j, struct run_worker *w, struct selected_account *account)
@@ -26,11 +30,13 @@ void job_init(struct account_job *j, struct run_worker *w, struct selected_accou
                               .ref = {.id = account->id, .shard = account->shard}};
     snprintf(j->ref.name, sizeof(j->ref.name), "%s", account->name);
     arena_init(&j->arena, ACCOUNT_BYTES_MAX);
+    buf_init(&j->addresses, ADDRESSES_BYTES_MAX);
 }
 
 void job_fini(struct account_job *j)
 {
     job_source_close(j);
+    buf_fini(&j->addresses);
 }
 
 void job_count(struct account_job *j, bool failed)
@@ -230,7 +236,9 @@ static enum err job_reader_open(struct account_job *j, struct reader_options *io
         return EXPLAIN(why, ERR_NOTFOUND, "its source %s has been removed (see `pillarbox ctl source add`)", name);
     }
     TRY(source_user(j->verb->backend, j->account->name, &j->arena, &io_options->login));
-    if (source->imap == NULL) {
+    io_options->password = passwords_find(&j->run->passwords, j->account->name);
+    const bool logs_in = source->user[0] != '\0' || j->run->passwords.entries.len > 0;
+    if (source->imap == NULL || (!logs_in && source->maildir[0] != '\0')) {
         return maildir_reader_open(source, io_options, &j->source, why);
     }
     TRY(protocols_reader_open(j->run->sources.sources, source, io_options, &j->source, why));
@@ -245,8 +253,13 @@ enum err job_source_open(struct account_job *j, bool take_unrecorded)
     struct reader_options options = {
         .address = j->account->name, .take_unrecorded = take_unrecorded, .report = job_finding_add, .user = j};
     SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    options.wait_ms_max = j->run->wait_ms;
+    if (j->hold_id != 0 && j->account->state.hold_end_ms != REMOTE_HOLD_LASTS) {
+        options.wait_ms_max = u64_min(options.wait_ms_max, HELD_WAIT_MS_MAX);
+    }
     TRY(job_fail_why(j, job_reader_open(j, &options, &why), NULL, &why));
     TRY(job_fail_why(j, j->source->ops->account(j->source, &j->arena, &j->at_source, &why), NULL, &why));
+    skipped_folders_drop(j);
     TRY(job_fail(j, shared_names_translate(j, &options), NULL, "the owners of subscribed folders cannot be found"));
     lists_account_sort(&j->at_source);
     if (lists_mailbox_find(&j->at_source, "INBOX") == NULL) {

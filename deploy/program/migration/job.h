@@ -26,6 +26,10 @@ struct account_job {
     char first_problem[REMOTE_ERROR_BYTES_MAX + 1];
     uint64_t bytes;         /* copied */
     bool scripts_announced; /* the directory has learnt from this job that the account has scripts */
+
+    uint64_t uncopied_bytes; /* that a dry run would copy */
+    uint64_t uncopied_messages;
+    struct buf addresses; /* for customer_notes.h */
 };
 
 void job_init(struct account_job *j, struct run_worker *w, struct selected_account *account);

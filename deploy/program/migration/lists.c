@@ -74,9 +74,14 @@ struct reader_message *lists_message_find(const struct reader_list *list, uint32
     return bsearch(&key, list->messages, list->n, sizeof(key), message_uids_compare);
 }
 
+bool lists_same_size(const struct reader_message *a, const struct reader_message *b)
+{
+    return a->size == b->size || a->size == 0 || b->size == 0 || a->size == b->estimate || a->estimate == b->size;
+}
+
 bool lists_same_message(const struct reader_message *a, const struct reader_message *b)
 {
-    return a->internal_s == b->internal_s && (a->size == b->size || a->size == 0 || b->size == 0);
+    return a->internal_s == b->internal_s && lists_same_size(a, b);
 }
 
 static bool keyword_is_in(struct slice keyword, struct slice keywords)

@@ -17,6 +17,8 @@ const struct reader_script *lists_script_find(const struct reader_account *accou
 
 /* NULL: no message has this UID. */
 struct reader_message *lists_message_find(const struct reader_list *list, uint32_t uid);
+/* Also if one has no size, or that which the other keeps as its estimate. */
+bool lists_same_size(const struct reader_message *a, const struct reader_message *b);
 /* Whether they can be the same message, by date and size. */
 bool lists_same_message(const struct reader_message *a, const struct reader_message *b);
 /* Keywords may differ in order and in case. */

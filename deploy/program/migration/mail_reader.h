@@ -62,6 +62,7 @@ struct reader_message {
     const char *keywords; /* with one space between them, in any order. NULL: none */
     const char *uidl;     /* NULL: not known */
     void *own;            /* the reader's */
+    uint32_t estimate;    /* of a copy: the size that its source tells instead. 0: none */
 };
 
 /* The messages of one folder. */
@@ -90,6 +91,22 @@ struct reader_body {
 /* An error ends `bodies`, which returns it. */
 typedef enum err (*reader_body_fn)(void *user, const struct reader_body *body);
 
+/* What a server says when it is asked whether a message ends after so many octets. */
+enum reader_end {
+    READER_END_UNKNOWN,   /* it does not say */
+    READER_END_ELSEWHERE, /* the message is longer or shorter */
+    READER_END_IN_LINE,   /* it ends there, without a line end */
+    READER_END_OF_LINE,
+};
+
+/* One message of `measure`. */
+struct reader_measure {
+    const struct reader_message *message;
+    uint32_t octets;     /* not 0 */
+    enum reader_end end; /* the answer */
+    uint32_t size;       /* with it: its RFC822.SIZE by now. 0: not known */
+};
+
 enum reader_finding {
     READER_NOTE,    /* the operator should know it */
     READER_PROBLEM, /* something of the account is left out, so that it is switched only by force */
@@ -105,6 +122,8 @@ struct reader_options {
     /* The text is one sentence without the address. It may hold any bytes. */
     void (*report)(void *user, enum reader_finding finding, const char *text);
     void *user;
+    struct slice password; /* the user's own there. Empty: the master user logs in */
+    uint64_t wait_ms_max;  /* how long it may wait in all for a server that throttles */
 };
 
 struct mail_reader;
@@ -130,6 +149,9 @@ struct reader_ops {
     enum err (*rights)(struct mail_reader *r, const struct reader_folder *folder, struct arena *arena,
                        struct reader_right **out_rights, size_t *out_n, struct buf *why);
     void (*close)(struct mail_reader *r);
+    /* Sets the answers for these messages of the folder that was listed last, which are given by rising UID. NULL: the
+     * reader counts sizes itself, and is not told them. */
+    enum err (*measure)(struct mail_reader *r, struct reader_measure *io, size_t n, struct buf *why);
 };
 
 /* The first member of each reader's own struct. */

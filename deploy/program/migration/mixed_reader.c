@@ -72,6 +72,12 @@ static enum err mixed_rights(struct mail_reader *base, const struct reader_folde
     return server->ops->rights(server, folder, arena, out_rights, out_n, why);
 }
 
+static enum err mixed_measure(struct mail_reader *base, struct reader_measure *io, size_t n, struct buf *why)
+{
+    struct mail_reader *server = mixed_of(base)->server;
+    return server->ops->measure(server, io, n, why);
+}
+
 /* --- the files --- */
 
 /* What the files lack, the server supplies. */
@@ -197,8 +203,8 @@ static void mixed_close(struct mail_reader *base)
 enum err mixed_reader_wrap(const Pb__Source *source, const struct reader_options *options,
                            struct mail_reader **io_reader)
 {
-    static const struct reader_ops ops = {mixed_account, mixed_list,   mixed_pop3,
-                                          mixed_bodies,  mixed_rights, mixed_close};
+    static const struct reader_ops ops = {mixed_account, mixed_list,  mixed_pop3,   mixed_bodies,
+                                          mixed_rights,  mixed_close, mixed_measure};
     struct mixed_reader *r = mem_alloc(sizeof(*r));
     if (r == NULL) {
         return ERR_NOMEM;

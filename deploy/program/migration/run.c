@@ -10,6 +10,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
+#define WHY_BYTES_MAX 4096
 #define ACCOUNT_COST_MESSAGES 20 /* an account takes about as long as so many messages */
 
 const struct verb_cell run_finding_cells[] = {
@@ -68,15 +69,28 @@ static enum err run_sources_load(struct run *r)
     return verb_sources_open(r->verb, &r->sources);
 }
 
+static enum err run_passwords_read(struct run *r)
+{
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (!verb_given(r->verb, "passwords")) {
+        return OK;
+    }
+    TRY(verb_fail_why(r->verb, verb_read(r->verb, "passwords", &r->passwords.text, &why), &why));
+    return verb_fail_why(r->verb, passwords_parse(&r->passwords, &why), &why);
+}
+
 enum err run_open(struct verb *v, selection_filter filter, struct run *out)
 {
     *out = (struct run){.verb = v, .jobs = (uint32_t)verb_number(v, "jobs"), .lock = PTHREAD_MUTEX_INITIALIZER};
+    out->wait_ms = verb_number(v, "wait");
+    out->passwords = passwords_make();
     buf_init(&out->settings, SIZE_MAX / 2);
     buf_init(&out->findings, SIZE_MAX / 2);
     arena_init(&out->arena, SIZE_MAX / 2);
     if (!selection_is_given(v)) {
         return verb_misuse(v, "who", "name a user or a domain, or give --all or --file");
     }
+    TRY(run_passwords_read(out));
     TRY(selection_read(v, filter, &out->selection));
     return verb_report(v, run_sources_load(out), verb_subject(v));
 }
@@ -85,6 +99,7 @@ void run_close(struct run *r)
 {
     verb_sources_close(&r->sources);
     selection_fini(&r->selection);
+    passwords_fini(&r->passwords);
     buf_fini(&r->settings);
     buf_fini(&r->findings);
     arena_fini(&r->arena);

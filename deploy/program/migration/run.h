@@ -6,6 +6,7 @@
 #include <pthread.h>
 
 #include "deploy/program/migration/mail_reader.h"
+#include "deploy/program/migration/passwords.h"
 #include "deploy/program/migration/selection.h"
 #include "deploy/program/verbs/sources/source.h"
 #include "proto/pack/encoder.h"
@@ -14,6 +15,12 @@
 #define RUN_JOBS_PARAM \
     {"jobs", PARAM_NUMBER, PARAM_OPTION, "how many accounts are worked on at once", .label = "N", .otherwise = "8", \
      .min = 1, .max = 256}
+#define RUN_SOURCE_PARAMS \
+    {"passwords", PARAM_INPUT, PARAM_OPTION, "the users' own passwords at the source, as ADDRESS:PASSWORD a line", \
+     .label = "FILE"}, \
+    {"wait", PARAM_DURATION, PARAM_OPTION, "how long an account may wait in all for a source that throttles", \
+     .label = "DURATION", .otherwise = "30s"}
+#define RUN_SOURCE_USAGE "[--passwords FILE] [--wait DURATION]"
 #define RUN_ACCOUNT_CELLS \
     {"accounts", CELL_NUMBER, "that were selected"}, \
     {"failed", CELL_NUMBER, "of them"}
@@ -54,6 +61,8 @@ struct run {
     bool force;           /* problems stop no switch, and no late import */
     bool drops_mail;      /* that came while an account was local, and that its source lacks */
     uint64_t bytes_per_s; /* 0: no limit */
+    uint64_t wait_ms;
+    struct passwords passwords;
     struct run_counts counts;
 
     struct verb_sources sources;

@@ -1,6 +1,7 @@
 #include "deploy/program/migration/switch.h"
 
 #include "deploy/program/migration/compare.h"
+#include "deploy/program/migration/customer_notes.h"
 #include "deploy/program/migration/hold.h"
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/partners.h"
@@ -51,6 +52,12 @@ static void account_prepare(struct run_worker *w, size_t i, void *user)
     if (j.account->state.remote && !j.account->state.held && !has_recent_run(&j) && job_source_open(&j, false) == OK) {
         import_account(&j, false);
         scripts_announcement_note(s, &j);
+    }
+    if (j.account->state.remote) {
+        j.silent = false;
+        j.notes = 0;
+        customer_notes_take_copy(&j);
+        customer_notes_tell(&j);
     }
     job_count(&j, false);
 }
@@ -144,6 +151,7 @@ static void member_import(struct switching *s, struct member *m)
         partners_find_new(&s->partners, j);
     }
     job_source_close(j);
+    customer_notes_tell_quota(j);
     import_run_note(j);
     m->failed |= j->problems > 0 && !s->run->force;
 }

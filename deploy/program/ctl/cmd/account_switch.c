@@ -8,6 +8,7 @@
 static const struct verb_param params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
+    RUN_SOURCE_PARAMS,
     {"force", PARAM_FLAG, PARAM_OPTION, "also if the last import has problems", .excludes = "hold|back|status"},
     {"hold", PARAM_FLAG, PARAM_OPTION, "keep logins and mail waiting until the next switch", .excludes = "back|status"},
     {"back", PARAM_FLAG, PARAM_OPTION, "make the accounts remote again", .excludes = "status"},
@@ -176,7 +177,8 @@ CTL_CMD(account_switch) = {
     .help =
         "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] [--force | --hold | --back] [--json] | --status [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
+                             " [--force | --hold | --back] [--json] | --status [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -5,6 +5,7 @@
 static const struct verb_param params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
+    RUN_SOURCE_PARAMS,
     {"octets", PARAM_FLAG, PARAM_OPTION, "also read and compare all bodies"},
     {NULL},
 };
@@ -35,7 +36,7 @@ CTL_CMD(mail_compare) = {
     .name = "mail compare",
     .help = "compare accounts with their sources: folders, UIDs, flags, dates, subscriptions, POP3 and scripts",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] [--octets] [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets] [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,10 +1,12 @@
 #include "deploy/program/ctl/ctl.h"
+#include "deploy/program/migration/customer_notes.h"
 #include "deploy/program/migration/import.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
+    RUN_SOURCE_PARAMS,
     {"rate", PARAM_BYTES, PARAM_OPTION | PARAM_STRICT, "the most that is copied in a second", .label = "BYTES"},
     {"late", PARAM_FLAG, PARAM_OPTION, "for switched accounts: append what has reached the source since"},
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count what would change"},
@@ -30,6 +32,11 @@ static void account_import_changes(struct account_job *j)
     }
     if (job_source_open(j, false) == OK) {
         import_account(j, false);
+        if (j->run->dry_run) {
+            customer_notes_take_copy(j);
+        }
+        customer_notes_tell(j);
+        customer_notes_tell_quota(j);
     }
     import_run_note(j);
 }
@@ -76,7 +83,7 @@ CTL_CMD(mail_import) = {
     .name = "mail import",
     .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] [--rate BYTES] [--late] [--dry-run] [--force] [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--rate BYTES] [--late] [--dry-run] [--force] [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

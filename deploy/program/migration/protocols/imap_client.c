@@ -4,6 +4,7 @@
 
 #include "proto/base/assert.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -12,6 +13,11 @@
 /* Of one wait, besides those for the messages of the open folder. */
 #define RESPONSES_MAX 200000
 #define RESPONSES_FOR_EACH_MESSAGE 4
+
+#define LOSSES_MAX 3
+#define LOSS_PAUSE_MS 50
+#define BACKOFF_MS_FIRST UINT64_C(200)
+#define BACKOFF_DOUBLINGS_MAX 8
 
 static const struct {
     const char *word;
@@ -92,6 +98,9 @@ static enum err response_take(struct imap_client *c, struct imap_wait *w, struct
         return server_link_fail(&c->link, ERR_PROTOCOL, "a response cannot be understood",
                                 slice_trim(piece_cut(&text, '\n')), why);
     }
+    if ((r.kind == IMAP_RESPONSE_BYE || r.kind == IMAP_RESPONSE_REFUSED) && c->busy.kind != SOURCE_THROTTLES) {
+        c->busy = source_busy_of(r.text);
+    }
     if (r.kind == IMAP_RESPONSE_BYE) {
         c->refusal = server_words_of(r.text);
         return server_link_fail(&c->link, ERR_CLOSED, "the server ended the session", r.text, why);
@@ -121,6 +130,7 @@ enum err imap_client_await(struct imap_client *c, imap_client_visit visit, void 
 {
     struct imap_wait w = {.visit = visit, .user = user};
     c->refused = false;
+    c->busy = (struct source_busy){SOURCE_NOT_BUSY, 0};
     c->refusal = server_words_of(slice_str(""));
     enum err e = responses_take(c, &w, why);
     if (e != OK) {
@@ -136,8 +146,8 @@ enum err imap_client_refused(const struct imap_client *c, const char *command, s
     return EXPLAIN(why, ERR_UNAVAILABLE, "IMAP: the server refused %s: %s", command, c->refusal.text);
 }
 
-enum err imap_client_run(struct imap_client *c, const char *command, const char *subject, const char *arguments,
-                         imap_client_visit visit, void *user, struct buf *why)
+static enum err command_run(struct imap_client *c, const char *command, const char *subject, const char *arguments,
+                            imap_client_visit visit, void *user, struct buf *why)
 {
     TRY(imap_client_queue(c, command, subject, arguments));
     TRY(imap_client_await(c, visit, user, why));
@@ -145,6 +155,57 @@ enum err imap_client_run(struct imap_client *c, const char *command, const char 
         return imap_client_refused(c, command, why);
     }
     return OK;
+}
+
+/* --- a server that is busy --- */
+
+static bool loss_pause(struct imap_retries *io)
+{
+    if (io->losses == LOSSES_MAX) {
+        return false;
+    }
+    backend_pause((uint64_t)LOSS_PAUSE_MS * io->losses++);
+    return true;
+}
+
+static bool throttle_pause(struct imap_client *c, struct imap_retries *io)
+{
+    const uint64_t ms = u64_max(c->busy.backoff_ms, BACKOFF_MS_FIRST << u32_min(io->backoffs++, BACKOFF_DOUBLINGS_MAX));
+    c->given_up = ms > c->account->options.wait_ms_max - c->waited_ms;
+    if (c->given_up) {
+        source_account_report(c->account, READER_NOTE,
+                              "the source throttles for longer than --wait allows; a later run goes on from here");
+        server_link_close(&c->link);
+        return false;
+    }
+    if (c->waited_ms == 0) {
+        source_account_report(c->account, READER_NOTE, "the source throttles, and the run waits for it");
+    }
+    c->waited_ms += ms;
+    backend_pause(ms);
+    return true;
+}
+
+bool imap_client_backs_off(struct imap_client *c, enum err e, struct imap_retries *io)
+{
+    if ((e == OK && !c->refused) || c->given_up) {
+        return false;
+    }
+    if (c->busy.kind == SOURCE_DISCONNECTED) {
+        server_link_close(&c->link);
+        return loss_pause(io);
+    }
+    return c->busy.kind == SOURCE_THROTTLES && throttle_pause(c, io);
+}
+
+bool imap_client_retries(struct imap_client *c, enum err e, struct imap_retries *io, struct buf *why, size_t why_bytes)
+{
+    const bool lost = e == ERR_CLOSED && c->busy.kind == SOURCE_NOT_BUSY;
+    const bool again = lost ? loss_pause(io) : imap_client_backs_off(c, e, io);
+    if (again) {
+        buf_truncate(why, why_bytes);
+    }
+    return again;
 }
 
 /* --- the connection --- */
@@ -163,19 +224,18 @@ static enum err offers_take(void *user, const struct imap_response *r)
     return OK;
 }
 
-enum err imap_client_connect(struct imap_client *c, struct buf *why)
+static enum err session_begin(struct imap_client *c, struct buf *why)
 {
-    if (c->link.dial != NULL) {
-        return OK;
-    }
+    const size_t why_bytes = why->len;
     c->n_tags = 0;
     c->offers = 0;
-    TRY(server_link_log_in(&c->link, c->account, &source_imap, why));
-    enum err e = imap_client_run(c, "CAPABILITY", NULL, NULL, offers_take, &c->offers, why);
+    c->refused = false;
+    const enum err e = server_link_log_in(&c->link, c->account, &source_imap, why);
     if (e != OK) {
-        server_link_close(&c->link);
+        c->busy = source_busy_of(slice_sub(buf_slice(why), why_bytes, why->len));
+        return e;
     }
-    return e;
+    return command_run(c, "CAPABILITY", NULL, NULL, offers_take, &c->offers, why);
 }
 
 /* --- the open folder --- */
@@ -211,11 +271,10 @@ static enum err folder_examine(struct imap_client *c, const char *quoted_name, s
 {
     struct opening o = {.counted = false};
     const char *parameters = NULL;
-    TRY(imap_client_connect(c, why));
     if ((c->offers & OFFERS_CONDSTORE) != 0) {
         parameters = "(CONDSTORE)";
     }
-    TRY(imap_client_run(c, "EXAMINE", quoted_name, parameters, opening_take, &o, why));
+    TRY(command_run(c, "EXAMINE", quoted_name, parameters, opening_take, &o, why));
     if (!o.counted || o.counts.uidvalidity == 0) {
         return EXPLAIN(why, ERR_PROTOCOL, "IMAP: the answer to EXAMINE lacks EXISTS or UIDVALIDITY");
     }
@@ -226,29 +285,80 @@ static enum err folder_examine(struct imap_client *c, const char *quoted_name, s
     return OK;
 }
 
+/* --- commands that are sent again --- */
+
+static enum err session_replace(struct imap_client *c, struct buf *why)
+{
+    struct imap_counts now;
+    TRY(session_begin(c, why));
+    if (c->folder.name == NULL) {
+        return OK;
+    }
+    TRY(folder_examine(c, c->folder.name, &now, why));
+    if (now.uidvalidity != c->folder.counts.uidvalidity) {
+        return EXPLAIN(why, ERR_STALE, "IMAP: the folder has been replaced while it was read");
+    }
+    return OK;
+}
+
+static enum err session_ensure(struct imap_client *c, struct buf *why)
+{
+    if (c->given_up) {
+        return EXPLAIN(why, ERR_THROTTLED, "IMAP: it is not read, since the server throttles");
+    }
+    if (c->link.dial != NULL) {
+        return OK;
+    }
+    const enum err e = session_replace(c, why);
+    if (e != OK) {
+        server_link_close(&c->link);
+    }
+    return e;
+}
+
+enum err imap_client_connect(struct imap_client *c, struct buf *why)
+{
+    const size_t why_bytes = why->len;
+    struct imap_retries retries = {0};
+    enum err e;
+    do {
+        e = session_ensure(c, why);
+    } while (e != OK && imap_client_retries(c, e, &retries, why, why_bytes));
+    return e;
+}
+
+enum err imap_client_run(struct imap_client *c, const char *command, const char *subject, const char *arguments,
+                         imap_client_visit visit, void *user, struct buf *why)
+{
+    const size_t why_bytes = why->len;
+    struct imap_retries retries = {0};
+    enum err e;
+    do {
+        TRY(imap_client_connect(c, why));
+        e = command_run(c, command, subject, arguments, visit, user, why);
+    } while (imap_client_retries(c, e, &retries, why, why_bytes));
+    return e;
+}
+
 enum err imap_client_examine(struct imap_client *c, const char *quoted_name, struct buf *why)
 {
+    const size_t why_bytes = why->len;
+    struct imap_retries retries = {0};
+    enum err e;
     c->folder.name = NULL;
-    TRY(folder_examine(c, quoted_name, &c->folder.counts, why));
+    do {
+        TRY(imap_client_connect(c, why));
+        e = folder_examine(c, quoted_name, &c->folder.counts, why);
+    } while (imap_client_retries(c, e, &retries, why, why_bytes));
+    TRY(e);
     c->folder.name = quoted_name;
     return OK;
 }
 
 enum err imap_client_resume(struct imap_client *c, struct buf *why)
 {
-    struct imap_counts now;
     if (c->folder.name == NULL) {
         return EXPLAIN(why, ERR_STALE, "IMAP: the folder is not open");
     }
-    if (c->link.dial != NULL) {
-        return OK;
-    }
-    enum err e = folder_examine(c, c->folder.name, &now, why);
-    if (e == OK && now.uidvalidity != c->folder.counts.uidvalidity) {
-        e = EXPLAIN(why, ERR_STALE, "IMAP: the folder has been replaced while it was read");
-    }
-    if (e != OK) {
-        server_link_close(&c->link);
-    }
-    return e;
+    return imap_client_connect(c, why);
 }

@@ -5,6 +5,7 @@
 
 #include "deploy/program/migration/protocols/imap_response.h"
 #include "deploy/program/migration/protocols/server_link.h"
+#include "frontend/source/source_busy.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -34,6 +35,9 @@ struct imap_client {
     struct imap_examined folder; /* that was opened last */
     bool refused;                /* a command of the last imap_client_await has ended with NO or BAD */
     struct server_words refusal; /* of that command, or of BYE */
+    struct source_busy busy;     /* what a refusal or BYE of that wait, or the last login, has said */
+    uint64_t waited_ms;          /* for a server that throttles */
+    bool given_up;               /* it throttles for longer than the account may wait, and is not asked again */
 
     uint64_t first_tag; /* of the commands that are not answered yet */
     uint32_t n_tags;
@@ -42,7 +46,7 @@ struct imap_client {
 void imap_client_init(struct imap_client *c, const struct source_account *account);
 /* Logs out. */
 void imap_client_fini(struct imap_client *c);
-/* Logs in, unless there is a connection. */
+/* Logs in, unless there is a connection, and opens the folder again that was open. */
 MUST_CHECK enum err imap_client_connect(struct imap_client *c, struct buf *why);
 
 /* Gets untagged responses, which are valid during the call. An error ends the wait. */
@@ -57,7 +61,20 @@ MUST_CHECK enum err imap_client_queue(struct imap_client *c, const char *command
 MUST_CHECK enum err imap_client_await(struct imap_client *c, imap_client_visit visit, void *user, struct buf *why);
 /* Explains that the server has refused the command. ERR_UNAVAILABLE. */
 enum err imap_client_refused(const struct imap_client *c, const char *command, struct buf *why);
-/* Queues one command and waits. A refusal is ERR_UNAVAILABLE. */
+
+/* How often commands have been sent again. It starts zeroed. */
+struct imap_retries {
+    unsigned losses; /* of the connection or of its mailbox */
+    unsigned backoffs;
+};
+/* After a wait that has ended with `e`: whether the server is busy, and the commands are to be sent again after
+ * imap_client_connect. If so, it has paused as long as the server asks. */
+bool imap_client_backs_off(struct imap_client *c, enum err e, struct imap_retries *io);
+/* The same, but also for a connection that was lost. It then cuts `why` back to so many bytes. */
+bool imap_client_retries(struct imap_client *c, enum err e, struct imap_retries *io, struct buf *why, size_t why_bytes);
+
+/* Connects, queues one command and waits, with those retries. So `visit` may get a response twice. A refusal is
+ * ERR_UNAVAILABLE. */
 MUST_CHECK enum err imap_client_run(struct imap_client *c, const char *command, const char *subject,
                                     const char *arguments, imap_client_visit visit, void *user, struct buf *why);
 

@@ -16,10 +16,8 @@ struct fetch_batch {
     size_t first; /* of the fetch's messages */
     size_t n;
     bool done[BATCH_MESSAGES];
+    size_t n_done;
     bool caller_failed;
-    bool lost;        /* the connection was */
-    bool explained;   /* a message was found that can be the reason */
-    struct buf *loss; /* the reason of the first one */
     unsigned *unreadable_in_a_row;
 };
 
@@ -59,21 +57,24 @@ static enum err batch_response_take(void *user, const struct imap_response *r)
     if ((needed & (FETCHED_BODY | FETCHED_HEADER)) != 0 && f->octets.n == 0 && !batch_message(b, i)->empty) {
         return OK;
     }
-    /* Dovecot ends the session when it finds that the size in a file's name is wrong, and corrects it. */
-    b->explained = b->explained || ((needed & FETCHED_BODY) != 0 && f->octets.n != batch_message(b, i)->size);
     b->done[i] = true;
+    b->n_done++;
     *b->unreadable_in_a_row = 0;
     enum err e = b->fetch->take(b->fetch->user, b->first + i, f);
     b->caller_failed = e != OK;
     return e;
 }
 
+/* Of those that have not come. There is one at least. */
 static enum err uid_set_write(const struct fetch_batch *b, size_t from, size_t to, struct buf *out)
 {
     for (size_t i = from; i < to; i++) {
+        if (b->done[i]) {
+            continue;
+        }
         uint32_t first = batch_message(b, i)->uid;
         uint32_t last = first;
-        for (; i + 1 < to && batch_message(b, i + 1)->uid == last + 1; i++) {
+        for (; i + 1 < to && !b->done[i + 1] && batch_message(b, i + 1)->uid == last + 1; i++) {
             last++;
         }
         TRY(buf_printf(out, "%u", first));
@@ -86,23 +87,36 @@ static enum err uid_set_write(const struct fetch_batch *b, size_t from, size_t t
     return buf_append_u8(out, '\0');
 }
 
-/* Asks for the batch's messages from..to-1. It is no error if the server closes the connection. */
+static bool batch_has_all(const struct fetch_batch *b, size_t from, size_t to)
+{
+    while (from < to && b->done[from]) {
+        from++;
+    }
+    return from == to;
+}
+
+/* Asks for the batch's messages from..to-1, and again for the rest as long as the server is busy. It is no error if the
+ * server closes the connection. */
 static enum err batch_ask(struct fetch_batch *b, size_t from, size_t to, struct buf *why)
 {
-    SCOPED_BUF(set, SET_BYTES_MAX);
-    SCOPED_BUF(reason, SOURCE_WHY_BYTES);
-    TRY(uid_set_write(b, from, to, &set));
-    TRY(imap_client_resume(b->client, why));
-    TRY(imap_client_queue(b->client, "UID FETCH", (const char *)buf_slice(&set).p, b->fetch->items));
-    enum err e = imap_client_await(b->client, batch_response_take, b, &reason);
-    if (e != ERR_CLOSED || b->caller_failed) {
-        return explain_error(buf_append_slice(why, buf_slice(&reason)), e);
-    }
-    if (!b->lost) {
-        TRY(buf_append_slice(b->loss, buf_slice(&reason)));
-    }
-    b->lost = true;
-    return OK;
+    struct imap_retries retries = {0};
+    enum err e;
+    do {
+        SCOPED_BUF(set, SET_BYTES_MAX);
+        SCOPED_BUF(reason, SOURCE_WHY_BYTES);
+        const size_t done_before = b->n_done;
+        TRY(uid_set_write(b, from, to, &set));
+        TRY(imap_client_resume(b->client, why));
+        TRY(imap_client_queue(b->client, "UID FETCH", (const char *)buf_slice(&set).p, b->fetch->items));
+        e = imap_client_await(b->client, batch_response_take, b, &reason);
+        if ((e != OK && e != ERR_CLOSED) || b->caller_failed) {
+            return explain_error(buf_append_slice(why, buf_slice(&reason)), e);
+        }
+        if (b->n_done > done_before) {
+            retries = (struct imap_retries){0};
+        }
+    } while (!batch_has_all(b, from, to) && imap_client_backs_off(b->client, e, &retries));
+    return b->client->given_up ? imap_client_refused(b->client, "FETCH", why) : OK;
 }
 
 /* --- a message that has not come --- */
@@ -143,7 +157,6 @@ static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
     if (b->done[i]) {
         return OK;
     }
-    b->explained = b->explained || b->client->link.dial == NULL;
     if (b->client->refusal.text[0] != '\0') {
         (void)snprintf(reason, sizeof(reason), "the IMAP server does not give it: %s", b->client->refusal.text);
     }
@@ -160,14 +173,15 @@ static enum err batch_settle(struct fetch_batch *b, size_t i, struct buf *why)
 
 static enum err batch_fetch(struct fetch_batch *b, struct buf *why)
 {
-    TRY(batch_ask(b, 0, b->n, why));
+    size_t done_before;
+    do { /* a server that limits its sessions gives some more in each */
+        done_before = b->n_done;
+        TRY(batch_ask(b, 0, b->n, why));
+    } while (b->client->link.dial == NULL && done_before < b->n_done && b->n_done < b->n);
     for (size_t i = 0; i < b->n; i++) {
         if (!b->done[i]) {
             TRY(batch_settle(b, i, why));
         }
-    }
-    if (b->lost && !b->explained) {
-        return explain_error(buf_append_slice(why, buf_slice(b->loss)), ERR_CLOSED);
     }
     return OK;
 }
@@ -176,12 +190,10 @@ enum err imap_client_fetch(struct imap_client *c, const struct imap_client_fetch
 {
     unsigned unreadable_in_a_row = 0;
     for (size_t first = 0; first < fetch->n; first += BATCH_MESSAGES) {
-        SCOPED_BUF(loss, SOURCE_WHY_BYTES);
         struct fetch_batch b = {.client = c,
                                 .fetch = fetch,
                                 .first = first,
                                 .n = size_min(fetch->n - first, BATCH_MESSAGES),
-                                .loss = &loss,
                                 .unreadable_in_a_row = &unreadable_in_a_row};
         TRY(batch_fetch(&b, why));
     }

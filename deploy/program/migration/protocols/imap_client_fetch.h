@@ -22,8 +22,8 @@ struct imap_client_fetch {
     enum err (*miss)(void *user, size_t i, enum err e, const char *reason);
 };
 
-/* A connection that is lost is an error, unless it is lost over one message each time: that is how Dovecot refuses a
- * message that it cannot read. It is also an error if very many messages in a row cannot be read. */
+/* A connection that is lost is replaced. If it is lost over one message each time, that message is missed: so Dovecot
+ * refuses one that it cannot read. It is an error if very many messages in a row cannot be read. */
 MUST_CHECK enum err imap_client_fetch(struct imap_client *c, const struct imap_client_fetch *fetch, struct buf *why);
 
 #ifdef __cplusplus

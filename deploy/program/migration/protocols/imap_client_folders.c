@@ -336,6 +336,7 @@ struct status_batch {
     struct arena *arena;
     struct reader_folder *folders;
     size_t n;
+    struct imap_retries retries; /* since the last answer */
 };
 
 static enum err status_keep(struct reader_folder *folder, const struct imap_counts *counts, struct arena *arena)
@@ -344,7 +345,8 @@ static enum err status_keep(struct reader_folder *folder, const struct imap_coun
     uint8_t stamp[STAMP_BYTES];
     folder->messages = counts->messages;
     own->uidnext = counts->uidnext;
-    if (counts->highestmodseq == 0 || counts->uidvalidity == 0 || folder->stamp.n > 0) {
+    own->has_status = true;
+    if (counts->highestmodseq == 0 || counts->uidvalidity == 0) {
         return OK;
     }
     put_le32(stamp, counts->uidvalidity);
@@ -361,20 +363,20 @@ static enum err status_keep(struct reader_folder *folder, const struct imap_coun
 
 static enum err status_take(void *user, const struct imap_response *r)
 {
-    const struct status_batch *b = user;
+    struct status_batch *b = user;
     SCOPED_ARENA(arena, NAME_BYTES_MAX);
     const char *quoted = server_link_quoted(r->mailbox, &arena);
     for (size_t i = 0; r->kind == IMAP_RESPONSE_STATUS && quoted != NULL && i < b->n; i++) {
         const struct imap_client_folder *own = b->folders[i].own;
-        if (strcmp(own->quoted_name, quoted) == 0) {
+        if (strcmp(own->quoted_name, quoted) == 0 && !own->has_status) {
+            b->retries = (struct imap_retries){0};
             return status_keep(&b->folders[i], &r->counts, b->arena);
         }
     }
     return OK;
 }
 
-/* A folder whose STATUS is refused has no stamp, and EXAMINE will tell what is wrong with it. */
-static enum err status_batch_read(struct imap_client *c, struct status_batch *b, struct buf *why)
+static enum err status_batch_ask(struct imap_client *c, struct status_batch *b, struct buf *why)
 {
     const char *items = "(MESSAGES UIDNEXT UIDVALIDITY)";
     if ((c->offers & OFFERS_CONDSTORE) != 0) {
@@ -382,11 +384,23 @@ static enum err status_batch_read(struct imap_client *c, struct status_batch *b,
     }
     for (size_t i = 0; i < b->n; i++) {
         const struct imap_client_folder *own = b->folders[i].own;
-        if (!b->folders[i].noselect) {
+        if (!b->folders[i].noselect && !own->has_status) {
             TRY(imap_client_queue(c, "STATUS", own->quoted_name, items));
         }
     }
     return imap_client_await(c, status_take, b, why);
+}
+
+/* A folder whose STATUS is refused has no stamp, and EXAMINE will tell what is wrong with it. */
+static enum err status_batch_read(struct imap_client *c, struct status_batch *b, struct buf *why)
+{
+    const size_t why_bytes = why->len;
+    enum err e;
+    do {
+        TRY(imap_client_connect(c, why));
+        e = status_batch_ask(c, b, why);
+    } while (imap_client_retries(c, e, &b->retries, why, why_bytes));
+    return e;
 }
 
 /* Opening INBOX shows that the master user may read the account. It also shows whether MODSEQ lasts: a Dovecot with its

@@ -12,6 +12,7 @@ extern "C" {
 struct imap_client_folder {
     const char *quoted_name; /* as the server has it */
     uint32_t uidnext;        /* of STATUS; 0: not known */
+    bool has_status;
 };
 
 /* Sets all but the scripts. */

@@ -7,10 +7,12 @@
 #include "deploy/program/migration/protocols/imap_client_folders.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
 #define LIST_TRIES 3
+#define REPORT_HEADER_BYTES_MAX 2048
 
 /* --- UIDs and flags --- */
 
@@ -85,12 +87,13 @@ static enum err listing_begin(struct message_listing *l, size_t n)
     return OK;
 }
 
-/* By sequence numbers, which no expunge may change during FETCH (RFC 3501, 7.4.1). So the list is whole if it has as
- * many messages as EXISTS said. A server may leave out a message that another session has just expunged; then the
- * folder is opened again. */
-static enum err listing_read(struct imap_client *c, const char *quoted_name, struct message_listing *l, struct buf *why)
+static enum err listing_fetch(struct imap_client *c, const char *quoted_name, struct message_listing *l,
+                              struct buf *why)
 {
-    for (int i = 0; i < LIST_TRIES; i++) {
+    const size_t why_bytes = why->len;
+    struct imap_retries retries = {0};
+    enum err e;
+    do {
         char set[32];
         TRY(imap_client_examine(c, quoted_name, why));
         TRY(listing_begin(l, c->folder.counts.messages));
@@ -99,7 +102,18 @@ static enum err listing_read(struct imap_client *c, const char *quoted_name, str
         }
         (void)snprintf(set, sizeof(set), "1:%zu", l->n);
         TRY(imap_client_queue(c, "FETCH", set, "(UID FLAGS)"));
-        TRY(imap_client_await(c, listing_take, l, why));
+        e = imap_client_await(c, listing_take, l, why);
+    } while (imap_client_retries(c, e, &retries, why, why_bytes));
+    return e;
+}
+
+/* By sequence numbers, which no expunge may change during FETCH (RFC 3501, 7.4.1). So the list is whole if it has as
+ * many messages as EXISTS said. A server may leave out a message that another session has just expunged; then the
+ * folder is opened again. */
+static enum err listing_read(struct imap_client *c, const char *quoted_name, struct message_listing *l, struct buf *why)
+{
+    for (int i = 0; i < LIST_TRIES; i++) {
+        TRY(listing_fetch(c, quoted_name, l, why));
         if (!c->refused && listing_is_whole(l)) {
             return OK;
         }
@@ -206,16 +220,41 @@ static const struct reader_message *body_message(void *user, size_t i)
     return ((const struct body_fetch *)user)->messages[i];
 }
 
-static enum err body_take(void *user, size_t i, const struct imap_fetched *fetched)
-{
-    const struct body_fetch *b = user;
-    return b->fn(b->user, &(struct reader_body){.message = b->messages[i], .octets = fetched->octets});
-}
-
 static enum err body_miss(void *user, size_t i, enum err e, const char *reason)
 {
     const struct body_fetch *b = user;
     return b->fn(b->user, &(struct reader_body){.message = b->messages[i], .err = e, .why = reason});
+}
+
+/* Exchange gives a report of its own in the place of an item that it cannot turn into MIME. Mail that only quotes such
+ * a report has come by SMTP. */
+static bool is_exchange_report(struct slice octets)
+{
+    bool from_server = false;
+    bool tells_failure = false;
+    for (struct slice rest = slice_sub(octets, 0, REPORT_HEADER_BYTES_MAX); rest.n > 0;) {
+        const struct slice line = piece_cut(&rest, '\n');
+        if (slice_trim(line).n == 0) {
+            return from_server && tells_failure;
+        }
+        if (slice_istarts_with(line, "Received:")) {
+            break;
+        }
+        from_server = from_server || slice_istarts_with(line, "From: Microsoft Exchange Server");
+        tells_failure = tells_failure || slice_istarts_with(line, "Subject: Retrieval using the IMAP4 protocol failed");
+    }
+    return false;
+}
+
+static enum err body_take(void *user, size_t i, const struct imap_fetched *fetched)
+{
+    const struct body_fetch *b = user;
+    if (is_exchange_report(fetched->octets)) {
+        return body_miss(user, i, ERR_IO,
+                         "Exchange cannot give it as mail; if the folder holds no mail, name it in --skip-folders of "
+                         "`pillarbox ctl source add`");
+    }
+    return b->fn(b->user, &(struct reader_body){.message = b->messages[i], .octets = fetched->octets});
 }
 
 enum err imap_client_bodies(struct imap_client *c, const struct reader_message *const *wanted, size_t n,
@@ -259,8 +298,12 @@ enum err imap_client_has_from(struct imap_client *c, uint32_t uid, bool *out, st
     uint32_t highest = 0;
     TRY(imap_client_resume(c, why));
     TRY(imap_client_run(c, "NOOP", NULL, NULL, NULL, NULL, why));
-    TRY(imap_client_queue(c, "UID FETCH", "*", "(UID)")); /* some servers refuse it in an empty folder */
-    TRY(imap_client_await(c, highest_uid_take, &highest, why));
+    const size_t why_bytes = why->len;
+    const enum err e = imap_client_run(c, "UID FETCH", "*", "(UID)", highest_uid_take, &highest, why);
+    if (e != ERR_UNAVAILABLE || c->link.dial == NULL) { /* some servers refuse it in an empty folder */
+        TRY(e);
+    }
+    buf_truncate(why, why_bytes);
     *out = highest >= uid;
     return OK;
 }

@@ -297,11 +297,16 @@ static bool fetched_value_parse(struct imap_cursor *c, struct slice name, struct
         return fetched_date_parse(c, &f->message.saved_s);
     }
     if (slice_ieq_str(name, "BODY[]")) {
-        f->items = (f->items & ~(unsigned)FETCHED_HEADER) | FETCHED_BODY;
+        f->items = (f->items & ~(unsigned)(FETCHED_HEADER | FETCHED_PARTIAL)) | FETCHED_BODY;
         return imap_parse_string(c, &f->octets);
     }
-    if (slice_ieq_str(name, "BODY[HEADER]") && (f->items & FETCHED_BODY) == 0) {
+    if (slice_ieq_str(name, "BODY[HEADER]") && (f->items & (FETCHED_BODY | FETCHED_PARTIAL)) == 0) {
         f->items |= FETCHED_HEADER;
+        return imap_parse_string(c, &f->octets);
+    }
+    if (slice_istarts_with(name, "BODY[]<") && (f->items & (FETCHED_BODY | FETCHED_HEADER)) == 0 &&
+        slice_u64(slice_sub(name, strlen("BODY[]<"), name.n - 1), &f->origin) == OK) {
+        f->items |= FETCHED_PARTIAL;
         return imap_parse_string(c, &f->octets);
     }
     return skip_value(c);

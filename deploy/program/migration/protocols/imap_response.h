@@ -55,13 +55,15 @@ enum {
     FETCHED_SIZE = 1 << 3,
     FETCHED_BODY = 1 << 4,
     FETCHED_HEADER = 1 << 5,
+    FETCHED_PARTIAL = 1 << 6, /* BODY[]<origin> */
 };
 
 struct imap_fetched {
     unsigned items;                /* FETCHED_* of those that came, and are not NIL */
     struct reader_message message; /* a date that is invalid is 0 */
     bool lost_keyword;             /* a keyword was no atom */
-    struct slice octets;           /* of FETCHED_BODY or FETCHED_HEADER */
+    struct slice octets;           /* of FETCHED_BODY, FETCHED_HEADER or FETCHED_PARTIAL */
+    uint64_t origin;               /* of FETCHED_PARTIAL */
 };
 
 struct imap_response {

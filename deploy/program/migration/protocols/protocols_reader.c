@@ -1,6 +1,7 @@
 #include "deploy/program/migration/protocols/protocols_reader.h"
 
 #include "deploy/program/migration/protocols/imap_client_folders.h"
+#include "deploy/program/migration/protocols/imap_client_measure.h"
 #include "deploy/program/migration/protocols/imap_client_messages.h"
 #include "deploy/program/migration/protocols/pop3_client.h"
 #include "deploy/program/migration/protocols/sieve_client.h"
@@ -60,22 +61,28 @@ static enum err protocols_rights(struct mail_reader *r, const struct reader_fold
     return imap_client_rights(&protocols_of(r)->imap, folder, arena, out_rights, out_n, why);
 }
 
+static enum err protocols_measure(struct mail_reader *r, struct reader_measure *io, size_t n, struct buf *why)
+{
+    return imap_client_measure(&protocols_of(r)->imap, io, n, why);
+}
+
 static void protocols_close(struct mail_reader *r)
 {
     imap_client_fini(&protocols_of(r)->imap);
     mem_free(r);
 }
 
-static const struct reader_ops with_pop3 = {protocols_account, protocols_list,   protocols_pop3,
-                                            protocols_bodies,  protocols_rights, protocols_close};
-static const struct reader_ops without_pop3 = {protocols_account, protocols_list,   NULL,
-                                               protocols_bodies,  protocols_rights, protocols_close};
+static const struct reader_ops with_pop3 = {protocols_account, protocols_list,  protocols_pop3,   protocols_bodies,
+                                            protocols_rights,  protocols_close, protocols_measure};
+static const struct reader_ops without_pop3 = {
+    protocols_account, protocols_list, NULL, protocols_bodies, protocols_rights, protocols_close, protocols_measure};
 
 enum err protocols_reader_open(struct sources *sources, const Pb__Source *source, const struct reader_options *options,
                                struct mail_reader **out, struct buf *why)
 {
-    if (source->imap == NULL || source->user[0] == '\0') {
-        return EXPLAIN(why, ERR_INVAL, "the source needs --imap and --user to be read by IMAP");
+    if (source->user[0] == '\0' && options->password.n == 0) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "the source has no master user (--user), and --passwords gives no password for this account");
     }
     struct protocols_reader *p = mem_zalloc(sizeof(*p));
     if (p == NULL) {

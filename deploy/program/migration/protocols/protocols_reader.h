@@ -9,8 +9,8 @@
 extern "C" {
 #endif
 
-/* It connects at its first call. The sources and the source outlast it. ERR_INVAL: the source has no IMAP server or no
- * master user. */
+/* It connects at its first call. The sources and the source outlast it. ERR_INVAL: there is neither a master user
+ * nor the user's password. */
 MUST_CHECK enum err protocols_reader_open(struct sources *sources, const Pb__Source *source,
                                           const struct reader_options *options, struct mail_reader **out,
                                           struct buf *why);

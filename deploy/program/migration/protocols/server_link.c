@@ -78,7 +78,8 @@ enum err server_link_fail(struct server_link *l, enum err e, const char *what, s
 enum err server_link_log_in(struct server_link *l, const struct source_account *account,
                             const struct source_protocol *protocol, struct buf *why)
 {
-    const struct source_login login = {.protocol = protocol, .user = account->options.login};
+    const struct source_login login = {
+        .protocol = protocol, .user = account->options.login, .password = account->options.password};
     SCOPED_BUF(reason, SOURCE_WHY_BYTES);
     enum err e = source_log_in(account->sources, account->source, &login, &l->dial, NULL, &reason);
     if (e != OK) {

@@ -47,7 +47,7 @@ struct server_link {
 
 /* A link that is closed. The last two arguments are for server_link_response. */
 struct server_link server_link_make(const char *protocol, enum response_syntax syntax, uint64_t literal_bytes_max);
-/* Logs in as the master user. The errors are those of source_log_in. */
+/* Logs in with the user's password, or as the master user. The errors are those of source_log_in. */
 MUST_CHECK enum err server_link_log_in(struct server_link *l, const struct source_account *account,
                                        const struct source_protocol *protocol, struct buf *why);
 /* Also for one that is closed. */

@@ -6,8 +6,10 @@
 #include "deploy/program/verbs/users/walk.h"
 #include "frontend/backend/folders.h"
 #include "frontend/dns/endpoint.h"
+#include "frontend/external/external_url.h"
 #include "frontend/net/tls_clients.h"
 #include "frontend/route/smarthost.h"
+#include "frontend/source/source_name.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -30,9 +32,19 @@ static const struct verb_param params[] = {
     {"ca_file", PARAM_INPUT, PARAM_OPTION, "the certificates to trust instead of the system's", .label = "FILE"},
     {"user", PARAM_TEXT, PARAM_OPTION, "its master user", .label = "MASTER", .otherwise = "", .needs = "password_file"},
     {"password_file", PARAM_INPUT, PARAM_OPTION, "that user's password", .label = "FILE", .needs = "user"},
+    {"login_format", PARAM_TEXT, PARAM_OPTION,
+     "the one name with which that user logs in for an account, with %m, %u, %n and %d", .label = "FORMAT",
+     .otherwise = "", .needs = "user", .excludes = "token_url"},
+    {"token_url", PARAM_TEXT, PARAM_OPTION, "where that user, an OAuth client, gets a token for XOAUTH2",
+     .label = "URL", .otherwise = "", .needs = "user"},
+    {"token_scope", PARAM_TEXT, PARAM_OPTION, "the scope of that token", .label = "SCOPE", .otherwise = "",
+     .needs = "token_url"},
     {"try", PARAM_TEXT, PARAM_OPTION, "log in once for this user, as a test", .label = "USER", .needs = "user"},
     {"connections", PARAM_NUMBER, PARAM_OPTION, "how many accounts may be read at once", .label = "N", .min = 1,
      .max = 1000},
+    {"estimated_sizes", PARAM_FLAG, PARAM_OPTION, "the sizes that its IMAP server tells are estimates"},
+    {"skip_folders", PARAM_TEXT, PARAM_OPTION, "folders that hold no mail, such as Calendar", .label = "NAME,...",
+     .otherwise = ""},
     {"maildir", PARAM_TEXT, PARAM_OPTION, "an account's Maildir, with %d, %n and %u", .label = "PATH", .otherwise = ""},
     {"layout", PARAM_CHOICE, PARAM_OPTION, "how folders lie in it", .otherwise = "maildir++",
      .choices = VERB_SOURCE_LAYOUT_WORDS},
@@ -155,6 +167,43 @@ static enum err authorities_read(struct verb *v, Pb__Source *s)
     return OK;
 }
 
+static enum err master_login_read(struct verb *v, Pb__Source *s)
+{
+    struct external_url url;
+    SCOPED_BUF(name, SOURCE_NAME_BYTES_MAX);
+    SCOPED_BUF(why, REASON_BYTES_MAX);
+    s->login_format = option_text(v, "login_format");
+    s->token_url = option_text(v, "token_url");
+    s->token_scope = option_text(v, "token_scope");
+    if (s->token_url[0] != '\0' && external_url_parse(s->token_url, &url) != OK) { /* not quoted, as a server's */
+        return verb_fail(v, ERR_INVAL, "token_url", "--token-url takes a URL with HTTPS, or with HTTP on this machine");
+    }
+    if (s->login_format[0] == '\0') {
+        return OK;
+    }
+    return verb_fail_why(v, source_name_write(s->login_format, s->user, "user", &name, &why), &why);
+}
+
+static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
+{
+    struct slice rest = slice_str(verb_text(v, "skip_folders"));
+    s->skip_folders = arena_calloc(&v->arena, rest.n + 1, sizeof(char *));
+    if (s->skip_folders == NULL) {
+        return ERR_NOMEM;
+    }
+    while (rest.n > 0) {
+        const struct slice name = piece_take(&rest, ',');
+        if (name.n == 0 || slice_ieq_str(name, "INBOX")) {
+            return verb_fail(v, ERR_INVAL, "skip_folders", "--skip-folders takes names of folders other than INBOX");
+        }
+        s->skip_folders[s->n_skip_folders] = arena_slice_str(&v->arena, name);
+        if (s->skip_folders[s->n_skip_folders++] == NULL) {
+            return ERR_NOMEM;
+        }
+    }
+    return OK;
+}
+
 static enum err server_options_read(struct verb *v, Pb__Source *s)
 {
     const struct server_option options[] = {
@@ -166,6 +215,9 @@ static enum err server_options_read(struct verb *v, Pb__Source *s)
     s->tls = (Pb__Source__Tls)verb_number(v, "tls");
     s->user = option_text(v, "user");
     s->connections_max = (uint32_t)verb_number(v, "connections");
+    s->estimates_sizes = verb_given(v, "estimated_sizes");
+    TRY(master_login_read(v, s));
+    TRY(skipped_folders_read(v, s));
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
         if (verb_given(v, options[i].name)) {
             TRY(server_option_read(v, &options[i], s->tls));
@@ -247,8 +299,15 @@ static void options_warn(struct verb *v, const Pb__Source *s)
     if (s->maildir[0] != '\0' && maildir_path_is_shared(s->maildir)) {
         verb_warn(v, "--maildir has neither %%n nor %%u, so several accounts would get the same mail");
     }
-    if (s->imap != NULL && s->user[0] == '\0') {
-        verb_warn(v, "without --user no mail can be imported by IMAP");
+    if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
+        verb_warn(v, "without --user, mail can be imported only with the users' own passwords (--passwords)");
+    }
+    if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
+        verb_warn(
+            v, "without --user, a run without --passwords reads only --maildir, which must be the server's own files");
+    }
+    if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
+        verb_warn(v, "--login-format has neither %%u nor %%d, so namesakes in several domains would get the same mail");
     }
     if (s->imap != NULL && s->pop3 == NULL) {
         verb_warn(v, "without --pop3 the UIDLs are not kept, and POP3 clients fetch all mail again");
@@ -308,7 +367,9 @@ VERB(source_add) = {
             "servers; one that does not answer gives a warning",
     .params = params,
     .usage = "NAME [--imap HOST:PORT] [--pop3 HOST:PORT] [--managesieve HOST:PORT] [--lmtp HOST:PORT] "
-             "[--tls verify|require|may|off] [--ca-file FILE] [--user MASTER --password-file FILE [--try USER]] "
+             "[--tls verify|require|may|off] [--ca-file FILE] [--user MASTER --password-file FILE "
+             "[--login-format FORMAT | --token-url URL [--token-scope SCOPE]] [--try USER]] [--estimated-sizes] "
+             "[--skip-folders NAME,...] "
              "[--connections N] [--maildir PATH] [--layout maildir++|fs] [--scripts PATH] [--active-script PATH] "
              "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
     .errors = {{ERR_LIMIT, "there can be 1,000 sources, of 64 KiB each"}},

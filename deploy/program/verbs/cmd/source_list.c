@@ -20,6 +20,11 @@ static const struct verb_cell rows[] = {
     {"separator", CELL_TEXT, "what they see between the levels", .only = FORM_JSON},
     {"uidl_format", CELL_TEXT, "Dovecot's pop3_uidl_format", .only = FORM_JSON},
     {"uses", CELL_TEXT, "as --uses takes them", .only = FORM_JSON},
+    {"login_format", CELL_TEXT, "the name with which the master user logs in for an account", .only = FORM_JSON},
+    {"token_url", CELL_TEXT, "where it gets its token", .only = FORM_JSON},
+    {"token_scope", CELL_TEXT, "the scope of that token", .only = FORM_JSON},
+    {"estimated_sizes", CELL_BOOL, "whether its sizes are said to be estimates", .only = FORM_JSON},
+    {"skip_folders", CELL_TEXT, "as --skip-folders takes them", .only = FORM_JSON},
     {NULL},
 };
 
@@ -36,7 +41,10 @@ static enum err source_row(struct verb *v, const Pb__Setting *setting, void *use
              {"maildir", .text = s->maildir}, {"layout", .text = verb_source_layout(v, s)},
              {"scripts", .text = s->scripts}, {"active_script", .text = s->active_script},
              {"prefix", .text = s->prefix}, {"separator", .text = s->separator},
-             {"uidl_format", .text = s->uidl_format}, {"uses", .text = verb_source_uses(v, s)});
+             {"uidl_format", .text = s->uidl_format}, {"uses", .text = verb_source_uses(v, s)},
+             {"login_format", .text = s->login_format}, {"token_url", .text = s->token_url},
+             {"token_scope", .text = s->token_scope}, {"estimated_sizes", .flag = s->estimates_sizes},
+             {"skip_folders", .text = verb_source_skipped(v, s)});
     return OK;
 }
 

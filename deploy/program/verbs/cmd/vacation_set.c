@@ -67,7 +67,7 @@ static enum err vacation_set_run(struct verb *v)
     Pb__Vacation made = PB__VACATION__INIT;
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
     TRY(verb_vacation_change(v, account->name, vacation_set_edit, &made));
-    verb_vacation_give(v, &made);
+    verb_vacation_give(v, account, &made);
     return OK;
 }
 

@@ -12,7 +12,7 @@ static enum err vacation_show_run(struct verb *v)
     const Pb__Vacation *vacation;
     TRY(verb_account_find(v, verb_text(v, "address"), &account));
     TRY(verb_vacation_get(v, account->name, &vacation));
-    verb_vacation_give(v, vacation);
+    verb_vacation_give(v, account, vacation);
     return OK;
 }
 

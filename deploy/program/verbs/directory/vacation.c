@@ -5,6 +5,7 @@
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "deploy/program/verbs/resource.h"
+#include "deploy/program/verbs/users/account.h"
 #include "frontend/sieve_host/script_vacation.h"
 #include "proto/base/clock.h"
 #include "proto/base/hash.h"
@@ -52,15 +53,27 @@ enum err verb_vacation_get(struct verb *v, const char *user, const Pb__Vacation 
     return OK;
 }
 
-void verb_vacation_give(struct verb *v, const Pb__Vacation *vacation)
+/* An account that cannot be read is taken for local. */
+static bool account_is_remote(struct verb *v, const Pb__ResolvedTarget *account)
+{
+    const Pb__ReadAccountResult *row;
+    return verb_account_read(v, (struct shard_id){account->shard}, (struct account_id){account->account}, &row) == OK &&
+           row->remote != NULL && row->remote->remote;
+}
+
+void verb_vacation_give(struct verb *v, const Pb__ResolvedTarget *account, const Pb__Vacation *vacation)
 {
     const Pb__Vacation *x = vacation_or_empty(vacation);
     const int64_t now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000);
+    const bool waits = x->enabled && account_is_remote(v, account);
+    if (waits) {
+        verb_warn(v, "the reply does not run yet: the account is remote, and it begins when the account is switched");
+    }
     verb_version(v, vacation_version(x));
     VERB_FIELDS(v, {"enabled", .flag = x->enabled}, {"subject", .text = x->subject}, {"text", .text = x->text},
                 {"from", .seconds = x->from_s, .none = x->from_s == 0},
                 {"until", .seconds = x->until_s, .none = x->until_s == 0},
-                {"active", .flag = script_vacation_is_active(x, now_s)});
+                {"active", .flag = !waits && script_vacation_is_active(x, now_s)});
 }
 
 /* --- changes --- */

@@ -9,8 +9,9 @@ extern const struct verb_cell verb_vacation_fields[];
 
 /* *out is NULL if the user has none. */
 MUST_CHECK enum err verb_vacation_get(struct verb *v, const char *user, const Pb__Vacation **out);
-/* Gives the fields and the version. vacation may be NULL. */
-void verb_vacation_give(struct verb *v, const Pb__Vacation *vacation);
+/* Gives the fields and the version. vacation may be NULL. It warns if the reply waits for the switch of a remote
+ * account. */
+void verb_vacation_give(struct verb *v, const Pb__ResolvedTarget *account, const Pb__Vacation *vacation);
 
 /* Sets *out to what is to be stored in place of `old`. Either may be NULL: there is none. */
 typedef enum err (*verb_vacation_edit)(struct verb *v, const Pb__Vacation *old, void *user, const Pb__Vacation **out);

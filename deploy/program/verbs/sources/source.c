@@ -92,10 +92,25 @@ const char *verb_source_uses(struct verb *v, const Pb__Source *source)
     return verb_text_of(&v->arena, uses_describe, source);
 }
 
+static enum err skipped_describe(const void *of, struct buf *out)
+{
+    const Pb__Source *source = of;
+    for (size_t i = 0; i < source->n_skip_folders; i++) {
+        TRY(buf_printf(out, "%s%s", i > 0 ? "," : "", source->skip_folders[i]));
+    }
+    return OK;
+}
+
+const char *verb_source_skipped(struct verb *v, const Pb__Source *source)
+{
+    return verb_text_of(&v->arena, skipped_describe, source);
+}
+
 struct source_option {
     const char *name;
     const char *value; /* NULL: memory is out */
     bool applies;
+    bool is_flag;
 };
 
 /* The list ends with {NULL}. */
@@ -105,7 +120,9 @@ static enum err source_options_describe(const void *of, struct buf *out)
         if (o->value == NULL) {
             return ERR_NOMEM;
         }
-        if (o->applies && o->value[0] != '\0') {
+        if (o->applies && o->is_flag) {
+            TRY(buf_printf(out, " --%s", o->name));
+        } else if (o->applies && o->value[0] != '\0') {
             TRY(buf_printf(out, " --%s %s", o->name, o->value));
         }
     }
@@ -127,6 +144,11 @@ const char *verb_source_options(struct verb *v, const Pb__Source *s)
         {"tls", verb_source_tls(v, s), servers},
         {"ca-file", "(stored)", s->ca.len > 0},
         {"user", s->user, true},
+        {"login-format", s->login_format, true},
+        {"token-url", s->token_url, true},
+        {"token-scope", s->token_scope, true},
+        {"estimated-sizes", "", s->estimates_sizes, true},
+        {"skip-folders", verb_source_skipped(v, s), true},
         {"connections", arena_printf(&v->arena, "%u", s->connections_max), s->connections_max != 0},
         {"maildir", s->maildir, true},
         {"layout", verb_source_layout(v, s), files},

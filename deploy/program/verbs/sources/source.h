@@ -31,6 +31,8 @@ const char *verb_source_options(struct verb *v, const Pb__Source *source);
 const char *verb_source_server(struct verb *v, const char *option, const Pb__SourceServer *server);
 const char *verb_source_tls(struct verb *v, const Pb__Source *source);
 const char *verb_source_layout(struct verb *v, const Pb__Source *source);
+/* "Calendar,Contacts" */
+const char *verb_source_skipped(struct verb *v, const Pb__Source *source);
 /* "junk=Spam,sent=Outbox" */
 const char *verb_source_uses(struct verb *v, const Pb__Source *source);
 

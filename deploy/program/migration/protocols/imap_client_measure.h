@@ -1,0 +1,19 @@
+/* Finds out where messages end, without fetching them: a partial FETCH of two octets from the supposed last one on must
+ * give exactly one. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H
+#define DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H
+
+#include "deploy/program/migration/protocols/imap_client.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* As reader_ops.measure, in the open folder. */
+MUST_CHECK enum err imap_client_measure(struct imap_client *c, struct reader_measure *io, size_t n, struct buf *why);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_PROTOCOLS_IMAP_CLIENT_MEASURE_H */

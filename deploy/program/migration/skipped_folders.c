@@ -1,0 +1,37 @@
+#include "deploy/program/migration/skipped_folders.h"
+
+#include <inttypes.h>
+
+bool skipped_folders_have(const Pb__Source *source, const char *name)
+{
+    for (size_t i = 0; i < source->n_skip_folders; i++) {
+        const size_t n = strlen(source->skip_folders[i]);
+        if (strncmp(name, source->skip_folders[i], n) == 0 && (name[n] == '\0' || name[n] == '/')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void skipped_folders_drop(struct account_job *j)
+{
+    const Pb__Source *source = run_source(j->run, j->account->state.source);
+    struct reader_account *a = &j->at_source;
+    size_t kept = 0;
+    for (size_t i = 0; i < a->n_folders; i++) {
+        if (!skipped_folders_have(source, a->folders[i].name)) {
+            a->folders[kept++] = a->folders[i];
+        } else if (a->folders[i].messages > 0) {
+            job_note(j, "%s: its %" PRIu32 " items are not imported, as the source's --skip-folders says",
+                     a->folders[i].name, a->folders[i].messages);
+        }
+    }
+    a->n_folders = kept;
+    kept = 0;
+    for (size_t i = 0; i < a->n_subscriptions; i++) {
+        if (!skipped_folders_have(source, a->subscriptions[i])) {
+            a->subscriptions[kept++] = a->subscriptions[i];
+        }
+    }
+    a->n_subscriptions = kept;
+}
