@@ -39,7 +39,7 @@ void sources_close(struct sources *s)
     tls_client_free(s->unverifying);
     dns_close(s->dns);
     for (size_t i = 0; i < SOURCE_TOKENS; i++) {
-        source_token_drop(&s->tokens[i]);
+        source_token_wipe(&s->tokens[i]);
     }
     (void)pthread_mutex_destroy(&s->lock);
     mem_free(s);

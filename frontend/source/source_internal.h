@@ -16,6 +16,12 @@ struct source_token {
     uint64_t until_ms; /* monotonic */
 };
 
+static inline void source_token_wipe(struct source_token *t)
+{
+    buf_wipe(&t->request);
+    buf_wipe(&t->token);
+}
+
 struct sources {
     struct sources_config cfg;
     struct tls_clients *verifying;
@@ -29,8 +35,6 @@ struct sources {
  * then whether it is such a one. ERR_UNAVAILABLE, ERR_NOMEM. */
 MUST_CHECK enum err source_token_get(struct sources *s, const Pb__Source *source, bool *io_kept, struct buf *out,
                                      struct buf *why);
-/* Wipes it. */
-void source_token_drop(struct source_token *t);
 
 /* Sends the dialogue's commands, waits for input until that monotonic time, and feeds it. */
 MUST_CHECK enum err source_dialogue_advance(struct source_dialogue *d, struct dial *dial, uint64_t until_ms);

@@ -98,14 +98,6 @@ static enum err token_fetch(struct sources *s, const Pb__Source *source, struct 
 
 /* --- the tokens that are kept --- */
 
-void source_token_drop(struct source_token *t)
-{
-    buf_wipe(&t->request);
-    buf_wipe(&t->token);
-    *t = (struct source_token){.request = {.limit_bytes = REQUEST_BYTES_MAX},
-                               .token = {.limit_bytes = SOURCE_TOKEN_BYTES_MAX}};
-}
-
 static bool token_recall(struct sources *s, const struct source_token *t, struct slice request, struct buf *out)
 {
     (void)pthread_mutex_lock(&s->lock);
@@ -120,7 +112,9 @@ static void token_keep(struct sources *s, struct source_token *t, struct slice r
                        uint64_t life_ms)
 {
     (void)pthread_mutex_lock(&s->lock);
-    source_token_drop(t);
+    source_token_wipe(t);
+    *t = (struct source_token){.request = {.limit_bytes = REQUEST_BYTES_MAX},
+                               .token = {.limit_bytes = SOURCE_TOKEN_BYTES_MAX}};
     if (buf_append_slice(&t->request, request) == OK && buf_append_slice(&t->token, token) == OK) {
         t->until_ms = clock_mono_ms(clock_system()) + life_ms / 2;
     }
