@@ -259,7 +259,7 @@ enum err job_source_open(struct account_job *j, bool take_unrecorded)
     }
     TRY(job_fail_why(j, job_reader_open(j, &options, &why), NULL, &why));
     TRY(job_fail_why(j, j->source->ops->account(j->source, &j->arena, &j->at_source, &why), NULL, &why));
-    skipped_folders_drop(j);
+    skipped_folders_drop(j, &options);
     TRY(job_fail(j, shared_names_translate(j, &options), NULL, "the owners of subscribed folders cannot be found"));
     lists_account_sort(&j->at_source);
     if (lists_mailbox_find(&j->at_source, "INBOX") == NULL) {

@@ -1,6 +1,7 @@
 #include "deploy/program/migration/skipped_folders.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 bool skipped_folders_have(const Pb__Source *source, const char *name)
 {
@@ -13,7 +14,7 @@ bool skipped_folders_have(const Pb__Source *source, const char *name)
     return false;
 }
 
-void skipped_folders_drop(struct account_job *j)
+void skipped_folders_drop(struct account_job *j, const struct reader_options *options)
 {
     const Pb__Source *source = run_source(j->run, j->account->state.source);
     struct reader_account *a = &j->at_source;
@@ -22,8 +23,11 @@ void skipped_folders_drop(struct account_job *j)
         if (!skipped_folders_have(source, a->folders[i].name)) {
             a->folders[kept++] = a->folders[i];
         } else if (a->folders[i].messages > 0) {
-            job_note(j, "%s: its %" PRIu32 " items are not imported, as the source's --skip-folders says",
-                     a->folders[i].name, a->folders[i].messages);
+            char text[JOB_WHY_BYTES_MAX];
+            (void)snprintf(text, sizeof(text),
+                           "%s: its %" PRIu32 " items are not imported, as the source's --skip-folders says",
+                           a->folders[i].name, a->folders[i].messages);
+            options->report(options->user, READER_NOTE, text);
         }
     }
     a->n_folders = kept;

@@ -7,6 +7,6 @@
 /* By its stored name. */
 bool skipped_folders_have(const Pb__Source *source, const char *name);
 /* Takes them and their subscriptions out of what the job's source has listed. A note names each that is not empty. */
-void skipped_folders_drop(struct account_job *j);
+void skipped_folders_drop(struct account_job *j, const struct reader_options *options);
 
 #endif /* DEPLOY_PROGRAM_MIGRATION_SKIPPED_FOLDERS_H */

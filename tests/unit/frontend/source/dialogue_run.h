@@ -50,8 +50,8 @@ inline Outcome run(const Wish &wish, const std::string &server, size_t first, si
     v4->sin_family = AF_INET;
     v4->sin_port = htons(4711);
     v4->sin_addr.s_addr = htonl(0xc0000201);
-    const source_login login = {wish.protocol, "alice", slice_make(wish.password.data(), wish.password.size()),
-                                &client, slice_str(wish.token.c_str())};
+    const source_login login = {wish.protocol, "alice", slice_make(wish.password.data(), wish.password.size()), &client,
+                                slice_str(wish.token.c_str())};
     SCOPED_BUF(answer, SOURCE_ANSWER_BYTES_MAX);
     SCOPED_BUF(why, 1024);
     SCOPED(source_dialogue_fini) struct source_dialogue d;
