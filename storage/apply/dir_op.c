@@ -61,33 +61,29 @@ enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const 
     return store_optional(e);
 }
 
-/* A user who has not moved yet has the name in both domains of a rename. ERR_NOTFOUND. */
-static enum err namesake_find(struct op_context *ox, const struct dir_name *n)
+enum err dir_op_check_namesake(struct op_context *ox, const struct dir_name *n)
 {
     struct dir_domain_rename rename;
     struct dir_account namesake;
     TRY(dir_domain_rename_get(&ox->store, ox->arena, n->domain, &rename));
     if (!rename.whole) {
-        return ERR_NOTFOUND;
+        return OK;
     }
-    return dir_account_get(&ox->store, &(struct dir_name){.local = n->local, .domain = rename.other}, &namesake);
-}
-
-enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
-{
-    struct dir_account taken;
-    struct dir_targets targets;
-    enum err e = dir_account_get(&ox->store, n, &taken);
-    if (e == ERR_NOTFOUND) {
-        e = dir_alias_get(&ox->store, n, ox->arena, &targets);
-    }
-    if (e == ERR_NOTFOUND) {
-        e = namesake_find(ox, n);
-    }
+    enum err e = dir_account_get(&ox->store, &(struct dir_name){.local = n->local, .domain = rename.other}, &namesake);
     if (e != OK) {
         return store_optional(e);
     }
     return ERR_EXISTS;
+}
+
+enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n)
+{
+    bool taken;
+    TRY(dir_name_taken(&ox->store, n, &taken));
+    if (taken) {
+        return ERR_EXISTS;
+    }
+    return dir_op_check_namesake(ox, n);
 }
 
 enum err dir_op_name_del(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,

@@ -35,6 +35,8 @@ MUST_CHECK enum err dir_op_assign(struct op_context *ox, struct dir_op_assigner 
 MUST_CHECK enum err dir_op_assigned(struct op_context *ox, const struct dir_name *n, const struct dir_account *a,
                                     Pb__OpDirAccountAddResult *io);
 
+/* ERR_EXISTS: a user who has not moved yet has the name in both domains of a rename. */
+MUST_CHECK enum err dir_op_check_namesake(struct op_context *ox, const struct dir_name *n);
 /* Nothing has the name yet: ERR_EXISTS. */
 MUST_CHECK enum err dir_op_check_free(struct op_context *ox, const struct dir_name *n);
 /* Deletes a user's name, forward, settings and reserved quota. The caller stores the counts, which then have one

@@ -1,6 +1,8 @@
-/* The rows of accounts that were removed and are kept, and the directory's rows of accounts that were renamed. */
+/* The rows of accounts that were removed and are kept, and the directory's rows of accounts that were renamed and of
+ * the origins of aliases. */
 #include "proto/base/scope.h"
 #include "storage/check/check_internal.h"
+#include "storage/directory/alias_origin.h"
 #include "storage/directory/renamed.h"
 #include "storage/mailbox/restorable.h"
 
@@ -77,6 +79,33 @@ static enum err renamed_row(void *ctx, const struct key *prefix, struct slice re
     return OK;
 }
 
+static enum err origin_verify(struct check_run *r, struct slice rest)
+{
+    struct dir_name name;
+    struct dir_targets targets;
+    Pb__AliasOrigin origin;
+    uint8_t seq;
+    SCOPED_ARENA(arena, 2 * NAME_ARENA_BYTES);
+    TRY(dir_key_split(DIRECTORY_ALIAS_ORIGINS, rest, &name, &seq));
+    if (name.local.n > DIR_LOCAL_BYTES_MAX || name.domain.n > DIR_DOMAIN_BYTES_MAX) {
+        return ERR_CORRUPT;
+    }
+    TRY(dir_alias_origin_get(&r->store, &name, &origin));
+    return dir_alias_get(&r->store, &name, &arena, &targets);
+}
+
+static enum err origin_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct check_run *r = ctx;
+    bool found;
+    (void)value;
+    TRY(check_found(origin_verify(r, rest), &found));
+    if (!found) {
+        check_problem_row(r, prefix, rest, "an origin that cannot be read, or of no alias");
+    }
+    return OK;
+}
+
 enum err check_names(struct check_run *r)
 {
     struct key prefix;
@@ -84,6 +113,8 @@ enum err check_names(struct check_run *r)
     TRY(check_walk(r, &prefix, r, removed_row));
     key_shard(&prefix, &r->store, SHARD_REMOVED_TIMES);
     TRY(check_walk(r, &prefix, r, removed_time_row));
+    dir_key(&prefix, &r->store, DIRECTORY_ALIAS_ORIGINS);
+    TRY(check_walk(r, &prefix, r, origin_row));
     dir_key(&prefix, &r->store, DIRECTORY_RENAMED);
     return check_walk(r, &prefix, r, renamed_row);
 }

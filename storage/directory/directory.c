@@ -162,6 +162,8 @@ enum err dir_alias_del(const struct store *s, const struct dir_name *n)
     struct key k;
     bool done;
     uint32_t budget = DIR_TARGETS_MAX;
+    dir_key_name(&k, s, DIRECTORY_ALIAS_ORIGINS, n);
+    TRY(store_del_any(s, &k));
     dir_key_name(&k, s, DIRECTORY_ALIASES, n);
     return store_del_range(s, &k, &budget, &done);
 }

@@ -1,14 +1,16 @@
 /* OpAliasSet: makes, replaces or removes an alias: an address of one of our domains, or "@domain" for its catch-all,
  * that stands for other addresses. With the name of an account it is that account's forward. From LEVEL_RECIPIENTS on,
  * "@domain" may have the one target "@other", which makes it an alias domain. ERR_NOTFOUND (domain; or alias, to
- * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare), ERR_INVAL, ERR_LIMIT,
- * ERR_QUOTA. */
+ * remove), ERR_EXISTS (an account has the name, below LEVEL_QUEUE), ERR_STALE (compare, origin), ERR_INVAL,
+ * ERR_LIMIT, ERR_QUOTA. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/alias_origin.h"
 
 struct plan {
     struct dir_name name;
     struct dir_targets targets;
     struct dir_ledger ledger;
+    Pb__AliasOrigin origin;
 };
 
 static bool is_whole_domain(const char *address)
@@ -90,6 +92,24 @@ static enum err check_expected(struct op_context *ox, const Pb__OpAliasSet *req,
     return OK;
 }
 
+static enum err check_origin(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
+{
+    Pb__AliasOrigin stored;
+    p->origin = PB__ALIAS_ORIGIN__ORIGIN_OTHER;
+    if (ox->head.level < LEVEL_PRUNE) {
+        return OK;
+    }
+    if (!dir_alias_origin_valid(req->origin)) {
+        return ERR_INVAL;
+    }
+    TRY(dir_alias_origin_get(&ox->store, &p->name, &stored));
+    if (req->remove && req->origin != PB__ALIAS_ORIGIN__ORIGIN_OTHER && req->origin != stored) {
+        return ERR_STALE;
+    }
+    p->origin = req->keeps_origin ? stored : req->origin;
+    return OK;
+}
+
 /* A user's forward does not count as an alias. */
 static enum err alias_set_count(struct op_context *ox, const Pb__OpAliasSet *req, struct plan *p)
 {
@@ -121,6 +141,7 @@ static enum err alias_set_prepare(struct op_context *ox, const void *request, vo
     if (req->compare && ox->head.level >= LEVEL_ACCOUNTS) {
         TRY(check_expected(ox, req, &p->name));
     }
+    TRY(check_origin(ox, req, p));
     return alias_set_count(ox, req, p);
 }
 
@@ -135,7 +156,8 @@ static enum err alias_set_commit(struct op_context *ox, const void *request, voi
     if (req->remove) {
         return OK;
     }
-    return dir_alias_put(&ox->store, &p->name, &p->targets);
+    TRY(dir_alias_put(&ox->store, &p->name, &p->targets));
+    return dir_alias_origin_put(&ox->store, &p->name, p->origin);
 }
 
 STORAGE_OP(alias_set) = {

@@ -1,8 +1,10 @@
 /* OpDirAccountAddMany: up to 500 names; those that exist are reported as they are, aliases among them are refused
- * (ERR_EXISTS). ERR_QUOTA refuses them all. */
+ * (ERR_EXISTS) unless they are to be replaced. ERR_QUOTA refuses them all, and so does ERR_LIMIT (an id). */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/settings.h"
 
 #define NAMES_MAX 500
+#define IMPORT_ID_BYTES_MAX 512
 
 struct plan {
     struct dir_name *names;
@@ -16,6 +18,16 @@ static uint64_t quota_asked(const Pb__OpDirAccountAddMany *req, size_t i)
         return 0;
     }
     return req->quota_bytes[i];
+}
+
+static bool has_import_id(const struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i)
+{
+    return ox->head.level >= LEVEL_PRUNE && i < req->n_import_ids && req->import_ids[i][0] != '\0';
+}
+
+static bool replaces_aliases(const struct op_context *ox, const Pb__OpDirAccountAddMany *req)
+{
+    return ox->head.level >= LEVEL_PRUNE && req->replaces_aliases;
 }
 
 static bool was_counted(const struct plan *p, size_t i)
@@ -35,14 +47,24 @@ static bool was_counted(const struct plan *p, size_t i)
 static enum err check_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i, struct plan *p)
 {
     struct dir_account taken;
+    bool replaced = false;
+    if (has_import_id(ox, req, i) && strlen(req->import_ids[i]) > IMPORT_ID_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
     TRY(dir_op_name(ox, req->names[i], &p->names[i]));
     enum err e = dir_account_get(&ox->store, &p->names[i], &taken);
     if (e != ERR_NOTFOUND) {
         return e;
     }
-    TRY(dir_op_check_free(ox, &p->names[i]));
+    if (replaces_aliases(ox, req)) {
+        TRY(dir_name_taken(&ox->store, &p->names[i], &replaced));
+    }
+    TRY(replaced ? dir_op_check_namesake(ox, &p->names[i]) : dir_op_check_free(ox, &p->names[i]));
     if (was_counted(p, i)) {
         return OK;
+    }
+    if (replaced) {
+        TRY(dir_ledger_sub(&p->ledger, p->names[i].domain, dir_usage_of_alias()));
     }
     return dir_ledger_add(&p->ledger, p->names[i].domain, dir_usage_of_user(quota_asked(req, i)));
 }
@@ -67,15 +89,40 @@ static enum err dir_account_add_many_prepare(struct op_context *ox, const void *
 }
 
 /* If a name stands in the list twice, the second one finds the account of the first. */
-static enum err add_one(struct op_context *ox, struct plan *p, const struct dir_name *n, uint64_t quota_bytes,
+static enum err add_one(struct op_context *ox, const Pb__OpDirAccountAddMany *req, size_t i, struct plan *p,
                         struct dir_account *out)
 {
+    const struct dir_name *n = &p->names[i];
     enum err e = dir_account_get(&ox->store, n, out);
     if (e != ERR_NOTFOUND) {
         return e;
     }
+    if (replaces_aliases(ox, req)) {
+        TRY(dir_alias_del(&ox->store, n));
+    }
     TRY(dir_op_assign(ox, &p->assigner, n, out));
-    return dir_ledger_reserve(&p->ledger, n, quota_bytes);
+    return dir_ledger_reserve(&p->ledger, n, quota_asked(req, i));
+}
+
+static enum err import_id_adopt(struct op_context *ox, const struct dir_name *n, char *text)
+{
+    Pb__ImportId id = PB__IMPORT_ID__INIT;
+    Pb__Setting setting = PB__SETTING__INIT;
+    bool has;
+    id.text = text;
+    setting.kind = PB__SETTING_KIND__SETTING_IMPORT_ID;
+    setting.name = dir_name_text(ox->arena, n);
+    setting.version = ox->pos.index;
+    setting.import_id = &id;
+    if (setting.name == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(dir_setting_exists(&ox->store, setting.kind, slice_str(setting.name), &has));
+    if (has) {
+        return OK;
+    }
+    ox->changed = true;
+    return dir_setting_put(&ox->store, &setting);
 }
 
 static enum err dir_account_add_many_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
@@ -90,7 +137,10 @@ static enum err dir_account_add_many_commit(struct op_context *ox, const void *r
     }
     for (size_t i = 0; i < req->n_names; i++) {
         struct dir_account a;
-        TRY(add_one(ox, p, &p->names[i], quota_asked(req, i), &a));
+        TRY(add_one(ox, req, i, p, &a));
+        if (has_import_id(ox, req, i)) {
+            TRY(import_id_adopt(ox, &p->names[i], req->import_ids[i]));
+        }
         pb__op_dir_account_add_result__init(&rows[i]);
         TRY(dir_op_assigned(ox, &p->names[i], &a, &rows[i]));
         answer.accounts[i] = &rows[i];

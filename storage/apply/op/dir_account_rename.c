@@ -1,7 +1,9 @@
 /* OpDirAccountRename: a user's name, forward and settings move to a new name. The old name becomes an alias of it in
- * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only.
- * ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA, ERR_PERM, ERR_STALE. */
+ * the same step, so no mail is refused meanwhile. The new name may be an alias that leads to the old one only, or
+ * with `replaces_alias` any alias. ERR_NOTFOUND (the user, or the new domain), ERR_EXISTS, ERR_INVAL, ERR_QUOTA,
+ * ERR_PERM, ERR_STALE. */
 #include "storage/apply/dir_op.h"
+#include "storage/directory/alias_origin.h"
 #include "storage/directory/departures.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/renamed.h"
@@ -15,12 +17,14 @@ struct plan {
     char *to_text;
     struct dir_account account;
     struct dir_targets forward;
+    Pb__AliasOrigin forward_origin;
     struct dir_ledger ledger;
     uint64_t quota_bytes;
 };
 
-static enum err check_new_name(struct op_context *ox, struct plan *p)
+static enum err check_new_name(struct op_context *ox, const Pb__OpDirAccountRename *req, struct plan *p)
 {
+    const bool replaces = req->replaces_alias && ox->head.level >= LEVEL_PRUNE;
     struct dir_account taken;
     struct dir_targets alias;
     enum err e = dir_account_get(&ox->store, &p->to, &taken);
@@ -29,7 +33,7 @@ static enum err check_new_name(struct op_context *ox, struct plan *p)
     }
     TRY(store_optional(e));
     e = dir_alias_get(&ox->store, &p->to, ox->arena, &alias);
-    if (e == OK && (alias.n != 1 || !slice_ieq_str(alias.list[0], p->from_text))) {
+    if (e == OK && !replaces && (alias.n != 1 || !slice_ieq_str(alias.list[0], p->from_text))) {
         return ERR_EXISTS;
     }
     if (e == OK) {
@@ -91,8 +95,9 @@ static enum err dir_account_rename_prepare(struct op_context *ox, const void *re
     }
     TRY(check_domains(ox, req, p));
     TRY(store_optional(dir_alias_get(&ox->store, &p->from, ox->arena, &p->forward)));
+    TRY(dir_alias_origin_get(&ox->store, &p->from, &p->forward_origin));
     p->ledger = dir_op_ledger(ox);
-    TRY(check_new_name(ox, p));
+    TRY(check_new_name(ox, req, p));
     return rename_count(ox, req, p);
 }
 
@@ -114,9 +119,9 @@ static enum err move_settings(struct op_context *ox, const struct plan *p)
 
 static enum err dir_account_rename_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
+    const Pb__OpDirAccountRename *req = request;
     const struct plan *p = plan;
     struct dir_targets pointer = {.list = {slice_str(p->to_text)}, .n = 1};
-    (void)request;
     (void)result;
     ox->changed = true;
     TRY(dir_account_del(&ox->store, &p->from));
@@ -124,8 +129,12 @@ static enum err dir_account_rename_commit(struct op_context *ox, const void *req
     TRY(dir_renamed_put(&ox->store, p->account.account, &p->to));
     TRY(dir_alias_del(&ox->store, &p->to));
     TRY(dir_alias_put(&ox->store, &p->to, &p->forward));
+    TRY(dir_alias_origin_put(&ox->store, &p->to, p->forward_origin));
     TRY(dir_alias_del(&ox->store, &p->from));
     TRY(dir_alias_put(&ox->store, &p->from, &pointer));
+    if (req->vacates && ox->head.level >= LEVEL_PRUNE) {
+        TRY(dir_alias_origin_put(&ox->store, &p->from, PB__ALIAS_ORIGIN__ORIGIN_VACATED));
+    }
     TRY(dir_ledger_store(&p->ledger));
     TRY(dir_quota_del(&ox->store, &p->from));
     TRY(dir_ledger_reserve(&p->ledger, &p->to, p->quota_bytes));

@@ -1,7 +1,8 @@
 /* ReadDirectoryList: domains, accounts or aliases in the order of their keys (domain, then local part), paged: `after`
  * is the last name of the page before. A search reads a bounded number of rows for each page. */
 #include "proto/base/scope.h"
-#include "storage/directory/directory.h"
+#include "storage/directory/alias_origin.h"
+#include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
 #define LIST_MAX 1000
@@ -114,6 +115,23 @@ static enum err add_forwarder(const struct lister *l, const struct dir_name *nam
     TRY(store_optional(dir_account_get(l->store, name, &user)));
     item->account = user.account.v;
     item->shard = user.shard.v;
+    if (!l->req->imports) {
+        return OK;
+    }
+    return dir_alias_origin_get(l->store, name, &item->origin);
+}
+
+static enum err add_import_id(struct lister *l, Pb__DirectoryItem *item)
+{
+    Pb__Setting *setting = NULL;
+    if (l->req->imports) {
+        TRY(store_optional(
+            dir_setting_get(l->store, PB__SETTING_KIND__SETTING_IMPORT_ID, item->name, l->rc->arena, &setting)));
+    }
+    if (setting != NULL) {
+        item->import_id = setting->import_id->text;
+        l->bytes += strlen(item->import_id) + 4;
+    }
     return OK;
 }
 
@@ -147,7 +165,7 @@ static enum err take_row(struct lister *l, struct slice rest, struct slice value
     TRY(dir_account_decode(value, &account));
     item->account = account.account.v;
     item->shard = account.shard.v;
-    return OK;
+    return add_import_id(l, item);
 }
 
 /* The page begins after this key. */

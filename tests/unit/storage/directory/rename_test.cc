@@ -142,6 +142,60 @@ TEST_F(Rename, forward_and_settings_follow_and_the_old_name_leads_to_the_new_one
     }
 }
 
+TEST_F(Rename, the_origin_of_an_alias_counts_from_its_level_on_and_follows_a_forward)
+{
+    const Texts targets = {"x@far.test"};
+    Pb__OpAliasSet set = PB__OP_ALIAS_SET__INIT;
+    set.address = const_cast<char *>("ann@a.test");
+    set.targets = writable(targets);
+    set.n_targets = 1;
+    set.origin = PB__ALIAS_ORIGIN__ORIGIN_IMPORT;
+    Pb__OpAliasSet prune = set;
+    prune.remove = true;
+    s.level = LEVEL_PRUNE - 1;
+    ASSERT_EQ(OK, apply(METHOD_ALIAS_SET, set));
+    s.level = LEVEL_PRUNE;
+    EXPECT_EQ(ERR_STALE, apply(METHOD_ALIAS_SET, prune));
+    ASSERT_EQ(OK, apply(METHOD_ALIAS_SET, set));
+    ASSERT_EQ(OK, alias("ann@a.test", {"own@far.test"}));
+    EXPECT_EQ(ERR_STALE, apply(METHOD_ALIAS_SET, prune));
+    ASSERT_EQ(OK, apply(METHOD_ALIAS_SET, set));
+    ASSERT_EQ(OK, rename("ann@a.test", "anna@a.test"));
+    EXPECT_EQ("", s.check());
+    EXPECT_EQ(ERR_STALE, apply(METHOD_ALIAS_SET, prune));
+    prune.address = const_cast<char *>("anna@a.test");
+    EXPECT_EQ(OK, apply(METHOD_ALIAS_SET, prune));
+    EXPECT_EQ("ann@a.test>anna@a.test", aliases());
+}
+
+TEST_F(Rename, a_batch_replaces_aliases_and_gives_ids_from_its_level_on)
+{
+    const Texts names = {"info@a.test", "ann@a.test", "info@a.test", "bob@a.test"};
+    const Texts ids = {"7", "8", "9"};
+    Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
+    op.names = writable(names);
+    op.n_names = names.size();
+    op.import_ids = writable(ids);
+    op.n_import_ids = ids.size();
+    op.shards = 1;
+    op.replaces_aliases = true;
+    ASSERT_EQ(OK, alias("info@a.test", {"ann@a.test"}));
+    s.level = LEVEL_PRUNE - 1;
+    EXPECT_EQ(ERR_EXISTS, apply(METHOD_DIR_ACCOUNT_ADD_MANY, op));
+    s.level = LEVEL_PRUNE;
+    ASSERT_EQ(OK, apply(METHOD_DIR_ACCOUNT_ADD_MANY, op));
+    EXPECT_EQ("", aliases());
+    Pb__ReadDirectoryList q = PB__READ_DIRECTORY_LIST__INIT;
+    q.what = PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS;
+    q.imports = true;
+    auto page =
+        UNPACK(Pb__ReadDirectoryListResult, pb__read_directory_list_result, s.read(METHOD_DIRECTORY_LIST, &q.base));
+    ASSERT_EQ(3u, page->n_items);
+    EXPECT_STREQ("8", page->items[0]->import_id);
+    EXPECT_STREQ("", page->items[1]->import_id);
+    EXPECT_STREQ("7", page->items[2]->import_id);
+}
+
 TEST_F(Rename, a_name_that_is_taken_is_refused_unless_it_only_leads_to_the_user)
 {
     ASSERT_EQ(OK, alias("both@a.test", {"ann@a.test", "bob@a.test"}));
