@@ -372,6 +372,22 @@ class Users(TenantCase):
         self.assertIn("fewer than 8", json.dumps(short["notes"]))
         self.assertEqual(self.a.post("/user-imports", {"file": "\x01", "dry_run": True})["users_added"], 0)
 
+    def test_a_pruning_import_stays_in_the_scope_and_goes_on(self):
+        own = self.tenant("panel", "panel.test", "panel-too.test")
+        head = "address,id,password,targets\n"
+        self.provider.post("/user-imports", {"file": head + "boss@panel.test,1,*,\nu@panel.test,2,*,\nx@panel.test,,,u@panel.test\n"
+                                                            "@panel-too.test,,,@panel.test\ntheirs@b.test,,,bob@b.test\n"})
+        self.provider.put("/administrators/boss@panel.test", {"role": "provider"})
+        file = head + "boss@panel.test,3,*,\nu@panel.test,4,*,\n@panel-too.test,,,\nbob@b.test,5,*,\n"
+        done = own.post("/user-imports", {"file": file, "update": True, "disable_missing": True, "prune": True, "force": True})
+        self.assertEqual((done["written"], [p["line"] for p in done["problems"]]), (True, [2, 5]), done)
+        self.assertIn("more rights", done["problems"][0]["message"])
+        self.assertEqual([(re.sub(r"\d", "", u["user"]), u["disabled"]) for u in own.items("/users")],
+                         [("boss@panel.test", False), ("u@panel.test", False), ("u.former-@panel.test", True)])
+        self.assertEqual([a["alias"] for a in own.items("/aliases")], ["@panel-too.test"])
+        self.b.delete("/aliases/theirs@b.test")
+        self.provider.delete("/administrators/boss@panel.test")
+
     def test_an_import_warns_of_a_digest_and_names_no_option(self):
         digest = hashlib.md5(b"secret").hexdigest()
         file = f"Email Address [Required],Password [Required]\nhex@a.test,{digest}\nmeant@a.test,{{PLAIN}}{digest}\n"

@@ -2,7 +2,7 @@
 
 PB_IMPORT_USERS sets the number of users in Many, which prints its times.
 """
-# Covers: deploy/program/import
+# Covers: deploy/program/import deploy/program/verbs/users
 
 import base64
 import csv
@@ -13,11 +13,13 @@ import json
 import os
 import re
 import shlex
+import signal
 import sqlite3
 import stat
 import subprocess
 import sys
 import time
+from unittest import mock
 
 import case
 import pillarbox
@@ -70,6 +72,11 @@ class Import(case.ServerCase):
 
     def hashes(self, *options):
         return {row["user"]: row["scheme"] for row in json.loads(self.server.ctl("account", "hashes", "--json", *options).stdout)}
+
+    def used(self, domain):
+        """Each user's number of messages, by the local part without a displaced one's number."""
+        users = json.loads(self.server.ctl("user", "usage", domain, "--json").stdout)["users"]
+        return dict(sorted((re.sub(r"(-\d+)?@.*", "", u["user"]), u["used_messages"]) for u in users))
 
     def domain(self, name):
         self.server.ctl("domain", "add", name, "--no-dkim")
@@ -216,24 +223,28 @@ class Runs(Import):
 PANELS = {
     "PostfixAdmin": """
         CREATE TABLE domain (domain, active INT, backupmx INT); CREATE TABLE alias_domain (alias_domain, target_domain, active INT);
-        CREATE TABLE mailbox (username, password, quota, domain, active INT); CREATE TABLE alias (address, goto, domain, active INT);
-        INSERT INTO domain VALUES ('D', 1, 0), ('gone.D', 0, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
-        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'D', 1), ('bo@D', 'HASH', 0, 'D', 0), ('x@gone.D', 'HASH', 0, 'gone.D', 1);
+        CREATE TABLE mailbox (username, password, quota, domain, active INT, created);
+        CREATE TABLE alias (address, goto, domain, active INT);
+        INSERT INTO domain VALUES ('ALL', 1, 0), ('D', 1, 0), ('gone.D', 0, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'D', 1, 'THEN'), ('bo@D', 'HASH', 0, 'D', 0, 'THEN'),
+            ('x@gone.D', 'HASH', 0, 'gone.D', 1, 'THEN');
         INSERT INTO alias VALUES ('al@D', 'al@D,al#D@autoreply.D', 'D', 1), ('bo@D', 'bo@D,bo@else.test', 'D', 1), ('@D', 'al@D', 'D', 1),
             ('old@D', 'al@D', 'D', 0);""",
     "mailcow": """
         CREATE TABLE domain (domain, active, backupmx); CREATE TABLE alias_domain (alias_domain, target_domain, active);
-        CREATE TABLE mailbox (username, password, quota, local_part, domain, kind, active); CREATE TABLE alias (address, goto, domain, active);
+        CREATE TABLE mailbox (username, password, quota, local_part, domain, kind, active, created);
+        CREATE TABLE alias (address, goto, domain, active);
         INSERT INTO domain VALUES ('D', 1, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
-        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'al', 'D', '', 1), ('bo@D', '', 0, 'bo', 'D', '', 2),
-            ('room@D', '', 0, 'room', 'D', 'location', 1);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2097152, 'al', 'D', '', 1, 'THEN'), ('bo@D', '', 0, 'bo', 'D', '', 2, 'THEN'),
+            ('room@D', '', 0, 'room', 'D', 'location', 1, 'THEN');
         INSERT INTO alias VALUES ('al@D', 'al@D', 'D', 1), ('bo@D', 'bo@D,bo@else.test', 'D', 2), ('@D', 'al@D', 'D', 1),
             ('old@D', 'al@D', 'D', 0), ('trap@D', 'spam@localhost', 'D', 1);""",
     "iRedMail": """
         CREATE TABLE domain (domain, active, backupmx); CREATE TABLE alias_domain (alias_domain, target_domain, active);
-        CREATE TABLE mailbox (username, password, quota, domain, active); CREATE TABLE forwardings (address, forwarding, domain, is_maillist, active);
+        CREATE TABLE mailbox (username, password, quota, domain, active, created);
+        CREATE TABLE forwardings (address, forwarding, domain, is_maillist, active);
         INSERT INTO domain VALUES ('D', 1, 0); INSERT INTO alias_domain VALUES ('also.D', 'D', 1);
-        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2, 'D', 1), ('bo@D', 'HASH', 0, 'D', 0);
+        INSERT INTO mailbox VALUES ('al@D', 'HASH', 2, 'D', 1, 'THEN'), ('bo@D', 'HASH', 0, 'D', 0, 'THEN');
         INSERT INTO forwardings VALUES ('al@D', 'al@D', 'D', 0, 1), ('bo@D', 'bo@D', 'D', 0, 1), ('bo@D', 'bo@else.test', 'D', 0, 1),
             ('D', 'al@D', 'D', 0, 1), ('old@D', 'al@D', 'D', 0, 0), ('list@D', 'list@D', 'D', 1, 1);""",
     "Modoboa": """
@@ -247,9 +258,38 @@ PANELS = {
         INSERT INTO modoboa_admin_aliasrecipient VALUES (1, 'al@D'), (1, 'al@D@autoreply.mod'), (2, 'bo@D'), (2, 'bo@else.test'), (3, 'al@D'),
             (4, 'al@D'), (5, '@D');""",
 }
+# What then happens in each: the catch-all is switched off, bo's forward is deleted, al's address goes to somebody else; the domain is switched off.
+PANEL_CHANGES = {
+    "PostfixAdmin": ("UPDATE alias SET active = 0 WHERE address = '@D'", "DELETE FROM alias WHERE address = 'bo@D'",
+                     "UPDATE mailbox SET created = '2024-01-01 00:00:00' WHERE username = 'al@D'", "UPDATE domain SET active = 0"),
+    "iRedMail": ("UPDATE forwardings SET active = 0 WHERE address = 'D'", "DELETE FROM forwardings WHERE address = 'bo@D'",
+                 "UPDATE mailbox SET created = '2024-01-01 00:00:00' WHERE username = 'al@D'", "UPDATE domain SET active = 0"),
+    "Modoboa": ("UPDATE admin_alias SET enabled = 0 WHERE id = 3", "DELETE FROM admin_alias WHERE id = 2",
+                "UPDATE core_user SET id = 3 WHERE id = 1; UPDATE admin_mailbox SET user_id = 3 WHERE user_id = 1", "UPDATE admin_domain SET enabled = 0"),
+}
+PANEL_CHANGES["mailcow"] = PANEL_CHANGES["PostfixAdmin"]
 
 
 class Panels(Import):
+    def follow(self, panel, d, db, statement):
+        options = re.search(r"account import accounts.tsv (.*)", page()).group(1).split()
+
+        def run(change, *more):
+            db.executescript(re.sub(r"\bD\b", d, change))
+            result = db.execute(statement)
+            counts, _ = self.run_import(table([column[0] for column in result.description], *result), *options, *more)
+            return {key: n for key, n in counts.items() if not key.endswith("_unchanged") and key != "weak_hashes"}
+        switched_off, deleted, new_holder, domain_off = PANEL_CHANGES[panel]
+        self.assertEqual(run(""), {})
+        run(switched_off)
+        self.assertEqual(list(self.exported(d)[1]), [f"bo@{d}"])
+        run(deleted, "--force")
+        self.assertEqual(self.exported(d)[1], {})
+        self.assertEqual(run(new_holder, "--force"), {"users_displaced": 1, "users_added": 1})
+        self.assertEqual(self.used(d), {"al": 0, "al.former": 1, "bo": 0})
+        run(domain_off)
+        self.assertEqual({u["disabled"] for u in self.exported(d)[0].values()}, {True})
+
     def test_the_statements_of_the_page_give_what_the_panels_have(self):
         statements = dict(re.findall(r"^### (\S+)\n[^#]*?```sql\n(.*?)```", page(), re.S | re.M))
         self.assertEqual(set(statements), set(PANELS))
@@ -259,7 +299,7 @@ class Panels(Import):
                 self.domain("also." + d)
                 db = sqlite3.connect(":memory:")
                 db.create_function("CONCAT", -1, lambda *parts: "".join(parts))
-                db.executescript(re.sub(r"\bD\b", d, tables).replace("HASH", ssha("pw")))
+                db.executescript(re.sub(r"\bD\b", d, tables).replace("HASH", ssha("pw")).replace("THEN", "2020-02-03 04:05:06"))
                 result = db.execute(statements[panel])
                 self.run_import(table([column[0] for column in result.description], *result))
                 users, aliases = self.exported(d)
@@ -270,6 +310,208 @@ class Panels(Import):
                 self.assertEqual(self.exported("also." + d)[1][f"al@also.{d}"], [f"al@{d}"])
                 self.deliver(f"al@also.{d}", b"Subject: hello\r\n\r\n")
                 self.assertEqual(self.session(f"al@{d}", "pw").select()[1], [b"1"])
+                self.follow(panel, d, db, statements[panel])
+
+
+FOLLOW = ("--update", "--disable-missing", "--prune")
+PW = ssha("pw")
+
+
+class Panel(Import):
+    """A row is "name id" for a user, "name > targets" for an alias, with "-" before it if it is not active. Names lack the domain."""
+
+    def file(self, d, *rows):
+        def full(name):
+            return name + d if name.endswith("@") else name if "@" in name else f"{name}@{d}"
+        cells = []
+        for row in rows:
+            name, *rest = row.lstrip("-").split()
+            active = int(not row.startswith("-"))
+            alias = rest[:1] == [">"]
+            cells.append((full(name), "", "", active, " ".join(map(full, rest[1:]))) if alias else (full(name), "".join(rest), PW, active, ""))
+        return table(("address", "id", "password", "active", "targets"), *cells)
+
+    def sync(self, d, *rows, options=FOLLOW, force=False, status=0):
+        """The counts of what has changed."""
+        counts, self.said = self.run_import(self.file(d, *rows), *options, *["--force"] * force, status=status)
+        return {key: n for key, n in counts.items() if not key.endswith("_unchanged") and key != "weak_hashes"}
+
+    def refused(self, d, *rows):
+        before = self.exported(d)
+        r = self.server.ctl("account", "import", "-", *FOLLOW, stdin=self.file(d, *rows, "new 999"), check=False)
+        self.assertEqual((r.returncode, self.exported(d)), (1, before))
+        return r.stderr
+
+    def aliases(self, d):
+        return {name.replace(d, ""): " ".join(targets).replace("@" + d, "") for name, targets in self.exported(d)[1].items()}
+
+    def disabled(self, d):
+        return [re.sub(r"(-\d+)?@.*", "", name) for name, u in self.exported(d)[0].items() if u["disabled"]]
+
+    def mail(self, d, **messages):
+        for user, n in messages.items():
+            for _ in range(n):
+                self.deliver(f"{user}@{d}", b"Subject: private\r\n\r\n")
+
+
+class Following(Panel):
+    def test_a_row_that_is_not_active_ends_its_alias(self):
+        d, other = self.domain("off.test"), self.domain("off-too.test")
+        rows = ["@ > a", "boss > x@far.test", "b > y@far.test", f"@{other} > @", "c > z@far.test"]
+        self.sync(d, "a", "b", "c", *rows, options=())
+        self.server.ctl("forward", "set", f"c@{d}", "own@far.test")
+        off = ["-" + row for row in rows]
+        self.assertEqual(self.sync(d, "a", "b", "c", *off, options=["--update"]), {})
+        self.assertEqual(self.sync(d, "a", "b", "c", *off, options=FOLLOW[:2]), {"aliases_removed": 4})
+        self.assertEqual((list(self.aliases(d)), self.aliases(other)), (["c@"], {}))
+        self.assertEqual(self.sync(d, "a", "b", "c", *off, options=FOLLOW[:2]), {})
+
+    def test_only_what_an_import_has_written_last_is_pruned(self):
+        d, other = self.domain("prune.test"), self.domain("not-in-file.test")
+        self.sync(d, "a", "b", "c", "gone > a", "edited > a", "a > x@far.test", "b > x@far.test", "follows > c", f"x@{other} > a", options=())
+        for alias in "manual", "adopted":
+            self.server.ctl("alias", "add", f"{alias}@{d}", f"a@{d}")
+        self.server.ctl("alias", "add-target", f"edited@{d}", f"b@{d}")
+        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
+        self.server.ctl("user", "rename", f"c@{d}", f"cc@{d}", "--no-alias")
+        rows = ("a", "b", "cc", "b > b")
+        self.assertEqual(self.sync(d, *rows, "adopted > a", options=FOLLOW[:2]), {"aliases_updated": 1})
+        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
+        before = self.aliases(d)
+        self.assertEqual(self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True), {"aliases_removed": 4})
+        self.assertEqual(self.aliases(d), before)
+        self.assertEqual(self.sync(d, *rows, force=True), {"aliases_removed": 4})
+        self.assertEqual((self.aliases(d), list(self.aliases(other))), ({"b@": "own@far.test", "edited@": "a b", "manual@": "a"}, ["x@"]))
+
+    def test_an_alias_becomes_a_mailbox_and_back(self):
+        d = self.domain("turn.test")
+        self.sync(d, "a 1", "info > a")
+        self.assertEqual(self.sync(d, "a 1", "info 2"), {"users_added": 1, "aliases_removed": 1})
+        self.mail(d, info=1)
+        self.assertEqual(self.sync(d, "a 1", "info > a", options=["--update", "--prune", "--dry-run"]), {"aliases_added": 1})
+        self.assertEqual(self.sync(d, "a 1", "info > a"), {"users_displaced": 1, "aliases_added": 1})
+        self.assertEqual((self.used(d), self.disabled(d), self.aliases(d)), ({"a": 0, "info.former": 1}, ["info.former"], {"info@": "a"}))
+        self.assertEqual(self.sync(d, "a 1", "info > a"), {})
+        self.sync(d, "a 1", "info 2", force=True)
+        self.assertEqual((self.used(d), self.disabled(d), self.aliases(d)), ({"a": 0, "info": 1}, [], {}))
+        self.server.ctl("alias", "add", f"moved@{d}", "moved@example.test")
+        self.assertEqual(self.sync(d, "a 1", "info 2", "moved 3", status=1), {"addresses_left_out": 1})
+
+    def test_a_new_holder_gets_nothing_of_the_former_one(self):
+        d = self.domain("hands.test")
+        anna, ben = f"anna@{d}", f"ben@{d}"
+        self.sync(d, "anna", "ben", options=())
+        self.assertEqual(self.sync(d, "anna 1", "ben 2"), {})
+        self.mail(d, anna=1)
+        device = self.server.ctl("password", "add", anna, "phone").stdout.strip()
+        for argv in (("share", "add", ben, anna, "--all"), ("identity", "add", ben, anna), ("identity", "add", anna, ben),
+                     ("forward", "set", anna, "private@far.test"), ("user", "login", anna, "web1"),
+                     ("token", "add", "annas", "--role", "user", "--scope", anna), ("admin", "set", anna, "--role", "operator")):
+            self.server.ctl(*argv)
+        before = self.exported(d)
+        text = self.file(d, "anna 3", "ben 2").replace(PW, ssha("new"), 1)
+        self.assertEqual((self.run_import(text, "--update")[0]["users_differing"], self.exported(d)), (1, before))
+        self.run_import(text, *FOLLOW, "--force")
+        self.assertEqual((self.used(d), self.disabled(d), self.aliases(d)), ({"anna": 0, "anna.former": 1, "ben": 0}, ["anna.former"], {}))
+        self.assertNotIn("web1", self.server.ctl("account", "export", "--domain", d).stdout)
+        for argv in ("identity", "list"), ("token", "list"), ("admin", "list"), ("share", "list", ben):
+            self.assertNotIn(anna, self.server.ctl(*argv).stdout, argv)
+        self.until(lambda: self.session(anna, "new"), "the new holder cannot log in")
+        self.assertEqual([self.session(anna, password) for password in ("pw", device)], [None, None])
+        self.assertNotIn(ben.encode(), b"".join(self.session(anna, "new").list()[1]))
+
+    def test_ids_move_within_their_domain(self):
+        d, other = self.domain("move.test"), self.domain("move-not.test")
+        self.sync(d, "a 1", "b 2", "c 3", "e 4", "twin1 5", "twin2 5", "a > a x@far.test", "sales > a")
+        self.mail(d, b=2, c=3, e=4, twin1=5)
+        self.server.ctl("alias", "add", f"manual@{d}", f"a@{d}")
+        rows = ("b 1", "a 2", "cc 3", "c 6", f"e@{other} 4", "twin3 5", "b > b x@far.test", "sales > a")
+        dry = self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True)
+        self.assertEqual((self.sync(d, *rows, force=True), dry["users_renamed"]), (dry, 3))
+        self.assertEqual((self.used(d), self.used(other)), ({"a": 2, "b": 0, "c": 0, "cc": 3, "e": 4, "twin1": 5, "twin2": 0, "twin3": 0}, {"e": 0}))
+        self.assertEqual((self.disabled(d), self.aliases(d)), (["e", "twin1", "twin2"], {"b@": "b x@far.test", "manual@": "b", "sales@": "a"}))
+        self.assertEqual(self.sync(d, *rows), {})
+        self.sync(d, "a -", "b -", "c 6", "cc 3", *rows[5:])
+        self.assertEqual(self.sync(d, "a 7", "b 8", "c 6", "cc 3", *rows[5:]), {})
+
+    def test_each_guard_counts_by_itself(self):
+        d = self.domain("guards.test")
+        users, aliases = [f"u{n} {n + 100}" for n in range(40)], [f"a{n} > u39" for n in range(20)]
+        changed = [f"u{n} {n + 200}" for n in range(40)]
+        self.sync(d, *users, *aliases)
+        self.assertIn("lacks 3 of its domains' 40 users", self.refused(d, *users[3:], *aliases))
+        self.assertIn("lacks 3 of its domains' 40 users", self.refused(d, *users[3:], *aliases, *(f"u{n} > x@far.test" for n in range(3))))
+        self.assertIn("lacks 2 of its domains' 20 imported aliases", self.refused(d, *users, *aliases[2:]))
+        self.assertIn("the id or the address of 3 of", self.refused(d, *changed[:3], *users[3:], *aliases))
+        self.assertEqual(self.sync(d, *changed[:2], *users[4:], *aliases[1:]),
+                         {"users_displaced": 2, "users_added": 2, "users_disabled": 2, "aliases_removed": 1})
+
+    def test_a_file_that_is_cut_within_its_last_line_changes_nothing(self):
+        d = self.domain("cut.test")
+        head = "address,password,targets,id\n"
+        lines = [f"a@{d},{{PLAIN}}secret,,123", f"x@{d},,someone@far.test"]
+        self.run_import(head + "\n".join(lines), *FOLLOW)
+        before = self.exported(d)
+        for text in (f"{lines[1]}\n{lines[0][:-1]}", f"{lines[1]}\n{lines[0][:-7]}", f"{lines[0]}\n{lines[1][:-2]}"):
+            self.assertIn("cut", self.run_import(head + text, *FOLLOW, "--force", status=1)[1][0].replace(d, ""))
+            self.assertEqual(self.exported(d), before)
+
+    def test_one_customers_conflict_stops_nobody_else(self):
+        d, full, remote = self.domain("goes-on.test"), "full.test", self.domain("remote.test")
+        self.server.ctl("tenant", "set", "full", "--users", "1", "--aliases", "1")
+        self.server.ctl("domain", "set", full, "--tenant", "full", "--no-dkim")
+        self.server.ctl("source", "add", "old", "--maildir", self.server.folder + "/%n", "--separator", "/")
+        self.sync(remote, "r 1", options=["--source", "old"])
+        self.sync(d, "a", f"f1@{full}", f"x1@{full} > a")
+        rows = ["-a", "b", f"-f1@{full}", f"f2@{full}", "c", f"x1@{full} > a", f"x2@{full} > a", "y > a", f"r@{remote} 2", "not/quoted(@ 1"]
+        counts = self.sync(d, *rows, force=True, status=1)
+        self.assertEqual((counts["users_added"], counts["users_updated"], counts["aliases_added"]), (2, 2, 1))
+        self.assertRegex("\n".join(self.said), r"5: f2@.*limit of users is 1.*\n8: x2@.*limit of aliases is 1.*\n10: r@.*account switch.*\n11: ")
+        self.assertEqual((list(self.used(d)), self.disabled(d), self.disabled(full), self.disabled(remote)), (["a", "b", "c"], ["a"], ["f1"], ["r"]))
+        self.assertEqual(list(self.sync(d, *rows, options=[*FOLLOW, "--skip-bad"])), ["addresses_left_out"])
+
+    def test_a_team_takes_the_place_of_an_alias_of_its_members(self):
+        d = self.domain("team.test")
+        self.sync(d, "a", "b", "info > a b")
+        self.assertIn("it is an alias", self.server.ctl("team", "add", f"info@{d}", "a", check=False).stderr)
+        self.server.ctl("team", "add", f"info@{d}", "a", "b")
+        self.assertEqual((list(self.used(d)), self.aliases(d)), (["a", "b", "info"], {}))
+
+
+class FollowingBelowLevel10(Panel):
+    settings = {"cluster.level_max": "9"}
+
+    def test_prune_is_refused_and_inactive_rows_end_their_aliases(self):
+        d = self.domain("nine.test")
+        self.sync(d, "a 1", "x > a", "a > a x@far.test", options=FOLLOW[:2])
+        self.assertIn("id is ignored", self.said[0])
+        self.assertIn("--prune needs level 10", self.refused(d, "a 1"))
+        self.assertEqual(self.sync(d, "a 2", "-x > a", "-a > a x@far.test", options=FOLLOW[:2]), {"aliases_removed": 2})
+
+
+class FollowingKilled(Panel):
+    def test_a_run_that_is_killed_at_any_write_is_finished_by_the_next(self):
+        first = ("a 1", "b 2", "c 3", "e 4", "info > a", "old > a", "sales > a", "c > c x@far.test")
+        second = ("b 1", "a 2", "c 5", "e > a", "info 6", "sales > a", "b > b y@far.test")
+        for n in range(1, 60):
+            d = self.domain(f"killed{n}.test")
+            self.sync(d, *first)
+            self.mail(d, b=1, e=2)
+            self.server.ctl("alias", "add", f"manual@{d}", f"a@{d}")
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT=f"ctl.write:{n}"):
+                done = self.server.ctl("account", "import", "-", *FOLLOW, "--force", stdin=self.file(d, *second), check=False)
+            self.assertIn(done.returncode, (0, -signal.SIGKILL), done.stderr)
+            names = self.server.ctl("user", "list", d).stdout + self.server.ctl("alias", "list", d).stdout
+            self.assertLessEqual({"a", "b", "c", "e", "info"}, set(re.findall(r"^(\w+)@", names, re.M)), n)
+            self.sync(d, *second, force=True)
+            self.assertEqual(self.used(d), {"a": 1, "b": 0, "c": 0, "c.former": 0, "e.former": 2, "info": 0}, n)
+            self.assertEqual((self.disabled(d), self.aliases(d)),
+                             (["c.former", "e.former"], {"b@": "b y@far.test", "e@": "a", "manual@": "b", "sales@": "a"}), n)
+            with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:1"):  # there is none
+                self.assertEqual(self.sync(d, *second), {}, n)
+            if done.returncode == 0:
+                break
+        self.assertEqual((done.returncode, n > 15), (0, True))
 
 
 class Many(Import):
@@ -305,6 +547,12 @@ class Many(Import):
         path = self.file(d, self.count)
         self.assertEqual(json.loads(self.timed("import", "account", "import", path, "--json"))["users_added"], self.count)
         self.assertEqual(json.loads(self.timed("second run", "account", "import", path, "--json"))["users_unchanged"], self.count)
+        with open(path) as f:
+            head, *rows = f.read().splitlines()
+        with open(path, "w") as f:
+            f.writelines([head + ",id\n", *(f"{row},{i}\n" for i, row in enumerate(rows))])
+        for what in "ids adopted", "following":
+            self.assertEqual(json.loads(self.timed(what, "account", "import", path, *FOLLOW, "--json"))["users_unchanged"], self.count)
         self.assertEqual(self.timed("export", "account", "export", "--domain", d).count("{SSHA256}"), self.count)
         usage = json.loads(self.timed("usage", "user", "usage", d, "--json"))
         self.assertEqual([u["quota_bytes"] for u in usage["users"]], [usage["users"][0]["quota_bytes"]] * self.count)

@@ -24,6 +24,7 @@ static const char *const names[FIELD_N] = {
     [FIELD_BLOCKED] = "blockedsenders ",
     [FIELD_ALLOWED] = "allowedsenders ",
     [FIELD_LOGIN_NAMES] = "loginnames ",
+    [FIELD_ID] = "id ",
 };
 
 /* "quotamb", "quotainbytes". 0: it is no such name. */

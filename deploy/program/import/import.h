@@ -16,6 +16,8 @@ extern "C" {
 #define IMPORT_NO_PASSWORD "*"
 /* That of a user who logs in only by application passwords and tokens, and for whom none is checked elsewhere. */
 #define IMPORT_PASSWORD_OFF "{NONE}"
+/* The id of a user who is to have none, and to adopt the next one. */
+#define IMPORT_NO_ID "-"
 
 enum import_format {
     IMPORT_DETECT,
@@ -36,6 +38,8 @@ struct import_options {
     const char *scheme;  /* of passwords that name none */
     uint64_t quota_unit; /* bytes, of numbers without a unit */
     bool stored;         /* the names are to be removed, so they may be ones that no mail can reach */
+    bool follows;        /* the file is a panel's state: a row that is not active ends its alias, and ids must fit */
+    bool may_be_cut;     /* a last line without its line end is doubted */
 };
 
 struct import_domain {
@@ -67,9 +71,12 @@ struct import_entry {
     bool bad;             /* one of its lines is */
     bool clear;           /* the password is "{PLAIN}..." */
     bool unsalted;        /* it is clear, or a hash of which a guess needs no salt */
-    bool named;           /* a line without targets has it, so it must be a user or get targets elsewhere */
+    bool named;           /* a line without targets has it, so it must be a user or get targets; never "@domain" */
     bool only_alias;      /* it stands in a user's `aliases`, so it must not be a user itself */
     const char *password; /* "{SCHEME}text", IMPORT_NO_PASSWORD or IMPORT_PASSWORD_OFF; NULL: not given */
+    bool unended;         /* the set's `unended_line` has it */
+    const char *id;       /* the panel's, or IMPORT_NO_ID; NULL: not given */
+    struct import_list inactive; /* the targets of its rows that are not active; only if the options follow a panel */
     struct import_number quota_bytes, quota_messages, disabled;
     char **targets;
     size_t n_targets;
@@ -92,7 +99,9 @@ struct import_set {
     struct hmap entries_by_address, domains_by_name, entries_by_login, ignored;
     struct buf entries, domains, messages; /* arrays of pointers */
     size_t n_entries, n_domains, n_messages, n_bad;
-    bool unreadable; /* as a whole; a message says why */
+    bool unreadable;       /* as a whole; a message says why */
+    bool no_notes;         /* import_note adds nothing */
+    uint32_t unended_line; /* the last one, if it is doubted; else 0 */
 };
 
 void import_set_init(struct import_set *s, const struct import_options *options);
@@ -132,6 +141,8 @@ MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_note(struct imp
                                                                       const char *fmt, ...);
 /* By their lines. */
 void import_messages_sort(struct import_set *s);
+/* Forgets those that were shown. n_bad stays. */
+void import_messages_clear(struct import_set *s);
 
 /* "csv", "passwd". ERR_NOTFOUND. */
 MUST_CHECK enum err import_format_find(const char *name, enum import_format *out);

@@ -58,7 +58,7 @@ static enum err value_append(enum import_field field, const json_t *value, struc
     if (json_is_boolean(value) && state) {
         return buf_printf(out, "%d", json_is_true(value));
     }
-    if (json_is_integer(value) && number) {
+    if (json_is_integer(value) && (number || field == FIELD_ID)) {
         return buf_printf(out, "%lld", json_integer_value(value));
     }
     if (json_is_real(value) && number) { /* four digits, which are no thousands */
@@ -110,6 +110,9 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
         return OK;
     }
     enum err e = value_append(column.field, value, &text);
+    if (e == ERR_INVAL && column.field == FIELD_ID) {
+        return import_ignored(s, row->line, "key", key);
+    }
     if (e == ERR_INVAL) {
         return import_bad(s, row->line, "the value of %s has the wrong type: write it as a string",
                           import_shown(s, key));

@@ -23,6 +23,7 @@ enum import_field {
     FIELD_BLOCKED,
     FIELD_ALLOWED,
     FIELD_LOGIN_NAMES,
+    FIELD_ID,
     FIELD_N,
 };
 

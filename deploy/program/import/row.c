@@ -6,6 +6,8 @@
 #include "proto/rpc/login.h"
 #include "storage/directory/directory.h"
 
+#define ID_BYTES_MAX 512
+
 /* --- cells --- */
 
 static enum err row_address(struct import_set *s, const struct import_row *r, const char **out)
@@ -116,6 +118,21 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
     return OK;
 }
 
+/* They are only compared with stored targets, so they are not checked. */
+static enum err inactive_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    struct slice list = r->cells[FIELD_TARGETS];
+    for (struct slice item = item_take(r, &list); item.n > 0 && e->inactive.n < DIR_TARGETS_MAX;
+         item = item_take(r, &list)) {
+        const char *target = arena_slice_str(&s->scratch, item);
+        if (target == NULL) {
+            return ERR_NOMEM;
+        }
+        TRY(import_text_append(s, target, &e->inactive.items, &e->inactive.n));
+    }
+    return OK;
+}
+
 static enum err aliases_merge(struct import_set *s, const struct import_row *r, const struct import_entry *e)
 {
     struct slice list = r->cells[FIELD_ALIASES];
@@ -178,6 +195,26 @@ static enum err logins_merge(struct import_set *s, const struct import_row *r, s
     return OK;
 }
 
+/* Unless the file is a panel's, the column may mean anything, and so it is no reason to refuse a row. */
+static enum err id_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
+{
+    const struct slice id = r->cells[FIELD_ID];
+    if (id.n == 0 || (e->id != NULL && slice_eq_str(id, e->id))) {
+        return OK;
+    }
+    if (e->id == NULL && id.n <= ID_BYTES_MAX) {
+        e->id = arena_slice_str(&s->arena, id);
+        return e->id == NULL ? ERR_NOMEM : OK;
+    }
+    if (!s->options.follows) {
+        return OK;
+    }
+    if (e->id != NULL) {
+        return import_bad(s, r->line, "%s has another id in line %u", e->address, e->line);
+    }
+    return import_bad(s, r->line, "the id has more than %d bytes", ID_BYTES_MAX);
+}
+
 static bool number_merge(struct import_number *io, struct import_number said)
 {
     bool agree = !io->given || !said.given || io->value == said.value;
@@ -212,7 +249,8 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
 }
 
 /* Checks all cells, so that one run shows all that is wrong with them. */
-static enum err cells_parse(struct import_set *s, const struct import_row *r, struct import_entry *out)
+static enum err cells_parse(struct import_set *s, const struct import_row *r, struct import_entry *out,
+                            bool *out_inactive)
 {
     size_t n_bad = s->n_bad;
     TRY(import_go_on(import_password(s, r, out)));
@@ -222,6 +260,7 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
     if (s->n_bad != n_bad) {
         return ERR_INVAL;
     }
+    *out_inactive = out->disabled.value != 0 && r->cells[FIELD_ACTIVE].n + r->cells[FIELD_DISABLED].n > 0;
     if (r->cells[FIELD_NETWORKS].n == 0) {
         return OK;
     }
@@ -234,15 +273,22 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
 static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
 {
     struct import_entry said = {.password = NULL};
-    TRY(cells_parse(s, r, &said));
+    bool inactive = false;
+    TRY(cells_parse(s, r, &said, &inactive));
+    const bool ends = inactive && s->options.follows;
     if (said.password == NULL && r->cells[FIELD_TARGETS].n > 0) { /* an alias: its state is its own, not a user's */
+        if (ends) {
+            return inactive_merge(s, r, e);
+        }
         if (said.disabled.value) {
             return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
         }
         said.disabled.given = false;
+    } else {
+        TRY(id_merge(s, r, e));
     }
     TRY(user_merge(s, r->line, &said, e));
-    TRY(targets_merge(s, r, e));
+    TRY(ends ? inactive_merge(s, r, e) : targets_merge(s, r, e));
     TRY(senders_merge(s, r, FIELD_BLOCKED, &e->blocked));
     TRY(senders_merge(s, r, FIELD_ALLOWED, &e->allowed));
     TRY(logins_merge(s, r, e));
@@ -274,7 +320,8 @@ enum err import_row_add(struct import_set *s, const struct import_row *given)
     TRY(import_entry_get(s, address, r.line, &entry));
     enum err e = row_merge(s, &r, entry);
     entry->bad = entry->bad || e == ERR_INVAL;
-    entry->named = entry->named || r.cells[FIELD_TARGETS].n == 0;
+    entry->named = entry->named || (r.cells[FIELD_TARGETS].n == 0 && !mail_address_is_whole_domain(address));
+    entry->unended = entry->unended || r.line == s->unended_line;
     return e;
 }
 

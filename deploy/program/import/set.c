@@ -245,6 +245,9 @@ enum err import_go_on(enum err e)
 enum err import_note(struct import_set *s, uint32_t line, const char *fmt, ...)
 {
     va_list args;
+    if (s->no_notes) {
+        return OK;
+    }
     va_start(args, fmt);
     enum err e = message_add(s, (struct import_message){.line = line}, fmt, args);
     va_end(args);
@@ -278,6 +281,12 @@ void import_messages_sort(struct import_set *s)
     if (s->n_messages > 0) {
         qsort(s->messages.base, s->n_messages, sizeof(void *), message_order);
     }
+}
+
+void import_messages_clear(struct import_set *s)
+{
+    buf_reset(&s->messages);
+    s->n_messages = 0;
 }
 
 const char *import_shown(struct import_set *s, struct slice value)

@@ -75,13 +75,31 @@ bool import_table_has_header(struct import_set *s, struct slice text)
     return header_find(s, text, &t) == OK;
 }
 
+/* Tables that were joined have an id each, and none is known to be the user's. */
+static void several_ids_ignore(struct table *t)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < t->n_columns; i++) {
+        n += t->columns[i].field == FIELD_ID;
+    }
+    for (size_t i = 0; i < t->n_columns && n > 1; i++) {
+        if (t->columns[i].field == FIELD_ID) {
+            t->columns[i].field = FIELD_IGNORED;
+        }
+    }
+}
+
 static enum err columns_take(struct import_set *s, uint32_t line, struct table *t)
 {
     struct slice names[FIELD_N] = {{.n = 0}};
     t->n_columns = t->record.n;
     for (size_t i = 0; i < t->n_columns; i++) {
+        t->columns[i] = import_column_find(t->record.cells[i].text);
+    }
+    several_ids_ignore(t);
+    for (size_t i = 0; i < t->n_columns; i++) {
         struct slice name = import_trim(t->record.cells[i].text);
-        enum import_field field = (t->columns[i] = import_column_find(name)).field;
+        enum import_field field = t->columns[i].field;
         if (field == FIELD_IGNORED && name.n > 0) {
             TRY(import_ignored(s, line, "column", name));
         } else if (field != FIELD_IGNORED && names[field].n > 0) {
@@ -201,7 +219,8 @@ static bool header_repeats(const struct table *t)
 {
     for (size_t i = 0; i < t->record.n; i++) {
         struct import_column column = import_column_find(t->record.cells[i].text);
-        if (column.field != t->columns[i].field || column.unit != t->columns[i].unit) {
+        bool ignored_id = column.field == FIELD_ID && t->columns[i].field == FIELD_IGNORED;
+        if (!ignored_id && (column.field != t->columns[i].field || column.unit != t->columns[i].unit)) {
             return false;
         }
     }
@@ -216,7 +235,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
     for (size_t i = 0; i < t->record.n && i < t->n_columns; i++) {
         struct slice text = t->record.cells[i].text;
         struct import_lines lines = {.rest = slice_sub(text, slice_find(text, '\n'), text.n)};
-        while (t->columns[i].field == FIELD_IGNORED && t->record.problem == NULL && lines.rest.n > 0) {
+        bool any_text = t->columns[i].field == FIELD_IGNORED || t->columns[i].field == FIELD_ID;
+        while (any_text && t->record.problem == NULL && lines.rest.n > 0) {
             TRY(csv_take(&lines, t->separator, &s->scratch, &inner));
             if (record_has_address(t, &inner)) {
                 t->record.problem = "a quote is closed only in a later row; within quotes a quote is written twice";
@@ -224,6 +244,16 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
         }
     }
     return OK;
+}
+
+/* Whether it ends early, and with a value whose beginning would pass for a whole one. */
+static bool record_is_short(const struct table *t)
+{
+    if (t->record.n == 0 || t->record.n >= t->n_columns) {
+        return false;
+    }
+    const enum import_field last = t->columns[t->record.n - 1].field;
+    return last >= FIELD_ADDRESS && last <= FIELD_MESSAGES;
 }
 
 static enum err record_add(struct import_set *s, struct table *t)
@@ -234,6 +264,9 @@ static enum err record_add(struct import_set *s, struct table *t)
     const char *problem = t->record.problem;
     if (problem == NULL && t->record.n > t->n_columns) {
         problem = "there are more cells than columns: a value that holds the separator needs quotes";
+    }
+    if (problem == NULL && row.line == s->unended_line && record_is_short(t)) {
+        problem = "the last row lacks cells and its line end, so the file may be cut";
     }
     if (problem != NULL) {
         TRY(import_go_on(import_bad(s, row.line, "%s", problem)));

@@ -142,6 +142,9 @@ enum err import_text_decode(struct import_set *s, struct buf *io_file)
     if (import_trim(text).n == 0) {
         return import_bad(s, 0, "the file is empty");
     }
+    if (s->options.may_be_cut && text.p[text.n - 1] != '\n') {
+        s->unended_line = line_at(text, text.n - 1);
+    }
     return OK;
 }
 

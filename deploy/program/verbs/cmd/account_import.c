@@ -61,7 +61,11 @@ static const struct verb_param params[] = {
     {"source", PARAM_WORD, PARAM_OPTION, "make the users remote, if they are new or never had mail", .label = "NAME",
      .role = ROLE_OPERATOR},
     {"disable_missing", PARAM_FLAG, PARAM_OPTION, "disable the users of the file's domains who are not in it"},
-    {"force", PARAM_FLAG, PARAM_OPTION, "also if those are more than 5 %", .needs = "disable_missing"},
+    {"prune", PARAM_FLAG, PARAM_OPTION,
+     "remove imported aliases that the file lacks, turn aliases into users and back, and go on past problems",
+     .needs = "update"},
+    {"force", PARAM_FLAG, PARAM_OPTION, "also if more than 5 % of the users, aliases or ids are missing",
+     .needs = "disable_missing|prune"},
     {NULL},
 };
 
@@ -80,10 +84,13 @@ static const struct verb_cell fields[] = {
     {"users_differing", CELL_NUMBER, "from the file, and left so"},
     {"users_unchanged", CELL_NUMBER, "that are as the file says"},
     {"users_disabled", CELL_NUMBER, "by `disable_missing`, and only given with it"},
+    {"users_renamed", CELL_NUMBER, "whose id has another address; given with `prune`, or if there are any"},
+    {"users_displaced", CELL_NUMBER, "whose address has another id or is an alias; given likewise"},
     {"aliases_added", CELL_NUMBER, "these four likewise, for aliases and forwards"},
     {"aliases_updated", CELL_NUMBER, "by `update`"},
     {"aliases_differing", CELL_NUMBER, "from the file, and left so"},
     {"aliases_unchanged", CELL_NUMBER, "that are as the file says"},
+    {"aliases_removed", CELL_NUMBER, "that are not active or not in the file; given with `prune`, or if there are any"},
     {"weak_hashes", CELL_NUMBER, "imported hashes that are quick to guess"},
     {"addresses_left_out", CELL_NUMBER, "for their problems"},
     {"problems", CELL_LIST, "what keeps an address from being imported", .cells = message_cells, .only = FORM_JSON},
@@ -100,7 +107,8 @@ struct totals {
 
 struct summary {
     struct totals users, aliases;
-    uint64_t domains, weak, left_out;
+    uint64_t domains, weak;
+    struct verb_import_counts counts;
 };
 
 static void messages_list(struct verb *v, const struct import_set *s, const char *name, bool bad)
@@ -136,22 +144,22 @@ static void entry_count(const struct verb_import *job, const struct import_entry
     struct password_hash h;
     if (e->password != NULL || (found->is_user && (e->named || (found->changes & CHANGES_OF_USER) != 0))) {
         totals_count(&out->users, made & CHANGE_USER_NEW, made & CHANGES_OF_USER,
-                     found->changes & CHANGES_OF_USER & ~(unsigned)CHANGE_HASH);
+                     found->changes & (CHANGES_OF_USER | CHANGE_HOLDER) & ~(unsigned)CHANGE_HASH);
     }
     if (e->n_targets > 0 && (found->is_alias || (made & CHANGE_ALIAS_NEW) != 0)) {
         totals_count(&out->aliases, made & CHANGE_ALIAS_NEW, made & CHANGE_TARGETS, found->changes & CHANGE_TARGETS);
     }
+    out->counts.aliases_removed += found->replaced != NULL;
     out->weak += (made & (CHANGE_USER_NEW | CHANGE_PASSWORD | CHANGE_HASH)) != 0 && !e->clear &&
                  hash_parse(slice_str(e->password), NULL, &h) == OK && h.weak;
 }
 
 static struct summary summary_make(const struct verb_import *job)
 {
-    struct summary s = {.domains = 0};
+    struct summary s = {.counts = job->counts};
     for (size_t i = 0; job->found != NULL && i < job->set.n_entries; i++) {
         const struct import_entry *e = import_entry_at(&job->set, i);
-        s.left_out += e->bad;
-        if (!e->bad) {
+        if (!e->bad && !job->found[i].refused) {
             entry_count(job, e, &s);
         }
     }
@@ -161,18 +169,31 @@ static struct summary summary_make(const struct verb_import *job)
     return s;
 }
 
-static void import_summary_give(struct verb *v, const struct verb_import *job, bool written)
+static uint64_t left_out_count(const struct verb_import *job)
 {
-    const struct summary s = summary_make(job);
+    uint64_t n = 0;
+    for (size_t i = 0; job->found != NULL && i < job->set.n_entries; i++) {
+        n += import_entry_at(&job->set, i)->bad || job->found[i].refused;
+    }
+    return n;
+}
+
+static void import_summary_give(struct verb *v, const struct verb_import *job, struct summary s, bool written)
+{
     VERB_FIELDS(v, {"format", .text = import_format_name(job->set.options.format)}, {"written", .flag = written},
                 {"domains_added", .number = s.domains}, {"users_added", .number = s.users.added},
                 {"users_updated", .number = s.users.updated}, {"users_differing", .number = s.users.differing},
                 {"users_unchanged", .number = s.users.unchanged}, {"aliases_added", .number = s.aliases.added},
                 {"aliases_updated", .number = s.aliases.updated}, {"aliases_differing", .number = s.aliases.differing},
                 {"aliases_unchanged", .number = s.aliases.unchanged}, {"weak_hashes", .number = s.weak},
-                {"addresses_left_out", .number = s.left_out});
+                {"addresses_left_out", .number = left_out_count(job)});
     if (job->disable_missing) {
-        VERB_FIELDS(v, {"users_disabled", .number = job->missing.n_enabled});
+        VERB_FIELDS(v, {"users_disabled", .number = s.counts.users_disabled});
+    }
+    if (job->prune || s.counts.users_renamed + s.counts.users_displaced + s.counts.aliases_removed > 0) {
+        VERB_FIELDS(v, {"users_renamed", .number = s.counts.users_renamed},
+                    {"users_displaced", .number = s.counts.users_displaced},
+                    {"aliases_removed", .number = s.counts.aliases_removed});
     }
     messages_list(v, &job->set, "problems", true);
     messages_list(v, &job->set, "notes", false);
@@ -217,6 +238,9 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
     if (messages_are_text(v) || (e != OK && verb_form(v) != FORM_DATA)) {
         verb_file_messages(v, verb_input_label(v, "file"), &job->set);
     }
+    if (messages_are_text(v)) {
+        import_messages_clear(&job->set);
+    }
     if (is_explained(v, e)) {
         return e;
     }
@@ -224,27 +248,51 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         return verb_fail(v, e, NULL, "nothing was written: %s", err_text(e));
     }
     /* To a program, the problems are the result of a dry run. */
-    if ((!job->set.unreadable && (job->set.n_bad == 0 || verb_given(v, "skip_bad"))) ||
+    if ((!job->set.unreadable && (job->set.n_bad == 0 || job->prune || verb_given(v, "skip_bad"))) ||
         (job->dry_run && verb_form(v) == FORM_DATA)) {
         return OK;
     }
     if (!messages_are_text(v) || (verb_given(v, "dry_run") && !job->set.unreadable)) {
-        import_summary_give(v, job, false);
+        import_summary_give(v, job, summary_make(job), false);
     }
     return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
 }
 
-/* A query that has failed half way looks like a file from which users were removed. */
-static enum err missing_check(struct verb *v, const struct verb_import_missing *m)
+static bool is_too_many(size_t n, size_t of)
 {
-    if (verb_given(v, "force") || m->n_enabled * 100 <= m->n_users * MISSING_PERCENT_MAX) {
+    return n * 100 > of * MISSING_PERCENT_MAX;
+}
+
+/* A query that has failed half way looks like a file from which users and aliases were removed, and one with the wrong
+ * column like a file of other people. A single user who becomes an alias passes, or small domains could never have
+ * one. */
+static enum err missing_check(struct verb *v, const struct verb_import_counts *c)
+{
+    const size_t users = c->users_missing + c->users_to_alias;
+    if (verb_given(v, "force")) {
         return OK;
     }
-    return verb_fail(v, ERR_LIMIT, "disable_missing",
-                     "nothing was written; the file lacks %zu of its domains' %zu users, which is more than %d %% "
-                     "(--force disables them)",
-                     m->n_enabled, m->n_users, MISSING_PERCENT_MAX);
+    if (is_too_many(users, c->users) && (c->users_missing > 0 || c->users_to_alias > 1)) {
+        return verb_fail(v, ERR_LIMIT, "disable_missing",
+                         "nothing was written; the file lacks %zu of its domains' %zu users, which is more than %d %% "
+                         "(--force disables them)",
+                         users, c->users, MISSING_PERCENT_MAX);
+    }
+    if (is_too_many(c->aliases_missing, c->aliases_imported)) {
+        return verb_fail(v, ERR_LIMIT, "prune",
+                         "nothing was written; the file lacks %zu of its domains' %zu imported aliases and forwards, "
+                         "which is more than %d %% (--force removes them)",
+                         c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
+    }
+    if (is_too_many(c->ids_changed, c->users)) {
+        return verb_fail(
+            v, ERR_LIMIT, "file",
+            "nothing was written; the file changes the id or the address of %zu of its domains' %zu users, "
+            "which is more than %d %% (--force renames their mailboxes)",
+            c->ids_changed, c->users, MISSING_PERCENT_MAX);
+    }
+    return OK;
 }
 
 static enum err import_quotas_check(struct verb *v, const struct verb_import *job, const Pb__Tenant *tenant)
@@ -264,13 +312,13 @@ static enum err import_quotas_check(struct verb *v, const struct verb_import *jo
     return verb_room_require(v, DIR_QUOTA_BYTES, tenant, sum);
 }
 
-/* Only for a customer, all of whose domains have one tenant. */
+/* Only for a customer, all of whose domains have one tenant. With `prune`, what fits is made. */
 static enum err import_room_check(struct verb *v, const struct verb_import *job)
 {
     const Pb__Tenant *tenant;
     uint64_t users = 0;
     uint64_t aliases = 0;
-    if (verb_principal(v)->tenant_id == 0 || job->found == NULL) {
+    if (verb_principal(v)->tenant_id == 0 || job->found == NULL || job->prune) {
         return OK;
     }
     for (size_t i = 0; i < job->set.n_entries; i++) {
@@ -323,36 +371,94 @@ static enum err import_source_confirm(struct verb *v, const struct verb_import *
 static void job_fini(struct verb_import *job)
 {
     explicit_bzero(&job->key, sizeof(job->key));
-    buf_fini(&job->missing.accounts);
+    hmap_fini(&job->holders.by_address);
+    hmap_fini(&job->holders.by_id);
+    buf_fini(&job->holders.list);
+    buf_fini(&job->removals);
     import_set_fini(&job->set);
+}
+
+static enum err level_check(struct verb *v)
+{
+    enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
+    if (e == ERR_UNSUPPORTED) {
+        return verb_fail(v, e, "prune",
+                         "nothing was written; --prune needs level %d, and some node runs an older version (see "
+                         "`pillarbox ctl cluster status`)",
+                         LEVEL_PRUNE);
+    }
+    return e;
+}
+
+/* Renames change what aliases lead to, so the rest is compared again. The summary is then that of the first plan. */
+static enum err import_write(struct verb *v, struct verb_import *job, struct summary *io_summary)
+{
+    job->progress = (struct verb_progress){.what = "users renamed"};
+    TRY(verb_import_rename(v, job, &job->renames_done));
+    if (job->renames_done) {
+        job->set.no_notes = true;
+        TRY(verb_import_compare(v, job));
+        job->set.no_notes = false;
+    }
+    TRY(verb_import_apply(v, job));
+    if (!job->renames_done) {
+        *io_summary = summary_make(job);
+    }
+    return OK;
+}
+
+/* To a program, the problems are a part of the result. */
+static enum err import_end(struct verb *v, struct verb_import *job, struct summary summary)
+{
+    import_messages_sort(&job->set);
+    if (messages_are_text(v)) {
+        verb_file_messages(v, verb_input_label(v, "file"), &job->set);
+    }
+    import_summary_give(v, job, summary, !job->dry_run);
+    if (job->set.n_bad == 0 || verb_given(v, "skip_bad") || verb_form(v) == FORM_DATA) {
+        return OK;
+    }
+    return verb_fail(v, ERR_INVAL, "file", "the other addresses %s imported; problems: %zu",
+                     job->dry_run ? "would be" : "are", job->set.n_bad);
 }
 
 static enum err account_import_run(struct verb *v)
 {
+    const bool prune = verb_given(v, "prune");
+    const bool follows = prune || (verb_given(v, "update") && verb_given(v, "disable_missing"));
     const struct import_options options = {.format = (enum import_format)verb_number(v, "format"),
                                            .encoding = verb_text(v, "encoding"),
                                            .columns = verb_text(v, "columns"),
                                            .domain = verb_text(v, "domain"),
                                            .scheme = verb_text(v, "scheme"),
-                                           .quota_unit = verb_number(v, "quota_unit")};
+                                           .quota_unit = verb_number(v, "quota_unit"),
+                                           .follows = follows,
+                                           .may_be_cut = prune};
     SCOPED(job_fini)
     struct verb_import job = {.update = verb_given(v, "update"),
                               .create_domains = verb_given(v, "create_domains"),
                               .pending = verb_given(v, "pending"),
                               .disable_missing = verb_given(v, "disable_missing"),
-                              .dry_run = verb_given(v, "dry_run")};
+                              .prune = prune,
+                              .follows = follows,
+                              .dry_run = verb_given(v, "dry_run"),
+                              .messages_lock = PTHREAD_MUTEX_INITIALIZER};
     import_set_init(&job.set, &options);
-    buf_init(&job.missing.accounts, IMPORT_FILE_BYTES_MAX);
+    hmap_init(&job.holders.by_address);
+    hmap_init(&job.holders.by_id);
+    buf_init(&job.holders.list, IMPORT_FILE_BYTES_MAX);
+    buf_init(&job.removals, IMPORT_FILE_BYTES_MAX);
+    TRY(level_check(v));
     TRY(import_source_find(v, &job));
     TRY(file_take(v, &job.set));
     TRY(import_plan(v, &job));
-    TRY(missing_check(v, &job.missing));
+    TRY(missing_check(v, &job.counts));
     TRY(import_room_check(v, &job));
+    struct summary summary = summary_make(&job);
     if (job.dry_run) {
-        import_summary_give(v, &job, false);
-        return OK;
+        return import_end(v, &job, summary);
     }
-    enum err e = verb_import_apply(v, &job);
+    enum err e = import_write(v, &job, &summary);
     if (is_explained(v, e)) {
         return e;
     }
@@ -361,8 +467,7 @@ static enum err account_import_run(struct verb *v)
                          job.progress.what, err_text(e));
     }
     TRY(import_source_confirm(v, &job));
-    import_summary_give(v, &job, true);
-    return OK;
+    return import_end(v, &job, summary);
 }
 
 VERB(account_import) = {

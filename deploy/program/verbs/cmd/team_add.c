@@ -1,10 +1,12 @@
 /* A team's mailbox is an ordinary account whose password nobody knows. Each step can be repeated, and so can the
  * command. */
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/identity.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/resource.h"
 #include "deploy/program/verbs/users/account.h"
+#include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/share.h"
 #include "frontend/auth/auth.h"
 #include "proto/base/rng.h"
@@ -58,7 +60,60 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
     return OK;
 }
 
-static enum err account_ensure(struct verb *v, const char *team, bool *out_created)
+struct former_alias {
+    char *name;
+    struct verb_targets targets;
+    struct verb_quota quota;
+};
+
+static enum err former_alias_name(struct verb *v, size_t i, void *user, char **out)
+{
+    (void)v;
+    (void)i;
+    *out = ((struct former_alias *)user)->name;
+    return OK;
+}
+
+static struct verb_quota former_alias_quota(size_t i, void *user)
+{
+    (void)i;
+    return ((const struct former_alias *)user)->quota;
+}
+
+static const char *former_alias_audit(struct verb *v, size_t i, void *user)
+{
+    const struct former_alias *a = user;
+    (void)i;
+    verb_audit(v, a->name, verb_targets_text(v, &a->targets), "");
+    return "";
+}
+
+/* An alias of members gives way in one write, so no mail is refused meanwhile. ERR_EXISTS: somebody else gets its
+ * mail. */
+static enum err alias_replace(struct verb *v, char *team, struct verb_texts members)
+{
+    struct former_alias a = {.name = team};
+    const struct verb_targets named = {members.list, members.n};
+    TRY(verb_alias_get(v, team, &a.targets));
+    if (a.targets.n == 0) {
+        return OK;
+    }
+    for (size_t i = 0; i < a.targets.n; i++) {
+        if (verb_targets_find(v, &named, a.targets.list[i]) == named.n) {
+            return ERR_EXISTS;
+        }
+    }
+    TRY(verb_quota_default(v, mail_address_domain(team), &a.quota));
+    const struct verb_batch_maker maker = {.threads = 1,
+                                           .user = &a,
+                                           .name = former_alias_name,
+                                           .quota = former_alias_quota,
+                                           .reserve = former_alias_audit,
+                                           .replaces_aliases = true};
+    return verb_batch_reserve(v, &maker, 1);
+}
+
+static enum err account_ensure(struct verb *v, char *team, struct verb_texts members, bool *out_created)
 {
     struct shard_id shard;
     struct account_id account;
@@ -73,6 +128,7 @@ static enum err account_ensure(struct verb *v, const char *team, bool *out_creat
     if (e != ERR_NOTFOUND) {
         return e;
     }
+    TRY(alias_replace(v, team, members));
     u128_hex(&random, password);
     TRY(credentials_make(slice_str(password), rng_system(), &v->arena, &credentials));
     *out_created = true;
@@ -114,7 +170,7 @@ static enum err team_add_run(struct verb *v)
     TRY(verb_require(v, FEATURE_SHARES));
     TRY(verb_name(v, verb_text(v, "address"), &address));
     TRY(members_find(v, address, members));
-    TRY(account_ensure(v, address, &created));
+    TRY(account_ensure(v, address, members, &created));
     TRY(verb_share_user(v, address, &team));
     for (size_t i = 0; i < folders.n; i++) {
         TRY(folder_ensure(v, &team, folders.list[i]));

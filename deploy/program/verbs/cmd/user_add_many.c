@@ -56,7 +56,8 @@ static enum err user_add_many_run(struct verb *v)
     const uint64_t count = verb_number(v, "count");
     Pb__Credentials credentials = PB__CREDENTIALS__INIT;
     struct numbered all = {.credentials = &credentials};
-    const struct verb_batch_maker maker = {1, &all, numbered_name, numbered_quota, numbered_row};
+    const struct verb_batch_maker maker = {
+        .threads = 1, .user = &all, .name = numbered_name, .quota = numbered_quota, .row = numbered_row};
     TRY(verb_credentials(v, &credentials));
     TRY(verb_domain_find(v, domain, &all.domain));
     TRY(verb_quota_default(v, all.domain, &all.quota));

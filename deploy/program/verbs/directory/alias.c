@@ -99,10 +99,10 @@ const char *verb_targets_text(struct verb *v, const struct verb_targets *t)
     return arena_slice_str(&v->arena, slice_sub(buf_slice(&text), 1, text.len));
 }
 
-static enum err alias_write(struct verb *v, const char *address, uint64_t forwarder, const struct verb_targets *old,
+/* op: with all but the targets. */
+static enum err alias_write(struct verb *v, const char *address, Pb__OpAliasSet op, const struct verb_targets *old,
                             const struct verb_targets *made)
 {
-    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
     const char *before = verb_targets_text(v, old);
     const char *after = verb_targets_text(v, made);
     if (before != NULL && after != NULL && strcmp(before, after) == 0) {
@@ -113,7 +113,6 @@ static enum err alias_write(struct verb *v, const char *address, uint64_t forwar
     op.n_targets = made->n;
     op.remove = made->n == 0;
     op.compare = true;
-    op.forwarder = forwarder;
     op.expected = old->list;
     op.n_expected = old->n;
     verb_audit(v, address, before, after);
@@ -121,7 +120,8 @@ static enum err alias_write(struct verb *v, const char *address, uint64_t forwar
     return verb_tenant_refusal(v, e, address, (struct verb_growth){.aliases = 1});
 }
 
-enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit, void *user)
+static enum err alias_change(struct verb *v, const char *address, const Pb__OpAliasSet *op, verb_alias_edit edit,
+                             void *user)
 {
     enum err e = ERR_STALE;
     for (int i = 0; i < CHANGE_TRIES && e == ERR_STALE; i++) {
@@ -129,9 +129,23 @@ enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forw
         struct verb_targets made = {.n = 0};
         TRY(verb_alias_get(v, address, &old));
         TRY(edit(v, &old, &made, user));
-        e = alias_write(v, address, forwarder, &old, &made);
+        e = alias_write(v, address, *op, &old, &made);
     }
     return e;
+}
+
+enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit, void *user)
+{
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    op.forwarder = forwarder;
+    return alias_change(v, address, &op, edit, user);
+}
+
+enum err verb_alias_follow(struct verb *v, const char *address, verb_alias_edit edit, void *user)
+{
+    Pb__OpAliasSet op = PB__OP_ALIAS_SET__INIT;
+    op.keeps_origin = true;
+    return alias_change(v, address, &op, edit, user);
 }
 
 enum err verb_alias_change(struct verb *v, const char *address, verb_alias_edit edit, void *user)

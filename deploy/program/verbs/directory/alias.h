@@ -35,6 +35,8 @@ MUST_CHECK enum err verb_alias_change(struct verb *v, const char *address, verb_
 /* The same for the forward of this account. ERR_NOTFOUND: it has lost the address meanwhile. */
 MUST_CHECK enum err verb_alias_change_of(struct verb *v, const char *address, uint64_t forwarder, verb_alias_edit edit,
                                          void *user);
+/* The same for targets that follow another change, such as a rename. An alias that an import has made stays one. */
+MUST_CHECK enum err verb_alias_follow(struct verb *v, const char *address, verb_alias_edit edit, void *user);
 /* The same for targets that do not depend on the old ones. out_old may be NULL. */
 MUST_CHECK enum err verb_alias_replace(struct verb *v, const char *address, const struct verb_targets *targets,
                                        struct verb_targets *out_old);

@@ -4,8 +4,8 @@
 
 #define PAGE 500
 
-enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
-                         enum err (*visit)(struct verb *v, const Pb__DirectoryItem *item, void *user), void *user)
+static enum err pages_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain, bool imports,
+                            verb_item_visit visit, void *user)
 {
     char after[512] = "";
     for (;;) {
@@ -14,6 +14,7 @@ enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const
         req.what = what;
         req.after = after;
         req.limit = PAGE;
+        req.imports = imports;
         req.domain = (char *)(uintptr_t)domain;
         TRY(verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIRECTORY_LIST, &req.base, &reply));
         Pb__ReadDirectoryListResult *r = (Pb__ReadDirectoryListResult *)(void *)reply;
@@ -26,4 +27,16 @@ enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const
         snprintf(after, sizeof(after), "%s", r->items[r->n_items - 1]->name);
         arena_reset(&v->arena);
     }
+}
+
+enum err verb_list_visit(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain, verb_item_visit visit,
+                         void *user)
+{
+    return pages_visit(v, what, domain, false, visit, user);
+}
+
+enum err verb_list_visit_imports(struct verb *v, Pb__ReadDirectoryList__What what, const char *domain,
+                                 verb_item_visit visit, void *user)
+{
+    return pages_visit(v, what, domain, true, visit, user);
 }

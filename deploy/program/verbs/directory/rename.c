@@ -246,6 +246,8 @@ enum err verb_rename_in_directory(struct verb *v, const struct verb_rename *r, s
     op.alias_goes = !r->keep_old;
     op.same_owner = !verb_may_move(v);
     op.with_domain = r->of_domain != NULL;
+    op.vacates = r->vacates;
+    op.replaces_alias = r->replaces_alias;
     verb_audit(v, r->from, arena_printf(&v->arena, "name=%s", r->from), arena_printf(&v->arena, "name=%s", r->to));
     return verb_exchange(v, &(struct verb_exchange){.method = METHOD_DIR_ACCOUNT_RENAME, .message = &op.base});
 }
@@ -331,7 +333,7 @@ static enum err alias_follow(struct verb *v, const Pb__DirectoryItem *item, void
         }
         if (target != item->targets[i]) {
             enum err e = referrer_check(v, user, item->name);
-            return e == OK ? verb_alias_change(v, item->name, targets_edit, user) : store_optional(e);
+            return e == OK ? verb_alias_follow(v, item->name, targets_edit, user) : store_optional(e);
         }
     }
     return OK;

@@ -12,8 +12,9 @@
 struct verb_rename {
     char from[DIR_ADDRESS_BYTES_MAX + 1]; /* as stored: "user@domain", or "@domain" */
     char to[DIR_ADDRESS_BYTES_MAX + 1];
-    bool keep_old;               /* the old addresses stay, as aliases */
-    Pb__DomainRename *of_domain; /* the directory's record of the rename that this is a part of; may be NULL */
+    bool keep_old;                /* the old addresses stay, as aliases */
+    bool vacates, replaces_alias; /* as in OpDirAccountRename */
+    Pb__DomainRename *of_domain;  /* the directory's record of the rename that this is a part of; may be NULL */
 };
 
 /* Folds the names as the directory does. ERR_INVAL. */

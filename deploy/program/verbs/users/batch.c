@@ -93,6 +93,7 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
     const size_t at = batch * VERB_BATCH_MAX;
     char *names[VERB_BATCH_MAX];
     uint64_t quotas[VERB_BATCH_MAX];
+    char *ids[VERB_BATCH_MAX];
     ProtobufCMessage *reply = NULL;
     Pb__OpDirAccountAddMany op = PB__OP_DIR_ACCOUNT_ADD_MANY__INIT;
     op.names = names;
@@ -104,6 +105,10 @@ static enum err names_reserve(struct verb *v, size_t batch, void *user)
         quotas[i] = r->maker->quota(r->first + at + i, r->maker->user).bytes;
     }
     TRY(verb_shards(v, &op.shards));
+    for (op.import_ids = ids; r->maker->reserve != NULL && op.n_import_ids < op.n_names; op.n_import_ids++) {
+        ids[op.n_import_ids] = (char *)(uintptr_t)r->maker->reserve(v, r->first + at + op.n_import_ids, r->maker->user);
+    }
+    op.replaces_aliases = r->maker->replaces_aliases;
     enum err e =
         verb_call(v, (struct shard_id){0}, (struct account_id){0}, METHOD_DIR_ACCOUNT_ADD_MANY, &op.base, &reply);
     if (e == ERR_QUOTA) {
@@ -162,7 +167,8 @@ static enum err round_reserve(struct verb *v, struct round *r)
     return verb_tenant_refusal(v, e, name, (struct verb_growth){.users = size_min(r->n - at, VERB_BATCH_MAX)});
 }
 
-enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n)
+/* make: NULL, or the step after the names are reserved. */
+static enum err rounds_run(struct verb *v, const struct verb_batch_maker *maker, size_t n, batch_step make)
 {
     uint32_t shards;
     SCOPED_ARENA(arena, ARENA_BYTES);
@@ -177,9 +183,21 @@ enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, s
     for (; r.first < n; r.first += r.n) {
         r.n = size_min(n - r.first, most);
         TRY(round_reserve(v, &r));
-        TRY(batches_run(v, maker->threads, r.items, r.n, accounts_make, &r));
+        if (make != NULL) {
+            TRY(batches_run(v, maker->threads, r.items, r.n, make, &r));
+        }
     }
     return OK;
+}
+
+enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n)
+{
+    return rounds_run(v, maker, n, accounts_make);
+}
+
+enum err verb_batch_reserve(struct verb *v, const struct verb_batch_maker *maker, size_t n)
+{
+    return rounds_run(v, maker, n, NULL);
 }
 
 /* --- reading --- */

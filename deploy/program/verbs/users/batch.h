@@ -21,12 +21,18 @@ struct verb_batch_maker {
     struct verb_quota (*quota)(size_t i, void *user);
     /* Fills in the credentials. */
     enum err (*row)(struct verb *v, size_t i, void *user, Pb__OpAccountCreate *io_row);
+    /* May be NULL. It is called once before the name is reserved, and may call verb_audit. Gives the id that the user
+     * adopts, or "". */
+    const char *(*reserve)(struct verb *v, size_t i, void *user);
+    bool replaces_aliases; /* that have these names. Needs FEATURE_PRUNE */
 };
 
 /* Reserves some thousand names, makes their accounts, and goes on with the next ones. Accounts that exist are left as
  * they are; a name that was only reserved gets its account. ERR_NOTFOUND: a domain is not ours. ERR_EXISTS: a name is
  * an alias. Reports a limit of a tenant. */
 MUST_CHECK enum err verb_batch_make(struct verb *v, const struct verb_batch_maker *maker, size_t n);
+/* Only the first step of that, so `row` may be NULL. */
+MUST_CHECK enum err verb_batch_reserve(struct verb *v, const struct verb_batch_maker *maker, size_t n);
 /* The audit log's words for a new account. */
 void verb_batch_audit(struct verb *v, const Pb__OpAccountCreate *row);
 

@@ -120,7 +120,8 @@ enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
     struct models models = {.arena = &job->set.arena};
     for (size_t i = 0; i < job->set.n_entries; i++) {
         const struct import_entry *e = import_entry_at(&job->set, i);
-        job->domains[e->domain->index].n_wanted += !e->bad && (e->named || e->password != NULL || e->n_targets > 0);
+        job->domains[e->domain->index].n_wanted +=
+            !e->bad && !verb_import_is_only_inactive(e) && (e->named || e->password != NULL || e->n_targets > 0);
     }
     if (!verb_is_scoped(v)) {
         TRY(models_find(v, job, &models));

@@ -21,6 +21,13 @@ static enum err stored_logins_visit(struct verb *v, const Pb__Setting *setting, 
     const char *address;
     TRY(import_address_fold(&v->arena, slice_str(setting->name), &address));
     const struct import_entry *e = import_entry_find(&job->set, address);
+    const struct verb_import_holder *h = verb_import_holder_find(job, address);
+    if (h != NULL && h->leaves && h->moves_to == NULL) { /* a displaced mailbox loses its names */
+        return OK;
+    }
+    if (h != NULL && h->leaves) {
+        e = h->moves_to;
+    }
     for (size_t i = 0; i < has.n; i++) {
         const struct import_entry *claimant = import_login_find(&job->set, has.list[i]);
         if (claimant != NULL && claimant != e) {

@@ -4,24 +4,38 @@
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/users/batch.h"
-#include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "proto/base/minmax.h"
-#include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-#define TARGETS_BYTES_MAX (64 * 1024)
+bool verb_import_is_only_inactive(const struct import_entry *e)
+{
+    return e->password == NULL && e->n_targets == 0 && e->disabled.value != 0;
+}
+
+bool verb_import_names_itself(struct verb *v, const struct import_entry *e)
+{
+    for (size_t i = 0; i < e->n_targets; i++) {
+        const char *address;
+        if (import_address_fold(&v->arena, slice_str(e->targets[i]), &address) == OK &&
+            strcmp(address, e->address) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
 
 unsigned verb_import_changes(const struct verb_import *job, size_t i)
 {
-    if (import_entry_at(&job->set, i)->bad) {
+    const unsigned changes = job->found[i].changes;
+    if (import_entry_at(&job->set, i)->bad || (changes & CHANGE_HOLDER) != 0) {
         return 0;
     }
     if (job->update) {
-        return job->found[i].changes;
+        return changes;
     }
-    return job->found[i].changes &
-           (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_VACATION | CHANGE_SOURCE | CHANGE_LOGINS_NEW);
+    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_VACATION | CHANGE_SOURCE |
+                      CHANGE_LOGINS_NEW | CHANGE_ID_NEW);
 }
 
 uint32_t verb_import_threads(const struct verb_import *job)
@@ -32,84 +46,6 @@ uint32_t verb_import_threads(const struct verb_import *job)
         }
     }
     return VERB_CALLERS;
-}
-
-/* --- the directory --- */
-
-static bool targets_have(char *const *targets, size_t n, const char *address)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (slice_ieq_str(slice_str(targets[i]), address)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* In any order. */
-static bool targets_same(const struct import_entry *e, const Pb__DirectoryItem *item)
-{
-    bool same = true;
-    for (size_t i = 0; i < item->n_targets && same; i++) {
-        same = targets_have(e->targets, e->n_targets, item->targets[i]);
-    }
-    for (size_t i = 0; i < e->n_targets && same; i++) {
-        same = targets_have(item->targets, item->n_targets, e->targets[i]);
-    }
-    return same;
-}
-
-static enum err targets_differ(struct verb_import *job, const Pb__DirectoryItem *item, struct verb_import_found *found)
-{
-    SCOPED_BUF(text, TARGETS_BYTES_MAX);
-    for (size_t i = 0; i < item->n_targets; i++) {
-        TRY(buf_printf(&text, "%s ", item->targets[i]));
-    }
-    found->changes |= CHANGE_TARGETS;
-    found->old_targets = arena_slice_str(&job->set.arena, slice_trim(buf_slice(&text)));
-    if (found->old_targets == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
-
-static enum err name_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
-{
-    struct verb_import *job = user;
-    const char *address;
-    TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
-    const struct import_entry *e = import_entry_find(&job->set, address);
-    if (item->n_targets == 0) {
-        TRY(verb_import_missing_note(job, item, e));
-    }
-    if (e == NULL) {
-        return OK;
-    }
-    struct verb_import_found *found = &job->found[e->index];
-    if (item->n_targets == 0) {
-        found->shard.v = item->shard;
-        found->account.v = item->account;
-        return OK;
-    }
-    found->is_alias = true;
-    found->is_alias_domain = mail_address_is_whole_domain(item->targets[0]);
-    if (e->n_targets > 0 && !targets_same(e, item)) {
-        return targets_differ(job, item, found);
-    }
-    return OK;
-}
-
-static enum err names_find(struct verb *v, struct verb_import *job)
-{
-    for (size_t i = 0; i < job->set.n_domains; i++) {
-        const char *domain = job->domains[i].stored;
-        arena_reset(&v->arena);
-        if (domain != NULL) {
-            TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ACCOUNTS, domain, name_visit, job));
-            TRY(verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, domain, name_visit, job));
-        }
-    }
-    return OK;
 }
 
 /* --- accounts and targets, on several threads: a step writes only its own `found` --- */
@@ -132,13 +68,16 @@ static void source_compare(const char *source, const Pb__ReadAccountResult *has,
     }
 }
 
-static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountResult *has, void *user)
+static enum err account_compare(struct verb *v, struct verb_import *job, const struct import_entry *e,
+                                const Pb__ReadAccountResult *has)
 {
-    struct verb_import *job = user;
-    const struct import_entry *e = import_entry_at(&job->set, i);
-    struct verb_import_found *found = &job->found[i];
-    verb_progress_add(&job->progress, 1);
+    struct verb_import_found *found = &job->found[e->index];
     found->is_user = true;
+    if ((found->changes & CHANGE_HOLDER) != 0) {
+        return OK;
+    }
+    found->renaming = job->follows && job->has_ids && e->id != NULL && (found->changes & CHANGE_ID_NEW) == 0 &&
+                      found->comes == NULL && verb_import_is_renaming(v, e->address, has);
     if (number_differs(e->quota_bytes, has->quota_bytes) || number_differs(e->quota_messages, has->quota_messages)) {
         found->changes |= CHANGE_QUOTA;
     }
@@ -149,7 +88,7 @@ static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountR
         source_compare(job->source, has, found);
     }
     if (e->password != NULL || (found->changes & CHANGE_DISABLED) != 0) {
-        TRY(verb_administrator_guard(v, "file", e->address));
+        TRY(verb_administrator_guard(v, "file", found->comes != NULL ? found->comes->name : e->address));
     }
     if (e->password == NULL) {
         return OK;
@@ -158,11 +97,22 @@ static enum err account_compare(struct verb *v, size_t i, const Pb__ReadAccountR
     return verb_import_password_compare(v, job, e, has->credentials, &found->changes);
 }
 
+static enum err account_visit(struct verb *v, size_t i, const Pb__ReadAccountResult *has, void *user)
+{
+    struct verb_import *job = user;
+    struct import_entry *e = import_entry_at(&job->set, i);
+    struct verb_import_attempt attempt;
+    verb_progress_add(&job->progress, 1);
+    verb_import_attempt_begin(v, job, &attempt);
+    enum err result = account_compare(v, job, e, has);
+    return verb_import_attempt_end(v, &attempt, result, e->line, e->address, &e->bad);
+}
+
 /* A name may have no account: an earlier run was ended after it had reserved the name. */
 static enum err accounts_compare(struct verb *v, struct verb_import *job)
 {
     const struct verb_batch_reader reader = {
-        .threads = verb_import_threads(job), .credentials = true, .user = job, .visit = account_compare};
+        .threads = verb_import_threads(job), .credentials = true, .user = job, .visit = account_visit};
     struct verb_batch_item *items = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*items));
     size_t n = 0;
     if (items == NULL) {
@@ -258,18 +208,6 @@ static enum err entries_compare(struct verb *v, struct verb_import *job)
 
 /* --- what follows --- */
 
-static bool names_itself(struct verb *v, const struct import_entry *e)
-{
-    for (size_t i = 0; i < e->n_targets; i++) {
-        const char *address;
-        if (import_address_fold(&v->arena, slice_str(e->targets[i]), &address) == OK &&
-            strcmp(address, e->address) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* NULL: it can be done. */
 static const char *entry_problem(const struct verb *v, const struct import_entry *e,
                                  const struct verb_import_found *found, bool to_itself)
@@ -277,6 +215,9 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
     bool user = e->password != NULL || found->is_user;
     bool of_user = e->quota_bytes.value != 0 || e->quota_messages.value != 0 || e->disabled.value != 0 ||
                    e->blocked.n + e->allowed.n + e->login_names.n > 0 || e->vacation != NULL;
+    if (found->cut) {
+        return "stands in a last line without a line end, and its id or target looks cut";
+    }
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
         return "is an alias of a domain that is not ours; mail for a whole domain leaves only by `domain relay`";
     }
@@ -286,8 +227,15 @@ static const char *entry_problem(const struct verb *v, const struct import_entry
     if (found->unreachable) {
         return "has a target to which no mail can be sent";
     }
-    if (e->password != NULL && found->is_alias && found->account.v == 0) {
+    if (found->left_by_rename) {
+        return "is an alias of the same name in another domain, as `domain rename` leaves it, and cannot become a user "
+               "before that is removed";
+    }
+    if (found->alias_stays) {
         return "is an alias here, and cannot become a user before that is removed";
+    }
+    if (!user && verb_import_is_only_inactive(e)) {
+        return NULL;
     }
     if (user && e->only_alias) {
         return "is a user, and stands among the aliases of another address";
@@ -311,6 +259,11 @@ static enum err differences_note(struct verb_import *job, const struct import_en
                  {CHANGE_DISABLED, "another state (disabled or active)"},
                  {CHANGE_LOGINS, "other login names"},
                  {CHANGE_TARGETS, "other targets"}};
+    if ((changes & CHANGE_HOLDER) != 0) {
+        return import_note(&job->set, e->line,
+                           "%s has another id here, and is left alone; --update --prune gives it a new mailbox",
+                           e->address);
+    }
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if ((changes & kinds[i].change) != 0) {
             TRY(import_note(&job->set, e->line, "%s has %s here; %s", e->address, kinds[i].what,
@@ -343,13 +296,23 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
 static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
-    bool to_itself = names_itself(v, e);
+    bool to_itself = verb_import_names_itself(v, e);
     const char *problem = entry_problem(v, e, found, to_itself);
     if (problem != NULL) {
         e->bad = true;
         return import_bad(&job->set, e->line, "%s %s", e->address, problem);
     }
+    if (!found->is_user && verb_import_is_only_inactive(e)) {
+        found->changes = 0;
+        return job->follows
+                   ? OK
+                   : import_note(&job->set, e->line, "%s is not active and no user, and is left out", e->address);
+    }
     TRY(logins_decide(job, e));
+    if (found->replaced != NULL) {
+        TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
+                        found->replaced));
+    }
     if (found->has_mail) {
         TRY(import_note(&job->set, e->line, "%s " IMPORT_HAS_MAIL, e->address));
     }
@@ -389,6 +352,36 @@ static enum err entries_decide(struct verb *v, struct verb_import *job)
     return OK;
 }
 
+enum err verb_import_compare(struct verb *v, struct verb_import *job)
+{
+    memset(job->found, 0, job->set.n_entries * sizeof(*job->found));
+    job->counts = (struct verb_import_counts){.users = 0};
+    TRY(verb_import_users_find(v, job));
+    TRY(verb_import_aliases_find(v, job));
+    TRY(verb_import_logins_compare(v, job));
+    job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
+    enum err e = entries_compare(v, job);
+    verb_progress_end(&job->progress);
+    TRY(e);
+    TRY(entries_decide(v, job));
+    return verb_import_holders_decide(job);
+}
+
+static enum err ids_check(struct verb *v, struct verb_import *job)
+{
+    enum err e = verb_require(v, FEATURE_PRUNE);
+    job->has_ids = e == OK;
+    if (e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    for (size_t i = 0; i < job->set.n_entries; i++) {
+        if (import_entry_at(&job->set, i)->id != NULL) {
+            return import_note(&job->set, 0, "the column id is ignored as long as some node runs an older version");
+        }
+    }
+    return OK;
+}
+
 enum err verb_import_plan(struct verb *v, struct verb_import *job)
 {
     job->found = arena_calloc(&job->set.arena, job->set.n_entries + 1, sizeof(*job->found));
@@ -398,13 +391,7 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     }
     TRY(verb_import_plan_domains(v, job));
     TRY(verb_import_scope_check(v, job));
-    TRY(names_find(v, job));
+    TRY(ids_check(v, job));
     TRY(verb_import_key(v, job));
-    TRY(verb_import_logins_compare(v, job));
-    TRY(verb_import_missing_plan(v, job));
-    job->progress = verb_progress_begin(v, "addresses compared", job->set.n_entries);
-    enum err e = entries_compare(v, job);
-    verb_progress_end(&job->progress);
-    TRY(e);
-    return entries_decide(v, job);
+    return verb_import_compare(v, job);
 }

@@ -198,7 +198,7 @@ static enum err alias_leave(struct verb *v, struct search *s, const char *alias)
 {
     bool taken = true;
     arena_reset(&v->arena);
-    TRY(verb_alias_change(v, alias, targets_edit, s));
+    TRY(verb_alias_follow(v, alias, targets_edit, s));
     if (!s->emptied) {
         verb_say(v, "taken off %s", verb_safe(&v->arena, alias));
         return OK;

@@ -124,8 +124,13 @@ enum err verb_removed_name_check(struct verb *v, const char *name)
     d.settings = settings;
     TRY(settings_save(v, name, &d));
     TRY(verb_alias_get(v, name, &forward));
-    if (d.n_settings + forward.n > 0) {
+    if (forward.n > 0) {
         return ERR_EXISTS;
+    }
+    for (size_t i = 0; i < d.n_settings; i++) {
+        if (settings[i]->import_id == NULL) { /* an import reserves the name together with its id */
+            return ERR_EXISTS;
+        }
     }
     return tokens_check(v, name);
 }
