@@ -11,6 +11,11 @@ static enum err note_located(struct imap_session *s, enum err e, const struct im
     return e;
 }
 
+const char *imap_escaped_prefix(const struct imap_session *s)
+{
+    return imap_enabled(s, IMAP_ENABLED_DOTS) ? s->cfg->shared_prefix : NULL;
+}
+
 const char *imap_personal_prefix(const struct imap_session *s)
 {
     return namespace_prefix((struct folder_namespace){.inbox_prefix = s->account.names.inbox_prefix});

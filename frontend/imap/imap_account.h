@@ -36,6 +36,9 @@ MUST_CHECK enum err imap_client_info(const struct imap_session *s, const struct 
 MUST_CHECK enum err imap_client_entry(const struct imap_session *s, const struct account_ref *account,
                                       Pb__MailboxInfo *io, struct arena *arena);
 
+/* The prefix of other users' folders if the session escapes their names (frontend/backend/share_spelling.h), or NULL.
+ */
+const char *imap_escaped_prefix(const struct imap_session *s);
 /* "INBOX/" or "". */
 const char *imap_personal_prefix(const struct imap_session *s);
 /* The rest of a client's name after that prefix. Subscriptions are stored so. */

@@ -67,14 +67,17 @@ static bool check_state(struct imap_cursor *c, const struct imap_cmd *cmd, enum 
 }
 
 enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, unsigned enabled,
-                                    const struct imap_limits *limits, struct arena *arena, struct imap_command *out)
+                                    const char *shared_prefix, const struct imap_limits *limits, struct arena *arena,
+                                    struct imap_command *out)
 {
     struct imap_cursor c;
     imap_cursor_init(&c, text, arena, limits);
     c.enabled = enabled;
+    c.shared_prefix = shared_prefix;
     *out = (struct imap_command){.arena = arena, .about = IMAP_ABOUT_MAILBOX};
     if (imap_parse_tag(&c, &out->tag) && parse_name(&c, out) && check_state(&c, out->descriptor, state) &&
         out->descriptor->parse(&c, out)) {
+        out->plain_shares = c.plain_shares;
         return IMAP_PARSED_OK;
     }
     out->reply = (struct imap_reply){.status = IMAP_STATUS_BAD, .text = c.reason};

@@ -84,6 +84,7 @@ struct imap_command {
     bool holds_expunges; /* as IMAP_CMD_NO_EXPUNGE, even with the prefix UID */
     bool condstore;      /* an enabling command of RFC 7162, 3.1 */
     bool saves;          /* it has the option SAVE (RFC 5182) */
+    bool plain_shares;   /* as in its cursor */
 };
 
 enum imap_parsed {
@@ -92,9 +93,10 @@ enum imap_parsed {
     IMAP_PARSED_MORE /* correct so far, but a literal's bytes have not come */
 };
 /* The text is a whole command, or, for commands that stream, everything up to the line end after the header of the
- * first literal that they stream. enabled: IMAP_ENABLED_*. out->tag is set whenever there is one. */
+ * first literal that they stream. enabled, shared_prefix: for the cursor. out->tag is set whenever there is one. */
 enum imap_parsed imap_command_parse(struct slice text, enum imap_state state, unsigned enabled,
-                                    const struct imap_limits *limits, struct arena *arena, struct imap_command *out);
+                                    const char *shared_prefix, const struct imap_limits *limits, struct arena *arena,
+                                    struct imap_command *out);
 /* By name, any case; NULL. */
 const struct imap_cmd *imap_cmd_find(struct slice name);
 

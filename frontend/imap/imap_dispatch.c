@@ -79,7 +79,11 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
 {
     uint64_t start_us = clock_perf_us();
     s->commands++;
+    if (cmd->plain_shares) { /* the client knows the responses by the names that it has sent */
+        s->out.shared_prefix = NULL;
+    }
     enum err e = imap_dispatch_run(s, cmd);
+    s->out.shared_prefix = imap_escaped_prefix(s);
     conn_release(s->conn);
     if (e != OK && cmd->reply.status == IMAP_STATUS_OK) {
         reply_error(s, cmd, e);
@@ -99,7 +103,8 @@ void imap_dispatch_parsed(struct imap_session *s, struct imap_command *cmd)
 void imap_dispatch(struct imap_session *s, struct slice text)
 {
     struct imap_command cmd;
-    if (imap_command_parse(text, s->state, s->enabled, &s->cfg->limits, &s->arena, &cmd) == IMAP_PARSED_OK) {
+    if (imap_command_parse(text, s->state, s->enabled, imap_escaped_prefix(s), &s->cfg->limits, &s->arena, &cmd) ==
+        IMAP_PARSED_OK) {
         imap_dispatch_parsed(s, &cmd);
     } else {
         imap_dispatch_bad(s, cmd.tag, cmd.reply.text);

@@ -4,10 +4,12 @@
 #include <stdlib.h>
 
 #include "frontend/backend/folders.h"
+#include "frontend/backend/share_spelling.h"
 #include "frontend/imap/imap_acl.h"
 #include "frontend/imap/imap_match.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "proto/message/normal.h"
 #include "proto/message/utf8.h"
 #include "proto/rpc/flags.h"
@@ -42,8 +44,16 @@ static int by_name(const void *a, const void *b)
     return slice_cmp(slice_str((*x)->name), slice_str((*y)->name));
 }
 
-static bool matches(struct lister *ls, struct slice name)
+/* Without memory the command ends as if it had used up its steps. */
+static bool matches(struct lister *ls, const char *plain)
 {
+    SCOPED_BUF(escaped, IMAP_LIST_BYTES_MAX);
+    const char *shown;
+    if (share_spelling_escape(ls->out->shared_prefix, plain, &escaped, &shown) != OK) {
+        ls->steps_left = 0;
+        return false;
+    }
+    const struct slice name = slice_str(shown);
     for (size_t i = 0; i < ls->n_patterns; i++) {
         if (imap_match(ls->patterns[i], name, &ls->steps_left)) {
             return true;
@@ -187,7 +197,7 @@ static void out_missing_parent(struct lister *ls, struct slice name, struct aren
 {
     Pb__MailboxInfo info = PB__MAILBOX_INFO__INIT;
     char *copy = arena_slice_str(arena, name);
-    if (copy == NULL || !matches(ls, name)) {
+    if (copy == NULL || !matches(ls, copy)) {
         return;
     }
     info.name = copy;
@@ -227,7 +237,7 @@ static void list_lift(struct lister *ls, struct arena *arena)
         if (!selected(ls->l, ls->entries[i].info)) {
             continue;
         }
-        bool hidden = !matches(ls, name);
+        bool hidden = !matches(ls, ls->entries[i].info->name);
         lift_parents(ls, name, hidden, previous, arena);
         if (hidden) {
             previous = name;
@@ -291,7 +301,7 @@ enum err imap_list_format(struct imap_list_answer *answer, Pb__MailboxInfo **mai
     for (size_t i = 0; i < ls.n && ls.out->err == OK && ls.steps_left > 0; i++) {
         const struct entry *e = &ls.entries[i];
         bool is_selected = selected(l, e->info);
-        if ((is_selected || e->child_hidden) && matches(&ls, slice_str(e->info->name))) {
+        if ((is_selected || e->child_hidden) && matches(&ls, e->info->name)) {
             out_line(&ls, e, is_selected);
         }
     }

@@ -1,3 +1,4 @@
+#include "frontend/backend/share_spelling.h"
 #include "frontend/imap/imap_list.h"
 
 /* list-select-opts = "(" [list-select-option *(SP list-select-option)] ")" */
@@ -93,6 +94,19 @@ static bool parse_patterns(struct imap_cursor *c, struct imap_list *l)
     return imap_parse_char(c, ')');
 }
 
+/* Patterns stay as they are, and are matched against the names in their own spelling. */
+static bool note_plain_shares(struct imap_cursor *c, const struct imap_list *l)
+{
+    for (size_t i = 0; i < l->n_patterns && c->shared_prefix != NULL; i++) {
+        const char *joined = arena_printf(c->arena, "%s%s", l->reference, l->patterns[i]);
+        if (joined == NULL) {
+            return imap_parse_nomem(c);
+        }
+        c->plain_shares = c->plain_shares || share_spelling_is_plain(c->shared_prefix, joined);
+    }
+    return true;
+}
+
 bool imap_parse_list(struct imap_cursor *c, struct imap_list *l)
 {
     char *reference;
@@ -109,5 +123,5 @@ bool imap_parse_list(struct imap_cursor *c, struct imap_list *l)
     if (!l->lsub && imap_take(c, ' ') && !parse_return_options(c, l)) {
         return false;
     }
-    return imap_parse_end(c);
+    return note_plain_shares(c, l) && imap_parse_end(c);
 }

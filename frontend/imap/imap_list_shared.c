@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "frontend/backend/share_name.h"
+#include "frontend/backend/share_spelling.h"
 #include "frontend/net/fiber.h"
 #include "proto/base/scope.h"
 
@@ -122,6 +123,14 @@ static bool may_answer_prefix(struct imap_list_shared *ls)
     return (by_own || !selects_only_own(l)) && imap_list_may_match(l, ls->prefix, IMAP_LIST_NAME);
 }
 
+static bool may_match_below(const struct imap_list_answer *answer, const char *root)
+{
+    SCOPED_BUF(escaped, IMAP_LIST_BYTES_MAX);
+    const char *shown;
+    return share_spelling_escape(answer->out->shared_prefix, root, &escaped, &shown) != OK ||
+           imap_list_may_match(answer->list, shown, IMAP_LIST_SUBTREE);
+}
+
 bool imap_list_shared_wants(struct imap_list_shared *ls, const char *owner)
 {
     const struct imap_list *l = ls->answer->list;
@@ -130,7 +139,7 @@ bool imap_list_shared_wants(struct imap_list_shared *ls, const char *owner)
         return true;
     }
     (void)snprintf(root, sizeof(root), "%s/%.*s", ls->prefix, (int)strcspn(owner, "/"), owner);
-    return (!selects_only_own(l) || held_find(ls, root) != NULL) && imap_list_may_match(l, root, IMAP_LIST_SUBTREE);
+    return (!selects_only_own(l) || held_find(ls, root) != NULL) && may_match_below(ls->answer, root);
 }
 
 /* A subscription passes to the owner's folder, and a folder of the user's own takes its place. */

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_out.h"
 
+#include "frontend/backend/share_spelling.h"
 #include "frontend/imap/imap_parse.h"
 #include "frontend/imap/imap_utf7.h"
 #include "proto/base/assert.h"
@@ -8,7 +9,7 @@
 #include "proto/rpc/namespace.h"
 
 #define QUOTED_BYTES_MAX 1000
-#define ENCODED_NAME_BYTES_MAX ((size_t)16 * 1024)
+#define ENCODED_NAME_BYTES_MAX ((size_t)32 * 1024)
 
 void imap_out_init(struct imap_out *o, enum err (*sink)(void *user, struct slice bytes), void *user)
 {
@@ -138,7 +139,11 @@ void imap_out_mailbox(struct imap_out *o, const char *name)
         return;
     }
     SCOPED_ARENA(arena, ENCODED_NAME_BYTES_MAX);
-    const char *dotted = namespace_client_name((struct folder_namespace){.dot_separator = true}, name, &arena);
+    SCOPED_BUF(escaped, ENCODED_NAME_BYTES_MAX);
+    const char *dotted = NULL;
+    if (share_spelling_escape(o->shared_prefix, name, &escaped, &name) == OK) {
+        dotted = namespace_client_name((struct folder_namespace){.dot_separator = true}, name, &arena);
+    }
     if (dotted != NULL) {
         out_encoded(o, dotted);
     } else if (o->err == OK) {

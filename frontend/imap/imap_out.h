@@ -25,7 +25,7 @@ struct imap_out {
     bool dots;      /* the session has IMAP_ENABLED_DOTS */
     uint64_t total; /* bytes given to the sink since the start, for the log */
 
-    const char *shared_prefix; /* the session's, with `dots`; may be NULL */
+    const char *shared_prefix; /* not NULL: names of shares are escaped (frontend/backend/share_spelling.h) */
 };
 
 void imap_out_init(struct imap_out *o, enum err (*sink)(void *user, struct slice bytes), void *user);

@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_parse.h"
 
+#include "frontend/backend/share_spelling.h"
 #include "frontend/imap/imap_frame.h"
 #include "frontend/imap/imap_utf7.h"
 #include "proto/base/scope.h"
@@ -18,6 +19,8 @@ void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *ar
     c->more = false;
     c->depth = 0;
     c->enabled = 0;
+    c->shared_prefix = NULL;
+    c->plain_shares = false;
 }
 
 bool imap_parse_fail(struct imap_cursor *c, const char *reason)
@@ -345,6 +348,8 @@ bool imap_parse_mailbox(struct imap_cursor *c, char **out)
     if (!imap_parse_astring(c, &name) || !decode_name(c, name, &z)) {
         return false;
     }
+    c->plain_shares = c->plain_shares || share_spelling_is_plain(c->shared_prefix, z);
+    share_spelling_unescape(c->shared_prefix, z);
     size_t n = strlen(z);
     if (n == 0) {
         /* In a request to storage an empty name would mean that none was given. */

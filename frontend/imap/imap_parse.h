@@ -26,6 +26,7 @@ struct imap_cursor {
     unsigned enabled;   /* IMAP_ENABLED_* of the session; none after imap_cursor_init */
 
     const char *shared_prefix; /* the session's, with IMAP_ENABLED_DOTS; NULL after imap_cursor_init */
+    bool plain_shares;         /* the text has a share's name that is not escaped (frontend/backend/share_spelling.h) */
 };
 
 void imap_cursor_init(struct imap_cursor *c, struct slice text, struct arena *arena, const struct imap_limits *limits);

@@ -191,7 +191,8 @@ static void on_literal(struct imap_session *s)
     /* After an empty literal the command can look complete, or wrong, although the rest of its line has not come. */
     bool empty = s->frame.literal_bytes == 0;
     struct imap_command cmd;
-    enum imap_parsed parsed = imap_command_parse(text, s->state, s->enabled, &s->cfg->limits, &s->arena, &cmd);
+    enum imap_parsed parsed =
+        imap_command_parse(text, s->state, s->enabled, imap_escaped_prefix(s), &s->cfg->limits, &s->arena, &cmd);
     if (parsed == IMAP_PARSED_OK && (cmd.descriptor->flags & IMAP_CMD_STREAM) != 0) {
         run_streamed(s, &cmd);
     } else if (parsed == IMAP_PARSED_BAD && !empty) {

@@ -29,6 +29,7 @@ void imap_session_enable(struct imap_session *s, unsigned bits)
     s->out.utf8 = imap_enabled(s, IMAP_ENABLED_UNICODE);
     s->out.rev2 = imap_enabled(s, IMAP_ENABLED_REV2);
     s->out.dots = imap_enabled(s, IMAP_ENABLED_DOTS);
+    s->out.shared_prefix = imap_escaped_prefix(s);
     if (s->view == NULL) {
         return;
     }

@@ -2,6 +2,7 @@
 
 #include "frontend/backend/metadata.h"
 #include "frontend/backend/share_name.h"
+#include "frontend/backend/share_spelling.h"
 #include "frontend/backend/shares.h"
 #include "frontend/mail/identity.h"
 #include "frontend/sieve_host/script_dup_records.h"
@@ -196,7 +197,11 @@ static enum err answer_mailbox(void *user, enum sieve_mailbox_by by, struct slic
 static const char *answer_stored_name(void *user, const char *name, struct arena *arena)
 {
     const struct script_host *h = user;
-    return namespace_stored_name(h->account->names, name, arena);
+    char *stored = namespace_stored_name(h->account->names, name, arena);
+    if (stored != NULL && h->account->names.dot_separator) {
+        share_spelling_unescape(h->shared_prefix, stored);
+    }
+    return stored;
 }
 
 static const char *answer_client_name(void *user, const char *name, struct arena *arena)

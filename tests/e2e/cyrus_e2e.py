@@ -41,7 +41,7 @@ class FromCyrus(MovingCase):
         self.assertEqual(self.view(owner), before)
         self.assertEqual(self.view(guest), old.view(guest))
         self.assertRegex(b"".join(self.wire_imap(owner).must(f"GETACL {sent}")).decode(), f'{guest}"? "?lr\\b')
-        shared = old.separator.join(["Other Users", owner.replace(old.separator, "/"), "Sent"])
+        shared = old.separator.join(["Other Users", owner.replace(old.separator, "^"), "Sent"])
         c = self.wire_imap(guest, shared)
         self.assertIn(b"Subject: shared", b"".join(c.must("FETCH 1 BODY.PEEK[]")))
         self.assertIn(shared.encode(), b"".join(c.must('LSUB "" *')))

@@ -132,7 +132,7 @@ class Imap(Namespaced):
         for address in guest, plain:
             c.must(f"SETACL INBOX.Work.2024 {address} lrswik")
         self.assertIn("Other Users/owner@example.test/Work/2024", listed(self.client(plain), separator="/"))
-        root = "Other Users.owner@example/test"
+        root = "Other Users.owner@example^test"
         g = self.client(guest)
         self.assertEqual(listed(g, 'LIST "" %'), {"INBOX", "Other Users"})
         self.assertEqual(listed(g) - USUAL - {f"{root}.Work"}, {"Other Users", root, f"{root}.Work.2024"})
@@ -145,6 +145,37 @@ class Imap(Namespaced):
         c.must(f"SETACL INBOX {guest} lrk")
         self.assertIn("NOPERM", g.ask(f'CREATE "{root}.INBOX.Top"')[1])
         self.assertEqual(g.ask(f'SELECT "{root}.INBOX.Sent"')[0], "NO")
+
+    def test_dots_in_a_share_are_escaped_and_the_names_with_slashes_lead_there_too(self):
+        guest = self.user("dotted", "--prefix", "", "--separator", ".")
+        for n, owner in enumerate((self.new_user("a.b"), self.new_user("a^b"))):
+            c = self.client(owner)
+            for k, name in enumerate(("v1.2", "v1^2")):
+                c.must(f"CREATE {name}")
+                c.must(f"SETACL {name} {guest} lrip")
+                for _ in range(2 * n + k):
+                    c.append(name, MESSAGE)
+        escaped = [f"Other Users.{owner}@example^test.{name}" for owner in ("a^b", "a^^b") for name in ("v1^2", "v1^^2")]
+        plain = [f"Other Users.{owner}@example/test.{name}" for owner in ("a/b", "a^b") for name in ("v1/2", "v1^2")]
+        g = self.client(guest)
+        self.assertEqual(listed(g, 'LIST "" "Other Users.%.*"'), set(escaped))
+        for names in escaped, plain:
+            for n, name in enumerate(names):
+                self.assertEqual(said(g, f'STATUS "{name}" (MESSAGES)'), [f'* STATUS "{name}" (MESSAGES {n})'])
+                self.assertEqual(listed(g, f'LIST "Other Users." "{name.split(".", 1)[1]}"'), {name})
+        g.must(f'SUBSCRIBE "{plain[0]}"')
+        g.must(f'SUBSCRIBE "{escaped[1]}"')
+        for pattern in "O*", "*^2", "Other Users.a^b@example^test.%":
+            self.assertEqual(listed(g, f'LSUB "" "{pattern}"'), set(escaped[:2]))
+            self.assertEqual(listed(g, f'LIST (SUBSCRIBED) "" "{pattern}"'), set(escaped[:2]))
+        g.must(f'UNSUBSCRIBE "{escaped[0]}"')
+        g.must(f'UNSUBSCRIBE "{plain[1]}"')
+        self.assertEqual(listed(g, 'LSUB "" O*'), set())
+        g.must(f'NOTIFY SET (mailboxes "{escaped[0]}" (MessageNew MessageExpunge))')
+        self.server.ctl("sieve", "put", guest, "--activate", stdin=f'require "fileinto"; fileinto "{escaped[0]}"; fileinto "{plain[3]}";')
+        self.deliver(guest, MESSAGE)
+        eventually(lambda: any(line.startswith(f'* STATUS "{escaped[0]}"') for line in said(g, "NOOP")), "the event")
+        eventually(lambda: [count(g, name) for name in escaped] == [1, 1, 2, 4], "the copies")
 
 
 class Delivery(Namespaced):

@@ -93,7 +93,7 @@ class Roundcube(machine.PageCase):
 
 
 class Webmail(Roundcube):
-    users = ("alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi")
+    users = ("alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy")
 
     def logged_in(self, user, source=HOME):
         browser = Browser(source)
@@ -172,6 +172,16 @@ class Webmail(Roundcube):
         self.assertIn("Schöne Grüße", heidi.ask(f"_task=mail&_action=show&_mbox={folder}&_uid=1"))
         heidi.ask("_task=mail&_action=delete&_remote=1", {"_mbox": name, "_uid": "1", "_from": ""})
         self.assertEqual(sorted(grace.subjects("INBOX")), ["Zürich", "Äpfel"])
+
+    def test_a_user_with_the_dot_as_separator_reads_a_shared_folder(self):
+        self.deliver("ivan", "Zürich", "notes")
+        sh("pillarbox ctl user namespace judy@example.test --prefix INBOX. --separator .; pillarbox ctl share add ivan@example.test judy INBOX")
+        judy, name = self.logged_in("judy"), "Other Users.ivan@example^test.INBOX"
+        self.assertIn(name, judy.ask("_task=settings&_action=folders"))
+        judy.ask("_task=settings&_action=subscribe&_remote=1", {"_mbox": name})
+        self.assertIn(urllib.parse.quote(name), judy.ask("_task=mail").replace("+", "%20"))
+        for written in name, name.replace("^", "/"):
+            self.assertEqual(judy.subjects(urllib.parse.quote(written)), ["Zürich"])
 
     def test_wrong_passwords_lock_out_the_guesser_and_not_the_webmail(self):
         for n in range(FAILURES_MAX + 1):

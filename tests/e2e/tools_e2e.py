@@ -3,6 +3,7 @@
 a skip (exit 77 when nothing else ran)."""
 # Covers: frontend/imap frontend/pop3 frontend/smtp
 
+import glob
 import os
 import re
 import shutil
@@ -144,7 +145,7 @@ class Mbsync(Tools):
     tool = "mbsync"
     MESSAGES = 2000
 
-    def rc(self, user, store):
+    def rc(self, user, store, options=""):
         return self.file(f"{user}.rc", f'''
 IMAPAccount pillarbox
 Host localhost
@@ -157,6 +158,7 @@ Timeout 120
 
 IMAPStore far
 Account pillarbox
+{options}
 
 MaildirStore near
 Path {store}/
@@ -178,6 +180,19 @@ SyncState *
 
     def names(self, store):
         return [n for part in ("cur", "new") for n in os.listdir(os.path.join(store, "INBOX", part))]
+
+    def test_shares_arrive_with_every_prefix_and_separator(self):
+        namespaces = {"plain": ("", "/"), "dotted": ("", "."), "courier": ("INBOX.", ".")}
+        for user, (prefix, separator) in namespaces.items():
+            self.server.ctl("user", "namespace", self.new_user(user), "--prefix", prefix, "--separator", separator)
+        self.server.ctl("team", "add", self.address("front.desk"), *namespaces, "--folder", "v1.2")
+        for detail in "", "+v1.2":
+            self.deliver(f"front.desk{detail}", mail.made(1))
+        for user, (prefix, _) in namespaces.items():
+            store = os.path.join(self.server.folder, user)
+            os.mkdir(store)
+            self.sync(self.rc(user, store, "UseNamespace no" if prefix else ""))
+            self.assertEqual(len(glob.glob(f"{store}/Other Users/*/*/new/*")), 2, user)
 
     def test_2000_messages_sync_both_ways_and_a_second_run_finds_nothing_to_do(self):
         user = self.new_user("sync").split("@")[0]

@@ -24,7 +24,8 @@ void parse(struct slice text, imap_state state, unsigned enabled = 0)
     struct arena arena;
     imap_command cmd;
     arena_init(&arena, 8 << 20);
-    imap_parsed got = imap_command_parse(text, state, enabled, &imap_limits_default, &arena, &cmd);
+    imap_parsed got = imap_command_parse(text, state, enabled, (enabled & IMAP_ENABLED_DOTS) != 0 ? "S" : nullptr,
+                                         &imap_limits_default, &arena, &cmd);
     if (got != IMAP_PARSED_OK && cmd.reply.text == nullptr) {
         abort(); /* a refusal has a reason */
     }

@@ -42,8 +42,8 @@ static void parse_one(struct stream *s, struct slice in)
     struct imap_command cmd;
     MICRO_OK(imap_frame_feed(&s->frame, in, &taken, &status));
     MICRO_MUST(status == IMAP_FRAME_DONE && taken == in.n);
-    MICRO_MUST(imap_command_parse(buf_slice(&s->frame.text), IMAP_STATE_SELECTED, 0, &imap_limits_default, &s->arena,
-                                  &cmd) == IMAP_PARSED_OK);
+    MICRO_MUST(imap_command_parse(buf_slice(&s->frame.text), IMAP_STATE_SELECTED, 0, NULL, &imap_limits_default,
+                                  &s->arena, &cmd) == IMAP_PARSED_OK);
     arena_reset(&s->arena);
     imap_frame_next(&s->frame);
 }

@@ -1,5 +1,6 @@
 #include "frontend/imap/append/imap_url_read.h"
 
+#include "frontend/backend/share_spelling.h"
 #include "frontend/imap/append/imap_url.h"
 #include "frontend/imap/imap_fetch.h"
 #include "frontend/net/fiber.h"
@@ -38,6 +39,7 @@ static enum err find_mailbox(struct imap_session *s, struct reading *r, struct a
         return ERR_NOMEM;
     }
     namespace_exchange(s->account.names, name);
+    share_spelling_unescape(imap_escaped_prefix(s), name);
     TRY(imap_locate(s, name, arena, &at));
     TRY(imap_mailbox_info(s, &at, RIGHT_READ, arena, &info));
     if (r->url.uidvalidity != 0 && r->url.uidvalidity != info->uidvalidity) {

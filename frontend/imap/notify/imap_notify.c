@@ -109,6 +109,7 @@ enum err imap_notify_recall(const struct imap_session *s, struct arena *arena, s
     struct imap_cursor c;
     imap_cursor_init(&c, slice_make(s->notify->text, s->notify->text_bytes), arena, &s->cfg->limits);
     c.enabled = s->notify->enabled;
+    c.shared_prefix = imap_escaped_prefix(s);
     if (!imap_parse_notify(&c, out)) {
         return ERR_NOMEM; /* the text was right before */
     }

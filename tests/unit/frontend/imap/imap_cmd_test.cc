@@ -21,7 +21,7 @@ class ImapCmd : public ImapTest
         arena_reset(&arena);
         delete text_;
         text_ = new Text(text);
-        return imap_command_parse(text_->get(), state, 0, &imap_limits_default, &arena, &cmd);
+        return imap_command_parse(text_->get(), state, 0, nullptr, &imap_limits_default, &arena, &cmd);
     }
     void TearDown() override
     {

@@ -36,8 +36,8 @@ TEST(ImapMemory, ParsingACommand)
             struct arena arena;
             imap_command cmd;
             arena_init(&arena, 1 << 20);
-            imap_parsed got =
-                imap_command_parse(slice_str(text), IMAP_STATE_SELECTED, 0, &imap_limits_default, &arena, &cmd);
+            imap_parsed got = imap_command_parse(slice_str(text), IMAP_STATE_SELECTED, 0, nullptr, &imap_limits_default,
+                                                 &arena, &cmd);
             EXPECT_TRUE(got == IMAP_PARSED_OK || cmd.reply.text != nullptr);
             arena_fini(&arena);
             return got == IMAP_PARSED_OK ? OK : ERR_NOMEM;
@@ -52,7 +52,7 @@ TEST(ImapMemory, AnArenaThatIsFullRefusesTheCommand)
         imap_command cmd;
         arena_init(&arena, limit);
         imap_parsed got = imap_command_parse(slice_str("a SEARCH OR TEXT a (NOT NEW UID 4,5,6)"), IMAP_STATE_SELECTED,
-                                             0, &imap_limits_default, &arena, &cmd);
+                                             0, nullptr, &imap_limits_default, &arena, &cmd);
         EXPECT_TRUE(got == IMAP_PARSED_OK || (got == IMAP_PARSED_BAD && cmd.reply.text != nullptr));
         arena_fini(&arena);
     }

@@ -14,7 +14,7 @@ class ImapMetadata : public ImapTest
     {
         Text text("a " + command);
         imap_command cmd;
-        return imap_command_parse(text.get(), IMAP_STATE_SELECTED, 0, &imap_limits_default, &arena, &cmd);
+        return imap_command_parse(text.get(), IMAP_STATE_SELECTED, 0, nullptr, &imap_limits_default, &arena, &cmd);
     }
 };
 

@@ -20,7 +20,7 @@ class ImapNotify : public ImapTest
     bool command(const std::string &text, unsigned enabled = IMAP_ENABLED_CONDSTORE | IMAP_ENABLED_QRESYNC)
     {
         imap_cursor c = cursor("t " + text);
-        return imap_command_parse(slice_make(c.p, size_t(c.end - c.p)), IMAP_STATE_SELECTED, enabled,
+        return imap_command_parse(slice_make(c.p, size_t(c.end - c.p)), IMAP_STATE_SELECTED, enabled, nullptr,
                                   &imap_limits_default, &arena, &cmd) == IMAP_PARSED_OK;
     }
     imap_notify_spec spec;
