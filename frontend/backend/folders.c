@@ -2,7 +2,7 @@
 
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
-#include "proto/rpc/flags.h"
+#include "proto/rpc/special_use.h"
 
 #define PAGE_BYTES_MAX (4 * 1024 * 1024)
 #define MAPPED_BYTES_MAX (64 * 1024)
@@ -41,27 +41,46 @@ struct folder_search {
     /* OK or ERR_NOTFOUND says whether the folder is wanted. NULL: any is. */
     enum err (*fits)(const struct folder_search *s, const Pb__MailboxInfo *m);
     struct slice wanted;
-    uint32_t use;
+    struct special_choice *choice; /* not NULL: the best folder for its use is wanted, and not the first that fits */
     const struct header_search *header;
     struct folder first;
     unsigned n;
 };
 
+static enum err take_folder(struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use, .rights = m->rights};
+    if (s->first.name == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err check_choice(struct folder_search *s, const Pb__MailboxInfo *m)
+{
+    const struct special_candidate folder = {slice_str(m->name), m->special_use, m->noselect || m->nonexistent};
+    if (!special_choice_offer(s->choice, folder) || !s->choice->has_use) {
+        return ERR_NOTFOUND;
+    }
+    s->n++;
+    return take_folder(s, m);
+}
+
 static enum err check_folder(struct folder_search *s, const Pb__MailboxInfo *m)
 {
+    if (s->choice != NULL) {
+        return check_choice(s, m);
+    }
     if (m->noselect || m->nonexistent) {
         return ERR_NOTFOUND;
     }
     if (s->fits != NULL) {
         TRY(s->fits(s, m));
     }
-    if (s->n++ == 0) {
-        s->first = (struct folder){.name = arena_strdup(s->arena, m->name), .use = m->special_use, .rights = m->rights};
+    if (s->n++ > 0) {
+        return OK;
     }
-    if (s->first.name == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
+    return take_folder(s, m);
 }
 
 /* Only a reply says which namespace the account has. */
@@ -170,16 +189,29 @@ enum err folders_find_similar(struct backend *b, const struct account_ref *a, co
     return OK;
 }
 
-static enum err fits_use(const struct folder_search *s, const Pb__MailboxInfo *m)
-{
-    return found_if(m->special_use == s->use && s->use != SPECIAL_USE_NONE);
-}
-
 enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
                           struct folder *out)
 {
-    struct folder_search s = {.backend = b, .account = a, .arena = arena, .fits = fits_use, .use = use};
+    struct special_choice choice = {.use = use};
+    struct folder_search s = {.backend = b, .account = a, .arena = arena, .choice = &choice};
     return find_first_folder(&s, out);
+}
+
+enum err folders_name_for_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
+                              char **out)
+{
+    struct folder found = {.name = (char *)(uintptr_t)special_use_name(use, 0)};
+    enum err e = folders_find_use(b, a, use, arena, &found);
+    if (e != ERR_NOTFOUND) {
+        TRY(e);
+    }
+    *out = found.name;
+    return OK;
+}
+
+uint32_t folders_use_to_request(struct backend *b, uint32_t use)
+{
+    return backend_has(b, FEATURE_SPECIAL_FOLDERS) ? use : SPECIAL_USE_NONE;
 }
 
 static enum err fits_id(const struct folder_search *s, const Pb__MailboxInfo *m)

@@ -20,9 +20,14 @@ MUST_CHECK enum err folders_find_named(struct backend *b, const struct account_r
 /* For a subaddress: the one that the account's clients call exactly so, else the only one that differs only in case. */
 MUST_CHECK enum err folders_find_similar(struct backend *b, const struct account_ref *a, const char *name,
                                          struct arena *arena, struct folder *out);
-/* The first one that is marked for the use. */
+/* The best one that is marked for the use (proto/rpc/special_use.h). */
 MUST_CHECK enum err folders_find_use(struct backend *b, const struct account_ref *a, uint32_t use, struct arena *arena,
                                      struct folder *out);
+/* Its name, or without one the usual name, which the use must have. It goes to storage as Recipient.mailbox. */
+MUST_CHECK enum err folders_name_for_use(struct backend *b, const struct account_ref *a, uint32_t use,
+                                         struct arena *arena, char **out);
+/* For Recipient.special_use: the use, or SPECIAL_USE_NONE while the cluster cannot deliver by use. Does not block. */
+uint32_t folders_use_to_request(struct backend *b, uint32_t use);
 /* objectid: the 16 bytes of its MAILBOXID. */
 MUST_CHECK enum err folders_find_id(struct backend *b, const struct account_ref *a, struct slice objectid,
                                     struct arena *arena, struct folder *out);

@@ -1,15 +1,17 @@
 #include "frontend/imap/imap_junk.h"
 
+#include "proto/base/hash.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 
-/* A mailbox has its special use for life, so the session remembers that of its last target. */
+/* The session remembers the special use of its last target. A new name may bring another. */
 static enum err target_find(struct imap_session *s, const struct imap_location *to, struct mailbox_id mailbox)
 {
     if (imap_is_shared(s, to->account)) {
         return ERR_PERM;
     }
-    if (s->target.v == mailbox.v) {
+    const uint32_t name_hash = (uint32_t)hash_table_key(to->name, strlen(to->name));
+    if (s->target.v == mailbox.v && s->target_name_hash == name_hash) {
         return OK;
     }
     Pb__ReadMailboxes req = PB__READ_MAILBOXES__INIT;
@@ -23,6 +25,7 @@ static enum err target_find(struct imap_session *s, const struct imap_location *
         return ERR_STALE; /* it has been renamed since */
     }
     s->target = mailbox;
+    s->target_name_hash = name_hash;
     s->target_special_use = r->mailboxes[0]->special_use;
     return OK;
 }

@@ -44,6 +44,7 @@ struct imap_session {
     struct imap_notify *notify;  /* from the first NOTIFY on */
     struct mailbox_id target;    /* where messages were last put, for imap_junk.c; 0: nowhere */
     uint32_t target_special_use;
+    uint32_t target_name_hash;
     /* Takes the next line in place of a command: DONE, SASL responses. The slice is the line without its end. */
     enum err (*take_line)(struct imap_session *s, struct slice line);
     struct imap_pending *pending; /* the command that take_line is for; NULL when none waits */

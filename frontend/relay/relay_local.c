@@ -96,13 +96,10 @@ static enum err find_detail_folder(const struct local_delivery *d, struct script
 
 static enum err find_junk_folder(const struct local_delivery *d, struct script_delivery *io_delivery)
 {
-    struct folder folder = {.name = "Junk"};
-    enum err e =
-        folders_find_use(d->parcel->relay->config.backend, &io_delivery->account, SPECIAL_USE_JUNK, d->arena, &folder);
-    if (e != ERR_NOTFOUND) {
-        TRY(e);
-    }
-    io_delivery->mailbox = folder.name;
+    char *name;
+    TRY(folders_name_for_use(d->parcel->relay->config.backend, &io_delivery->account, SPECIAL_USE_JUNK, d->arena,
+                             &name));
+    io_delivery->mailbox = name;
     io_delivery->junk = true;
     return OK;
 }

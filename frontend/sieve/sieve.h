@@ -160,6 +160,7 @@ struct sieve_copy {
     const char *mailbox; /* NULL: keep */
     const char *written; /* the script's name for it; NULL: the script has found it in another way */
     bool create;
+    bool wants_junk;         /* :specialuse has asked for \Junk, and no mailbox has that */
     const char *special_use; /* of a mailbox that is created; "": none */
     const char *flags;       /* valid and different ones, with spaces between them; NULL: the script has said nothing */
 };

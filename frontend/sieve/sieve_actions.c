@@ -98,6 +98,7 @@ static bool actions_are_same(const struct sieve_action *a, const struct sieve_ac
 static void copy_merge(struct sieve_copy *copy, const struct sieve_copy *again)
 {
     copy->flags = again->flags;
+    copy->wants_junk = copy->wants_junk || again->wants_junk;
     if (again->create && !copy->create) {
         copy->create = true;
         copy->special_use = again->special_use;

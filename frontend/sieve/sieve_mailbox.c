@@ -135,6 +135,7 @@ static enum err copy_by_name(struct sieve_call *call, const struct sieve_argumen
         return ERR_CORRUPT;
     }
     copy->create = sieve_has_tag(call, "create");
+    copy->wants_junk = use != NULL && slice_ieq_str(use->text, "\\Junk");
     if (use != NULL && copy->create) {
         TRY(sieve_text_keep(call, use->text, &copy->special_use));
     }

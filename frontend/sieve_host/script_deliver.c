@@ -6,6 +6,7 @@
 #include "frontend/sieve_host/script_pending.h"
 #include "proto/base/rng.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/flags.h"
 #include "proto/rpc/queue.h"
 
 #define ROOM_BYTES (48 * 1024)
@@ -37,6 +38,7 @@ static enum err commit_delivery(const struct script_config *cfg, const struct sc
     row.account = d->account.id.v;
     row.address = (char *)(uintptr_t)d->address;
     row.mailbox = (char *)(uintptr_t)d->mailbox;
+    row.special_use = folders_use_to_request(cfg->backend, d->junk ? SPECIAL_USE_JUNK : SPECIAL_USE_NONE);
     row.notice = d->notice;
     row.expendable = d->expendable;
     script_decision_fill(decision, &row);

@@ -175,7 +175,7 @@ static enum err fallback_pack(const struct script_pending *pending_ids, uint32_t
                                           .seconds = FALLBACK_S};
     Pb__OutcomeCopy keep = *p->posts[post].copy;
     Pb__Outcome outcome = PB__OUTCOME__INIT;
-    keep.mailbox = (char *)(uintptr_t)p->recipient->mailbox;
+    script_plan_set_kept(p, &keep);
     outcome.copies = (Pb__OutcomeCopy *[]){&keep};
     outcome.n_copies = plan_keeps(p) ? 0 : 1;
     outcome.message = pending_ids->run + post;

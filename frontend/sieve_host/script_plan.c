@@ -6,9 +6,9 @@
 #include "frontend/sieve_host/script_dup_records.h"
 #include "proto/base/piece.h"
 #include "proto/message/utf8.h"
-#include "proto/rpc/flags.h"
 #include "proto/rpc/outcome.h"
 #include "proto/rpc/queue.h"
+#include "proto/rpc/special_use.h"
 
 #define QUOTED_BYTES_MAX 120
 #define HOUR_S 3600
@@ -56,15 +56,54 @@ static enum err copy_set_flags(struct arena *arena, const char *flags, Pb__Outco
     return OK;
 }
 
+/* Storage looks for the Junk folder again when it commits, and makes it if it is missing. */
+static void copy_set_junk(const struct script_plan *p, bool junk, Pb__OutcomeCopy *io)
+{
+    io->special_use = folders_use_to_request(p->host->backend, junk ? SPECIAL_USE_JUNK : SPECIAL_USE_NONE);
+    io->by_use = io->special_use != SPECIAL_USE_NONE;
+}
+
+void script_plan_set_kept(const struct script_plan *p, Pb__OutcomeCopy *io)
+{
+    io->mailbox = (char *)(uintptr_t)p->recipient->mailbox;
+    copy_set_junk(p, p->recipient->junk, io);
+}
+
+static bool is_junk_name(const char *name)
+{
+    return special_use_of_name(slice_str(name)) == SPECIAL_USE_JUNK;
+}
+
+/* A rule for spam must not fill INBOX because its folder is missing. */
+static bool means_junk_folder(const struct script_plan *p, const struct sieve_copy *copy)
+{
+    return (copy->wants_junk || is_junk_name(copy->mailbox)) && backend_has(p->host->backend, FEATURE_SPECIAL_FOLDERS);
+}
+
+static enum err copy_to_missing_junk(struct script_plan *p, const struct sieve_copy *copy, Pb__OutcomeCopy *io)
+{
+    io->mailbox = arena_strdup(p->host->arena,
+                               is_junk_name(copy->mailbox) ? copy->mailbox : special_use_name(SPECIAL_USE_JUNK, 0));
+    if (io->mailbox == NULL) {
+        return ERR_NOMEM;
+    }
+    copy_set_junk(p, true, io);
+    p->files_junk = true;
+    return OK;
+}
+
 static enum err copy_to_new_folder(struct script_plan *p, const struct sieve_copy *copy, Pb__OutcomeCopy *io)
 {
     struct slice use = slice_str(copy->special_use);
     io->mailbox = arena_strdup(p->host->arena, copy->mailbox);
     io->create = true;
+    io->by_use = false;
     io->special_use = folders_use_of(slice_sub(use, 1, use.n));
     if (io->mailbox == NULL) {
         return ERR_NOMEM;
     }
+    p->files_junk = p->files_junk || copy->wants_junk ||
+                    special_use_rank(SPECIAL_USE_JUNK, slice_str(copy->mailbox)) == SPECIAL_RANK_USUAL;
     return OK;
 }
 
@@ -81,6 +120,8 @@ static enum err copy_find_folder(struct script_plan *p, const struct sieve_actio
         if (!shared) {
             return copy_to_new_folder(p, copy, io);
         }
+    } else if (e == ERR_NOTFOUND && means_junk_folder(p, copy)) {
+        return copy_to_missing_junk(p, copy, io);
     } else {
         TRY(e);
     }
@@ -89,7 +130,11 @@ static enum err copy_find_folder(struct script_plan *p, const struct sieve_actio
     }
     *io_account = account;
     io->mailbox = found.name;
-    p->files_junk = p->files_junk || found.use == SPECIAL_USE_JUNK;
+    const bool gets_use =
+        copy->wants_junk && account == p->host->account && found.use == SPECIAL_USE_NONE && is_junk_name(found.name);
+    const bool junk = found.use == SPECIAL_USE_JUNK || gets_use;
+    copy_set_junk(p, junk, io);
+    p->files_junk = p->files_junk || junk;
     return OK;
 }
 
@@ -142,7 +187,7 @@ enum err script_plan_copy(struct script_plan *p, const struct sieve_action *acti
     }
     pb__outcome_copy__init(row);
     if (action != NULL) {
-        row->mailbox = (char *)(uintptr_t)p->recipient->mailbox;
+        script_plan_set_kept(p, row);
     }
     if (copy->mailbox != NULL) {
         TRY(copy_set_folder(p, action, copy, &account, row));

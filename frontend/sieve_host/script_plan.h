@@ -65,6 +65,8 @@ MUST_CHECK enum err script_plan_content(const struct script_plan *p, const struc
  * a keep puts into INBOX, and no share takes. */
 MUST_CHECK enum err script_plan_copy(struct script_plan *p, const struct sieve_action *action,
                                      const struct sieve_copy *copy, Pb__Outcome *io);
+/* Directs a copy to the folder of a keep. */
+void script_plan_set_kept(const struct script_plan *p, Pb__OutcomeCopy *io);
 MUST_CHECK enum err script_plan_dup_records(struct script_plan *p, const struct sieve_dup_record *dup_records,
                                             uint32_t n, Pb__Outcome *io);
 /* Makes the outcome depend on the duplicate records that it has so far. */

@@ -49,6 +49,7 @@ struct smtp_target {
     struct account_id account;
     struct shard_id shard;
     uint32_t commit_shard; /* index into commit_shards */
+    uint32_t special_use;  /* as Recipient.special_use */
     char *mailbox;         /* folder of +detail; "" = INBOX */
     char *address;         /* RCPT's */
     char *name;            /* of the account */

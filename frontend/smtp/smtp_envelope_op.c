@@ -14,6 +14,7 @@ static Pb__Recipient *recipient_new(const struct smtp_target *t, struct arena *a
         pb__recipient__init(r);
         r->account = t->account.v;
         r->mailbox = t->mailbox;
+        r->special_use = t->special_use;
         r->address = t->address;
         r->orcpt = t->dsn.orcpt;
         r->notify = t->dsn.notify;

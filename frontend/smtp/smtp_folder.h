@@ -1,4 +1,4 @@
-/* Chooses the folder that gets a message: that of "user+folder@", or the one for sent mail or for junk. */
+/* Chooses the folder that gets a message: that of "user+folder@", or the one for junk. */
 #ifndef FRONTEND_SMTP_SMTP_FOLDER_H
 #define FRONTEND_SMTP_SMTP_FOLDER_H
 
@@ -14,11 +14,7 @@ extern "C" {
  * memory. Blocks. */
 char *smtp_folder_find(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena);
 
-/* The folder that is marked \Sent, else "Sent". In the arena. Blocks. */
-MUST_CHECK enum err smtp_folder_find_sent(struct backend *b, const struct account_ref *a, struct arena *arena,
-                                          char **out);
-
-/* Directs a copy to the folder that is marked \Junk, else to "Junk". Storage takes INBOX if there is none. Blocks. */
+/* Directs a copy to the folder that is marked \Junk. Storage makes one if there is none. Blocks. */
 MUST_CHECK enum err smtp_folder_set_junk(struct backend *b, struct smtp_envelope *e, struct smtp_target *t);
 
 #ifdef __cplusplus

@@ -1,8 +1,8 @@
 #include "frontend/smtp/smtp_sent.h"
 
+#include "frontend/backend/folders.h"
 #include "frontend/backend/upload.h"
 #include "frontend/mail/upload_whole.h"
-#include "frontend/smtp/smtp_folder.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
@@ -19,7 +19,8 @@ static enum err sent_recipient_new(struct smtp_session *s, struct arena *arena, 
     pb__recipient__init(r);
     r->account = s->account.id.v;
     r->flags = FLAG_SEEN;
-    TRY(smtp_folder_find_sent(s->cfg->backend, &s->account, arena, &r->mailbox));
+    r->special_use = folders_use_to_request(s->cfg->backend, SPECIAL_USE_SENT);
+    TRY(folders_name_for_use(s->cfg->backend, &s->account, SPECIAL_USE_SENT, arena, &r->mailbox));
     *out = r;
     return OK;
 }

@@ -6,6 +6,7 @@
 #include "storage/apply/quota.h"
 #include "storage/apply/short_notice.h"
 #include "storage/apply/source_mail.h"
+#include "storage/apply/special_folder.h"
 #include "storage/mailbox/remote.h"
 
 /* Recipients times bytes of the record: bounds what one entry writes. */
@@ -155,10 +156,26 @@ enum err delivery_prepare(struct op_context *ox, const Pb__OpDeliver *req, struc
     return prepare_scripted(ox, req, d);
 }
 
+static enum err find_by_use(struct op_context *ox, struct op_account *a, const Pb__Recipient *r,
+                            struct op_mailbox **out)
+{
+    struct special_folder f;
+    TRY(special_folder_find(ox, a, r->special_use, r->mailbox, &f));
+    TRY(special_folder_open(ox, a, &f));
+    *out = f.mailbox;
+    return OK;
+}
+
 /* The mailbox asked for, or INBOX. */
 static enum err find_mailbox(struct op_context *ox, struct op_account *a, const Pb__Recipient *r,
                              struct op_mailbox **out)
 {
+    if (r->special_use != SPECIAL_USE_NONE) {
+        enum err e = find_by_use(ox, a, r, out);
+        if (e != ERR_NOTFOUND) {
+            return e;
+        }
+    }
     if (r->mailbox[0] != '\0') {
         enum err e = op_mailbox_named(ox, a, r->mailbox, out);
         if (e == OK || op_error_is_fatal(e)) {

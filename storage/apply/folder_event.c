@@ -251,6 +251,7 @@ enum err folder_event_renamed(struct op_context *ox, struct op_account *a, uint3
     }
     TRY(name_take(&d, buf_slice(&old), &d.event.old_name, &d.event.old_subscribed));
     TRY(describe_node(&d, node));
+    use_of_new(&d, ox, a); /* the name may have changed it */
     if (d.folder.has_children) {
         TRY(describe_grants_below(&d));
     }

@@ -1,10 +1,12 @@
 #include "storage/apply/folder_op.h"
 
 #include "storage/apply/folder_event.h"
+#include "storage/apply/folder_use.h"
 #include "storage/apply/purge_queue.h"
 #include "storage/mailbox/imported.h"
 #include "storage/mailbox/remote.h"
 #include "storage/mailbox/rights.h"
+#include "storage/mailbox/subscription.h"
 
 /* A value of the store holds 4,080 bytes. A longer name loses its last components. */
 #define KEEP_AS_BYTES_MAX 4000
@@ -74,6 +76,7 @@ struct new_folder {
     uint32_t node; /* 0: it is made too */
     uint32_t special_use;
     bool is_private;
+    bool is_imported;
 };
 
 static enum err folder_add(struct op_context *ox, struct op_account *a, struct new_folder f, struct op_mailbox **out)
@@ -109,6 +112,9 @@ static enum err folder_add(struct op_context *ox, struct op_account *a, struct n
     /* Nobody watches an account while it is made, and a fresh INBOX is no event (RFC 5465, 5.4). */
     if (modseq == 1 || name_is_inbox_at(f.parent, f.name)) {
         return OK;
+    }
+    if (f.special_use == SPECIAL_USE_NONE && !f.is_imported) {
+        TRY(folder_use_by_name(ox, *out));
     }
     TRY(folder_event_made(ox, a, f.node));
     return folder_event_child(ox, a, f.parent, f.node);
@@ -148,6 +154,7 @@ enum err folder_make_parents(struct op_context *ox, struct op_account *a, const 
 enum err folder_place_find(struct op_context *ox, const struct op_account *a, struct folder_place *place)
 {
     place->is_private = false;
+    place->is_imported = false;
     return tree_descend(&ox->store, a->id, &place->path, &place->depth, &place->at, &place->parent);
 }
 
@@ -159,7 +166,8 @@ bool folder_place_has_mailbox(const struct folder_place *place)
 enum err folder_make_at(struct op_context *ox, struct op_account *a, const struct folder_place *place,
                         uint32_t special_use, struct op_mailbox **out)
 {
-    struct new_folder f = {.parent = place->at.node, .is_private = place->is_private};
+    struct new_folder f = {
+        .parent = place->at.node, .is_private = place->is_private, .is_imported = place->is_imported};
     TRY(folder_nearest(ox, a, &place->path, place->depth, &f.nearest));
     if (place->depth == place->path.n) {
         f.node = place->at.node;
@@ -169,6 +177,40 @@ enum err folder_make_at(struct op_context *ox, struct op_account *a, const struc
     f.name = place->path.part[place->path.n - 1];
     f.special_use = special_use;
     return folder_add(ox, a, f, out);
+}
+
+static enum err subscribe_if_room(struct op_context *ox, struct op_account *a, struct slice name)
+{
+    enum err e = subscription_check(&ox->store, a->id, name);
+    if (e == ERR_LIMIT || a->row.subscriptions >= SUBSCRIPTIONS_MAX) {
+        return OK;
+    }
+    TRY(e);
+    return subscription_add(&ox->store, a->id, &a->row, name);
+}
+
+enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name, uint32_t special_use,
+                                struct op_mailbox **out)
+{
+    struct folder_place place;
+    TRY(op_name_spell(ox, a, name, &name));
+    TRY(name_canonical(ox->arena, name, &name));
+    TRY(name_split(name, &place.path));
+    TRY(folder_place_find(ox, a, &place));
+    const uint32_t subscriptions = a->row.subscriptions;
+    TRY(subscribe_if_room(ox, a, name)); /* first: the new folder's event has to show it (RFC 5465, 5.4) */
+    if (!folder_place_has_mailbox(&place)) {
+        TRY(folder_make_at(ox, a, &place, special_use, out));
+    } else {
+        TRY(store_required(op_mailbox(ox, a, place.at.mailbox, out)));
+    }
+    if (special_use != SPECIAL_USE_NONE) {
+        (*out)->row.special_use = special_use;
+    }
+    if (a->row.subscriptions == subscriptions) {
+        return OK;
+    }
+    return folder_event_subscription(ox, a, name);
 }
 
 static enum err name_to_keep(struct op_context *ox, struct slice name, struct slice *out)

@@ -35,7 +35,8 @@ struct folder_place {
     size_t depth; /* components that exist */
     struct tree_entry at;
     uint32_t parent;
-    bool is_private; /* the folders that are made start without rights: what returns to them may have been private */
+    bool is_private;  /* the folders that are made start without rights: what returns to them may have been private */
+    bool is_imported; /* the source says which use the folder has, and its name brings none (folder_use.h) */
 };
 
 /* Fills in the rest for the place's path. */
@@ -44,6 +45,10 @@ bool folder_place_has_mailbox(const struct folder_place *place);
 /* Makes a mailbox at a place that has none, with the parents that are missing. The caller has asked folder_room. */
 MUST_CHECK enum err folder_make_at(struct op_context *ox, struct op_account *a, const struct folder_place *place,
                                    uint32_t special_use, struct op_mailbox **out);
+/* The same by name, with a subscription if there is room for it. The mailbox may exist if this entry has made it as the
+ * parent of another. */
+MUST_CHECK enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name,
+                                           uint32_t special_use, struct op_mailbox **out);
 /* Hides a mailbox with this name, frees its quota and hands it to OpPurge. The tree is the caller's. Its messages are
  * kept if the entry says so, unless they are copies of a source's. */
 MUST_CHECK enum err folder_hide(struct op_context *ox, struct op_mailbox *m, struct slice name);

@@ -1,13 +1,13 @@
 /* The copies of an outcome. Where each goes is planned first, so that the quota is checked for all of them before a
  * mailbox is made. */
-#include "storage/apply/folder_event.h"
+#include "proto/rpc/flags.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/outcome.h"
 #include "storage/apply/quota.h"
 #include "storage/apply/remote_op.h"
+#include "storage/apply/special_folder.h"
 #include "storage/mailbox/dup_records.h"
 #include "storage/mailbox/spelling.h"
-#include "storage/mailbox/subscription.h"
 
 #define CROSSING_DUP_RECORD_MS (3600 * UINT64_C(1000))
 
@@ -18,6 +18,8 @@ struct copy_target {
     uint32_t special_use;       /* the same */
     struct slice key;           /* the same: the name in a form that all its spellings share */
     uint32_t rights;            /* the copy has only the flags that these may set */
+
+    struct special_folder special; /* of a copy by use; else its use is SPECIAL_USE_NONE */
 };
 
 struct copies_plan {
@@ -68,11 +70,12 @@ static enum err check_room(const struct copies_plan *p, uint64_t copies, uint32_
 /* --- the plan --- */
 
 /* Plans to make the mailbox. ERR_INVAL, ERR_LIMIT: that cannot be done. */
-static enum err plan_new_mailbox(struct copies_plan *p, const Pb__OutcomeCopy *copy, struct copy_target *out)
+static enum err plan_new_mailbox(struct copies_plan *p, const char *given, uint32_t special_use,
+                                 struct copy_target *out)
 {
     struct folder_place place;
     struct slice name;
-    TRY(op_name_spell(p->ox, p->account, slice_str(copy->mailbox), &name));
+    TRY(op_name_spell(p->ox, p->account, slice_str(given), &name));
     TRY(name_split(name, &place.path));
     TRY(folder_place_find(p->ox, p->account, &place));
     size_t nodes = p->nodes + place.path.n - place.depth;
@@ -83,7 +86,7 @@ static enum err plan_new_mailbox(struct copies_plan *p, const Pb__OutcomeCopy *c
         TRY(spelling_key(out->name, p->ox->arena, &out->key));
     }
     p->nodes = nodes;
-    out->special_use = copy->special_use;
+    out->special_use = special_use;
     return OK;
 }
 
@@ -110,13 +113,43 @@ static enum err plan_shared_target(struct copies_plan *p, const char *name, stru
     return OK;
 }
 
-/* The mailbox of this name, one that is to be made, or INBOX. */
-static enum err plan_target(struct copies_plan *p, const char *name, struct copy_target *out)
+static enum err plan_by_use(struct copies_plan *p, const Pb__OutcomeCopy *copy, struct copy_target *out)
+{
+    struct special_folder f;
+    TRY(special_folder_find(p->ox, p->account, copy->special_use, copy->mailbox, &f));
+    for (size_t i = 0; f.mailbox == NULL && i < p->n_targets; i++) {
+        if (p->targets[i].mailbox == NULL && p->targets[i].special.use == f.use) { /* maybe under another name */
+            *out = p->targets[i];
+            return OK;
+        }
+    }
+    if (f.mailbox == NULL) {
+        TRY(plan_new_mailbox(p, f.name, f.use, out));
+    }
+    out->mailbox = f.mailbox;
+    out->special = f;
+    return OK;
+}
+
+static enum err plan_by_name(struct copies_plan *p, const char *name, struct copy_target *out)
 {
     const Pb__OutcomeCopy *creator = copy_that_creates(p->outcome, name);
     enum err e = op_mailbox_named(p->ox, p->account, name, &out->mailbox);
     if (e == ERR_NOTFOUND && creator != NULL) {
-        e = plan_new_mailbox(p, creator, out);
+        return plan_new_mailbox(p, name, creator->special_use, out);
+    }
+    return e;
+}
+
+/* The mailbox that the copy asks for, one that is to be made, or INBOX. */
+static enum err plan_target(struct copies_plan *p, const Pb__OutcomeCopy *copy, struct copy_target *out)
+{
+    enum err e = ERR_NOTFOUND;
+    if (copy->by_use) {
+        e = plan_by_use(p, copy, out);
+    }
+    if (e == ERR_NOTFOUND) {
+        e = plan_by_name(p, copy->mailbox, out);
     }
     if (e == OK || op_error_is_fatal(e)) {
         return e;
@@ -139,9 +172,9 @@ static size_t plan_list_target(struct copies_plan *p, const struct copy_target *
 static enum err plan_copies(struct copies_plan *p, uint32_t body_bytes)
 {
     for (size_t i = 0; i < p->outcome->n_copies; i++) {
-        const char *name = p->outcome->copies[i]->mailbox;
+        const Pb__OutcomeCopy *copy = p->outcome->copies[i];
         struct copy_target t = {.rights = RIGHTS_ALL};
-        TRY(p->guest == NULL ? plan_target(p, name, &t) : plan_shared_target(p, name, &t));
+        TRY(p->guest == NULL ? plan_target(p, copy, &t) : plan_shared_target(p, copy->mailbox, &t));
         if (t.mailbox != NULL) {
             TRY(op_uid_room(t.mailbox, 1));
         }
@@ -154,40 +187,6 @@ enum err outcome_check_copies(struct op_context *ox, struct op_account *a, const
 {
     struct copies_plan p = {.ox = ox, .account = a, .outcome = o};
     return plan_copies(&p, body_bytes);
-}
-
-/* --- mailboxes --- */
-
-/* Without room for the subscription the mailbox has none. */
-static enum err target_subscribe(struct op_context *ox, struct op_account *a, struct slice name)
-{
-    enum err e = subscription_check(&ox->store, a->id, name);
-    if (e == ERR_LIMIT || a->row.subscriptions >= SUBSCRIPTIONS_MAX) {
-        return OK;
-    }
-    TRY(e);
-    return subscription_add(&ox->store, a->id, &a->row, name);
-}
-
-/* The tree is looked at again, since the mailbox of another copy may have brought parents, or this one as a parent. */
-static enum err target_make(struct op_context *ox, struct op_account *a, struct copy_target *t)
-{
-    struct folder_place place;
-    TRY(op_name_spell(ox, a, t->name, &t->name));
-    TRY(name_split(t->name, &place.path));
-    TRY(folder_place_find(ox, a, &place));
-    const uint32_t subscriptions = a->row.subscriptions;
-    TRY(target_subscribe(ox, a, t->name)); /* first: the new folder's event has to show it (RFC 5465, 5.4) */
-    if (folder_place_has_mailbox(&place)) {
-        TRY(store_required(op_mailbox(ox, a, place.at.mailbox, &t->mailbox)));
-        t->mailbox->row.special_use = t->special_use;
-    } else {
-        TRY(folder_make_at(ox, a, &place, t->special_use, &t->mailbox));
-    }
-    if (a->row.subscriptions == subscriptions) {
-        return OK;
-    }
-    return folder_event_subscription(ox, a, t->name);
 }
 
 /* --- messages --- */
@@ -224,8 +223,11 @@ static enum err target_store(struct copies_plan *p, size_t target, const struct 
 {
     struct copy_target *t = &p->targets[target];
     struct flagset flags;
-    if (t->mailbox == NULL) {
-        TRY(target_make(p->ox, p->account, t));
+    if (t->special.use != SPECIAL_USE_NONE) {
+        TRY(special_folder_open(p->ox, p->account, &t->special));
+        t->mailbox = t->special.mailbox;
+    } else if (t->mailbox == NULL) {
+        TRY(folder_make_subscribed(p->ox, p->account, t->name, t->special_use, &t->mailbox));
     }
     TRY(target_flags(p, target, &flags));
     struct mailbox_work w = op_work(p->ox, t->mailbox);

@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "proto/rpc/special_use.h"
 
 static uint32_t percent_of(uint64_t used, uint64_t limit)
 {
@@ -56,21 +57,10 @@ enum err quota_check_delivery(const struct op_context *ox, const struct op_accou
 
 /* --- Trash --- */
 
-/* What mail programs call the folder, at the top or below INBOX. Replicas must agree, so a further name needs a level.
- */
-static bool is_trash_name(struct slice path)
+static bool is_trash_name(const struct op_context *ox, struct slice path)
 {
-    static const char *const names[] = {"Trash",      "Deleted Items",      "Deleted Messages", "Deleted",  "Bin",
-                                        "Papierkorb", "Gelöschte Elemente", "Corbeille",        "Papelera", "Cestino"};
-    if (slice_istarts_with(path, "INBOX/")) {
-        path = slice_sub(path, strlen("INBOX/"), path.n);
-    }
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (slice_ieq_str(path, names[i])) {
-            return true;
-        }
-    }
-    return false;
+    return special_use_of_name(path) == SPECIAL_USE_TRASH &&
+           (ox->head.level >= LEVEL_SPECIAL_FOLDERS || !slice_istarts_with(path, "INBOX."));
 }
 
 /* ERR_NOTFOUND: no mailbox of the account has the attribute \Trash. */
@@ -97,7 +87,7 @@ static enum err check_is_trash(struct op_context *ox, const struct op_mailbox *m
         return OK;
     }
     TRY(tree_path(&ox->store, m->account->id, m->row.node, &path));
-    if (!is_trash_name(buf_slice(&path))) {
+    if (!is_trash_name(ox, buf_slice(&path))) {
         return ERR_QUOTA;
     }
     enum err e = find_marked_trash(&ox->store, m->account->id);

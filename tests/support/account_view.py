@@ -4,11 +4,12 @@
      "folders": {"INBOX": {"uidvalidity": 7, "uidnext": 2,
                            "messages": [{"uid": 1, "flags": ["\\\\Seen"], "internaldate": 1262304001, "size": 320, "sha256": "1d26..."}]},
                  "INBOX.Parent": None},                     # it cannot be selected
-     "subscribed": ["INBOX"], "special_use": {"INBOX.Sent": ["\\\\Sent"]},
+     "subscribed": ["INBOX"], "special_use": {"INBOX.Outbox": ["\\\\Sent"]},
      "pop3": [("0000000100000007", 320)],                   # UIDL and size, in POP3's order
      "scripts": {"main": b"keep;"}, "active_script": "main"}
 
 Names are in modified UTF-7. \\Recent and the folders of other namespaces are left out, and so is a protocol without a port.
+So is what a switch may add: folders with one of the USUAL names that have never had mail, their subscriptions, and the uses that those names imply.
 """
 
 import hashlib
@@ -20,6 +21,7 @@ from wire import Imap, ManageSieve, Pop3
 
 View = dict[str, Any]
 USES = {"\\All", "\\Archive", "\\Drafts", "\\Flagged", "\\Junk", "\\Sent", "\\Trash"}
+USUAL = re.compile(r"(?:INBOX[./])?(Archive|Drafts|Junk|Sent|Trash)")
 TOKEN = re.compile(rb' *(?:([()])|"((?:[^"\\]|\\.)*)"|\{(\d+)\}\r\n|([^ ()]+))')
 
 
@@ -79,10 +81,15 @@ def _imap(port: int, login: str, password: str) -> View:
             names = {name.decode(): {a.decode().title() for a in attributes} for attributes, _, name, *_ in _answers(client, command, command[:4])}
             return {name: a for name, a in sorted(names.items()) if not any((name + separator).startswith(prefix) for prefix, separator in others)}
         folders = listed('LIST "" "*"')
+        opened = {name: None if a & {"\\Noselect", "\\Nonexistent"} else _folder(client, name) for name, a in folders.items()}
+        uses = {name: a & USES - {"\\" + USUAL.sub(r"\1", name)} for name, a in folders.items()}
+
+        def counts(name: str) -> bool:
+            return not USUAL.fullmatch(name) or (opened.get(name) or {}).get("uidnext", 1) > 1
         return {"prefix": personal[0][0].decode(), "separator": personal[0][1].decode(),
-                "folders": {name: None if a & {"\\Noselect", "\\Nonexistent"} else _folder(client, name) for name, a in folders.items()},
-                "subscribed": list(listed('LSUB "" "*"')),
-                "special_use": {name: sorted(a & USES) for name, a in folders.items() if a & USES}}
+                "folders": {name: folder for name, folder in opened.items() if counts(name)},
+                "subscribed": list(filter(counts, listed('LSUB "" "*"'))),
+                "special_use": {name: sorted(a) for name, a in uses.items() if a}}
 
 
 def _pop3(port: int, login: str, password: str) -> View:

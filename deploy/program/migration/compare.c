@@ -5,6 +5,7 @@
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
 #include "deploy/program/migration/size_check.h"
+#include "deploy/program/migration/special_folders.h"
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
 
@@ -220,12 +221,13 @@ static void names_compare(struct account_job *j, const struct reader_account *a,
                           const char *where)
 {
     for (size_t i = 0; i < a->n_folders; i++) {
-        if (!a->folders[i].noselect && lists_mailbox_find(b, a->folders[i].name) == NULL) {
+        if (!a->folders[i].noselect && lists_mailbox_find(b, a->folders[i].name) == NULL &&
+            !special_folders_is_added(j, a, a->folders[i].name)) {
             job_problem(j, "%s: the folder exists only %s", a->folders[i].name, where);
         }
     }
     for (size_t i = 0; i < a->n_subscriptions; i++) {
-        if (!lists_is_subscribed(b, a->subscriptions[i])) {
+        if (!lists_is_subscribed(b, a->subscriptions[i]) && !special_folders_is_added(j, a, a->subscriptions[i])) {
             job_problem(j, "%s: it is subscribed only %s", a->subscriptions[i], where);
         }
     }

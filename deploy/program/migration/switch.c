@@ -5,6 +5,7 @@
 #include "deploy/program/migration/hold.h"
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/partners.h"
+#include "deploy/program/migration/special_folders.h"
 #include "deploy/program/verbs/audit.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
@@ -88,6 +89,7 @@ struct member {
     bool wanted; /* it is remote, and has not been dealt with */
     bool failed;
     bool quiet;
+    struct folder_namespace names; /* the source's, once it has been read */
 };
 
 static bool member_goes_on(const struct member *m)
@@ -143,6 +145,8 @@ static void member_import(struct switching *s, struct member *m)
     struct account_job *j = &m->job;
     uint64_t *announced_ms = &s->announced_ms[j->account - s->run->selection.accounts];
     m->failed = job_source_open(j, true) == OK && !last_run(j);
+    m->names = (struct folder_namespace){.inbox_prefix = j->at_source.prefix != NULL && j->at_source.prefix[0] != '\0',
+                                         .dot_separator = j->at_source.separator == '.'};
     if (j->at_source.n_scripts > 0) { /* a `mail import` may have stored them a moment ago */
         *announced_ms = u64_max(*announced_ms, j->account->state.run_ms);
     }
@@ -156,8 +160,9 @@ static void member_import(struct switching *s, struct member *m)
     m->failed |= j->problems > 0 && !s->run->force;
 }
 
-static enum err member_make_local(struct switching *s, struct account_job *j)
+static enum err member_make_local(struct switching *s, struct member *m)
 {
+    struct account_job *j = &m->job;
     Pb__OpRemoteSet op = PB__OP_REMOTE_SET__INIT;
     const uint64_t announced_ms = s->announced_ms[j->account - s->run->selection.accounts];
     const uint64_t age_ms = u64_minus(backend_wall_ms(j->verb->backend), announced_ms);
@@ -165,6 +170,7 @@ static enum err member_make_local(struct switching *s, struct account_job *j)
         backend_pause(ADDRESS_CACHE_MS - age_ms);
     }
     op.action = PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL;
+    TRY(job_fail(j, special_folders_name(j, m->names, &op), NULL, "it cannot be made local"));
     verb_audit(j->verb, j->account->name, "state=remote", j->problems > 0 ? "state=local forced=yes" : "state=local");
     return job_fail(j, job_remote_set(j, op, NULL), NULL, "it cannot be made local");
 }
@@ -172,7 +178,7 @@ static enum err member_make_local(struct switching *s, struct account_job *j)
 static void member_finish(struct switching *s, struct member *m)
 {
     if (member_goes_on(m)) {
-        m->failed = member_make_local(s, &m->job) != OK;
+        m->failed = member_make_local(s, m) != OK;
         run_count(&s->run->counts.switched, !m->failed);
     }
     if (m->failed && m->job.hold_id != 0 && !is_held_by_operator(m)) {

@@ -156,6 +156,7 @@ static enum err mailbox_make(struct op_context *ox, const Pb__OpImportFolder *re
     TRY(forget_earlier(ox, req, p));
     TRY(add_noselect_parents(ox, t->account, &p->place));
     p->place.is_private = true;
+    p->place.is_imported = true;
     TRY(folder_make_at(ox, t->account, &p->place, req->special_use, &t->mailbox));
     t->mailbox->row.uidvalidity = req->uidvalidity;
     t->mailbox->row.imported = t->remote->period;

@@ -2,10 +2,13 @@
  * to a switched account. ERR_INVAL, ERR_LIMIT, ERR_NOTFOUND (account, mailbox, reservation), and the errors of
  * import_op_account or of Late. */
 #include "proto/base/scope.h"
+#include "proto/rpc/special_use.h"
 #include "storage/apply/folder_op.h"
 #include "storage/apply/import_op.h"
+#include "storage/apply/special_folder.h"
 
 struct plan {
+    struct special_folder special; /* for late mail of a special folder that is missing here; else zero */
     struct import_target target;
     bool exists;
     struct op_mail mail;
@@ -61,9 +64,15 @@ static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct
         e = op_mailbox_named(ox, t->account, late->name, &t->mailbox);
     }
     if (e == ERR_NOTFOUND) {
+        e = special_folder_find(ox, t->account, special_use_of_name(p->late.name), late->name, &p->special);
+        t->mailbox = p->special.mailbox;
+    }
+    if (e == ERR_NOTFOUND) {
         e = store_required(op_mailbox(ox, t->account, t->account->row.inbox, &t->mailbox));
     }
-    TRY(e);
+    if (e != OK || t->mailbox == NULL) {
+        return e;
+    }
     return op_uid_room(t->mailbox, 1);
 }
 
@@ -144,6 +153,10 @@ static enum err store_message(struct op_context *ox, const Pb__OpImportMessage *
                               .line_end_bytes = req->line_end_bytes};
     if (row.save_s == 0) {
         row.save_s = op_wall_s(ox);
+    }
+    if (p->special.use != SPECIAL_USE_NONE) {
+        TRY(special_folder_open(ox, p->target.account, &p->special));
+        p->target.mailbox = p->special.mailbox;
     }
     TRY(import_op_flags(ox, p->target.mailbox, req->flags, req->keywords, req->n_keywords, &flags, io_left_out));
     TRY(op_mail_email(ox, &p->mail, p->target.account, &row.email, emailid));

@@ -5,6 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/apply/folder_event.h"
 #include "storage/apply/folder_op.h"
+#include "storage/apply/folder_use.h"
 #include "storage/apply/remote_op.h"
 #include "storage/mailbox/annotation.h"
 #include "storage/mailbox/imported.h"
@@ -188,9 +189,11 @@ static enum err mailbox_rename_commit(struct op_context *ox, const void *request
     TRY(folder_make_parents(ox, p->account, &p->to, p->to_depth, &parent));
     if (p->inbox != NULL) {
         TRY(rename_inbox(ox, p, parent));
+        TRY(folder_use_renamed(ox, p->account, parent, (struct tree_entry){p->inbox->row.node, p->inbox->id}));
         return folder_event_renamed(ox, p->account, p->inbox->row.node, &p->from);
     }
     TRY(rename_node(ox, p, parent));
+    TRY(folder_use_renamed(ox, p->account, parent, p->node));
     return folder_event_renamed(ox, p->account, p->node.node, &p->from);
 }
 

@@ -2,10 +2,12 @@
  * ERR_LIMIT, and what proto/schema/migration.proto says of each action. */
 #include "proto/base/minmax.h"
 #include "proto/message/utf8.h"
+#include "proto/rpc/flags.h"
 #include "proto/rpc/migration.h"
 #include "storage/apply/account_op.h"
 #include "storage/apply/remote_op.h"
 #include "storage/apply/source_mail.h"
+#include "storage/apply/special_folder.h"
 #include "storage/queue/source_queue.h"
 
 struct plan {
@@ -171,6 +173,30 @@ static enum err remote_set_prepare(struct op_context *ox, const void *request, v
     return account_op_secret_renewed(ox, p->account, &p->secret);
 }
 
+static const char *name_at_source(const Pb__OpRemoteSet *req, uint32_t use)
+{
+    for (size_t i = 0; i < req->n_special_folders; i++) {
+        if (req->special_folders[i]->special_use == use) {
+            return req->special_folders[i]->name;
+        }
+    }
+    return "";
+}
+
+/* Until the switch the copy is equal to its source, which may still make such a folder under a name of its own. */
+static enum err special_folders_complete(struct op_context *ox, const Pb__OpRemoteSet *req, struct op_account *a)
+{
+    for (uint32_t use = SPECIAL_USE_TRASH; use != SPECIAL_USE_NONE; use--) {
+        struct special_folder f;
+        const enum err e = special_folder_find(ox, a, use, name_at_source(req, use), &f);
+        if (e != ERR_NOTFOUND) {
+            TRY(e);
+            TRY(special_folder_open(ox, a, &f));
+        }
+    }
+    return OK;
+}
+
 static enum err remote_set_commit(struct op_context *ox, const void *request, void *plan, struct buf *result)
 {
     const struct plan *p = plan;
@@ -184,6 +210,9 @@ static enum err remote_set_commit(struct op_context *ox, const void *request, vo
         p->account->row.modseq += p->modseq_step;
         (void)op_modseq(ox, p->account); /* its hint makes guests list the account's folders again */
         TRY(account_op_secret_put(ox, p->account, &p->secret));
+    }
+    if (action == PB__OP_REMOTE_SET__ACTION__MAKE_LOCAL) {
+        TRY(special_folders_complete(ox, request, p->account));
     }
     if (p->changes && action != PB__OP_REMOTE_SET__ACTION__NOTE_RUN && action != PB__OP_REMOTE_SET__ACTION__RENEW) {
         TRY(source_mail_resume(ox, p->account->id));

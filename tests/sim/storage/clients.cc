@@ -121,6 +121,9 @@ std::string World::some_name(const Account &a)
                                         "k\xc3\xa4se",
                                         "a/k\xc3\xa4se/deep",
                                         "Archive/2024",
+                                        "Junk",
+                                        "Spam",
+                                        "Trash/a",
                                         "b/z/1/2/3",
                                         "inbox"};
     std::string name;

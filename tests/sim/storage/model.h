@@ -247,7 +247,10 @@ class Model
     void add(Account &a, Mailbox &m, Message msg);
     void expunge(Account &a, Mailbox &m, const std::vector<uint32_t> &uids);
     MailboxRef make(Account &a, const std::string &name, uint32_t special_use);
-    void make_parents(Account &a, const std::string &name);
+    void make_parents(const Entry &e, Account &a, const std::string &name);
+    void use_set(Account &a, Mailbox &m, uint32_t use);
+    void use_by_name(const Entry &e, Account &a, const std::string &name);
+    void use_after_rename(const Entry &e, Account &a, const std::string &name);
     void fill(const Entry &e, const Pb__OpAccountCreate &req);
 
     Outcome domain_set(const Entry &e);

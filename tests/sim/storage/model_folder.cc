@@ -268,12 +268,13 @@ MailboxRef Model::make(Account &a, const std::string &name, uint32_t special_use
     return m;
 }
 
-void Model::make_parents(Account &a, const std::string &name)
+void Model::make_parents(const Entry &e, Account &a, const std::string &name)
 {
     for (size_t at = name.find('/'); at != std::string::npos; at = name.find('/', at + 1)) {
         std::string parent = name.substr(0, at);
         if (a.tree.count(parent) == 0) {
             make(a, parent, 0);
+            use_by_name(e, a, parent);
         }
     }
 }
@@ -299,8 +300,11 @@ Outcome Model::mailbox_create(const Entry &e)
     if (o.status != OK || e.dry) {
         return o;
     }
-    make_parents(*a, name);
+    make_parents(e, *a, name);
     o.mailbox = make(*a, name, req->special_use);
+    if (req->special_use == SPECIAL_USE_NONE) {
+        use_by_name(e, *a, name);
+    }
     o.changed = true;
     return o;
 }
@@ -387,12 +391,13 @@ Outcome Model::mailbox_rename(const Entry &e)
     }
     uint64_t modseq = tick(*a);
     o.changed = true;
-    make_parents(*a, to);
+    make_parents(e, *a, to);
     if (from == "INBOX") {
         a->tree[to] = a->tree[from];
         a->annotations[to] = a->annotations[from];
         a->tree[to]->modseq = modseq;
         make(*a, from, SPECIAL_USE_NONE);
+        use_after_rename(e, *a, to);
         return o;
     }
     std::map<std::string, MailboxRef> next;
@@ -405,6 +410,7 @@ Outcome Model::mailbox_rename(const Entry &e)
         }
     }
     a->tree = next;
+    use_after_rename(e, *a, to);
     return o;
 }
 

@@ -85,8 +85,9 @@ Outcome Model::undelete(const Entry &e)
     }
     if (o.mailbox == nullptr) {
         const auto before = a->tree;
-        make_parents(*a, name);
+        make_parents(e, *a, name);
         o.mailbox = make(*a, name, 0);
+        use_by_name(e, *a, name);
         for (const auto &[path, m] : a->tree) { /* what is made here has no rights */
             if (m != nullptr && (before.count(path) == 0 || m == o.mailbox)) {
                 m->rights.clear();

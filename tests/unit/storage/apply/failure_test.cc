@@ -130,11 +130,42 @@ std::vector<Case> handoff_change_cases()
     return all;
 }
 
+/* Junk goes into Trash and is made again, by a delivery, a script, a rename and a switch. */
+std::vector<Case> special_folder_cases()
+{
+    using namespace outcome_requests;
+    auto rename = [](const char *from, const char *to) {
+        Pb__OpMailboxRename op = PB__OP_MAILBOX_RENAME__INIT;
+        op.account = kAlice;
+        op.from = const_cast<char *>(from);
+        op.to = const_cast<char *>(to);
+        return Entry{METHOD_MAILBOX_RENAME, pack(op), kAlice, ""};
+    };
+    auto entry = [](const import_requests::Request &r) { return Entry{r.method, r.op, 31, r.body}; };
+    To spam = {kAlice};
+    spam.special_use = SPECIAL_USE_JUNK;
+    const To kept = {kAlice, outcome({{{"", false, 0, {}, SPECIAL_USE_JUNK, true}}})};
+    const import_requests::Run run(31, 5);
+    std::vector<Case> all;
+    std::vector<Entry> before;
+    for (Entry e : {rename("Junk", "Trash/1/Junk"), delivery_entry({{spam}}), rename("Junk", "Trash/2"),
+                    delivery_entry({{kept}}), rename("Junk", "Old"), rename("Trash/2", "Junk"), entry(run.create()),
+                    entry(run.hold()), entry(run.remove("Junk")), entry(run.make_local())}) {
+        e.level = LEVEL_SPECIAL_FOLDERS;
+        all.push_back({e, {}, before});
+        before.push_back(e);
+    }
+    return all;
+}
+
 void each_case(const std::function<void(uint32_t shard, const Case &)> &loop)
 {
     static const auto crossings = cross_copy_test::failure_cases(set_up, kAlice, 12);
     each_entry([&](uint32_t shard, const Entry &e) { loop(shard, {e}); });
     for (const Case &c : append_cases()) {
+        loop(1, c);
+    }
+    for (const Case &c : special_folder_cases()) {
         loop(1, c);
     }
     for (const Case &c : import_cases()) {

@@ -21,6 +21,7 @@ struct Copy {
     uint64_t flags = 0;
     std::vector<std::string> keywords = {};
     uint32_t special_use = 0;
+    bool by_use = false;
 };
 
 struct Mark {
@@ -62,6 +63,7 @@ inline ProtobufCBinaryData binary(const std::string &s)
 inline void fill_copy(Parts &parts, Pb__OutcomeCopy *out, const Copy &c)
 {
     out->mailbox = chars(c.mailbox);
+    out->by_use = c.by_use;
     out->create = c.create;
     out->flags = c.flags;
     out->special_use = c.special_use;
@@ -139,6 +141,8 @@ struct To {
     uint32_t shard = 0; /* not 0: it is in a handoff to that shard */
     std::string address = "user@example.test";
     uint32_t notify = QUEUE_NOTIFY_NEVER;
+    std::string mailbox = "";
+    uint32_t special_use = 0;
 };
 
 struct Delivery {
@@ -179,6 +183,8 @@ template <class Op> void fill_delivery(Parts &parts, Op *op, const Delivery &d, 
         r->account = to.account;
         r->address = chars(to.address);
         r->notify = to.notify;
+        r->mailbox = chars(to.mailbox);
+        r->special_use = to.special_use;
         r->has_outcome = to.outcome.has_value();
         r->outcome = to.outcome ? binary(*to.outcome) : r->outcome;
         r->pending_ids = const_cast<uint64_t *>(to.parts.data());
