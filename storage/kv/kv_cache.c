@@ -306,7 +306,7 @@ const char *kv_cache_broken(struct kv *kv)
 static bool may_read(struct cache *c)
 {
     struct stat now;
-    if (fstat(c->map.fd, &now) == 0 && now.st_size < 2 * sysconf(_SC_PAGESIZE)) {
+    if (fstat(c->map.fd, &now) == 0 && now.st_size < (off_t)META_PAGES * c->map.page_bytes) {
         (void)cache_break(c, "it was cut short");
     }
     return __atomic_load_n(&c->broken, __ATOMIC_RELAXED) == NULL;
@@ -581,9 +581,18 @@ static int env_open(struct cache *c, const char *path)
     return x.rc;
 }
 
-static enum err env_start(struct cache *c, const char *path, struct buf *why)
+static enum err dbi_open(struct cache *c)
 {
     struct kv_txn *t;
+    TRY(call_run(c, &(struct call){.verb = METAS_KEEP}));
+    TRY(cache_begin(&c->base, false, &t));
+    const int rc = mdb_dbi_open(txn_of(t)->txn, NULL, 0, &c->dbi);
+    cache_abort(t);
+    return rc == MDB_SUCCESS ? OK : cache_break(c, DAMAGED);
+}
+
+static enum err env_start(struct cache *c, const char *path, struct buf *why)
+{
     int rc = env_open(c, path);
     if (rc != MDB_SUCCESS) {
         return EXPLAIN(why, rc < 0 ? ERR_CORRUPT : ERR_IO, "%s: %s", path, mdb_strerror(rc));
@@ -591,15 +600,12 @@ static enum err env_start(struct cache *c, const char *path, struct buf *why)
     if (!lmdb_map_find(c->env, &c->map)) {
         return EXPLAIN(why, ERR_IO, "%s: %s", path, mdb_strerror(MDB_VERSION_MISMATCH));
     }
-    TRY(call_run(c, &(struct call){.verb = METAS_KEEP}));
     if (fstat(c->map.fd, &c->written) != 0) {
         return EXPLAIN(why, ERR_IO, "%s: %s", path, strerror(errno));
     }
-    TRY(cache_begin(&c->base, false, &t));
-    rc = mdb_dbi_open(txn_of(t)->txn, NULL, 0, &c->dbi);
-    cache_abort(t);
-    if (rc != MDB_SUCCESS) {
-        return ERR_CORRUPT;
+    enum err e = dbi_open(c);
+    if (e != OK) {
+        return EXPLAIN(why, e, "%s: %s", path, c->broken != NULL ? c->broken : err_text(e));
     }
     return OK;
 }

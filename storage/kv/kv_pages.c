@@ -309,8 +309,7 @@ static bool metas_agree(const struct lmdb_meta m[2])
 static bool metas_read(struct walk *w, struct lmdb_meta out[2])
 {
     uint8_t page[META_BYTES];
-    /* The first meta page says how large pages are. Until it is read, the size is this machine's. */
-    w->page_bytes = (uint32_t)sysconf(_SC_PAGESIZE);
+    w->page_bytes = 0; /* the first meta page says how large pages are */
     for (uint64_t i = 0; i < 2; i++) {
         bool good = pread(w->fd, page, sizeof(page), (off_t)(i * w->page_bytes)) == (ssize_t)sizeof(page) &&
                     page_number(page) == i && lmdb_meta_decode(page, &out[i]);

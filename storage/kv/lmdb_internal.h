@@ -20,6 +20,9 @@
 #include "storage/kv/lmdb_page.h"
 #include "storage/kv/wal.h"
 
+/* Commits are published when they have changed so many leaves, which bounds the time that a publish takes. */
+#define HIDDEN_LEAVES_MAX 4096
+
 struct lmdb_txn {
     struct kv_txn base;
     MDB_txn *txn;

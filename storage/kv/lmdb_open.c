@@ -10,6 +10,7 @@
 #include "proto/base/assert.h"
 #include "proto/base/explain.h"
 #include "proto/base/mem.h"
+#include "proto/base/minmax.h"
 #include "storage/kv/key_order.h"
 
 _Static_assert(sizeof(off_t) == 8 && sizeof(size_t) == 8, "a volume is larger than a 32-bit offset");
@@ -142,19 +143,24 @@ static int make_env(struct lmdb_kv *kv, const struct kv_lmdb_config *cfg)
 
 #define META_MAGIC UINT32_C(0xBEEFC0DE)
 #define META_MAGIC_AT 16 /* behind the page's header */
+/* LMDB gives a store the page size of the system that makes it, within these bounds. */
+#define STORE_PAGE_BYTES_MIN 4096
+#define STORE_PAGE_BYTES_MAX 32768
 
 /* Whether a file that is no store was left by a power cut while a store was made. Such a file is no longer than the two
- * meta pages, each of which is LMDB's or empty, and it never had a row. */
+ * meta pages, each of which is LMDB's or empty, and it never had a row. A store of a system with smaller pages has its
+ * second meta page in between. */
 static bool is_unfinished(const struct lmdb_kv *kv)
 {
     struct stat st;
-    off_t page = (off_t)sysconf(_SC_PAGESIZE);
+    const off_t page = (off_t)u64_min((uint64_t)sysconf(_SC_PAGESIZE), STORE_PAGE_BYTES_MAX);
     if (fstat(kv->lock_fd, &st) != 0 || st.st_size > 2 * page) {
         return false;
     }
-    for (off_t at = META_MAGIC_AT; at < st.st_size; at += page) {
+    for (off_t at = META_MAGIC_AT; at < st.st_size; at += STORE_PAGE_BYTES_MIN) {
+        const uint32_t allowed = at % page == META_MAGIC_AT ? META_MAGIC : 0;
         uint32_t magic = 0;
-        if (pread(kv->lock_fd, &magic, sizeof(magic), at) < 0 || (magic != 0 && magic != META_MAGIC)) {
+        if (pread(kv->lock_fd, &magic, sizeof(magic), at) < 0 || (magic != 0 && magic != allowed)) {
             return false;
         }
     }

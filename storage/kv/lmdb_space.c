@@ -20,8 +20,9 @@
 #define MAP_STEP_BYTES ((uint64_t)1 << 30)
 
 #define STEP_BYTES ((uint64_t)1 << 20)
-/* Two pages for each change of a row: changes share most pages of their paths through the tree. */
-#define CHANGE_BYTES ((uint64_t)2 * 4096)
+/* For each change of a row: changes share most pages of their paths through the tree. */
+#define CHANGE_PAGES 2
+#define SMALL_PAGE_BYTES 4096
 /* The free space that hidden commits need on file systems without fallocate. */
 #define BLIND_BYTES ((uint64_t)256 << 20)
 /* This fraction of the log's bound is always taken ahead: deletes and flags can use it when the disk is full. */
@@ -117,11 +118,17 @@ static bool blocks_take(struct lmdb_kv *kv, uint64_t used, uint64_t bytes)
     return true;
 }
 
+/* Large pages are shared by more changes, and hidden commits copy a bounded number of leaves. */
+static uint64_t changes_bytes(const struct lmdb_kv *kv, uint64_t changes)
+{
+    return CHANGE_PAGES * u64_max(changes * SMALL_PAGE_BYTES, u64_min(changes, HIDDEN_LEAVES_MAX) * kv->map.page_bytes);
+}
+
 bool lmdb_space_for(struct lmdb_kv *kv, size_t changes, size_t bytes)
 {
     uint64_t map;
     uint64_t used = used_bytes(kv, &map);
-    uint64_t need = STEP_BYTES + changes * CHANGE_BYTES + 2 * (uint64_t)bytes;
+    uint64_t need = STEP_BYTES + changes_bytes(kv, changes) + 2 * (uint64_t)bytes;
     return used + need <= map && blocks_take(kv, used, need);
 }
 

@@ -15,8 +15,6 @@
 #include "storage/kv/lmdb_internal.h"
 #include "storage/kv/readahead.h"
 
-/* Commits are published when they have changed so many leaves, which bounds the time that a publish takes. */
-#define HIDDEN_LEAVES_MAX 4096
 /* Deferred commits are flushed when they reach this: the next record has to find room for them. */
 #define DEFERRED_BYTES_MAX ((size_t)1 << 20)
 

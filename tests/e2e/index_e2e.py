@@ -72,6 +72,32 @@ class Index(case.ServerCase):
         self.verify()
 
 
+class LargePages(Index):
+    """As on some arm64 kernels. LMDB takes the system's page size for a new file, but 32 KiB at most."""
+    SYSCONF = """#define _GNU_SOURCE
+        #include <dlfcn.h>
+        #include <unistd.h>
+        long sysconf(int name) { return name == _SC_PAGESIZE ? SIZE : ((long (*)(int))dlsym(RTLD_NEXT, "sysconf"))(name); }"""
+
+    def start_with_pages(self, kib):
+        library = os.path.join(self.server.folder, f"pages{kib}.so")
+        subprocess.run(["cc", "-shared", "-fPIC", f"-DSIZE={kib << 10}", "-o", library, "-x", "c", "-", "-ldl"], input=self.SYSCONF, text=True, check=True)
+        self.server.environment = {"LD_PRELOAD": library}
+        self.server.program = os.environ.get("PB_RELEASE_BIN", self.server.program)  # sanitizers need the true size
+        self.start()
+
+    def test_an_index_is_made_and_kept_with_pages_of_16_and_64_kib(self):
+        for kib, of_lmdb in (16, 16), (64, 32):
+            self.stop()
+            os.unlink(self.file())
+            self.start_with_pages(kib)
+            self.build()
+            self.assert_narrows()
+            with open(self.file(), "rb") as f:
+                self.assertEqual(struct.unpack_from("<I", f.read(44), 40)[0], of_lmdb << 10)
+        self.assertNotRegex(self.server.logs(), "index.deleted|index.failed")
+
+
 class Searching(Index):
     def test_answers_are_the_same_with_none_some_and_all_mail_indexed(self):
         user = self.new_user("half")

@@ -116,7 +116,11 @@ static enum err file_open(struct index_file *f, const bool *stop, struct buf *wh
     f->swept_ms = clock_wall_ms(f->host->clock);
     enum err e = is_new ? stamp_put(f, kv) : stamp_check(f, kv, why);
     if (e != OK) {
+        const char *broken = kv_cache_broken(kv);
         kv_close(kv);
+        if (why->len == 0) {
+            return EXPLAIN(why, e, "%s: %s", f->path, broken != NULL ? broken : err_text(e));
+        }
         return e;
     }
     pthread_mutex_lock(&f->lock);

@@ -5,7 +5,9 @@
 #include <fstream>
 #include <thread>
 
+#include "proto/base/scope.h"
 #include "proto/rpc/level.h"
+#include "storage/node/indexer/index_file.h"
 #include "storage/node/indexer/index_job.h"
 #include "storage/node/indexer/job_queue.h"
 #include "tests/unit/storage/apply/shard.h"
@@ -397,6 +399,20 @@ TEST_F(Indexer, a_full_map_stops_it_for_a_while)
     after(0);
     EXPECT_EQ(PB__INDEX_STATE__INDEX_NO_ROOM, info().state);
     EXPECT_EQ(0u, indexed());
+}
+
+TEST_F(Indexer, a_file_that_cannot_be_made_has_a_reason)
+{
+    struct index_host small = host;
+    struct index_file file;
+    decltype(dir) other;
+    SCOPED_BUF(why, 2048);
+    small.data_dir = other.path.c_str();
+    small.map_bytes = 1; /* LMDB makes it the two meta pages */
+    index_file_init(&file, &small);
+    EXPECT_EQ(ERR_FULL, index_file_open(&file, nullptr, &why));
+    EXPECT_TRUE(slice_eq_str(buf_slice(&why), (std::string(file.path) + ": " + err_text(ERR_FULL)).c_str()));
+    index_file_fini(&file);
 }
 
 TEST_F(Indexer, the_file_of_another_store_is_made_anew_and_its_own_is_kept)
