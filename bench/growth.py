@@ -166,6 +166,7 @@ def folders(m: Meter, c: Client) -> None:
     m.count("CREATE", FLAT, lambda i: c.imap.must(f"CREATE top/new{i}"), 10)
     m.count('LIST "" *', LINEAR, c.says('LIST "" *'))
     m.count('LIST "" %', LINEAR, c.says('LIST "" %'))
+    m.count("LIST of one small level", FLAT, c.says('LIST "" top/new%', 'LSUB "" Archive/%'), 10)
     m.count("LIST RETURN (STATUS)", LINEAR, c.says('LIST "" * RETURN (STATUS (MESSAGES UNSEEN))'))
     m.count("RENAME of the parent", LINEAR, c.says("RENAME top other"))
     m.count("login", FLAT, lambda _: c.login().close(), 10)

@@ -30,8 +30,7 @@ struct lister {
     const struct imap_list *l;
     struct entry *entries; /* by name, in memory order: descendants of a name are contiguous */
     size_t n;
-    struct slice patterns[3 * IMAP_LIST_PATTERNS_MAX]; /* with the reference; as given, in NFC and in NFD */
-    size_t n_patterns;
+    struct imap_list_patterns patterns;
     uint64_t steps_left;
     bool children_unknown; /* storage tells a guest of them only in a list */
     struct imap_out *out;
@@ -54,8 +53,8 @@ static bool matches(struct lister *ls, const char *plain)
         return false;
     }
     const struct slice name = slice_str(shown);
-    for (size_t i = 0; i < ls->n_patterns; i++) {
-        if (imap_match(ls->patterns[i], name, &ls->steps_left)) {
+    for (size_t i = 0; i < ls->patterns.n; i++) {
+        if (imap_match(ls->patterns.list[i], name, &ls->steps_left)) {
             return true;
         }
     }
@@ -246,28 +245,29 @@ static void list_lift(struct lister *ls, struct arena *arena)
 }
 
 /* Other commands find a folder by either normal form, so a client that is told that it exists must find it here. */
-static enum err pattern_add(struct lister *ls, struct slice pattern, struct arena *arena)
+static enum err pattern_add(struct imap_list_patterns *io, struct slice pattern, struct arena *arena)
 {
-    ls->patterns[ls->n_patterns++] = pattern;
+    io->list[io->n++] = pattern;
     for (int form = NORMAL_NFC; form <= NORMAL_NFD && !utf8_is_ascii(pattern); form++) {
         struct slice other;
         TRY(normal_stable(arena, pattern, (enum normal_form)form, &other));
         if (!slice_eq(other, pattern)) {
-            ls->patterns[ls->n_patterns++] = other;
+            io->list[io->n++] = other;
         }
     }
     return OK;
 }
 
-static bool patterns_init(struct lister *ls, struct arena *arena)
+enum err imap_list_patterns_make(const struct imap_list *l, struct arena *arena, struct imap_list_patterns *out)
 {
-    for (size_t i = 0; i < ls->l->n_patterns; i++) {
-        char *joined = arena_printf(arena, "%s%s", ls->l->reference, ls->l->patterns[i]);
-        if (joined == NULL || pattern_add(ls, slice_str(joined), arena) == ERR_NOMEM) {
-            return false;
+    out->n = 0;
+    for (size_t i = 0; i < l->n_patterns; i++) {
+        char *joined = arena_printf(arena, "%s%s", l->reference, l->patterns[i]);
+        if (joined == NULL || pattern_add(out, slice_str(joined), arena) == ERR_NOMEM) {
+            return ERR_LIMIT;
         }
     }
-    return true;
+    return OK;
 }
 
 /* A folder that was subscribed between two pages has come twice. */
@@ -285,9 +285,10 @@ enum err imap_list_format(struct imap_list_answer *answer, Pb__MailboxInfo **mai
     const struct imap_list *l = answer->list;
     struct lister ls = {.l = l, .out = answer->out, .steps_left = answer->steps_left};
     ls.entries = arena_calloc(arena, n + 1, sizeof(struct entry));
-    if (ls.entries == NULL || !patterns_init(&ls, arena)) {
+    if (ls.entries == NULL) {
         return ERR_LIMIT;
     }
+    TRY(imap_list_patterns_make(l, arena, &ls.patterns));
     if (n > 0) {
         qsort(mailboxes, n, sizeof(mailboxes[0]), by_name);
     }

@@ -32,6 +32,15 @@ struct imap_list {
 /* "LIST" arguments after the name, up to the end. */
 bool imap_parse_list(struct imap_cursor *c, struct imap_list *l);
 
+/* Each pattern with the reference: as it was given, in NFC and in NFD. */
+struct imap_list_patterns {
+    struct slice list[3 * IMAP_LIST_PATTERNS_MAX];
+    size_t n;
+};
+/* In the arena. ERR_LIMIT. */
+MUST_CHECK enum err imap_list_patterns_make(const struct imap_list *l, struct arena *arena,
+                                            struct imap_list_patterns *out);
+
 /* The responses to one command, which may be written in several parts. */
 struct imap_list_answer {
     const struct imap_list *list;

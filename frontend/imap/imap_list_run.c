@@ -1,6 +1,7 @@
 #include "frontend/imap/imap_list_run.h"
 
 #include "frontend/backend/shares.h"
+#include "frontend/imap/imap_list_ranges.h"
 #include "frontend/imap/imap_list_shared.h"
 #include "frontend/imap/imap_quota.h"
 #include "frontend/net/fiber.h"
@@ -30,6 +31,7 @@ struct pages {
     struct list_run *run;
     struct account_ref *account;
     Pb__ReadMailboxes req; /* for the next page */
+    struct arena ranges;   /* of the request */
     struct arena arena;
     Pb__ReadMailboxesResult *page; /* the last one, in the arena */
     enum err err;                  /* of a reader */
@@ -39,11 +41,13 @@ static void pages_init(struct pages *p, struct list_run *run, struct account_ref
 {
     *p = (struct pages){.run = run, .account = account, .req = PB__READ_MAILBOXES__INIT};
     p->req.account = account->id.v;
+    arena_init(&p->ranges, IMAP_LIST_BYTES_MAX);
     arena_init(&p->arena, IMAP_LIST_BYTES_MAX);
 }
 
 static void pages_fini(struct pages *p)
 {
+    arena_fini(&p->ranges);
     arena_fini(&p->arena);
 }
 
@@ -77,7 +81,8 @@ static enum err page_read(struct pages *p, bool keep)
 
 /* --- the session's own account --- */
 
-/* `whole`: the page has all of the account's folders, so it shows whether INBOX is the only one. */
+/* `whole`: the page has all of the account's folders, or says how many they are, so it shows whether INBOX is the only
+ * one. */
 static enum err own_page_prefix(struct pages *p, bool whole)
 {
     size_t existing = 0;
@@ -87,7 +92,7 @@ static enum err own_page_prefix(struct pages *p, bool whole)
     for (size_t i = 0; i < p->page->n_mailboxes; i++) {
         Pb__MailboxInfo *m = p->page->mailboxes[i];
         TRY(imap_client_entry(p->run->session, p->account, m, &p->arena));
-        m->has_children = m->has_children && (!whole || existing > 1);
+        m->has_children = m->has_children && (!whole || existing > 1 || p->page->folders > 1);
     }
     return OK;
 }
@@ -139,6 +144,7 @@ static enum err own_list(struct list_run *run)
     uint8_t beginning = imap_list_needs_whole(l) ? FOLDER_LIST_UNSUBSCRIBED_FIRST : FOLDER_LIST_SUBSCRIBED;
     SCOPED(pages_fini) struct pages p;
     pages_init(&p, run, &run->session->account);
+    TRY(imap_list_ranges_own(l, p.account->names, run->shared.prefix, &p.ranges, &p.req));
     /* In such a list a selected name keeps its place while folders come and go. */
     if ((l->lsub || l->select_subscribed) && backend_has(run->session->cfg->backend, FEATURE_FOLDERS)) {
         p.req.after = (ProtobufCBinaryData){.len = 1, .data = &beginning};
@@ -151,10 +157,20 @@ static enum err own_list(struct list_run *run)
 
 /* --- the owners --- */
 
+static enum err first_page_read(struct pages *p)
+{
+    const char *root = imap_client_name(p->run->session, p->account, "", &p->ranges);
+    if (root == NULL) {
+        return ERR_LIMIT;
+    }
+    TRY(imap_list_ranges_shared(p->run->answer.list, root, &p->ranges, &p->req));
+    return page_read(p, false);
+}
+
 static void reader_main(void *arg)
 {
     struct pages *p = arg;
-    p->err = page_read(p, false);
+    p->err = first_page_read(p);
     if (--p->run->readers == 0 && p->run->waiter != NULL) {
         fiber_wake(p->run->waiter);
     }

@@ -214,7 +214,7 @@ static enum err make_folders(struct op_context *ox, struct op_account *a)
         struct op_mailbox *m;
         struct slice name = slice_str(folders[i].name);
         TRY(folder_make(ox, a, 0, name, 0, folders[i].special_use, &m));
-        TRY(subscription_add(&ox->store, a->id, &a->row, name));
+        TRY(subscription_add(&ox->store, a->id, &a->row, name, ox->head.level));
         if (i == 0) {
             a->row.inbox = m->id;
         }

@@ -186,7 +186,7 @@ static enum err subscribe_if_room(struct op_context *ox, struct op_account *a, s
         return OK;
     }
     TRY(e);
-    return subscription_add(&ox->store, a->id, &a->row, name);
+    return subscription_add(&ox->store, a->id, &a->row, name, ox->head.level);
 }
 
 enum err folder_make_subscribed(struct op_context *ox, struct op_account *a, struct slice name, uint32_t special_use,

@@ -4,12 +4,35 @@
 #include "storage/mailbox/moving.h"
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/subscription.h"
+#include "storage/mailbox/subscription_index.h"
 #include "storage/mailbox/tree.h"
 
 struct subscriptions {
     struct check_account *a;
     uint32_t n;
+    uint32_t indexed;
 };
+
+static enum err indexed_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct subscriptions *s = ctx;
+    const struct store *store = &s->a->run->store;
+    const struct slice id = slice_sub(rest, rest.n - SUBSCRIPTION_ID_BYTES, rest.n);
+    struct key k;
+    struct slice name;
+    bool found;
+    s->indexed++;
+    key_account(&k, store, s->a->id, ACCOUNT_SUBSCRIBED);
+    key_bytes(&k, id.p, id.n);
+    TRY(check_get(s->a->run, &k, &name, &found));
+    if (found) {
+        subscription_index_key(&k, store, s->a->id, name, id);
+    }
+    if (!found || value.n != 0 || !slice_eq(slice_sub(key_slice(&k), prefix->n, k.n), rest)) {
+        check_problem_row(s->a->run, prefix, rest, "a name in the index of subscriptions that is not subscribed");
+    }
+    return OK;
+}
 
 static enum err subscription_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
 {
@@ -29,6 +52,11 @@ static enum err check_subscriptions(struct check_account *a, const struct key *r
     TRY(check_walk(a->run, &prefix, &s, subscription_row));
     if (s.n != a->row.subscriptions) {
         check_problem(a->run, row_key, "the number of subscriptions is wrong");
+    }
+    key_account(&prefix, &a->run->store, a->id, ACCOUNT_SUBSCRIBED_NAMES);
+    TRY(check_walk(a->run, &prefix, &s, indexed_row));
+    if (s.indexed != 0 && s.indexed < s.n) {
+        check_problem(a->run, &prefix, "the index of subscriptions lacks a name");
     }
     return OK;
 }

@@ -89,7 +89,8 @@ static void ancestors_mark(struct guest_lister *l, const struct tree_item *item)
     }
 }
 
-static enum err list_item(struct guest_lister *l, const struct tree_item *item)
+/* Below the ranges one visible folder is enough: it shows that those above it have children. */
+static enum err list_item(struct guest_lister *l, struct tree_scan *w, const struct tree_item *item)
 {
     struct guest_entry *x;
     uint32_t rights;
@@ -100,6 +101,10 @@ static enum err list_item(struct guest_lister *l, const struct tree_item *item)
     TRY(guest_rights(l->store, l->guest, item->entry.node, &rights));
     if ((rights & RIGHT_LOOKUP) == 0) {
         return OK;
+    }
+    const size_t depth = folder_ranges_depth(l->page->ranges, item->path);
+    if (item->depth > depth) {
+        tree_scan_leave(w, depth);
     }
     l->full = l->page->n > 0 && l->bytes + (item->depth * (item->path.n + 16)) + sizeof(x->row) > l->page->bytes_max;
     if (l->full) {
@@ -150,7 +155,7 @@ enum err guest_info_list(const struct store *s, const struct guest *g, const str
     if (page->skip != 0) {
         return ERR_INVAL;
     }
-    page->list = arena_calloc(arena, l.cap + 1, sizeof(Pb__MailboxInfo *));
+    page->list = arena_alloc(arena, (l.cap + 1) * sizeof(Pb__MailboxInfo *));
     if (page->list == NULL) {
         return ERR_NOMEM;
     }
@@ -158,11 +163,11 @@ enum err guest_info_list(const struct store *s, const struct guest *g, const str
     TRY(list_resume(&l, &w));
     while (!l.full) {
         struct tree_item item;
-        enum err e = tree_scan_next(&w, &item);
+        enum err e = folder_ranges_next(page->ranges, &w, &item);
         if (e != OK) {
             return store_optional(e);
         }
-        TRY(list_item(&l, &item));
+        TRY(list_item(&l, &w, &item));
     }
     return list_note_last(&l);
 }

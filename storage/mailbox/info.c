@@ -5,6 +5,7 @@
 #include "proto/base/scope.h"
 #include "storage/mailbox/pb.h"
 #include "storage/mailbox/subscription.h"
+#include "storage/mailbox/subscription_index.h"
 
 void info_from_row(uint32_t mailbox, const struct mailbox_row *row, Pb__MailboxInfo *out)
 {
@@ -49,8 +50,7 @@ enum err info_fill(const struct store *s, struct account_id a, uint32_t mailbox,
 
 /* A place is a letter, and then a folder's name or the rest of a subscription's key. The letter says which of the two
  * follows, and of which list the place is: the usual one has the letters of the tables, the others those of
- * proto/base/folder_list.h. */
-#define SUBSCRIPTION_KEY_BYTES 9
+ * proto/base/folder_list.h. A key that is longer than an id is one of the index of subscriptions. */
 #define ENTRY_BYTES_MIN 7 /* in a reply: its tag and length, and a name of one letter */
 
 struct order {
@@ -165,11 +165,13 @@ static enum err list_folders(struct lister *l, struct slice after)
     }
     while (!l->full) {
         struct tree_item item;
-        enum err e = tree_scan_next(&w, &item);
+        enum err e = folder_ranges_next(l->page->ranges, &w, &item);
         if (e != OK) {
             return store_optional(e);
         }
-        if (!list_skips(l)) {
+        const size_t depth = folder_ranges_depth(l->page->ranges, item.path);
+        tree_scan_leave(&w, depth);
+        if (item.depth <= depth && !list_skips(l)) {
             TRY(list_folder(l, &item));
         }
     }
@@ -193,7 +195,7 @@ static enum err list_subscription(struct lister *l, struct slice rest, struct sl
     uint32_t parent;
     struct listed *x;
     enum err e = name_split(name, &path);
-    if (rest.n != SUBSCRIPTION_KEY_BYTES || e == ERR_INVAL) {
+    if (e == ERR_INVAL) {
         return ERR_CORRUPT;
     }
     /* A share's name may be deeper than any folder's. */
@@ -216,7 +218,7 @@ static enum err list_subscription(struct lister *l, struct slice rest, struct sl
     return OK;
 }
 
-static enum err list_subscriptions(struct lister *l, struct slice after)
+static enum err list_by_hashes(struct lister *l, struct slice after)
 {
     struct key k;
     struct slice rest;
@@ -228,24 +230,55 @@ static enum err list_subscriptions(struct lister *l, struct slice after)
     key_u8(&k, 0); /* the smallest key behind it */
     enum err e = scan_seek(&sc, &k, &rest, &value);
     for (; e == OK && !l->full; e = scan_next(&sc, &rest, &value)) {
-        TRY(list_subscription(l, rest, value));
+        if (rest.n != SUBSCRIPTION_ID_BYTES) {
+            return ERR_CORRUPT;
+        }
+        if (folder_ranges_reach(l->page->ranges, value)) {
+            TRY(list_subscription(l, rest, value));
+        }
     }
     return store_optional(e);
+}
+
+static enum err indexed_take(void *ctx, struct slice place, struct slice name)
+{
+    struct lister *l = ctx;
+    TRY(list_subscription(l, place, name));
+    return l->full ? ERR_NOTFOUND : OK;
+}
+
+/* A list keeps the order in which it has begun. */
+static enum err list_subscriptions(struct lister *l, struct slice after)
+{
+    bool by_names = after.n > SUBSCRIPTION_ID_BYTES;
+    if (after.n == 0 && l->page->ranges.n > 0) {
+        TRY(subscription_index_exists(l->store, l->account, &by_names));
+    }
+    if (!by_names) {
+        return list_by_hashes(l, after);
+    }
+    return subscription_index_walk(&(struct subscription_walk){l->store, l->account, l->page->ranges, indexed_take, l},
+                                   after);
+}
+
+static bool is_subscription_key(const struct lister *l, struct slice rest)
+{
+    return rest.n == SUBSCRIPTION_ID_BYTES || (l->page->ranges.n > 0 && rest.n >= SUBSCRIPTION_INDEX_KEY_BYTES_MIN &&
+                                               rest.n <= SUBSCRIPTION_INDEX_KEY_BYTES_MAX);
 }
 
 static enum err list_fill(struct lister *l, const struct account_row *acct)
 {
     struct slice after = l->page->after;
     struct slice rest = after.n == 0 ? after : slice_sub(after, 1, after.n);
-    if (after.n > 0 && after.p[0] == l->order.subscription_letter &&
-        (rest.n == 0 || rest.n == SUBSCRIPTION_KEY_BYTES)) {
+    if (after.n > 0 && after.p[0] == l->order.subscription_letter && (rest.n == 0 || is_subscription_key(l, rest))) {
         return list_subscriptions(l, rest);
     }
     if (after.n > 0 && after.p[0] != l->order.folder_letter) {
         return ERR_INVAL;
     }
     TRY(list_folders(l, rest));
-    if (l->full || l->subscribed == acct->subscriptions) {
+    if (l->full || l->subscribed == acct->subscriptions || (l->page->folders_only && !l->order.by_subscription)) {
         return OK;
     }
     return list_subscriptions(l, slice_str(""));

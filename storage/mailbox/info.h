@@ -4,6 +4,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/schema/read.pb-c.h"
+#include "storage/mailbox/folder_ranges.h"
 #include "storage/mailbox/row.h"
 #include "storage/mailbox/tree.h"
 
@@ -24,6 +25,8 @@ struct info_page {
     struct slice after; /* `last` of the page before; at first empty, or one of proto/base/folder_list.h */
     uint32_t skip;      /* entries to leave out at the beginning */
     size_t bytes_max;   /* of the packed entries */
+    struct folder_ranges ranges;
+    bool folders_only;
     /* in the arena */
     Pb__MailboxInfo **list;
     size_t n;

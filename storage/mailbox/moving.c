@@ -16,6 +16,7 @@
 #include "storage/mailbox/secret.h"
 #include "storage/mailbox/share_pointer.h"
 #include "storage/mailbox/size_estimate.h"
+#include "storage/mailbox/subscription_index.h"
 #include "storage/mailbox/summary.h"
 
 /* --- the source's row --- */
@@ -193,6 +194,7 @@ static const struct {
     {ACCOUNT_MAILBOXES, 4, 4, MAILBOX_ROW_SHORT_BYTES, sizeof(struct mailbox_row)},
     {ACCOUNT_NODES, 4, 4, 5, 4 + 255},
     {ACCOUNT_SUBSCRIBED, 9, 9, 1, NAME_BYTES_MAX},
+    {ACCOUNT_SUBSCRIBED_NAMES, SUBSCRIPTION_INDEX_KEY_BYTES_MIN, SUBSCRIPTION_INDEX_KEY_BYTES_MAX, 0, 0},
     {ACCOUNT_TREE, 5, 4 + 255, 8, 8},
     {ACCOUNT_DUP_RECORDS, 0, OUTCOME_KEY_BYTES, 4, sizeof(struct dup_record_row)},
     {ACCOUNT_DUP_RECORD_TIMES, DUP_RECORD_TIME_KEY_BYTES, DUP_RECORD_TIME_KEY_BYTES, 1, 1},

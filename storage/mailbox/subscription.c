@@ -2,6 +2,8 @@
 
 #include "proto/base/hash.h"
 #include "proto/base/scope.h"
+#include "proto/rpc/level.h"
+#include "storage/mailbox/subscription_index.h"
 
 static void hash_key(struct key *k, const struct store *s, struct account_id a, struct slice name)
 {
@@ -61,8 +63,17 @@ enum err subscription_check(const struct store *s, struct account_id a, struct s
     return store_optional(subscription_find(s, a, name, &sequence));
 }
 
-enum err subscription_add(const struct store *s, struct account_id a, struct account_row *acct, struct slice name)
+/* Turns the key of the subscription's own row into that of its row in the index. */
+static void index_key(struct key *io, const struct store *s, struct account_id a, struct slice name)
 {
+    const struct key own = *io;
+    subscription_index_key(io, s, a, name, slice_sub(key_slice(&own), own.n - SUBSCRIPTION_ID_BYTES, own.n));
+}
+
+enum err subscription_add(const struct store *s, struct account_id a, struct account_row *acct, struct slice name,
+                          uint8_t level)
+{
+    bool indexed;
     uint8_t sequence;
     struct key k;
     enum err e = subscription_find(s, a, name, &sequence);
@@ -75,6 +86,14 @@ enum err subscription_add(const struct store *s, struct account_id a, struct acc
     name_key(&k, s, a, name, sequence);
     TRY(store_put(s, &k, name));
     acct->subscriptions++;
+    TRY(subscription_index_exists(s, a, &indexed));
+    if (indexed) {
+        index_key(&k, s, a, name);
+        return store_put(s, &k, slice_str(""));
+    }
+    if (level >= LEVEL_SUBSCRIBED_NAMES && acct->subscriptions >= SUBSCRIPTION_INDEX_FROM) {
+        return subscription_index_make(s, a);
+    }
     return OK;
 }
 
@@ -90,5 +109,6 @@ enum err subscription_remove(const struct store *s, struct account_id a, struct 
     name_key(&k, s, a, name, sequence);
     TRY(store_del_must(s, &k));
     acct->subscriptions--;
-    return OK;
+    index_key(&k, s, a, name);
+    return store_del_any(s, &k);
 }

@@ -15,9 +15,9 @@ extern "C" {
 
 MUST_CHECK enum err subscription_has(const struct store *s, struct account_id a, struct slice name, bool *out);
 /* Both count in acct->subscriptions and are no-ops when it is so already. ERR_LIMIT is checked by subscription_check
- * before. */
+ * before. level: of the entry. */
 MUST_CHECK enum err subscription_add(const struct store *s, struct account_id a, struct account_row *acct,
-                                     struct slice name);
+                                     struct slice name, uint8_t level);
 MUST_CHECK enum err subscription_remove(const struct store *s, struct account_id a, struct account_row *acct,
                                         struct slice name);
 /* ERR_LIMIT when too many names have the same hash for this one to be added. */

@@ -1,5 +1,6 @@
 #include "storage/mailbox/tree.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 
 #define ENTRY_BYTES 8
@@ -232,6 +233,22 @@ enum err tree_scan_skip(struct tree_scan *w, const struct name_path *path)
         TRY(walk_take(w, i + 1 < path->n ? path->part[i + 1] : slice_str(""), &passed));
     }
     return OK;
+}
+
+void tree_scan_leave(struct tree_scan *w, size_t depth)
+{
+    w->depth = size_min(w->depth, depth);
+}
+
+enum err tree_scan_seek(struct tree_scan *w, size_t depth, struct slice from)
+{
+    struct tree_level *l = &w->levels[depth - 1];
+    struct key k = l->scan.prefix;
+    key_bytes(&k, from.p, from.n);
+    enum err e = scan_seek(&l->scan, &k, &l->name, &l->value);
+    l->waiting = e == OK;
+    w->depth = depth - 1 + l->waiting;
+    return store_optional(e);
 }
 
 enum err tree_scan_next(struct tree_scan *w, struct tree_item *out)

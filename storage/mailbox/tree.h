@@ -72,6 +72,10 @@ void tree_scan_open(struct tree_scan *w, const struct store *s, struct account_i
 MUST_CHECK enum err tree_scan_skip(struct tree_scan *w, const struct name_path *path);
 /* ERR_NOTFOUND at the end. */
 MUST_CHECK enum err tree_scan_next(struct tree_scan *w, struct tree_item *out);
+/* Passes over all that lies below the last item's ancestor at this depth, or below the item itself. 0 ends the walk. */
+void tree_scan_leave(struct tree_scan *w, size_t depth);
+/* Goes on with the first sibling of the last item, which had this depth, whose name is not before `from`. */
+MUST_CHECK enum err tree_scan_seek(struct tree_scan *w, size_t depth, struct slice from);
 void tree_scan_close(struct tree_scan *w);
 
 #ifdef __cplusplus

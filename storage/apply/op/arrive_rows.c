@@ -43,6 +43,9 @@ static bool is_too_new(const struct op_context *ox, const struct moving_row *row
     if (row->key.p[0] == ACCOUNT_SUBSCRIBED) { /* lower levels refuse the longest names */
         return row->value.n > KV_CHUNK_BYTES && ox->head.level < LEVEL_SIEVE;
     }
+    if (row->key.p[0] == ACCOUNT_SUBSCRIBED_NAMES) {
+        return ox->head.level < LEVEL_SUBSCRIBED_NAMES;
+    }
     if (of_script || row->key.p[0] == ACCOUNT_DUP_RECORDS || row->key.p[0] == ACCOUNT_DUP_RECORD_TIMES) {
         return ox->head.level < LEVEL_SIEVE;
     }

@@ -71,7 +71,7 @@ static enum err mailbox_subscribe_commit(struct op_context *ox, const void *requ
     }
     (void)op_modseq(ox, p->account);
     if (req->subscribed) {
-        TRY(subscription_add(&ox->store, p->account->id, &p->account->row, p->name));
+        TRY(subscription_add(&ox->store, p->account->id, &p->account->row, p->name, ox->head.level));
     } else {
         TRY(subscription_remove(&ox->store, p->account->id, &p->account->row, p->name));
     }

@@ -14,14 +14,18 @@ static enum err list_all(struct read_context *rc, const struct store *s, const P
         .after = pb_slice(req->after),
         .skip = req->after.len == 0 ? req->from : 0,
         .bytes_max = REPLY_BYTES_MAX - INFO_PLACE_BYTES_MAX,
+        .ranges = {req->ranges, req->n_ranges},
+        .folders_only = req->folders_only,
     };
     const struct account_id a = {req->account};
     bool has_pointers = false;
+    TRY(folder_ranges_check(page.ranges));
     if (rc->guest != NULL) {
         TRY(guest_info_list(s, rc->guest, acct, rc->arena, &page));
     } else {
         TRY(info_list(s, a, acct, rc->arena, &page));
         TRY(share_pointers_exist(s, a, &has_pointers));
+        answer->folders = req->n_ranges > 0 ? acct->nodes : 0;
     }
     answer->has_pointers = has_pointers;
     answer->mailboxes = page.list;

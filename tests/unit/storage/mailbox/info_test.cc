@@ -6,7 +6,9 @@
 
 #include "proto/base/folder_list.h"
 #include "storage/mailbox/subscription.h"
+#include "storage/mailbox/subscription_index.h"
 #include "tests/unit/storage/apply/move_rig.h"
+#include "tests/unit/storage/apply/rights_requests.h"
 
 using namespace move_test;
 
@@ -23,12 +25,12 @@ class FolderList : public ::testing::Test
         s.level = rig.two.level = LEVEL_FOLDERS;
     }
 
-    enum err subscribe(const std::string &name)
+    enum err subscribe(const std::string &name, bool subscribed = true)
     {
         Pb__OpMailboxSubscribe op = PB__OP_MAILBOX_SUBSCRIBE__INIT;
         op.account = kAlice;
         op.name = const_cast<char *>(name.c_str());
-        op.subscribed = true;
+        op.subscribed = subscribed;
         return s.apply(METHOD_MAILBOX_SUBSCRIBE, &op.base, kAlice).status;
     }
 
@@ -39,6 +41,8 @@ class FolderList : public ::testing::Test
         q.account = kAlice;
         q.from = from;
         q.after = bin(after);
+        q.ranges = &ranges;
+        q.n_ranges = ranges != nullptr;
         Result r = in.read(METHOD_MAILBOXES, &q.base);
         EXPECT_EQ(OK, r.status);
         auto m = UNPACK(Pb__ReadMailboxesResult, pb__read_mailboxes_result, r);
@@ -56,6 +60,28 @@ class FolderList : public ::testing::Test
         for (pages = 1; page(in, old_client, &names); pages++) {
         }
         return names;
+    }
+
+    /* beginning: as in proto/base/folder_list.h */
+    Names list_range(Shard &in, std::string start, uint32_t depth, const char *beginning = "")
+    {
+        Pb__FolderRange range = PB__FOLDER_RANGE__INIT;
+        range.start = start.data();
+        range.depth = depth;
+        ranges = &range;
+        after = beginning;
+        Names names = list(in);
+        ranges = nullptr;
+        return names;
+    }
+
+    static size_t indexed(Shard &in)
+    {
+        size_t n = 0;
+        for (const auto &[key, value] : in.state()) {
+            n += key[0] == SHARD_ACCOUNTS && key[9] == ACCOUNT_SUBSCRIBED_NAMES;
+        }
+        return n;
     }
 
     template <class F> uint64_t reads(F f)
@@ -80,6 +106,7 @@ class FolderList : public ::testing::Test
     uint32_t from = 0;
     std::string after;
     int pages = 0;
+    Pb__FolderRange *ranges = nullptr; /* one, or none */
 };
 
 TEST_F(FolderList, at_the_limit_a_parent_is_renamed_and_the_account_moves)
@@ -105,6 +132,71 @@ TEST_F(FolderList, at_the_limit_a_parent_is_renamed_and_the_account_moves)
     ASSERT_TRUE(rig.run());
     EXPECT_TRUE(names == list(rig.two));
     EXPECT_EQ("", rig.two.check());
+}
+
+TEST_F(FolderList, a_range_reads_as_many_rows_among_ten_times_the_folders)
+{
+    s.level = LEVEL_SUBSCRIBED_NAMES;
+    ASSERT_EQ(OK, s.create(kAlice, "d").status);
+    ASSERT_EQ(OK, rights_requests::share(s, kAlice, "d", 12, rights_requests::letters("lr")));
+    auto costs_among = [&, made = 0](int folders) mutable {
+        for (; made < folders; made++) {
+            const std::string name = "d/" + std::to_string(made / 10) + "/" + std::to_string(made);
+            EXPECT_EQ(OK, s.create(kAlice, name).status);
+            EXPECT_EQ(OK, subscribe(name));
+        }
+        std::vector<uint64_t> costs;
+        for (const std::string &actor : {std::string(), rights_requests::acting(12)}) {
+            s.front = actor;
+            costs.push_back(reads([&] { EXPECT_EQ(12u, list_range(s, "d/5/", 3).size()); }));
+            costs.push_back(reads([&] { EXPECT_EQ(actor.empty() ? 7u : 2u, list_range(s, "", 1).size()); }));
+        }
+        s.front = "";
+        costs.push_back(reads([&] { EXPECT_EQ(10u, list_range(s, "d/5/", 3, "s").size()); }));
+        costs.push_back(reads([&] { EXPECT_EQ((Names{"d", "d/0/0"}), list_range(s, "d", 1, "t")); }));
+        return costs;
+    };
+    const std::vector<uint64_t> few = costs_among(100);
+    EXPECT_EQ(few, costs_among(1000));
+}
+
+TEST_F(FolderList, the_index_of_subscriptions_needs_its_level_and_many_and_goes_with_the_account)
+{
+    s.level = LEVEL_SUBSCRIBED_NAMES - 1;
+    for (int i = 0; i < 150; i++) {
+        ASSERT_EQ(OK, subscribe(long_name('a', i)));
+    }
+    EXPECT_EQ(0u, indexed(s));
+    const Names by_hashes = list_range(s, "a", 0, "s");
+    s.level = rig.two.level = LEVEL_SUBSCRIBED_NAMES;
+    ASSERT_EQ(OK, subscribe("b"));
+    s.level = LEVEL_SUBSCRIBED_NAMES - 1;
+    ASSERT_EQ(OK, subscribe("c"));
+    ASSERT_EQ(OK, subscribe("b", false));
+    EXPECT_EQ(6u + 150 + 1, indexed(s));
+    EXPECT_TRUE(by_hashes == list_range(s, "a", 0, "s")); /* their beginnings are alike, so the hashes decide */
+    EXPECT_GT(pages, 2);
+    EXPECT_EQ("", s.check());
+    s.level = LEVEL_SUBSCRIBED_NAMES;
+    ASSERT_EQ(OK, rig.start());
+    ASSERT_TRUE(rig.run());
+    s.purge_all();
+    EXPECT_EQ(0u, indexed(s));
+    EXPECT_EQ(6u + 150 + 1, indexed(rig.two));
+    EXPECT_EQ("", rig.two.check());
+}
+
+TEST_F(FolderList, the_check_finds_an_index_of_subscriptions_that_is_not_exact)
+{
+    struct store st;
+    struct key k;
+    ASSERT_EQ(OK, kv_begin(s.kv, true, &st.t));
+    memcpy(st.prefix, s.prefix, sizeof(st.prefix));
+    subscription_index_key(&k, &st, {kAlice}, slice_str("nothing"), slice_str("123456789"));
+    EXPECT_EQ(OK, store_put(&st, &k, slice_str("")));
+    ASSERT_EQ(OK, kv_commit(st.t));
+    EXPECT_NE(std::string::npos, s.check().find("that is not subscribed"));
+    EXPECT_NE(std::string::npos, s.check().find("lacks a name"));
 }
 
 TEST_F(FolderList, the_level_decides_how_many_subscriptions_there_may_be)

@@ -1,0 +1,25 @@
+/* Which of an account's names the patterns of a LIST or LSUB can need, so that storage reads only those. The patterns
+ * are still matched with all that comes. Pure. */
+#ifndef FRONTEND_IMAP_IMAP_LIST_RANGES_H
+#define FRONTEND_IMAP_IMAP_LIST_RANGES_H
+
+#include "frontend/imap/imap_list.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* These narrow a request for the whole list. What they add to it lies in the arena. ERR_LIMIT. */
+
+/* shared_prefix: of other users' mailboxes. */
+MUST_CHECK enum err imap_list_ranges_own(const struct imap_list *l, struct folder_namespace names,
+                                         const char *shared_prefix, struct arena *arena, Pb__ReadMailboxes *io);
+/* root: what the client has before the names of the owner's folders, with the final "/". */
+MUST_CHECK enum err imap_list_ranges_shared(const struct imap_list *l, const char *root, struct arena *arena,
+                                            Pb__ReadMailboxes *io);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_IMAP_IMAP_LIST_RANGES_H */
