@@ -87,6 +87,7 @@ MUST_CHECK enum err check_walk(struct check_run *r, const struct key *prefix, vo
 MUST_CHECK enum err check_settings(struct check_run *r);
 MUST_CHECK enum err check_tokens(struct check_run *r);
 MUST_CHECK enum err check_login_names(struct check_run *r);
+MUST_CHECK enum err check_referrers(struct check_run *r);
 MUST_CHECK enum err check_tenants(struct check_run *r);
 /* ERR_CORRUPT: one of the setting's names does not lead to its user. */
 MUST_CHECK enum err check_login_names_of(const struct store *s, const Pb__Setting *setting);

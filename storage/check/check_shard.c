@@ -368,6 +368,7 @@ static enum err check_directory(struct check_run *r)
         check_problem(r, &k, "the counts of accounts by shard are wrong");
     }
     TRY(check_settings(r));
+    TRY(check_referrers(r));
     TRY(check_tokens(r));
     TRY(check_tenants(r));
     TRY(check_tls_counts(r));

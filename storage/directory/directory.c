@@ -1,6 +1,7 @@
 #include "storage/directory/directory.h"
 
 #include "proto/base/scope.h"
+#include "storage/directory/referrers.h"
 
 #define ACCOUNT_VALUE_BYTES 12
 
@@ -154,7 +155,7 @@ enum err dir_alias_put(const struct store *s, const struct dir_name *n, const st
         key_u8(&k, (uint8_t)i);
         TRY(store_put(s, &k, t->list[i]));
     }
-    return OK;
+    return dir_referrers_put_alias(s, n, t);
 }
 
 enum err dir_alias_del(const struct store *s, const struct dir_name *n)
@@ -164,6 +165,7 @@ enum err dir_alias_del(const struct store *s, const struct dir_name *n)
     uint32_t budget = DIR_TARGETS_MAX;
     dir_key_name(&k, s, DIRECTORY_ALIAS_ORIGINS, n);
     TRY(store_del_any(s, &k));
+    TRY(dir_referrers_del_alias(s, n));
     dir_key_name(&k, s, DIRECTORY_ALIASES, n);
     return store_del_range(s, &k, &budget, &done);
 }

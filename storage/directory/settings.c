@@ -6,6 +6,7 @@
 #include "proto/rpc/login.h"
 #include "proto/rpc/script.h"
 #include "storage/directory/login_names.h"
+#include "storage/directory/referrers.h"
 #include "storage/mailbox/pb.h"
 
 #define NAME_BYTES_MAX (DIR_LOCAL_BYTES_MAX + 1 + DIR_DOMAIN_BYTES_MAX)
@@ -369,6 +370,9 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
     if (kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
         TRY(login_names_del(s, name));
     }
+    if (kind == PB__SETTING_KIND__SETTING_IDENTITIES) {
+        TRY(dir_referrers_del_grants(s, name));
+    }
     setting_key(&k, s, kind, name);
     TRY(store_del_long(s, &k));
     return count_put(s, kind, count - 1);
@@ -389,6 +393,9 @@ enum err dir_setting_put(const struct store *s, const Pb__Setting *setting)
     }
     if (setting->kind == PB__SETTING_KIND__SETTING_LOGIN_NAMES) {
         TRY(dir_login_names_put(s, setting));
+    }
+    if (setting->kind == PB__SETTING_KIND__SETTING_IDENTITIES) {
+        TRY(dir_referrers_put_grants(s, setting));
     }
     TRY(dir_setting_count(s, setting->kind, &count));
     return count_put(s, setting->kind, count + 1);

@@ -1,12 +1,16 @@
 /* ReadDirectoryList: domains, accounts or aliases in the order of their keys (domain, then local part), paged: `after`
  * is the last name of the page before. A search reads a bounded number of rows for each page. */
+#include <stdlib.h>
+
 #include "proto/base/scope.h"
 #include "storage/directory/alias_origin.h"
+#include "storage/directory/referrer_search.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
 
 #define LIST_MAX 1000
 #define SEARCH_ROWS_MAX 20000
+#define TABLE_KEY_BYTES (STORE_PREFIX_BYTES + 2)
 
 struct lister {
     struct read_context *rc;
@@ -17,8 +21,9 @@ struct lister {
     size_t n;
     size_t max;
     size_t bytes;
-    size_t passed; /* rows that the search has left out */
-    bool matches;  /* the last name does */
+    size_t passed;       /* rows that the search has left out */
+    bool matches;        /* the last name does */
+    struct slice domain; /* of the request, as it is stored */
     char last[DIR_LOCAL_BYTES_MAX + DIR_DOMAIN_BYTES_MAX + 2];
 };
 
@@ -209,29 +214,76 @@ static enum err stored_domain(const struct lister *l, struct slice domain, struc
     return OK;
 }
 
-/* Takes the rows of a domain, or of the whole table if that is empty, from `start` on. ERR_LIMIT: the page is full. */
-static enum err list_range(struct lister *l, struct slice domain, const struct key *start)
+/* Takes the rows under a prefix, from `start` on. ERR_LIMIT: the page is full. */
+static enum err list_rows(struct lister *l, const struct key *prefix, const struct key *start)
 {
-    struct key prefix;
     struct slice rest;
     struct slice value;
     SCOPED(scan_close) struct scan sc = {.c = NULL};
-    dir_key(&prefix, l->store, l->table);
-    if (domain.n > 0) {
-        key_bytes(&prefix, domain.p, domain.n);
-        key_u8(&prefix, 0);
+    if (slice_cmp(key_slice(start), key_slice(prefix)) < 0) {
+        start = prefix;
     }
-    if (slice_cmp(key_slice(start), key_slice(&prefix)) < 0) {
-        start = &prefix;
-    }
-    /* dir_key_split wants the key from behind the table's byte on; the prefix may hold the domain, too. */
-    const size_t cut = prefix.n - (STORE_PREFIX_BYTES + 2);
-    TRY(scan_open(&sc, l->store, &prefix));
+    /* dir_key_split wants the key from behind the table's byte on; the prefix may hold more. */
+    const size_t cut = prefix->n - TABLE_KEY_BYTES;
+    TRY(scan_open(&sc, l->store, prefix));
     enum err e = scan_seek(&sc, start, &rest, &value);
     for (; e == OK; e = scan_next(&sc, &rest, &value)) {
         TRY(take_row(l, slice_make(rest.p - cut, rest.n + cut), value));
     }
     return store_optional(e);
+}
+
+/* Those of a domain, or of the whole table if that is empty. */
+static enum err list_range(struct lister *l, struct slice domain, const struct key *start)
+{
+    struct key prefix;
+    dir_key(&prefix, l->store, l->table);
+    if (domain.n > 0) {
+        key_bytes(&prefix, domain.p, domain.n);
+        key_u8(&prefix, 0);
+    }
+    return list_rows(l, &prefix, start);
+}
+
+static int domain_compare(const void *domain, const void *listed)
+{
+    return slice_cmp(*(const struct slice *)domain, slice_str(*(char *const *)listed));
+}
+
+static bool domain_is_wanted(const struct lister *l, struct slice domain)
+{
+    if (l->req->n_domains > 0) {
+        return bsearch(&domain, l->req->domains, l->req->n_domains, sizeof(char *), domain_compare) != NULL;
+    }
+    return l->domain.n == 0 || slice_eq(l->domain, domain);
+}
+
+static enum err referrer_take(void *ctx, struct slice alias)
+{
+    struct lister *l = ctx;
+    struct key k;
+    if (!domain_is_wanted(l, slice_sub(alias, 0, slice_find(alias, 0)))) {
+        return OK;
+    }
+    dir_key(&k, l->store, DIRECTORY_ALIASES);
+    key_bytes(&k, alias.p, alias.n);
+    return list_rows(l, &k, &k);
+}
+
+/* ERR_UNSUPPORTED: the index cannot tell them. */
+static enum err list_referrers(struct lister *l, const struct key *start)
+{
+    if (l->table != DIRECTORY_ALIASES) {
+        return ERR_UNSUPPORTED;
+    }
+    return dir_referrer_search_run(
+        &(struct dir_referrer_search){.store = l->store,
+                                      .kind = DIR_REFERRER_ALIAS,
+                                      .addresses = l->req->targets,
+                                      .n_addresses = l->req->n_targets,
+                                      .from = slice_sub(key_slice(start), TABLE_KEY_BYTES, start->n),
+                                      .visit = referrer_take,
+                                      .ctx = l});
 }
 
 static bool domains_are_valid(const Pb__ReadDirectoryList *req)
@@ -249,16 +301,19 @@ static bool domains_are_valid(const Pb__ReadDirectoryList *req)
 static enum err list_page(struct lister *l)
 {
     struct key start;
-    struct slice domain = slice_make(NULL, 0);
     TRY(start_key(l, &start));
     if (l->table == DIRECTORY_DOMAINS) {
-        return list_range(l, domain, &start);
+        return list_range(l, l->domain, &start);
+    }
+    if (l->req->n_domains == 0 && l->req->domain[0] != '\0') {
+        TRY(stored_domain(l, slice_str(l->req->domain), &l->domain));
+    }
+    enum err e = list_referrers(l, &start);
+    if (e != ERR_UNSUPPORTED) {
+        return e;
     }
     if (l->req->n_domains == 0) {
-        if (l->req->domain[0] != '\0') {
-            TRY(stored_domain(l, slice_str(l->req->domain), &domain));
-        }
-        return list_range(l, domain, &start);
+        return list_range(l, l->domain, &start);
     }
     for (size_t i = 0; i < l->req->n_domains; i++) {
         TRY(list_range(l, slice_str(l->req->domains[i]), &start));

@@ -2,6 +2,7 @@
  * has no setting. Frontends get no DKIM keys of a pending domain, so nothing is signed or sealed in its name. */
 #include "proto/message/mail_address.h"
 #include "storage/directory/pending.h"
+#include "storage/directory/referrer_search.h"
 #include "storage/directory/renamed.h"
 #include "storage/directory/settings.h"
 #include "storage/method/read.h"
@@ -96,23 +97,90 @@ static enum err next_in_page(const struct store *s, struct arena *a, const Pb__R
     return store_required(dir_setting_get(s, req->kind, (*out)->name, a, out));
 }
 
+struct page {
+    const struct store *store;
+    struct arena *arena;
+    const Pb__ReadSettings *req;
+    Pb__ReadSettingsResult *answer;
+    size_t bytes;
+};
+
+/* ERR_LIMIT: the page is full. */
+static enum err page_add(struct page *p, Pb__Setting *setting)
+{
+    if (p->answer->n_settings == PAGE_SETTINGS_MAX || p->bytes > PAGE_BYTES_MAX) {
+        p->answer->more = true;
+        return ERR_LIMIT;
+    }
+    p->answer->settings[p->answer->n_settings++] = setting;
+    p->bytes += pb__setting__get_packed_size(setting);
+    return OK;
+}
+
+static enum err page_add_named(struct page *p, const char *name)
+{
+    Pb__Setting *setting;
+    if (strlen(name) >= DIR_REFERRER_BYTES_MAX || strcmp(name, p->req->after) <= 0) {
+        return OK;
+    }
+    enum err e = dir_setting_get(p->store, p->req->kind, name, p->arena, &setting);
+    if (e != OK) {
+        return store_optional(e);
+    }
+    return page_add(p, setting);
+}
+
+static enum err referrer_add(void *page, struct slice user)
+{
+    return page_add_named(page, (const char *)user.p);
+}
+
+/* ERR_UNSUPPORTED: the request narrows nothing, or the index of referrers cannot be used. */
+static enum err page_fill_narrowed(struct page *p)
+{
+    const Pb__ReadSettings *req = p->req;
+    if (req->changes != NULL || req->n_names > PAGE_SETTINGS_MAX) {
+        return ERR_UNSUPPORTED;
+    }
+    for (size_t i = 0; i < req->n_names; i++) {
+        TRY(page_add_named(p, req->names[i]));
+    }
+    if (req->n_names > 0) {
+        return OK;
+    }
+    if (req->kind != PB__SETTING_KIND__SETTING_IDENTITIES || req->grant[0] == '\0') {
+        return ERR_UNSUPPORTED;
+    }
+    return dir_referrer_search_run(&(struct dir_referrer_search){.store = p->store,
+                                                                 .kind = DIR_REFERRER_GRANTS,
+                                                                 .addresses = &req->grant,
+                                                                 .n_addresses = 1,
+                                                                 .from = slice_str(req->after),
+                                                                 .visit = referrer_add,
+                                                                 .ctx = p});
+}
+
+static enum err page_fill(struct page *p)
+{
+    Pb__Setting *next = NULL;
+    enum err e = page_fill_narrowed(p);
+    if (e != ERR_UNSUPPORTED) {
+        return e;
+    }
+    while ((e = next_in_page(p->store, p->arena, p->req, next, &next)) == OK) {
+        TRY(page_add(p, next));
+    }
+    return store_optional(e);
+}
+
 static enum err read_page(const struct store *s, struct arena *a, const Pb__ReadSettings *req,
                           Pb__ReadSettingsResult *answer)
 {
-    Pb__Setting *next = NULL;
-    size_t bytes = 0;
-    for (;;) {
-        enum err e = next_in_page(s, a, req, next, &next);
-        if (e != OK) {
-            return store_optional(e);
-        }
-        if (answer->n_settings == PAGE_SETTINGS_MAX || bytes > PAGE_BYTES_MAX) {
-            answer->more = true;
-            return OK;
-        }
-        answer->settings[answer->n_settings++] = next;
-        bytes += pb__setting__get_packed_size(next);
+    enum err e = page_fill(&(struct page){.store = s, .arena = a, .req = req, .answer = answer});
+    if (answer->more) {
+        return OK;
     }
+    return e;
 }
 
 static enum err settings_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,

@@ -9,6 +9,7 @@
 #include "storage/node/jobs/handoff_gauges.h"
 #include "storage/node/jobs/handoff_receipts.h"
 #include "storage/node/jobs/purge_due.h"
+#include "storage/node/jobs/referrers_fill.h"
 #include "storage/node/jobs/retention.h"
 #include "storage/node/jobs/summaries.h"
 #include "storage/node/jobs/trace_prune.h"
@@ -60,6 +61,7 @@ static void housekeeper_run(void *arg)
             trace_prune_tick(&h->worker, &h->job.stopping);
         }
         summaries_tick(&h->worker, h->summaries);
+        referrers_fill_tick(&h->worker);
     } while (job_sleep(&h->job, REST_MS) == OK);
     for (uint32_t i = 0; i < node_n_shards(h->worker.node); i++) {
         handoff_receipts_walk_fini(&h->receipts[i]);

@@ -254,7 +254,7 @@ enum err verb_identity_revoke_all(struct verb *v, const char *address, bool spar
         TRY(verb_domain_owner(v, address, &domain));
         s.spared = domain->tenant;
     }
-    enum err e = verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, grants_strike_visit, &s);
+    enum err e = verb_setting_list_grants(v, address, grants_strike_visit, &s);
     if (e == ERR_UNSUPPORTED) { /* an older node has no settings */
         return OK;
     }

@@ -445,25 +445,32 @@ static enum err setting_follow(struct verb *v, const Pb__Setting *setting, void 
     return store_optional(setting_rewrite(v, setting, rename));
 }
 
+/* The old address, or the old domain without its "@". */
+static char *old_name(const struct verb_rename *r)
+{
+    return (char *)(uintptr_t)r->from + mail_address_is_whole_domain(r->from);
+}
+
 /* To another customer the old address is one elsewhere: its aliases are not changed, and it does not learn the new one.
  */
 static enum err aliases_follow(struct verb *v, void *rename)
 {
     const uint64_t tenant = verb_principal(v)->tenant_id;
+    char *target = old_name(rename);
     if (tenant != 0) {
-        return verb_tenant_visit(v, tenant, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
+        return verb_tenant_referrers_visit(v, tenant, (struct verb_texts){&target, 1}, alias_follow, rename);
     }
     if (renames_aside(v)) {
         const char *aside = mail_address_domain(((const struct verb_rename *)rename)->to);
         return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, aside, alias_follow, rename);
     }
-    return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_follow, rename);
+    return verb_view_referrers_visit(v, (struct verb_texts){&target, 1}, alias_follow, rename);
 }
 
 enum err verb_rename_senders(struct verb *v, const struct verb_rename *r)
 {
     void *user = (void *)(uintptr_t)r;
-    TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, setting_follow, user));
+    TRY(verb_setting_list_grants(v, old_name(r), setting_follow, user));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ROUTE, setting_follow, user);
 }
 

@@ -57,6 +57,7 @@ struct name_walk {
     char domains_after[NAME_BYTES]; /* the tenant's domains up to this one are done */
     char search[NAME_BYTES];
     char after[NAME_BYTES];
+    struct verb_texts targets; /* aliases without one of these may be left out */
     bool ended;
 };
 
@@ -118,6 +119,8 @@ static enum err walk_next(struct verb *v, struct name_walk *w, size_t limit, con
     req.domain = w->domain;
     req.search = w->search;
     req.after = w->after;
+    req.targets = w->targets.list;
+    req.n_targets = w->targets.n;
     req.limit = (uint32_t)size_min(limit, VERB_PAGE_ROWS_MAX);
     if (w->tenant != 0) {
         TRY(walk_domains_read(v, w, &req, &next_domains));
@@ -159,6 +162,29 @@ enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryLis
                            void *user)
 {
     return walk_visit(v, &(struct name_walk){.what = what, .tenant = tenant, .ended = tenant == 0}, visit, user);
+}
+
+/* --- aliases by their targets --- */
+
+enum err verb_view_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit, void *user)
+{
+    struct name_walk w = walk_of_view(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES);
+    w.targets = targets;
+    return walk_visit(v, &w, visit, user);
+}
+
+enum err verb_tenant_referrers_visit(struct verb *v, uint64_t tenant, struct verb_texts targets, verb_item_visit visit,
+                                     void *user)
+{
+    struct name_walk w = {
+        .what = PB__READ_DIRECTORY_LIST__WHAT__ALIASES, .tenant = tenant, .targets = targets, .ended = tenant == 0};
+    return walk_visit(v, &w, visit, user);
+}
+
+enum err verb_all_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit, void *user)
+{
+    struct name_walk w = {.what = PB__READ_DIRECTORY_LIST__WHAT__ALIASES, .targets = targets};
+    return walk_visit(v, &w, visit, user);
 }
 
 /* --- users' settings --- */

@@ -19,6 +19,16 @@ MUST_CHECK enum err verb_view_visit(struct verb *v, Pb__ReadDirectoryList__What 
 MUST_CHECK enum err verb_tenant_visit(struct verb *v, uint64_t tenant, Pb__ReadDirectoryList__What what,
                                       verb_item_visit visit, void *user);
 
+/* These visit the aliases that have one of the targets (ReadDirectoryList.targets), and perhaps others: those in view,
+ * those of a tenant, and those of the cluster. Without targets they visit all. They reset the arena, so the targets
+ * must lie elsewhere. */
+MUST_CHECK enum err verb_view_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit,
+                                              void *user);
+MUST_CHECK enum err verb_tenant_referrers_visit(struct verb *v, uint64_t tenant, struct verb_texts targets,
+                                                verb_item_visit visit, void *user);
+MUST_CHECK enum err verb_all_referrers_visit(struct verb *v, struct verb_texts targets, verb_item_visit visit,
+                                             void *user);
+
 /* Visits the settings of a tenant's users; with 0, of the users in view. Resets the arena. */
 MUST_CHECK enum err verb_users_settings_visit(struct verb *v, uint64_t tenant, Pb__SettingKind kind,
                                               verb_setting_visit visit, void *user);

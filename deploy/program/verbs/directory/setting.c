@@ -3,9 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/minmax.h"
 #include "storage/directory/settings.h"
 
 #define CHANGE_TRIES 50
+#define NAMES_AT_ONCE 500
 
 static enum err settings_read(struct verb *v, const Pb__ReadSettings *req, const Pb__ReadSettingsResult **out)
 {
@@ -52,22 +54,24 @@ static bool names_pass(struct verb_texts *io, const char *name)
     return found;
 }
 
-/* wanted: sorted names; NULL: all. A page begins just before the next of them. */
-static enum err visit_pages(struct verb *v, Pb__SettingKind kind, struct verb_texts *wanted, verb_setting_visit visit,
-                            void *user)
+/* Of a request with names only those are visited. A page begins just before the next of them, since an older node gives
+ * all that follows. */
+static enum err visit_pages(struct verb *v, Pb__ReadSettings req, verb_setting_visit visit, void *user)
 {
     char after[512] = "";
-    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
-    req.kind = kind;
+    const bool named = req.n_names > 0;
+    struct verb_texts wanted = {req.names, req.n_names};
     req.after = after;
-    while (wanted == NULL || wanted->n > 0) {
+    while (!named || wanted.n > 0) {
         const Pb__ReadSettingsResult *r;
-        if (wanted != NULL && strncmp(after, wanted->list[0], strlen(wanted->list[0]) - 1) < 0) {
-            snprintf(after, sizeof(after), "%.*s", (int)strlen(wanted->list[0]) - 1, wanted->list[0]);
+        if (named && strncmp(after, wanted.list[0], strlen(wanted.list[0]) - 1) < 0) {
+            snprintf(after, sizeof(after), "%.*s", (int)strlen(wanted.list[0]) - 1, wanted.list[0]);
         }
+        req.names = wanted.list;
+        req.n_names = wanted.n;
         TRY(settings_read(v, &req, &r));
         for (size_t i = 0; i < r->n_settings; i++) {
-            if (wanted == NULL || names_pass(wanted, r->settings[i]->name)) {
+            if (!named || names_pass(&wanted, r->settings[i]->name)) {
                 TRY(visit(v, r->settings[i], user));
             }
         }
@@ -81,12 +85,11 @@ static enum err visit_pages(struct verb *v, Pb__SettingKind kind, struct verb_te
 }
 
 /* The pages get an arena of their own, so that a long list needs the memory of one page. */
-static enum err list_visit(struct verb *v, Pb__SettingKind kind, struct verb_texts *wanted, verb_setting_visit visit,
-                           void *user)
+static enum err list_visit(struct verb *v, const Pb__ReadSettings *req, verb_setting_visit visit, void *user)
 {
     struct arena callers = v->arena;
     arena_init(&v->arena, callers.limit_bytes);
-    enum err e = visit_pages(v, kind, wanted, visit, user);
+    enum err e = visit_pages(v, *req, visit, user);
     arena_fini(&v->arena);
     v->arena = callers;
     return e;
@@ -94,16 +97,33 @@ static enum err list_visit(struct verb *v, Pb__SettingKind kind, struct verb_tex
 
 enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user)
 {
-    return list_visit(v, kind, NULL, visit, user);
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = kind;
+    return list_visit(v, &req, visit, user);
 }
 
 enum err verb_setting_list_named(struct verb *v, Pb__SettingKind kind, struct verb_texts names,
                                  verb_setting_visit visit, void *user)
 {
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = kind;
     if (names.n > 0) {
         qsort(names.list, names.n, sizeof(*names.list), names_compare);
     }
-    return list_visit(v, kind, &names, visit, user);
+    for (size_t at = 0; at < names.n; at += NAMES_AT_ONCE) {
+        req.names = names.list + at;
+        req.n_names = size_min(names.n - at, NAMES_AT_ONCE);
+        TRY(list_visit(v, &req, visit, user));
+    }
+    return OK;
+}
+
+enum err verb_setting_list_grants(struct verb *v, const char *address, verb_setting_visit visit, void *user)
+{
+    Pb__ReadSettings req = PB__READ_SETTINGS__INIT;
+    req.kind = PB__SETTING_KIND__SETTING_IDENTITIES;
+    req.grant = (char *)(uintptr_t)address;
+    return list_visit(v, &req, visit, user);
 }
 
 enum err verb_setting_change(struct verb *v, Pb__SettingKind kind, const char *name, verb_setting_edit edit, void *user)

@@ -12,10 +12,12 @@ MUST_CHECK enum err verb_setting_get(struct verb *v, Pb__SettingKind kind, const
 /* Visits all of a kind, in the order of their names. A setting, and what the visit allocates, lasts for that visit. */
 typedef enum err (*verb_setting_visit)(struct verb *v, const Pb__Setting *setting, void *user);
 MUST_CHECK enum err verb_setting_list(struct verb *v, Pb__SettingKind kind, verb_setting_visit visit, void *user);
-/* The same for those with these names, which it sorts. It needs no more calls than there are names, and no more than
- * the whole list does. */
+/* The same for those with these names, which it sorts. */
 MUST_CHECK enum err verb_setting_list_named(struct verb *v, Pb__SettingKind kind, struct verb_texts names,
                                             verb_setting_visit visit, void *user);
+/* The same for the identities that have an address as their name or among their grants, and perhaps for others. With a
+ * domain alone, any address in it counts. */
+MUST_CHECK enum err verb_setting_list_grants(struct verb *v, const char *address, verb_setting_visit visit, void *user);
 
 /* Reads a setting, lets `edit` change op->setting or set op->remove, and writes it; begins again if somebody else has
  * changed it meanwhile. A setting that does not exist yet has version 0 and no value. An error of `edit` is returned,

@@ -1,11 +1,13 @@
 #include "deploy/program/verbs/tenants/ties.h"
 
+#include <stdio.h>
+
 #include "deploy/program/verbs/audit.h"
 #include "deploy/program/verbs/directory/alias.h"
 #include "deploy/program/verbs/directory/list.h"
-#include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/directory/scope.h"
 #include "proto/message/mail_address.h"
-#include "storage/mailbox/key.h"
+#include "storage/directory/directory.h"
 
 struct parting {
     const char *domain; /* NULL: all of the keeper's */
@@ -70,12 +72,16 @@ static enum err alias_domain_visit(struct verb *v, const Pb__DirectoryItem *item
 enum err verb_ties_check(struct verb *v, const char *domain, uint64_t keeper)
 {
     struct parting p = {domain, keeper};
-    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_domain_visit, &p);
+    char text[DIR_ADDRESS_BYTES_MAX + 1];
+    char *target = text;
+    snprintf(text, sizeof(text), "@%s", domain);
+    return verb_all_referrers_visit(v, (struct verb_texts){&target, 1}, alias_domain_visit, &p);
 }
 
 enum err verb_ties_check_tenant(struct verb *v, uint64_t tenant)
 {
-    return verb_ties_check(v, NULL, tenant);
+    struct parting p = {NULL, tenant};
+    return verb_list_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, "", alias_domain_visit, &p);
 }
 
 /* --- identities --- */
@@ -148,5 +154,5 @@ static enum err grants_visit(struct verb *v, const Pb__Setting *setting, void *u
 enum err verb_ties_cut(struct verb *v, const char *domain, uint64_t keeper)
 {
     struct parting p = {domain, keeper};
-    return verb_setting_list(v, PB__SETTING_KIND__SETTING_IDENTITIES, grants_visit, &p);
+    return verb_setting_list_grants(v, domain, grants_visit, &p);
 }

@@ -10,9 +10,9 @@
 #define VERB_NO_KEEPER UINT64_MAX
 
 /* Refuses with the code alias_domain, if an alias domain leads to the domain and does not belong to `keeper`, its
- * future owner. It reads all aliases, and resets the arena. */
+ * future owner. Resets the arena. */
 MUST_CHECK enum err verb_ties_check(struct verb *v, const char *domain, uint64_t keeper);
-/* The same for all domains of a tenant, which are to be removed together. */
+/* The same for all domains of a tenant, which are to be removed together. It reads all aliases. */
 MUST_CHECK enum err verb_ties_check_tenant(struct verb *v, uint64_t tenant);
 /* Removes the identities between the domain and those of our domains that do not belong to `keeper`. */
 MUST_CHECK enum err verb_ties_cut(struct verb *v, const char *domain, uint64_t keeper);

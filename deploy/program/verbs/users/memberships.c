@@ -7,7 +7,7 @@
 #include "deploy/program/verbs/tenants/tenant.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
-#include "storage/directory/directory.h"
+#include "storage/directory/referrer_search.h"
 
 #define NAMES_BYTES_MAX (64 * 1024 * 1024)
 #define SCRATCH_BYTES (64 * 1024)
@@ -157,13 +157,26 @@ static enum err alias_check(struct verb *v, const Pb__DirectoryItem *alias, void
     return name_push(s, &s->found, alias->name);
 }
 
+/* None if they are too many to ask for. */
+static struct verb_texts leaving_list(const struct search *s, char *room[DIR_REFERRER_SEARCH_MAX])
+{
+    const struct name *name = s->leaving;
+    size_t n = 0;
+    for (; name != NULL && n < DIR_REFERRER_SEARCH_MAX; name = name->next) {
+        room[n++] = (char *)(uintptr_t)name->text;
+    }
+    return (struct verb_texts){room, name == NULL ? n : 0};
+}
+
 static enum err search_run(struct verb *v, struct search *s)
 {
+    char *room[DIR_REFERRER_SEARCH_MAX];
+    const struct verb_texts leaving = leaving_list(s, room);
     s->found = NULL;
     if (s->tenant != 0 && !verb_is_scoped(v)) {
-        return verb_tenant_visit(v, s->tenant, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_check, s);
+        return verb_tenant_referrers_visit(v, s->tenant, leaving, alias_check, s);
     }
-    return verb_view_visit(v, PB__READ_DIRECTORY_LIST__WHAT__ALIASES, alias_check, s);
+    return verb_view_referrers_visit(v, leaving, alias_check, s);
 }
 
 static enum err search_begin(struct verb *v, const char *address, struct search *s)

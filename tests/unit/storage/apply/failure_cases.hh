@@ -717,9 +717,17 @@ inline void each_entry(const Loop &loop)
         loop(1, loading_entry(step));
     }
     loop(0, loading_entry(restoring_requests::step_of(PB__OP_RESTORE__STEP__OPEN, RESTORING_READY, 0)));
-    for (const Entry &e : directory_entries()) {
+    for (Entry e : directory_entries()) {
         loop(0, e);
+        e.indexed =
+            (e.method == METHOD_ALIAS_SET || e.method == METHOD_DIR_ACCOUNT_RENAME) && done.insert(e.method).second;
+        if (e.indexed) {
+            loop(0, e);
+        }
     }
+    Entry indexing = {METHOD_REFERRERS_INDEX, "", 0, ""};
+    indexing.level = LEVEL_REFERRERS;
+    loop(0, indexing);
     for (const Entry &e : growth_entries()) {
         loop(0, e);
     }

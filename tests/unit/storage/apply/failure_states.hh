@@ -54,6 +54,7 @@ struct Entry {
     bool growing = false;                /* a further shard is wanted */
     struct restoring_row restoring = {}; /* with a phase: a backup is being restored into the shard */
     bool shared = false;                 /* Alice shares all with account 12, and anyone has a pointer to her */
+    bool indexed = false;                /* the directory has its index of referrers */
 };
 
 inline const std::vector<queue_requests::Step> &queue_steps()
@@ -352,6 +353,11 @@ inline void prepare(Shard &s, const Entry &entry)
     std::string id = entry.steps.empty() ? "" : move_id(s);
     for (uint32_t state : entry.steps) {
         ASSERT_EQ(OK, s.apply_head(s.head_of(METHOD_MOVE_STEP, kMover, {}), move_step(id, state)).status) << state;
+    }
+    if (entry.indexed) {
+        struct entry_head h = s.head_of(METHOD_REFERRERS_INDEX, 0, {});
+        h.level = LEVEL_REFERRERS;
+        ASSERT_EQ(OK, s.apply_head(h, "").status);
     }
     if (entry.growing) {
         set_up_growth(s);

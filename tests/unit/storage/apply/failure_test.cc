@@ -341,7 +341,8 @@ void fail_each_check(uint32_t shard, const Case &entry, const Fault &arm, const 
 bool is_a_step(const Case &e)
 {
     return e.method == METHOD_PURGE || e.method == METHOD_KEPT_DROP || e.method == METHOD_QUEUE_BEGIN ||
-           e.method == METHOD_QUEUE_REPORT || e.method == METHOD_SUMMARIZE || e.method == METHOD_RESTORE;
+           e.method == METHOD_QUEUE_REPORT || e.method == METHOD_SUMMARIZE || e.method == METHOD_RESTORE ||
+           e.method == METHOD_REFERRERS_INDEX;
 }
 
 /* A fault of the store in memory, armed and asked about. */

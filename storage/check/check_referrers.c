@@ -1,0 +1,67 @@
+/* The index of referrers has only rows that aliases and grants call for, and all of them once it is whole. */
+#include "proto/base/hash.h"
+#include "proto/base/scope.h"
+#include "storage/check/check_internal.h"
+#include "storage/directory/referrers.h"
+
+struct referrers_walk {
+    struct check_run *run;
+    enum dir_referrers_state state;
+    struct counts derived; /* (hash, bytes) of a key behind the table */
+    struct key table;
+};
+
+static void referrers_walk_fini(struct referrers_walk *w)
+{
+    counts_fini(&w->derived);
+}
+
+static enum err derived_note(const struct store *s, const struct key *k, void *ctx)
+{
+    struct referrers_walk *w = ctx;
+    const struct slice rest = slice_sub(key_slice(k), w->table.n, k->n);
+    struct slice value;
+    bool found;
+    (void)s;
+    TRY(check_get(w->run, k, &value, &found));
+    if (!found && w->state == DIR_REFERRERS_WHOLE) {
+        check_problem(w->run, k, "the index of referrers lacks an alias or a grant");
+    }
+    if (found && counts_get(&w->derived, hash_stable(rest.p, rest.n), rest.n) == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
+}
+
+static enum err referrer_row(void *ctx, const struct key *prefix, struct slice rest, struct slice value)
+{
+    struct referrers_walk *w = ctx;
+    const bool is_state = rest.n == 1 && rest.p[0] == 0;
+    if (!is_state && (value.n != 0 || counts_find(&w->derived, hash_stable(rest.p, rest.n), rest.n) == NULL)) {
+        check_problem_row(w->run, prefix, rest, "a referrer that no alias or grant calls for");
+    }
+    return OK;
+}
+
+static enum err referrers_derive(struct referrers_walk *w)
+{
+    TRY(dir_referrers_state_get(&w->run->store, &w->state));
+    if (w->state == DIR_REFERRERS_NONE) {
+        return OK;
+    }
+    return dir_referrers_derive(&w->run->store, derived_note, w);
+}
+
+enum err check_referrers(struct check_run *r)
+{
+    SCOPED(referrers_walk_fini) struct referrers_walk w = {.run = r};
+    bool readable;
+    counts_init(&w.derived);
+    dir_key(&w.table, &r->store, DIRECTORY_REFERRERS);
+    TRY(check_found(referrers_derive(&w), &readable));
+    if (!readable) {
+        check_problem(r, &w.table, "the index of referrers cannot be compared with aliases and grants");
+        return OK;
+    }
+    return check_walk(r, &w.table, &w, referrer_row);
+}

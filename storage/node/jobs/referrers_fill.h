@@ -1,0 +1,19 @@
+/* Fills the directory's index of referrers (storage/directory/referrers.h) after an upgrade, and after the restore of a
+ * backup that lacks it. */
+#ifndef STORAGE_NODE_JOBS_REFERRERS_FILL_H
+#define STORAGE_NODE_JOBS_REFERRERS_FILL_H
+
+#include "storage/node/jobs/worker.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Takes steps for a moment, if this node leads the directory. Blocks. */
+void referrers_fill_tick(const struct worker *by);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_NODE_JOBS_REFERRERS_FILL_H */
