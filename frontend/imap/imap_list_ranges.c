@@ -145,6 +145,7 @@ static enum err pattern_add(struct ranges *r, struct slice pattern)
         }
         client.start = slice_str(start);
     }
+    client.start.n = slice_find(client.start, '^'); /* in the name of a share it may stand for a dot */
     return cases_add(r, client);
 }
 
