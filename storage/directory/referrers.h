@@ -29,7 +29,7 @@ MUST_CHECK enum err dir_referrers_put_alias(const struct store *s, const struct 
                                             const struct dir_targets *t);
 MUST_CHECK enum err dir_referrers_del_alias(const struct store *s, const struct dir_name *n);
 MUST_CHECK enum err dir_referrers_put_grants(const struct store *s, const Pb__Setting *setting);
-MUST_CHECK enum err dir_referrers_del_grants(const struct store *s, struct slice user);
+MUST_CHECK enum err dir_referrers_del_grants(const struct store *s, const Pb__Setting *setting);
 
 enum dir_referrers_state { DIR_REFERRERS_NONE, DIR_REFERRERS_FILLING, DIR_REFERRERS_WHOLE };
 /* ERR_CORRUPT. */

@@ -351,6 +351,14 @@ static enum err login_names_del(const struct store *s, struct slice user)
     return dir_login_names_del(s, setting);
 }
 
+static enum err referrers_del(const struct store *s, struct slice user)
+{
+    Pb__Setting *setting;
+    SCOPED_ARENA(arena, SIZE_MAX / 2);
+    TRY(store_required(setting_load(s, PB__SETTING_KIND__SETTING_IDENTITIES, user, &arena, &setting)));
+    return dir_referrers_del_grants(s, setting);
+}
+
 enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct slice name)
 {
     struct key k;
@@ -371,7 +379,7 @@ enum err dir_setting_del(const struct store *s, Pb__SettingKind kind, struct sli
         TRY(login_names_del(s, name));
     }
     if (kind == PB__SETTING_KIND__SETTING_IDENTITIES) {
-        TRY(dir_referrers_del_grants(s, name));
+        TRY(referrers_del(s, name));
     }
     setting_key(&k, s, kind, name);
     TRY(store_del_long(s, &k));

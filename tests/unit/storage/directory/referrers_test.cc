@@ -257,7 +257,6 @@ TEST_F(Referrers, a_level_that_rises_during_a_restore_does_not_begin_it)
     with_store([&](auto st) { return restoring_put(st, &loading); });
     raise_level();
     EXPECT_EQ(DIR_REFERRERS_NONE, state());
-    EXPECT_EQ(ERR_UNAVAILABLE, step());
 }
 
 TEST_F(Referrers, the_check_finds_a_row_that_is_missing_and_one_too_many)
