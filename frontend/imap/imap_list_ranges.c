@@ -1,5 +1,6 @@
 #include "frontend/imap/imap_list_ranges.h"
 
+#include "frontend/backend/share_spelling.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/folder_range.h"
@@ -16,6 +17,7 @@ struct range {
 
 struct ranges {
     const struct imap_list *l;
+    const char *escaped_prefix; /* as in share_spelling.h */
     struct arena *arena;
     struct buf list; /* an array of pointers into the arena */
     bool all;        /* the whole list is needed */
@@ -131,6 +133,25 @@ static enum err cases_add(struct ranges *r, struct range client)
     return r->add(r, (struct range){slice_make(upper, client.start.n), client.depth});
 }
 
+/* A pattern has the names of shares as they are shown. An escape counts only if it is whole, and known to be one. */
+static enum err unescaped_add(struct ranges *r, struct range client)
+{
+    const size_t first = slice_find(client.start, '^');
+    if (r->escaped_prefix == NULL || first == client.start.n) {
+        return OK;
+    }
+    while (client.start.n > 0 && client.start.p[client.start.n - 1] == '^') {
+        client.start.n--;
+    }
+    char *plain = arena_slice_str(r->arena, client.start);
+    if (plain == NULL) {
+        return ERR_LIMIT;
+    }
+    share_spelling_unescape(r->escaped_prefix, plain);
+    client.start = slice_eq_str(client.start, plain) ? slice_sub(client.start, 0, first) : slice_str(plain);
+    return begin_alike(client.start, slice_str(r->escaped_prefix)) ? r->add(r, client) : OK;
+}
+
 static enum err pattern_add(struct ranges *r, struct slice pattern)
 {
     const size_t star = slice_find(pattern, '*');
@@ -145,7 +166,7 @@ static enum err pattern_add(struct ranges *r, struct slice pattern)
         }
         client.start = slice_str(start);
     }
-    client.start.n = slice_find(client.start, '^'); /* in the name of a share it may stand for a dot */
+    TRY(unescaped_add(r, client));
     return cases_add(r, client);
 }
 
@@ -178,22 +199,28 @@ static bool needs_subscriptions(const struct imap_list *l, const char *shared_pr
            (l->return_subscribed && imap_list_may_match(l, shared_prefix, IMAP_LIST_SUBTREE));
 }
 
-enum err imap_list_ranges_own(const struct imap_list *l, struct folder_namespace names, const char *shared_prefix,
-                              struct arena *arena, Pb__ReadMailboxes *io)
+enum err imap_list_ranges_own(const struct imap_list_answer *answer, struct folder_namespace names,
+                              const char *shared_prefix, struct arena *arena, Pb__ReadMailboxes *io)
 {
     SCOPED(ranges_fini)
-    struct ranges r = {.l = l,
+    struct ranges r = {.l = answer->list,
+                       .escaped_prefix = answer->out->shared_prefix,
                        .arena = arena,
                        .add = names.inbox_prefix ? prefixed_add : stored_add,
                        .root = slice_str(shared_prefix)};
     TRY(request_narrow(&r, io));
-    io->folders_only = io->n_ranges > 0 && !needs_subscriptions(l, shared_prefix);
+    io->folders_only = io->n_ranges > 0 && !needs_subscriptions(r.l, shared_prefix);
     return OK;
 }
 
-enum err imap_list_ranges_shared(const struct imap_list *l, const char *root, struct arena *arena,
+enum err imap_list_ranges_shared(const struct imap_list_answer *answer, const char *root, struct arena *arena,
                                  Pb__ReadMailboxes *io)
 {
-    SCOPED(ranges_fini) struct ranges r = {.l = l, .arena = arena, .add = shared_add, .root = slice_str(root)};
+    SCOPED(ranges_fini)
+    struct ranges r = {.l = answer->list,
+                       .escaped_prefix = answer->out->shared_prefix,
+                       .arena = arena,
+                       .add = shared_add,
+                       .root = slice_str(root)};
     return request_narrow(&r, io);
 }

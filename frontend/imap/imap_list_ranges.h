@@ -12,11 +12,11 @@ extern "C" {
 /* These narrow a request for the whole list. What they add to it lies in the arena. ERR_LIMIT. */
 
 /* shared_prefix: of other users' mailboxes. */
-MUST_CHECK enum err imap_list_ranges_own(const struct imap_list *l, struct folder_namespace names,
+MUST_CHECK enum err imap_list_ranges_own(const struct imap_list_answer *answer, struct folder_namespace names,
                                          const char *shared_prefix, struct arena *arena, Pb__ReadMailboxes *io);
 /* root: what the client has before the names of the owner's folders, with the final "/". */
-MUST_CHECK enum err imap_list_ranges_shared(const struct imap_list *l, const char *root, struct arena *arena,
-                                            Pb__ReadMailboxes *io);
+MUST_CHECK enum err imap_list_ranges_shared(const struct imap_list_answer *answer, const char *root,
+                                            struct arena *arena, Pb__ReadMailboxes *io);
 
 #ifdef __cplusplus
 }

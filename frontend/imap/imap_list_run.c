@@ -144,7 +144,7 @@ static enum err own_list(struct list_run *run)
     uint8_t beginning = imap_list_needs_whole(l) ? FOLDER_LIST_UNSUBSCRIBED_FIRST : FOLDER_LIST_SUBSCRIBED;
     SCOPED(pages_fini) struct pages p;
     pages_init(&p, run, &run->session->account);
-    TRY(imap_list_ranges_own(l, p.account->names, run->shared.prefix, &p.ranges, &p.req));
+    TRY(imap_list_ranges_own(&run->answer, p.account->names, run->shared.prefix, &p.ranges, &p.req));
     /* In such a list a selected name keeps its place while folders come and go. */
     if ((l->lsub || l->select_subscribed) && backend_has(run->session->cfg->backend, FEATURE_FOLDERS)) {
         p.req.after = (ProtobufCBinaryData){.len = 1, .data = &beginning};
@@ -163,7 +163,7 @@ static enum err first_page_read(struct pages *p)
     if (root == NULL) {
         return ERR_LIMIT;
     }
-    TRY(imap_list_ranges_shared(p->run->answer.list, root, &p->ranges, &p->req));
+    TRY(imap_list_ranges_shared(&p->run->answer, root, &p->ranges, &p->req));
     return page_read(p, false);
 }
 
