@@ -279,7 +279,7 @@ static struct network_address client_address(const struct auth *a, const struct 
     if (c != NULL) {
         peer = network_address_of(conn_peer_addr(c));
     }
-    if ((c == NULL || auth_limits_trust(a->limits, &peer)) && network_address_parse(origin, &behind) == OK) {
+    if ((c == NULL || auth_limits_trust(a->limits, &peer)) && network_address_parse_forwarded(origin, &behind) == OK) {
         return behind;
     }
     return peer;

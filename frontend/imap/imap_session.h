@@ -36,7 +36,7 @@ struct imap_session {
     struct imap_compress *compress; /* from COMPRESS on; imap_in.h */
 
     struct arena arena;          /* the running command's */
-    char origin[46];             /* the client's own address, as a webmail says it by ID; "" = none */
+    char origin[48];             /* the client's own address, as a webmail says it by ID; "" = none */
     struct account_ref account;  /* from login on */
     struct imap_view *view;      /* in state selected */
     struct backend_watch *watch; /* of the selected mailbox's account */

@@ -50,6 +50,30 @@ enum err network_address_parse(struct slice text, struct network_address *out)
     return OK;
 }
 
+static enum err bracketed_parse(struct slice text, struct network_address *out)
+{
+    if (text.n > 2 && text.p[0] == '[' && text.p[text.n - 1] == ']') {
+        text = slice_sub(text, 1, text.n - 1);
+    }
+    return network_address_parse(text, out);
+}
+
+enum err network_address_parse_forwarded(struct slice text, struct network_address *out)
+{
+    uint64_t port = 0;
+    size_t port_at = text.n;
+    if (bracketed_parse(text, out) == OK) {
+        return OK;
+    }
+    while (port_at > 0 && text.p[port_at - 1] != ':') {
+        port_at--;
+    }
+    if (port_at == 0 || slice_u64(slice_sub(text, port_at, text.n), &port) != OK || port > UINT16_MAX) {
+        return ERR_INVAL;
+    }
+    return bracketed_parse(slice_sub(text, 0, port_at - 1), out);
+}
+
 const char *network_address_text(const struct network_address *a, char out[INET6_ADDRSTRLEN])
 {
     if (is_v4(a)) {

@@ -39,6 +39,8 @@ struct network_address network_address_of(const struct sockaddr_storage *sa);
 struct sockaddr_storage network_address_socket(const struct network_address *a);
 /* "192.0.2.1", "2001:db8::1". ERR_INVAL. */
 MUST_CHECK enum err network_address_parse(struct slice text, struct network_address *out);
+/* The same as a proxy writes it in X-Forwarded-For: also "192.0.2.1:4711", "[2001:db8::1]" and "[2001:db8::1]:4711". */
+MUST_CHECK enum err network_address_parse_forwarded(struct slice text, struct network_address *out);
 /* Returns out. */
 const char *network_address_text(const struct network_address *a, char out[INET6_ADDRSTRLEN]);
 /* What counts as one client: an IPv4 address, or an IPv6 /64. Points into a. */

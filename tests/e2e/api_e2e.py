@@ -390,6 +390,17 @@ class Rates(Customers):
         self.api.client(None, {"X-Forwarded-For": "192.0.2.2"}).get("/me", 401)
         self.assertGreater(self.allowed(self.api.client(own.token, flooder)), 5)
 
+    def test_a_forwarded_address_may_have_a_port_and_an_unreadable_one_is_logged_once(self):
+        def status(forwarded):
+            return self.api.client(near, {"X-Forwarded-For": forwarded}).call("GET", "/me").status
+        near = self.provider.post("/tokens", {"name": "near", "role": "provider", "networks": ["203.0.113.0/24", "2001:db8::/32"]})["token"]
+        for forwarded in ("203.0.113.7:50123", "[2001:db8::7]:50123", "[2001:db8::7]", "unknown, 203.0.113.7:1, 10.1.1.1:443"):
+            self.assertEqual(status(forwarded), 200, forwarded)
+        self.assertEqual(status("203.0.113.7:1, 198.51.100.9:2"), 401)
+        self.assertNotIn("api.forwarded_for", self.api.log())
+        self.assertEqual([status("203.0.113.7, " + "x" * 500), status("203.0.113.7:65536")], [401, 401])
+        self.assertEqual(re.findall(r'api.forwarded_for.*"value":"(.*?)"', self.api.log()), ["x" * 100])
+
 
 if __name__ == "__main__":
     case.main()

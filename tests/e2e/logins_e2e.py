@@ -147,6 +147,7 @@ class SharedAddresses(Logins):
         self.guess("127.0.0.9", n=10)
         self.guess("127.0.0.9", "192.0.2.5")
         self.assertIn(self.slow_down, self.login("127.0.0.9", "bob", "pw-bob", "192.0.2.5"))
+        self.assertIn(self.slow_down, self.login("127.0.0.9", "bob", "pw-bob", "192.0.2.5:4711"))  # as Roundcube has it from X-Forwarded-For
         self.assertIn(b"a OK", self.login("127.0.0.9", "bob", "pw-bob", "192.0.2.6"))
         self.guess("127.0.0.3", "192.0.2.7")  # not a trusted network: the address that the client names is ignored
         self.assertIn(self.slow_down, self.login("127.0.0.3", "bob", "pw-bob", "192.0.2.8"))

@@ -7,6 +7,7 @@
 #include "frontend/backend/gateways.h"
 #include "frontend/http/http_field.h"
 #include "frontend/net/fiber.h"
+#include "frontend/net/net_metrics.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -18,6 +19,7 @@
 #define OUTAGE_MS_MAX 5000   /* an election is waited for */
 #define REFUSAL_PAUSE_MS 250 /* a client that ignores Retry-After still costs little */
 #define ALLOW_BYTES_MAX 64
+#define FORWARDED_LOGGED_BYTES_MAX 100
 
 #define REQUESTS(var, class)                                                                                           \
     METRIC_COUNTER_L(var, "pillarbox_api_requests_total", "Answers of the API below /v1", "status=\"" class "\"")
@@ -45,7 +47,19 @@ struct visit {
     struct fiber *fiber; /* NULL: the thread is done */
 };
 
-/* Each proxy appends the address that it has seen. So the client is the last one that is no proxy of ours. */
+static void forwarded_unreadable_log(struct conn *conn, const struct network_address *proxy, struct slice text)
+{
+    static uint64_t logged_ms;
+    char ip[INET6_ADDRSTRLEN];
+    if (net_log_due(&logged_ms, loop_mono_ms(conn_loop(conn)))) {
+        log_warn("api.forwarded_for", "X-Forwarded-For has no address of the client, so the proxy counts as the client",
+                 LOG_STR("proxy", network_address_text(proxy, ip)),
+                 LOG_SLICE("value", slice_sub(text, 0, FORWARDED_LOGGED_BYTES_MAX)));
+    }
+}
+
+/* Each proxy appends the address that it has seen. So the client is the last one that is no proxy of ours, and what
+ * stands before that is the client's own text. */
 static struct network_address client_address_of(const struct api *a, const struct http_exchange *x)
 {
     const struct network_address peer = network_address_of(conn_peer_addr(x->conn));
@@ -53,14 +67,21 @@ static struct network_address client_address_of(const struct api *a, const struc
     struct network_address named;
     struct slice fields = x->request.fields;
     struct slice list;
+    struct slice unreadable = {.p = NULL};
     for (size_t i = 0; networks_have(&a->proxies, &peer) && http_field_next(&fields, "X-Forwarded-For", &list);) {
         for (; list.n > 0; i++) {
-            if (network_address_parse(piece_take(&list, ','), &named) != OK) {
+            const struct slice text = piece_take(&list, ',');
+            if (network_address_parse_forwarded(text, &named) != OK) {
                 client = peer;
+                unreadable = text;
             } else if (i == 0 || !networks_have(&a->proxies, &named)) {
                 client = named;
+                unreadable.p = NULL;
             }
         }
+    }
+    if (unreadable.p != NULL) {
+        forwarded_unreadable_log(x->conn, &peer, unreadable);
     }
     return client;
 }

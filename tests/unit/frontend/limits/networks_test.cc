@@ -40,6 +40,26 @@ std::string client(const char *ip)
 
 } // namespace
 
+TEST_F(Networks, AForwardedAddressMayHaveAPort)
+{
+    const auto read = [](const char *text) -> std::string {
+        struct network_address a;
+        char address[INET6_ADDRSTRLEN];
+        return network_address_parse_forwarded(slice_str(text), &a) == OK ? network_address_text(&a, address) : "";
+    };
+    for (const char *text : {"192.0.2.1", "192.0.2.1:0", "192.0.2.1:65535", "[::ffff:192.0.2.1]:80"}) {
+        EXPECT_EQ(read(text), "192.0.2.1") << text;
+    }
+    for (const char *text : {"2001:db8::1", "[2001:db8::1]", "[2001:db8::1]:443", "2001:db8::1:50000"}) {
+        EXPECT_EQ(read(text), "2001:db8::1") << text;
+    }
+    EXPECT_EQ(read("2001:db8::1:443"), "2001:db8::1:443");
+    for (const char *text : {"", ":", ":80", "[]", "[]:80", "unknown", "a.test:80", "192.0.2.1:", "192.0.2.1:65536",
+                             "192.0.2.1:x", "192.0.2.1:1:2", "[2001:db8::1", "[2001:db8::1]80", "[2001:db8::1]:"}) {
+        EXPECT_EQ(read(text), "") << text;
+    }
+}
+
 TEST_F(Networks, AnAddressIsInItsNetworkAndInNoOther)
 {
     ASSERT_EQ(OK, parse("10.1.0.0/16, 192.0.2.7,2001:db8::/33 ,, 172.16.0.0/12"));
