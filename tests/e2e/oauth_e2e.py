@@ -4,10 +4,13 @@
 
 import base64
 import concurrent.futures
+import http.server
 import json
 import subprocess
 import tempfile
+import threading
 import time
+import urllib.parse
 from unittest import mock
 
 import case
@@ -211,6 +214,118 @@ class Introspected(Tokens):
         self.issuer.control("state", down=True)
         self.assertEqual(self.verdict(ann, token), "later")
         self.assertNotIn(self.issuer.secret, self.server.logs() + self.ctl("issuer", "list", "--json"))
+
+
+class Products(Tokens):
+    """Tokens and answers in the forms that the sources of Keycloak, Authentik and Authelia give them. The real issuer only signs."""
+
+    @classmethod
+    def setUpClass(cls):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def answer(self, status, document):
+                self.wfile.write(f"HTTP/1.1 {status} X\r\n\r\n{json.dumps(document)}".encode())
+
+            def do_POST(self):
+                token = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())["token"][0]
+                self.answer(200, {"active": token in cls.introspected} | cls.introspected.get(token, {}))
+
+            def do_GET(self):
+                path, discovery, _ = self.path.partition("/.well-known/openid-configuration")
+                if discovery:
+                    url = next(url for url in cls.urls.values() if url.rstrip("/") == cls.origin + path)
+                    self.answer(200, {"issuer": url, "jwks_uri": cls.origin + "/keys", "userinfo_endpoint": cls.origin + "/userinfo"})
+                elif path == "/keys":
+                    self.answer(200, json.loads(cls.issuer.ask("/jwks")[1]))
+                else:
+                    cls.asked.append(self.headers["Authorization"].removeprefix("Bearer "))
+                    self.answer(*cls.userinfo.get(cls.asked[-1], (401, {})))
+        super().setUpClass()
+        cls.introspected, cls.userinfo, cls.asked = {}, {}, []
+        server = cls.enterClassContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        cls.addClassCleanup(server.shutdown)
+        cls.origin = f"http://127.0.0.1:{server.server_port}"
+        cls.urls = {"keycloak": cls.origin + "/realms/example", "authentik": cls.origin + "/application/o/webmail/", "authelia": cls.origin}
+        introspect = ["--introspect", cls.origin + "/introspect", "--client", "webmail", "--password-file", "-"]
+        issuers = {f"{product}-{way}": (url, options) for product, url in cls.urls.items() for way, options in (("jwt", []), ("asked", introspect))}
+        issuers |= {"authentik-allowed": (cls.urls["authentik"], ["--allow-unverified-email"]),
+                    "authentik-name": (cls.urls["authentik"], ["--claim", "preferred_username"])}
+
+        def add(name):  # each waits until all frontends know it
+            cls.server.ctl("domain", "add", f"{name}.test", "--no-dkim")
+            cls.server.add_user(f"ann@{name}.test")
+            cls.server.ctl("issuer", "add", name, "--issuer", issuers[name][0], "--audience", "webmail", "--domains", f"{name}.test", *issuers[name][1],
+                           stdin="secret\n")
+        with concurrent.futures.ThreadPoolExecutor(len(issuers)) as pool:
+            list(pool.map(add, issuers))
+
+    def claims(self, name, **more):
+        return {"iss": self.urls[name.partition("-")[0]], "sub": "f81d4fae", "exp": int(time.time()) + 600} | more
+
+    def jwt(self, claims, typ="JWT"):
+        return self.issuer.control("sign", header={"typ": typ}, claims=claims)
+
+    def outcome(self, name, token, answer=None, userinfo=None):
+        """Gives "ok", "later", or the reason of the refusal."""
+        if answer:
+            self.introspected[token] = answer
+        if userinfo:
+            self.userinfo[token] = userinfo
+        before = len(self.events("auth.token_refused"))
+        verdict = self.verdict(f"ann@{name}.test", token)
+        return eventually(lambda: self.events("auth.token_refused")[before:], "the log line")[0]["why"] if verdict == "refused" else verdict
+
+    def test_keycloak(self):
+        for name in ("keycloak-jwt", "keycloak-asked"):
+            for changes, outcome in (({}, "ok"), ({"aud": ["wiki", "account"]}, "ok"), ({"aud": None}, "ok"),
+                                     ({"aud": ["webmail", "account"], "azp": "phone"}, "ok"), ({"azp": "wiki"}, "audience"), ({"aud": "wiki"}, "audience"),
+                                     ({"iss": self.origin + "/realms/other"}, "of the issuer"), ({"email_verified": False}, "not verified"),
+                                     ({"typ": "Refresh", "aud": "webmail"}, "refresh token"), ({"typ": "Offline", "aud": "webmail"}, "refresh token")):
+                claims = self.claims(name, typ="Bearer", aud="account", azp="webmail", email=f"ann@{name}.test", email_verified=True) | changes
+                self.assertIn(outcome, self.outcome(name, self.jwt(claims), claims | {"client_id": claims["azp"]}), (name, changes))
+
+    def test_authentik(self):
+        def claims(name, **more):
+            return self.claims(name, aud="webmail", email=f"ann@{name}.test", email_verified=False, preferred_username=f"ann@{name}.test") | more
+        for name, outcome in (("authentik-jwt", "not verified"), ("authentik-allowed", "ok"), ("authentik-name", "ok")):
+            self.assertIn(outcome, self.outcome(name, self.jwt(claims(name, azp="webmail"))), name)
+        self.assertIn("--claim email --allow-unverified-email", self.ctl("issuer", "list"))
+        logout = claims("authentik-name", events={"http://schemas.openid.net/event/backchannel-logout": {}})
+        self.assertEqual(self.outcome("authentik-name", self.jwt(logout)), "it is no access token")
+        name = "authentik-asked"
+        answer = claims(name, email_verified=True, client_id="webmail", scope="openid email offline_access")
+        self.assertEqual(self.outcome(name, self.jwt(answer), answer), "ok")
+        self.assertIn("audience", self.outcome(name, self.jwt(answer | {"aud": "wiki"}), answer | {"aud": "wiki"}))
+        self.assertEqual(self.outcome(name, "r" * 128, answer | {"at_hash": "77QmUPtjPfzWtF2AnpK9RQ"}), "it is a refresh token")
+
+    def test_authelia(self):
+        name = "authelia-asked"
+        answer = {"sub": "f81d4fae", "client_id": "webmail", "scope": "openid email offline_access", "username": "ann"}
+        ann = {"sub": "f81d4fae", "email": f"ann@{name}.test", "email_verified": True}
+        for n, (userinfo, outcome) in enumerate((((200, ann), "ok"), ((200, ann | {"email": f"bob@{name}.test"}), "it is for"),
+                                                 ((200, ann | {"sub": "another"}), "another subject"), ((200, {"sub": "f81d4fae"}), "no claim"),
+                                                 ((200, ann | {"email_verified": False}), "not verified"), ((403, {}), "refuses it"),
+                                                 ((404, {}), "no claim"), ((502, {}), "later"))):
+            self.assertIn(outcome, self.outcome(name, f"authelia_at_{n}.x", answer, userinfo), userinfo)
+        self.asked.clear()
+        self.assertEqual(self.outcome(name, "authelia_at_0.x"), "ok")
+        self.assertIn("audience", self.outcome(name, "authelia_at_wiki.x", answer | {"client_id": "wiki"}, (200, ann)))
+        self.assertEqual(self.outcome(name, "authelia_rt_0.x", answer | ann, (200, ann)), "it is a refresh token")
+        name = "authelia-jwt"
+        token = self.jwt(self.claims(name, aud=[], client_id="webmail", groups="g" * 10000), "at+jwt")
+        userinfo = (200, ann | {"email": f"ann@{name}.test"})
+        self.assertIn("no key", self.outcome(name, token[:-8] + "A" * 8, userinfo=userinfo))
+        self.assertEqual(self.asked, [])
+        self.assertEqual(self.outcome(name, token, userinfo=userinfo), "ok")
+
+    def test_other_issuers_opaque_tokens(self):
+        name = "authelia-asked"
+        answer = {"client_id": "webmail", "email": f"ann@{name}.test"}
+        offline = {"scope": "openid offline_access"}
+        for n, (more, userinfo, outcome) in enumerate((({"aud": None}, None, "ok"), ({"aud": [], "token_use": "access_token"} | offline, None, "ok"),
+                                                       ({"token_type": "Bearer", "token_use": "refresh_token"}, None, "it is a refresh token"),
+                                                       (offline, (200, {}), "ok"), (offline, None, "it may be a refresh token"))):
+            self.assertIn(outcome, self.outcome(name, f"opaque-{n}", answer | more, userinfo), more)
 
 
 class Domains(Tokens):

@@ -11,7 +11,7 @@
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
-static void claims_check(const json_t *claims)
+static void claims_check(const json_t *claims, enum token_kind kind)
 {
     Pb__Issuer issuer = PB__ISSUER__INIT;
     issuer.url = const_cast<char *>("https://sso.test");
@@ -20,7 +20,11 @@ static void claims_check(const json_t *claims)
     const struct token_demands demands = {&issuer, "a@example.test", 1000};
     for (auto check : {token_claims_check, token_claims_check_introspected}) {
         SCOPED_BUF(why, 1024);
-        const enum err e = check(claims, &demands, &why);
+        enum err e = check(claims, kind, &demands, &why);
+        ASSERT(e != OK || kind != TOKEN_REFRESH);
+        if (e == OK) {
+            e = token_claims_check_userinfo(claims, claims, &demands, &why);
+        }
         ASSERT(e == OK || (e == ERR_AUTH && why.len > 0));
         ASSERT(e != OK || slice_istarts_with(slice_str(http_json_text(claims, "email")), "a@"));
     }
@@ -33,7 +37,7 @@ static void token_check(struct slice token, const json_t *keys)
     SCOPED_ARENA(arena, 64 * 1024);
     (void)external_token_user(token, &arena);
     if (jwt_parse(token, &jwt, &why) == OK) {
-        claims_check(jwt.claims);
+        claims_check(jwt.claims, token_kind_of(token, &jwt, nullptr));
         ASSERT(jwt_verify(&jwt, nullptr) != OK);
         const enum err e = jwt_verify(&jwt, keys);
         ASSERT(e == OK || e == ERR_AUTH || e == ERR_NOTFOUND);
@@ -55,7 +59,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         token_check(request.token, keys);
     }
     token_check(line, keys);
-    claims_check(claims);
+    const struct jwt opaque = {};
+    claims_check(claims, token_kind_of(rest, &opaque, claims));
     ASSERT(token_secret_id(line) == 0 || line.n == TOKEN_TEXT_BYTES);
     ASSERT(totp_step_find(rest, line, 0, 0) <= 1);
     return 0;

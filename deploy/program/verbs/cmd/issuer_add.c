@@ -34,6 +34,8 @@ static const struct verb_param params[] = {
     {"domains", PARAM_TEXT, PARAM_OPTION | PARAM_REQUIRED, "its tokens log in the users of these domains"},
     {"claim", PARAM_TEXT, PARAM_OPTION, "the claim that has the user's address", .label = "NAME", .otherwise = "email",
      .check = issuer_text_check},
+    {"allow_unverified_email", PARAM_FLAG, PARAM_OPTION,
+     "`email` counts although the issuer has not verified it; only if users cannot set it"},
     {"jwks", PARAM_TEXT, PARAM_OPTION, "its keys, if its OpenID configuration does not name them", .label = "URL",
      .excludes = "introspect", .check = verb_external_url_check},
     {"introspect", PARAM_TEXT, PARAM_OPTION, "tokens are checked there, and need not be JWTs", .label = "URL",
@@ -109,6 +111,7 @@ static enum err new_issuer_read(struct verb *v, struct new_issuer *n)
     n->issuer.url = (char *)(uintptr_t)verb_text(v, "issuer");
     n->issuer.audience = (char *)(uintptr_t)verb_text(v, "audience");
     n->issuer.claim = (char *)(uintptr_t)verb_text(v, "claim");
+    n->issuer.allow_unverified_email = verb_given(v, "allow_unverified_email");
     n->issuer.jwks = (char *)(uintptr_t)verb_text_or(v, "jwks", "");
     n->issuer.introspect = (char *)(uintptr_t)verb_text_or(v, "introspect", "");
     n->issuer.client = (char *)(uintptr_t)verb_text_or(v, "client", "");
@@ -148,6 +151,9 @@ static enum err new_issuer_check(struct verb *v, const struct new_issuer *n)
 {
     Pb__Setting *stored;
     TRY(verb_require(v, FEATURE_EXTERNAL_LOGINS));
+    if (n->issuer.allow_unverified_email) {
+        TRY(verb_require(v, FEATURE_UNVERIFIED_EMAIL));
+    }
     TRY(verb_setting_get(v, ISSUER, n->name, &stored));
     TRY(issuer_name_check(v, stored));
     for (size_t i = 0; i < n->domains.n; i++) {
@@ -201,8 +207,8 @@ VERB(issuer_add) = {
     .name = "issuer add",
     .help = "let the users of some domains log in with the OAuth tokens of an issuer",
     .params = params,
-    .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--jwks URL] "
-             "[--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
+    .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "
+             "[--jwks URL] [--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
     .missing = VERB_NO_SUCH_DOMAIN,
     .errors = {{ERR_LIMIT, "there can be 10,000 issuers"}},
     .run = issuer_add_run,

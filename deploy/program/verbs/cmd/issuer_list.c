@@ -13,6 +13,7 @@ static const struct verb_cell rows[] = {
     {"jwks", CELL_TEXT, "the URL of its keys; empty: its OpenID configuration names it", .only = FORM_JSON},
     {"introspect", CELL_TEXT, "where tokens are checked; empty: here", .only = FORM_JSON},
     {"client", CELL_TEXT, "the login there", .only = FORM_JSON},
+    {"allow_unverified_email", CELL_BOOL, "`email` counts although the issuer has not verified it", .only = FORM_JSON},
     {NULL},
 };
 
@@ -24,7 +25,8 @@ static enum err issuer_row(struct verb *v, const Pb__Setting *setting, void *all
     VERB_ROW(v, {"name", .text = setting->name}, {"options", .text = verb_issuer_options(v, i, &domains)},
              {"issuer", .text = i->url}, {"audience", .text = i->audience},
              {"domains", .texts = domains.list, .n = domains.n}, {"claim", .text = i->claim}, {"jwks", .text = i->jwks},
-             {"introspect", .text = i->introspect}, {"client", .text = i->client});
+             {"introspect", .text = i->introspect}, {"client", .text = i->client},
+             {"allow_unverified_email", .flag = i->allow_unverified_email});
     return OK;
 }
 

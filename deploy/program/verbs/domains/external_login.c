@@ -165,6 +165,9 @@ static enum err issuer_describe(const void *of, struct buf *out)
         TRY(buf_printf(out, "%s%s", i == 0 ? " --domains " : ",", d->domains->list[i]));
     }
     TRY(buf_printf(out, " --claim %s", d->issuer->claim));
+    if (d->issuer->allow_unverified_email) {
+        TRY(buf_append_str(out, " --allow-unverified-email"));
+    }
     if (d->issuer->jwks[0] != '\0') {
         TRY(buf_printf(out, " --jwks %s", d->issuer->jwks));
     }
