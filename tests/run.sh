@@ -128,6 +128,7 @@ prepare_labels() {
   if want long; then
     phase "build level 8" python3 tests/support/older.py 8
     phase "unpack Cyrus" python3 tests/support/cyrus.py
+    phase "unpack 389" python3 tests/support/dirsrv.py
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
     # Without sanitizers and with optimisation a simulator gets six times as far.

@@ -11,6 +11,7 @@
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
+#define PROBE_INTERVAL_S_MAX 86400
 #define AT(member) offsetof(struct ldapd_config, member)
 
 static const struct ldapd_key {
@@ -28,6 +29,7 @@ static const struct ldapd_key {
     {"base", AT(base), NULL},
     {"filter", AT(filter), "(mail=%u)"},
     {"domains", AT(domains), ""},
+    {"probe_interval", AT(probe_interval), "60"},
 };
 #define N_KEYS (sizeof(keys) / sizeof(keys[0]))
 
@@ -121,15 +123,26 @@ static enum err listen_parse(struct ldapd_config *c, struct arena *arena)
     return OK;
 }
 
-static bool urls_are_valid(const char *list, struct arena *arena)
+static bool urls_split(struct ldapd_config *c, struct arena *arena)
 {
-    for (struct slice rest = slice_str(list); rest.n > 0;) {
+    for (struct slice rest = slice_str(c->url); rest.n > 0;) {
         const char *url = arena_slice_str(arena, piece_cut(&rest, ' '));
-        if (url == NULL || !ldap_is_ldap_url(url) || strstr(url, ",") != NULL) {
+        if (url == NULL || !ldap_is_ldap_url(url) || strstr(url, ",") != NULL || c->n_urls == LDAPD_SERVERS_MAX) {
             return false;
         }
+        c->urls[c->n_urls++] = url;
     }
     return true;
+}
+
+static enum err probe_interval_parse(struct ldapd_config *c, struct buf *why)
+{
+    uint64_t seconds = 0;
+    if (slice_u64(slice_str(c->probe_interval), &seconds) != OK || seconds == 0 || seconds > PROBE_INTERVAL_S_MAX) {
+        return EXPLAIN(why, ERR_INVAL, "probe_interval takes a number of seconds, from 1 to 86400");
+    }
+    c->probe_interval_ms = seconds * 1000;
+    return OK;
 }
 
 static enum err values_check(struct ldapd_config *c, struct arena *arena, struct buf *why)
@@ -137,8 +150,9 @@ static enum err values_check(struct ldapd_config *c, struct arena *arena, struct
     if (listen_parse(c, arena) != OK) {
         return EXPLAIN(why, ERR_INVAL, "listen takes a loopback address and a port, such as 127.0.0.1:8389");
     }
-    if (!urls_are_valid(c->url, arena)) {
-        return EXPLAIN(why, ERR_INVAL, "url takes URLs with ldap://, ldaps:// or ldapi://, and a blank between two");
+    if (!urls_split(c, arena)) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "url takes up to 256 URLs with ldap://, ldaps:// or ldapi://, and a blank between two");
     }
     if (strcmp(c->tls, "verify") != 0 && strcmp(c->tls, "off") != 0) {
         return EXPLAIN(why, ERR_INVAL, "tls takes verify or off");
@@ -152,7 +166,7 @@ static enum err values_check(struct ldapd_config *c, struct arena *arena, struct
     if (ldapd_filter_ignores_domain(c->filter) && c->domains[0] == '\0') {
         return EXPLAIN(why, ERR_INVAL, "a filter with %%n and without %%d needs the key domains");
     }
-    return OK;
+    return probe_interval_parse(c, why);
 }
 
 enum err ldapd_config_parse(struct slice yaml, struct arena *arena, struct ldapd_config *out, struct buf *why)

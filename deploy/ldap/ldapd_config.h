@@ -11,6 +11,8 @@
 extern "C" {
 #endif
 
+#define LDAPD_SERVERS_MAX 256
+
 /* The texts lie in the arena, and none is NULL. */
 struct ldapd_config {
     const char *listen;
@@ -23,8 +25,12 @@ struct ldapd_config {
     const char *base;
     const char *filter;
     const char *domains; /* with blanks between them; empty: all */
+    const char *probe_interval;
 
     struct sockaddr_storage address; /* of `listen` */
+    const char *urls[LDAPD_SERVERS_MAX];
+    size_t n_urls;
+    uint64_t probe_interval_ms;
 };
 
 /* ERR_INVAL, with the reason in why. ERR_NOMEM. */

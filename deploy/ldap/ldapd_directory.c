@@ -7,14 +7,13 @@
 #include "deploy/ldap/ldapd_filter.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"
-#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 /* A frontend waits for five seconds, which leaves time for a second server if the first is silent. */
 #define CONNECT_S 2
 #define DIALOGUE_S 3 /* all that follows the connect */
 #define FILTER_BYTES_MAX (64 * 1024)
-#define URL_BYTES_MAX 4096
+#define PROBE_USER "pillarbox-probe@probe.invalid"
 
 static void connection_drop(LDAP **ld)
 {
@@ -29,9 +28,9 @@ static void message_drop(LDAPMessage **message)
     ldap_msgfree(*message);
 }
 
-static void dn_drop(char **dn)
+static void text_drop(char **text)
 {
-    ldap_memfree(*dn);
+    ldap_memfree(*text);
 }
 
 /* Referrals are not followed: they could lead a password to any server. */
@@ -123,12 +122,9 @@ static int simple_bind(LDAP *ld, const char *dn, const char *password)
     return ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 }
 
-static enum err step_failed(const char *url, const char *step, int result, struct buf *why)
+static enum err step_failed(const char *step, int result, struct buf *why)
 {
-    if (why->len > 0) {
-        TRY(buf_append_str(why, "; "));
-    }
-    return EXPLAIN(why, ERR_UNAVAILABLE, "%s: %s: %s", url, step, ldap_err2string(result));
+    return EXPLAIN(why, ERR_UNAVAILABLE, "%s: %s", step, ldap_err2string(result));
 }
 
 /* Without a bind_dn the bind is anonymous. */
@@ -141,17 +137,17 @@ static enum err server_connect(const struct ldapd_config *c, const char *url, st
         result = ldap_set_option(*io, LDAP_OPT_CONNECT_CB, &d->callbacks);
     }
     if (result != LDAP_SUCCESS) {
-        return step_failed(url, "the URL", result, why);
+        return step_failed("the URL", result, why);
     }
     if (slice_istarts_with(slice_str(url), "ldap:") && strcmp(c->tls, "off") != 0) {
         result = ldap_start_tls_s(*io, NULL, NULL);
     }
     if (result != LDAP_SUCCESS) {
-        return step_failed(url, "StartTLS", result, why);
+        return step_failed("StartTLS", result, why);
     }
     result = simple_bind(*io, c->bind_dn, c->bind_password);
     if (result != LDAP_SUCCESS) {
-        return step_failed(url, "the bind for the search", result, why);
+        return step_failed("the bind for the search", result, why);
     }
     return OK;
 }
@@ -159,66 +155,85 @@ static enum err server_connect(const struct ldapd_config *c, const char *url, st
 /* --- the user --- */
 
 /* *out is for ldap_memfree. */
-static enum err entry_find(LDAP *ld, const struct ldapd_config *c, const char *url, const char *filter, char **out,
-                           struct buf *why)
+static enum err entry_find(LDAP *ld, const struct ldapd_config *c, const char *user, char **out, struct buf *why)
 {
     char none[] = LDAP_NO_ATTRS;
     char *attributes[] = {none, NULL};
     struct timeval limit = {.tv_sec = DIALOGUE_S};
+    SCOPED_BUF(filter, FILTER_BYTES_MAX);
     SCOPED(message_drop) LDAPMessage *found = NULL;
-    int result =
-        ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, filter, attributes, 0, NULL, NULL, &limit, 2, &found);
-    if (result != LDAP_SUCCESS) {
-        return step_failed(url, "the search", result, why);
+    TRY(ldapd_filter_write(c->filter, slice_str(user), &filter));
+    TRY(buf_append_u8(&filter, '\0'));
+    const int result = ldap_search_ext_s(ld, c->base, LDAP_SCOPE_SUBTREE, (const char *)buf_slice(&filter).p,
+                                         attributes, 0, NULL, NULL, &limit, 2, &found);
+    if (result != LDAP_SUCCESS && result != LDAP_SIZELIMIT_EXCEEDED) {
+        return step_failed("the search", result, why);
     }
     const int n = ldap_count_entries(ld, found);
-    if (n == 0) {
-        buf_reset(why);
-        return EXPLAIN(why, ERR_AUTH, "no entry matches the filter");
+    if (n > 1 || result == LDAP_SIZELIMIT_EXCEEDED) {
+        return EXPLAIN(why, ERR_EXISTS, "the search found several entries");
     }
-    if (n != 1) {
-        return step_failed(url, "the search found several entries", LDAP_SIZELIMIT_EXCEEDED, why);
+    if (n == 0) {
+        return EXPLAIN(why, ERR_NOTFOUND, "no entry matches the filter");
     }
     *out = ldap_get_dn(ld, ldap_first_entry(ld, found));
     if (*out == NULL || (*out)[0] == '\0') {
-        return step_failed(url, "the search", LDAP_INVALID_DN_SYNTAX, why);
+        return step_failed("the search", LDAP_INVALID_DN_SYNTAX, why);
     }
     return OK;
 }
 
-static enum err server_ask(const struct ldapd_config *c, const char *url, const char *filter, const char *password,
-                           struct buf *why)
+/* The bind for the search has succeeded on this connection, so these results are about the user. */
+static bool is_refusal(int result)
+{
+    static const int refusals[] = {
+        LDAP_INVALID_CREDENTIALS,  /* also every state of an account in Active Directory and OpenLDAP */
+        LDAP_INAPPROPRIATE_AUTH,   /* the entry has no password */
+        LDAP_CONSTRAINT_VIOLATION, /* 389 Directory Server: locked by wrong passwords, or unused for too long */
+        LDAP_UNWILLING_TO_PERFORM, /* 389 Directory Server: disabled; FreeIPA: also locked or expired */
+        LDAP_INSUFFICIENT_ACCESS,  /* the entry may not bind */
+    };
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+        if (result == refusals[i]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only the server's own text tells a locked account from a wrong password in Active Directory. */
+static enum err bind_refused(LDAP *ld, int result, struct buf *why)
+{
+    SCOPED(text_drop) char *text = NULL;
+    if (ldap_get_option(ld, LDAP_OPT_DIAGNOSTIC_MESSAGE, (void *)&text) != LDAP_OPT_SUCCESS || text == NULL) {
+        return EXPLAIN(why, ERR_AUTH, "the directory refused the password: %s", ldap_err2string(result));
+    }
+    return EXPLAIN(why, ERR_AUTH, "the directory refused the password: %s: %.300s", ldap_err2string(result), text);
+}
+
+enum err ldapd_directory_check(const struct ldapd_config *c, const char *url, const char *user, const char *password,
+                               struct buf *why)
 {
     SCOPED(deadline_fini) struct deadline deadline = {.fd = -1};
     SCOPED(connection_drop) LDAP *ld = NULL;
-    SCOPED(dn_drop) char *dn = NULL;
+    SCOPED(text_drop) char *dn = NULL;
     TRY(server_connect(c, url, &deadline, &ld, why));
-    TRY(entry_find(ld, c, url, filter, &dn, why));
+    TRY(entry_find(ld, c, user, &dn, why));
     const int result = simple_bind(ld, dn, password);
-    if (result == LDAP_INVALID_CREDENTIALS || result == LDAP_INAPPROPRIATE_AUTH) { /* the entry may have no password */
-        buf_reset(why);
-        return EXPLAIN(why, ERR_AUTH, "the directory refused the password");
+    if (is_refusal(result)) {
+        return bind_refused(ld, result, why);
     }
     if (result != LDAP_SUCCESS) {
-        return step_failed(url, "the user's bind", result, why);
+        return step_failed("the user's bind", result, why);
     }
     return OK;
 }
 
-enum err ldapd_directory_check(const struct ldapd_config *c, const char *user, const char *password, struct buf *why)
+enum err ldapd_directory_probe(const struct ldapd_config *c, const char *url, struct buf *why)
 {
-    SCOPED_BUF(filter, FILTER_BYTES_MAX);
-    if (password[0] == '\0') { /* such a bind succeeds, as an anonymous one (RFC 4513, 5.1.2) */
-        return EXPLAIN(why, ERR_AUTH, "the password is empty");
-    }
-    TRY(ldapd_filter_write(c->filter, slice_str(user), &filter));
-    TRY(buf_append_u8(&filter, '\0'));
-    enum err e = ERR_UNAVAILABLE;
-    for (struct slice rest = slice_str(c->url); rest.n > 0 && e == ERR_UNAVAILABLE;) {
-        SCOPED_BUF(url, URL_BYTES_MAX);
-        TRY(buf_append_slice(&url, piece_cut(&rest, ' ')));
-        TRY(buf_append_u8(&url, '\0'));
-        e = server_ask(c, (const char *)buf_slice(&url).p, (const char *)buf_slice(&filter).p, password, why);
-    }
-    return e;
+    SCOPED(deadline_fini) struct deadline deadline = {.fd = -1};
+    SCOPED(connection_drop) LDAP *ld = NULL;
+    SCOPED(text_drop) char *dn = NULL;
+    TRY(server_connect(c, url, &deadline, &ld, why));
+    return entry_find(ld, c, PROBE_USER, &dn, why);
 }

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "deploy/ldap/ldapd_directory.h"
 #include "deploy/ldap/ldapd_request.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
@@ -17,6 +16,8 @@
 #define BACKLOG 1024
 #define WHY_BYTES_MAX 4096
 #define ANSWER_BYTES_MAX 512
+#define RESET_MS 1
+#define ANSWER_START "HTTP/1.1 "
 
 /* Only 401 says that a password is wrong. */
 #define STATUS_RIGHT "200 OK"
@@ -24,6 +25,28 @@
 #define STATUS_BAD_REQUEST "400 Bad Request"
 #define STATUS_FORBIDDEN "403 Forbidden"
 #define STATUS_FAILED "503 Service Unavailable"
+
+struct client {
+    int fd;
+    bool answer_started; /* ANSWER_START has been sent */
+};
+
+/* A client that has closed only its sending side still waits. The two differ in that a closed socket answers data with
+ * a reset. */
+static bool client_has_gone(void *arg)
+{
+    struct client *client = arg;
+    struct pollfd ended = {.fd = client->fd, .events = POLLRDHUP};
+    struct pollfd reset = {.fd = client->fd};
+    if (poll(&ended, 1, 0) != 1) {
+        return false;
+    }
+    if (!client->answer_started) {
+        client->answer_started = true;
+        (void)send(client->fd, ANSWER_START, strlen(ANSWER_START), MSG_NOSIGNAL);
+    }
+    return poll(&reset, 1, RESET_MS) == 1;
+}
 
 /* `input` has LDAPD_REQUEST_BYTES_MAX. ERR_CLOSED, ERR_TIMEOUT, and those of the parser. */
 static enum err request_receive(int fd, uint8_t *input, struct arena *arena, struct ldapd_request *out)
@@ -57,8 +80,10 @@ static bool bearer_is_right(struct slice given, const char *token)
     return wanted.n == 0 || difference == 0;
 }
 
-static const char *request_status(const struct ldapd_config *c, const struct ldapd_request *r)
+static const char *request_status(const struct ldapd_server *s, const struct ldapd_request *r, struct client *client)
 {
+    const struct ldapd_config *c = s->config;
+    const struct ldapd_login login = {r->user, r->password, client_has_gone, client};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (!bearer_is_right(r->bearer, c->token)) {
         log_warn("ldap.token", "a request has another token than the configuration");
@@ -68,7 +93,7 @@ static const char *request_status(const struct ldapd_config *c, const struct lda
         log_warn("ldap.domain", "the configuration does not list the user's domain", LOG_STR("user", r->user));
         return STATUS_FORBIDDEN;
     }
-    enum err e = ldapd_directory_check(c, r->user, r->password, &why);
+    enum err e = ldapd_failover_check(s->failover, &login, &why);
     if (e == OK) {
         return STATUS_RIGHT;
     }
@@ -76,39 +101,58 @@ static const char *request_status(const struct ldapd_config *c, const struct lda
         log_info("ldap.refused", "login refused", LOG_STR("user", r->user), LOG_SLICE("why", buf_slice(&why)));
         return STATUS_WRONG;
     }
+    if (e == ERR_CLOSED) {
+        log_info("ldap.abandoned", "a request was dropped, since its client has gone", LOG_STR("user", r->user));
+        return STATUS_FAILED;
+    }
     log_warn("ldap.failed", "the directory could not check a password", LOG_STR("user", r->user),
              LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
     return STATUS_FAILED;
 }
 
-/* It fits into the socket's buffer. A client that has gone needs no answer. */
-static void answer_send(int fd, const char *status)
+static enum err answer_body_write(const char *status, size_t servers_down, struct buf *out)
 {
-    const char *body = "{\"ok\":false}\n";
+    const char *ok = "false";
     if (strcmp(status, STATUS_RIGHT) == 0) {
-        body = "{\"ok\":true}\n";
+        ok = "true";
     }
-    SCOPED_BUF(answer, ANSWER_BYTES_MAX);
-    if (buf_printf(
-            &answer,
-            "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s",
-            status, strlen(body), body) == OK) {
-        (void)send(fd, buf_slice(&answer).p, answer.len, MSG_NOSIGNAL);
+    TRY(buf_printf(out, "{\"ok\":%s", ok));
+    if (servers_down > 0) {
+        TRY(buf_printf(out, ",\"servers_down\":%zu", servers_down));
     }
+    return buf_append_str(out, "}\n");
 }
 
-static void connection_serve(const struct ldapd_config *c, int fd)
+static enum err answer_write(const struct ldapd_server *s, const struct client *client, const char *status,
+                             struct buf *out)
+{
+    SCOPED_BUF(body, ANSWER_BYTES_MAX);
+    TRY(answer_body_write(status, ldapd_failover_down(s->failover), &body));
+    if (!client->answer_started) {
+        TRY(buf_append_str(out, ANSWER_START));
+    }
+    TRY(buf_printf(out, "%s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
+                   status, body.len));
+    return buf_append_slice(out, buf_slice(&body));
+}
+
+/* The answer fits into the socket's buffer. A client that has gone needs none. */
+static void connection_serve(const struct ldapd_server *s, int fd)
 {
     uint8_t input[LDAPD_REQUEST_BYTES_MAX];
     struct ldapd_request request;
+    struct client client = {.fd = fd};
+    const char *status = STATUS_BAD_REQUEST;
     SCOPED_ARENA(arena, 2 * LDAPD_REQUEST_BYTES_MAX);
+    SCOPED_BUF(answer, ANSWER_BYTES_MAX);
     if (request_receive(fd, input, &arena, &request) == OK) {
-        answer_send(fd, request_status(c, &request));
+        status = request_status(s, &request, &client);
         explicit_bzero((char *)(uintptr_t)request.password, strlen(request.password));
-    } else {
-        answer_send(fd, STATUS_BAD_REQUEST);
     }
     explicit_bzero(input, sizeof(input));
+    if (answer_write(s, &client, status, &answer) == OK) {
+        (void)send(fd, buf_slice(&answer).p, answer.len, MSG_NOSIGNAL);
+    }
 }
 
 /* accept fails with EINVAL once the listener is shut down. */
@@ -118,7 +162,7 @@ static void worker_serve(void *arg)
     for (;;) {
         const int fd = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC);
         if (fd >= 0) {
-            connection_serve(s->config, fd);
+            connection_serve(s, fd);
             close(fd);
         } else if (errno == EINVAL) {
             return;
@@ -138,6 +182,7 @@ enum err ldapd_server_start(struct ldapd_server *s, const struct ldapd_config *c
         listen(s->listener, BACKLOG) != 0) {
         return EXPLAIN(why, ERR_IO, "cannot listen on %s: %s", c->listen, strerror(errno));
     }
+    TRY(ldapd_failover_open(c, &s->failover));
     for (size_t i = 0; i < LDAPD_THREADS; i++) {
         TRY(job_start(&s->workers[i], "pb-ldap", worker_serve, s));
     }
@@ -153,5 +198,6 @@ void ldapd_server_stop(struct ldapd_server *s)
     for (size_t i = 0; i < LDAPD_THREADS; i++) {
         job_stop(&s->workers[i]);
     }
+    ldapd_failover_close(s->failover);
     close(s->listener);
 }

@@ -2,7 +2,7 @@
 #ifndef DEPLOY_LDAP_LDAPD_SERVER_H
 #define DEPLOY_LDAP_LDAPD_SERVER_H
 
-#include "deploy/ldap/ldapd_config.h"
+#include "deploy/ldap/ldapd_failover.h"
 #include "proto/base/job.h"
 
 #ifdef __cplusplus
@@ -13,6 +13,7 @@ extern "C" {
 
 struct ldapd_server { /* starts zeroed */
     const struct ldapd_config *config;
+    struct ldapd_failover *failover;
     int listener;
     struct job workers[LDAPD_THREADS];
 };

@@ -1,25 +1,34 @@
 #!/usr/bin/env python3
-"""Passwords that a domain's login URL checks: by a panel's few lines, and by pillarbox-ldap with Debian's slapd."""
+"""Passwords that a domain's login URL checks: by a panel's few lines, and by pillarbox-ldap with Debian's slapd, with Debian's
+389 Directory Server, and with scripted servers that fall silent."""
 # Covers: deploy/ldap frontend/external
 
+import concurrent.futures
+import configparser
+import contextlib
 import http.client
 import http.server
 import json
 import os
 import pathlib
+import re
 import socket
 import ssl
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 
 import case
+import dirsrv
 import pillarbox
 import ports
+import unpacked
 from certificates import Authority
 from login_ways_e2e import ALL, Ways, plain
 from queue_case import eventually
+from scripted_ldap import ScriptedLdap, never_accepting
 
 SLAPD = "/usr/sbin/slapd"
 PROGRAM = os.path.join(os.path.dirname(pillarbox.binary()), "pillarbox-ldap")
@@ -134,11 +143,59 @@ class Panel(Answers):
         self.assertEqual(self.answer(stranger, "right"), "AUTHENTICATIONFAILED")
 
 
-class Ldap(Answers):
+class WithProgram(Answers):
+    config = {"base": BASE, "tls": "off"}
+
     @classmethod
     def setUpClass(cls):
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.ports = ports.block()
+        super().setUpClass()
+
+    def start(self, **changes):
+        """A pillarbox-ldap for this test. Returns its port."""
+        port = self.ports.pop()
+        config = {"listen": f"127.0.0.1:{port}", "token": "t0ken"} | self.config | changes
+        (self.folder / f"{port}.yaml").write_text("".join(f"{key}: '{value}'\n" for key, value in config.items()))
+        self.program = program = pillarbox.Process(f"ldap-{port}", [PROGRAM, "--config", f"{port}.yaml"], str(self.folder))
+        self.addCleanup(lambda: self.assertEqual((program.terminate(), pillarbox.DEFECT.search(program.log())), (0, None), program.log()))
+        eventually(lambda: "ldap.ready" in program.log() or not program.alive(), "pillarbox-ldap")
+        return port
+
+    def serve(self, **changes):
+        """The same, as the login URL of example.test."""
+        port = self.start(**changes)
+        self.ctl("domain", "login", "example.test", "--url", f"http://127.0.0.1:{port}", "--token-file", "-", stdin="t0ken\n")
+        return port
+
+    def request(self, port, user, password, token="t0ken"):
+        c = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+        self.addCleanup(c.close)
+        c.request("POST", "/", json.dumps({"user": user, "password": password}), {"Authorization": "Bearer " + token})
+        return c
+
+    def status(self, *request, **options):
+        return self.request(*request, **options).getresponse().status
+
+    def counted(self, name):
+        return int(re.search(rf"(?m)^pillarbox_auth_external_{name}_total (\d+)$", self.server.get("/metrics")[1])[1])
+
+    def assert_refusals(self, user, password):
+        """The login is a wrong password to the client, to fail2ban's filter and to the limit of five a minute."""
+        definition = configparser.ConfigParser()
+        definition.read(os.path.join(pillarbox.ROOT, "deploy/integrations/fail2ban/filter.d/pillarbox.conf"))
+        pattern = definition.get("Definition", "failregex", vars={"__prefix_line": ""}).replace("<ADDR>", "127.0.0.1")
+        self.assertEqual(self.answer(user, password), "AUTHENTICATIONFAILED", self.program.log())
+        eventually(lambda: any(re.match(pattern, line) and user in line for line in self.server.logs().splitlines()), "a line for fail2ban")
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(self.answer, [user] * 8, [f"guess{n}" for n in range(8)]))
+        self.assertIn("Too many failed logins", self.imap_answer(user, "another guess"))
+
+
+class Ldap(WithProgram):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
         authority = Authority(str(cls.folder))
         certificate, key = authority.issue("slapd", hosts=("IP:127.0.0.1",))
         cls.ca, cls.ldap, cls.ldaps = authority.ca, f"ldap://127.0.0.1:{cls.ports.pop()}", f"ldaps://127.0.0.1:{cls.ports.pop()}"
@@ -150,28 +207,11 @@ class Ldap(Answers):
         cls.slapd = pillarbox.Process("slapd", [SLAPD, "-d", "none", "-f", "slapd.conf", "-h", f"{cls.ldap} {cls.ldaps}"], str(cls.folder))
         cls.addClassCleanup(cls.slapd.kill)
         eventually(lambda: "slapd starting" in cls.slapd.log(), "slapd")
-        super().setUpClass()
-
-    def start(self, **changes):
-        """A pillarbox-ldap for this test. Returns its port."""
-        port = self.ports.pop()
-        config = {"listen": f"127.0.0.1:{port}", "token": "t0ken", "url": self.ldap, "ca_file": self.ca, "base": BASE,
-                  "bind_dn": "uid=reader," + BASE, "bind_password": "pw-reader"} | changes
-        (self.folder / f"{port}.yaml").write_text("".join(f"{key}: '{value}'\n" for key, value in config.items()))
-        self.program = program = pillarbox.Process(f"ldap-{port}", [PROGRAM, "--config", f"{port}.yaml"], str(self.folder))
-        self.addCleanup(lambda: self.assertEqual((program.terminate(), pillarbox.DEFECT.search(program.log())), (0, None), program.log()))
-        eventually(lambda: "ldap.ready" in program.log() or not program.alive(), "pillarbox-ldap")
-        return port
-
-    def status(self, port, user, password, token="t0ken"):
-        c = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
-        self.addCleanup(c.close)
-        c.request("POST", "/", json.dumps({"user": user, "password": password}), {"Authorization": "Bearer " + token})
-        return c.getresponse().status
+        cls.config = {"url": cls.ldap, "ca_file": cls.ca, "base": BASE, "bind_dn": "uid=reader," + BASE, "bind_password": "pw-reader"}
 
     def test_the_directorys_password_logs_in_everywhere(self):
         ann, bob, double, starred = (self.new_user(name) for name in ("ann", "bob", "double", "b*"))
-        self.ctl("domain", "login", "example.test", "--url", f"http://127.0.0.1:{self.start()}", "--token-file", "-", stdin="t0ken\n")
+        self.serve()
         self.assertEqual(self.entered(bob, "ldap-bob"), ALL)
         self.assertEqual(self.answer(*PEOPLE["ann"]), "ok")
         self.assertEqual(self.entered(ann, "ldap-bob"), set())
@@ -208,6 +248,133 @@ class Ldap(Answers):
         self.assertNotRegex(ours, r"libldap|libgnutls|libssl\.so\.3|libcrypto\.so\.3")
         self.assertIn("/android/", ours)
         self.assertNotIn("/android/", ldap)
+
+
+class TwoServers(WithProgram):
+    settings = Answers.settings | {"auth.failures_per_minute_user": "5"}
+
+    def setUp(self):
+        self.first, self.second = (self.enterContext(ScriptedLdap()) for _ in range(2))
+        self.urls = f"{self.first.url} {self.second.url}"
+
+    def servers_down(self, port):
+        """A login must succeed."""
+        answer = json.load(self.request(port, "ann@example.test", "right").getresponse())
+        self.assertTrue(answer["ok"], self.program.log())
+        return answer.get("servers_down", 0)
+
+    def test_a_locked_account_is_refused_by_the_first_server_alone(self):
+        port = self.serve(url=self.urls)
+        active_directory = [(49, f"80090308: LdapErr: AcceptSecurityContext error, data {state}") for state in ("532", "533", "701", "773", "775")]
+        for self.first.verdict in active_directory + [(53, "inactivated"), (19, "retry limit")]:
+            self.assertEqual(self.status(port, "ann@example.test", "right"), 401, self.first.verdict)
+            self.assertIn(self.first.verdict[1], self.program.log())
+        self.assert_refusals(self.new_user("locked"), "right")
+        self.assertEqual((self.second.binds, self.counted("failures")), ([], 0))
+        self.first.verdict = (51, "busy")
+        self.assertEqual(self.servers_down(port), 1)
+
+    def test_a_silent_server_is_asked_last_is_counted_and_comes_back(self):
+        ann, port, before = self.new_user("ann"), self.serve(url=self.urls, probe_interval=1), self.counted("degraded")
+        self.first.silent = "search"
+        self.assertEqual(self.servers_down(port), 1)
+        self.assertRegex(self.program.log(), f"ldap.server_down.*{self.first.url}")
+        self.first.silent, self.first.verdict = "start", (49, "")
+        self.assertEqual((self.answer(ann, "right"), self.counted("degraded")), ("ok", before + 1))
+        self.first.silent, self.first.verdict = "", (0, "")
+        eventually(lambda: self.servers_down(port) == 0, "the first server to come back")
+        self.second.binds.clear()
+        self.assertEqual((self.answer(ann, "also right"), self.second.binds, self.counted("degraded")), ("ok", [], before + 1))
+
+    def test_a_server_that_is_down_gets_no_login_while_another_answers_and_is_the_last_resort(self):
+        port = self.start(url=self.urls)
+        self.first.verdict = (52, "unavailable")
+        self.assertEqual([self.servers_down(port) for _ in range(3)], [1] * 3)
+        self.assertEqual((len(self.first.binds), len(self.second.binds)), (1, 3))
+        self.first.verdict, self.second.verdict = (0, ""), (52, "unavailable")
+        self.assertEqual(self.servers_down(port), 1)
+        self.assertRegex(self.program.log(), f"ldap.server_up.*{self.first.url}")
+
+    def test_a_failed_server_is_noticed_although_no_login_needs_it(self):
+        port = self.start(url=f"{self.first.url} ldap://127.0.0.1:{self.ports[0]}", probe_interval=1)
+        eventually(lambda: "ldap.server_down" in self.program.log(), "the probe")
+        self.assertEqual(self.servers_down(port), 1)
+
+    def test_requests_are_dropped_if_their_clients_have_gone(self):
+        port = self.start(url=self.first.url)
+        self.first.open.clear()
+        self.addCleanup(self.first.open.set)
+        for _ in range(32):  # one for each thread
+            self.request(port, "ann@example.test", "waits")
+        eventually(lambda: len(self.first.binds) == 32, "busy threads")
+        for _ in range(5):
+            self.request(port, "ann@example.test", "has gone").close()
+        half_closed = self.request(port, "ann@example.test", "waits")
+        half_closed.sock.shutdown(socket.SHUT_WR)
+        self.first.open.set()
+        self.assertEqual(half_closed.getresponse().status, 200)
+        eventually(lambda: self.program.log().count("ldap.abandoned") == 5, "five dropped requests")
+        self.assertEqual([bind for bind in self.first.binds if bind.endswith(b"has gone")], [])
+
+
+class SilentUnderLoad(WithProgram):
+    def test_25_logins_a_second_succeed_wherever_the_first_server_falls_silent(self):
+        def login(n):
+            time.sleep(max(0, began + n / 25 - time.monotonic()))
+            return self.answer(f"u{n % 50 + 1:04}@example.test", f"right-{n}")
+        self.ctl("user", "add-many", "example.test", "50", stdin="pw\n")
+        stack = self.enterContext(contextlib.ExitStack())
+        second = self.enterContext(ScriptedLdap())
+        silent = {"before accept": f"ldap://127.0.0.1:{never_accepting(stack, connects=False)}",
+                  "in TLS": f"ldaps://127.0.0.1:{never_accepting(stack, connects=True)}"}
+        silent |= {step: self.enterContext(ScriptedLdap(step)).url for step in ("start", "search", "user")}
+        for where, first in silent.items():
+            self.serve(url=f"{first} {second.url}", probe_interval=1)
+            began, before = time.monotonic(), self.counted("degraded")
+            with concurrent.futures.ThreadPoolExecutor(200) as pool:
+                answers = list(pool.map(login, range(200)))
+            self.assertEqual(answers[100:], ["ok"] * 100, where)
+            self.assertGreaterEqual(self.counted("degraded") - before, 100, where)
+
+
+class DirectoryServer389(WithProgram):
+    settings = TwoServers.settings
+    POLICY = """dn: cn=config
+changetype: modify
+replace: passwordLockout
+passwordLockout: on
+-
+replace: passwordMaxFailure
+passwordMaxFailure: 2
+-
+replace: passwordExp
+passwordExp: on
+"""
+
+    @classmethod
+    def setUpClass(cls):
+        unpacked.skip_unless_available("dirsrv")
+        super().setUpClass()
+
+    def test_locked_disabled_and_expired_accounts_are_refusals(self):
+        directory = dirsrv.DirectoryServer(self.folder, BASE)
+        self.addCleanup(directory.stop)
+        directory.change(self.POLICY)
+        directory.change(f'dn: {BASE}\nobjectClass: domain\ndc: example\n'
+                         'aci: (targetattr="mail")(version 3.0; acl "find"; allow (read, search) userdn="ldap:///anyone";)\n')
+        users = {uid: self.new_user(uid) for uid in ("ann", "locked", "disabled", "expired")}
+        for uid, mail in users.items():
+            directory.change(f"dn: uid={uid},{BASE}\nobjectClass: inetOrgPerson\nuid: {uid}\ncn: {uid}\nsn: {uid}\nmail: {mail}\nuserPassword: right\n")
+        for uid, name, value in (("disabled", "nsAccountLock", "true"), ("expired", "passwordExpirationTime", "20200101000000Z")):
+            directory.change(f"dn: uid={uid},{BASE}\nchangetype: modify\nreplace: {name}\n{name}: {value}\n")
+        second = self.enterContext(ScriptedLdap())  # it would let everybody in
+        port = self.serve(url=f"{directory.url} {second.url}")
+        self.assertEqual([self.status(port, users["locked"], password) for password in ("right", "wrong", "wrong")], [200, 401, 401])
+        self.assertEqual(self.entered(users["ann"], "right"), ALL)
+        for uid, why in (("locked", "Constraint violation"), ("disabled", "unwilling to perform"), ("expired", "password expired")):
+            self.assert_refusals(users[uid], "right")
+            self.assertRegex(self.program.log(), f"ldap.refused.*{users[uid]}.*{why}")
+        self.assertEqual((second.binds, self.counted("failures"), self.counted("degraded")), ([], 0, 0))
 
 
 if __name__ == "__main__":

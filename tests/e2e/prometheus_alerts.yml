@@ -302,6 +302,26 @@ tests:
       - {eval_time: 8m, exp_samples: [{labels: '{alertname="PillarboxHandoffsStuck"}', value: 1}], expr: *firing}
       - {eval_time: 12m, exp_samples: [], expr: *firing}
 
+  - name: an LDAP server is down while logins succeed, and not for a restart
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_auth_external_degraded_total{job="pillarbox", instance="a"}', values: 0+3x20 60x20}
+      - {series: 'pillarbox_auth_external_degraded_total{job="pillarbox", instance="b"}', values: 0 40x40}
+      - {series: 'pillarbox_auth_external_failures_total{job="pillarbox", instance="a"}', values: 0x41}
+    promql_expr_test:
+      - {eval_time: 12m, exp_samples: [], expr: *firing}
+      - {eval_time: 13m, exp_samples: [{labels: '{alertname="PillarboxLdapServerDown", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 32m, exp_samples: [], expr: *firing}
+
+  - name: logins cannot be checked, and not for a moment
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_auth_external_failures_total{job="pillarbox", instance="a"}', values: 0+3x20}
+      - {series: 'pillarbox_auth_external_failures_total{job="pillarbox", instance="b"}', values: 0 40x19}
+    promql_expr_test:
+      - {eval_time: 10m, exp_samples: [], expr: *firing}
+      - {eval_time: 11m, exp_samples: [{labels: '{alertname="PillarboxExternalLoginsFailing", instance="a"}', value: 1}], expr: *firing}
+
   - name: mail is given up for the first time, and later again
     interval: 1m
     input_series:

@@ -19,6 +19,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("e2e_switch", 1, 70),
     ("e2e_share_(rename|ctl)", 1, 60),
     ("e2e_api_load", 5, 80),  # it measures how long others wait
+    ("e2e_ldap_silent", 4, 55),  # logins must be answered within five seconds
     ("e2e_hostile_", 4, 20),  # they measure how long others wait
     ("e2e_(postfix|fail2ban|prometheus|abuse|haproxy|spam|rspamd|milter|reports|moving)", 1, 45),
     ("e2e_(sieve|ctl|ctl_record|undelete|dkim|relay|disk|index|accounts|audit|acme_faults|secure|pending)$", 1, 55),

@@ -179,6 +179,25 @@ groups:
           summary: "{{ $labels.instance }} has not checked its whole store for {{ $value | humanizeDuration }}"
           description: Look for scrub.stalled in its log, raise storage.scrub_rate, or run `pillarbox ctl scrub start`.
 
+  - name: pillarbox-logins
+    rules:
+      # `for` is longer than the range, so that a server's restart does not fire it.
+      - alert: PillarboxLdapServerDown
+        expr: increase(pillarbox_auth_external_degraded_total[10m]) > 0
+        for: 12m
+        labels: {severity: warning}
+        annotations:
+          summary: "An LDAP server does not answer the pillarbox-ldap of {{ $labels.instance }}"
+          description: Logins go on while another one answers. The log event ldap.server_down of pillarbox-ldap names the server.
+
+      - alert: PillarboxExternalLoginsFailing
+        expr: increase(pillarbox_auth_external_failures_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A login URL or an OAuth issuer cannot check the logins of {{ $labels.instance }}"
+          description: Clients are told to try later. The log event auth.external_failed names the user and the reason.
+
   - name: pillarbox-certificates
     rules:
       - alert: PillarboxCertificateExpiresSoon

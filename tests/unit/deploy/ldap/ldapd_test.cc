@@ -98,6 +98,8 @@ TEST(LdapdConfig, EachFaultIsNamed)
         {REQUIRED + "base: dc=other\n", "line 3: this key is unknown, or is there twice"},
         {REQUIRED + "domains: [a]\n", "line 3: a key has one text"},
         {REQUIRED + "listen: 0.0.0.0:8389\n", "listen takes a loopback address"},
+        {REQUIRED + "probe_interval: 0\n", "probe_interval takes"},
+        {REQUIRED + "probe_interval: 1m\n", "probe_interval takes"},
         {REQUIRED + "tls: no\n", "tls takes"},
         {REQUIRED + "bind_dn: cn=reader\n", "bind_dn and bind_password go together"},
         {REQUIRED + "filter: (uid=*)\n", "filter must have"},
