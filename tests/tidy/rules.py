@@ -99,7 +99,7 @@ OWNERS = [
     (r"liburing(\.h|/)", [r"frontend/net/"]),
     (r"openssl/", [r"proto/tls/", r"proto/rpc/tls[^/]*$", r"frontend/net/tls[^/]*$",
                    r"frontend/auth/credentials[^/]*$", r"frontend/sign/", r"frontend/verify/",
-                   r"frontend/acme/acme_key", r"frontend/external/"]),
+                   r"frontend/acme/acme_key", r"frontend/external/", r"deploy/program/migration/maildir/pattern_filter\.c"]),
     (r"ares\.h", [r"frontend/dns/"]),
     (r"yaml\.h", [r"deploy/program/", r"deploy/ldap/"]),
     (r"(ldap|lber)\.h", [r"deploy/ldap/"]),

@@ -1,17 +1,17 @@
 #include "deploy/program/migration/maildir/pattern.h"
 
-#include <inttypes.h>
 #include <limits.h>
-#include <stdio.h>
 
+#include "deploy/program/migration/maildir/pattern_filter.h"
 #include "proto/base/bytes.h"
 #include "proto/base/explain.h"
+#include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
-#define WIDTH_MAX 255
-#define UID_HEX_DIGITS 8
+#define WIDTH_DIGITS_MAX 9
+#define MODIFIERS "HLMNRUX"
 
 struct code_variable {
     const char *letter;
@@ -21,12 +21,13 @@ struct code_variable {
 };
 
 struct code {
-    size_t offset;
-    size_t width;
+    int64_t offset;
+    int64_t width;
     bool pads;
-    bool hex;
-    uint8_t (*to_case)(uint8_t c);
+    struct slice modifiers;
+    struct slice digest; /* of "%{md5:user}" */
     struct slice variable;
+    struct slice filters;
 };
 
 struct expansion {
@@ -37,6 +38,8 @@ struct expansion {
     struct buf *why;
 };
 
+/* --- a code's text --- */
+
 static bool take_octet(struct slice *text, char c)
 {
     if (text->n == 0 || text->p[0] != (uint8_t)c) {
@@ -46,112 +49,131 @@ static bool take_octet(struct slice *text, char c)
     return true;
 }
 
-static size_t take_width(struct slice *text)
+/* Takes the first octets, as far as they are among these. */
+static struct slice take_run(struct slice *text, const char *octets, size_t bytes_max)
 {
-    size_t width = 0;
-    while (text->n > 0 && text->p[0] >= '0' && text->p[0] <= '9' && width <= WIDTH_MAX) {
-        width = 10 * width + (size_t)(text->p[0] - '0');
-        *text = slice_sub(*text, 1, text->n);
+    size_t n = 0;
+    while (n < size_min(text->n, bytes_max) && strchr(octets, text->p[n]) != NULL) {
+        n++;
     }
-    return width;
+    const struct slice run = slice_sub(*text, 0, n);
+    *text = slice_sub(*text, n, text->n);
+    return run;
 }
 
-static bool take_filter(struct slice filter, struct code *c)
+static void take_width(struct slice *text, struct code *c)
 {
-    if (slice_eq_str(filter, "lower")) {
-        c->to_case = ascii_lower;
-        return true;
+    const bool negative = take_octet(text, '-');
+    c->pads = take_octet(text, '0');
+    uint64_t width = 0;
+    c->width = 0;
+    if (slice_u64(take_run(text, "0123456789", WIDTH_DIGITS_MAX), &width) == OK) {
+        c->width = negative ? -(int64_t)width : (int64_t)width;
     }
-    if (slice_eq_str(filter, "upper")) {
-        c->to_case = ascii_upper;
-        return true;
-    }
-    if (!slice_eq_str(piece_take(&filter, '('), "hex")) {
-        return false;
-    }
-    c->hex = true;
-    if (filter.n == 0) {
-        return true;
-    }
-    c->pads = true;
-    c->width = take_width(&filter);
-    return slice_eq_str(filter, ")") && c->width >= UID_HEX_DIGITS; /* Dovecot would cut at a smaller width */
 }
 
 static bool take_braces(struct slice *text, struct code *c)
 {
-    if (slice_find(*text, '}') == text->n) {
-        return false;
+    const bool closed = slice_find(*text, '}') < text->n;
+    const struct slice inner = piece_cut(text, '}');
+    const size_t end = size_min(slice_find(inner, '|'), slice_find(inner, '%'));
+    c->variable = slice_trim(slice_sub(inner, 0, end));
+    c->filters = slice_sub(inner, end, inner.n);
+    if (slice_find(c->variable, ':') < c->variable.n) {
+        c->digest = piece_cut(&c->variable, ':');
     }
-    struct slice inner = piece_cut(text, '}');
-    c->variable = piece_take(&inner, '|');
-    while (inner.n > 0) {
-        if (!take_filter(piece_take(&inner, '|'), c)) {
-            return false;
-        }
-    }
-    return true;
+    return closed;
 }
 
 static bool take_code(struct slice *text, struct code *c)
 {
-    c->pads = take_octet(text, '0');
-    c->width = take_width(text);
+    take_width(text, c);
     if (take_octet(text, '.')) {
         c->offset = c->width;
-        c->pads = take_octet(text, '0');
-        c->width = take_width(text);
+        take_width(text, c);
     }
-    for (;;) {
-        if (take_octet(text, 'X')) {
-            c->hex = true;
-        } else if (take_octet(text, 'L')) {
-            c->to_case = ascii_lower;
-        } else if (take_octet(text, 'U')) {
-            c->to_case = ascii_upper;
-        } else if (take_octet(text, '{')) {
-            return take_braces(text, c);
-        } else {
-            c->variable = slice_sub(*text, 0, 1);
-            *text = slice_sub(*text, 1, text->n);
-            return true;
-        }
+    c->modifiers = take_run(text, MODIFIERS, text->n);
+    if (take_octet(text, '{')) {
+        return take_braces(text, c);
     }
+    c->variable = slice_sub(*text, 0, 1);
+    *text = slice_sub(*text, 1, text->n);
+    return true;
 }
 
-static enum err write_code(const struct code *c, struct slice value, struct buf *out)
+/* --- the modifiers of 2.3 --- */
+
+/* The hash of ELF's symbol tables. */
+static uint32_t elf_hash(struct slice text)
 {
-    char digits[17];
-    if (c->hex) {
-        uint64_t number;
-        TRY(slice_u64(value, &number));
-        (void)snprintf(digits, sizeof(digits), "%" PRIx64, number);
-        value = slice_str(digits);
+    uint32_t hash = 0;
+    for (size_t i = 0; i < text.n; i++) {
+        hash = (hash << 4) + text.p[i];
+        hash = (hash ^ (hash >> 24 & 0xf0)) & 0x0fffffff;
     }
-    value = slice_sub(value, c->offset, value.n);
-    if (!c->pads && c->width > 0) {
-        value = slice_sub(value, 0, c->width);
+    return hash;
+}
+
+/* H and N use up the code's numbers: the width is the count of the buckets, and the offset that of the digits. */
+static enum err put_into_bucket(uint64_t hash, struct code *c, struct pattern_value *v)
+{
+    uint8_t digits[U64_DEC_BYTES_MAX];
+    if (c->width > 0) {
+        hash %= (uint64_t)c->width;
     }
-    for (size_t n = value.n; c->pads && n < c->width; n++) {
-        TRY(buf_append_u8(out, '0'));
+    v->binary = v->personal = false;
+    TRY(pattern_value_set(v, slice_make(digits, u64_dec_put(digits, (uint32_t)hash))));
+    TRY(pattern_filters_apply(slice_str("hex"), v));
+    TRY(pattern_value_pad(v, c->offset));
+    c->offset = c->width = 0;
+    return OK;
+}
+
+static enum err apply_modifier(uint8_t letter, struct code *c, struct pattern_value *v)
+{
+    static const char *const filters[] = {
+        ['L'] = "lower", ['M'] = "md5 | hexlify", ['N'] = "md5", ['R'] = "reverse", ['U'] = "upper", ['X'] = "hex"};
+    if (letter == 'H') {
+        return put_into_bucket(elf_hash(pattern_value_slice(v)), c, v);
     }
-    if (c->to_case == NULL) {
-        return buf_append_slice(out, value);
-    }
-    for (size_t i = 0; i < value.n; i++) {
-        TRY(buf_append_u8(out, c->to_case(value.p[i])));
+    TRY(pattern_filters_apply(slice_str(filters[letter]), v));
+    if (letter == 'N') {
+        return put_into_bucket(get_be64(v->bytes), c, v);
     }
     return OK;
 }
 
-static const struct code_variable *variable_of_code(const struct expansion *x, const struct code *c)
+/* --- a code's value --- */
+
+static enum err compute_code(struct code *c, struct pattern_value *v)
 {
-    for (const struct code_variable *v = x->variables; v->name != NULL; v++) {
-        if (slice_eq_str(c->variable, v->letter) || slice_eq_str(c->variable, v->name)) {
-            return v;
-        }
+    TRY(pattern_filters_apply(c->digest, v));
+    TRY(pattern_filters_apply(c->filters, v));
+    if (v->binary) {
+        TRY(pattern_filters_apply(slice_str("hexlify"), v));
     }
-    return NULL;
+    for (size_t i = 0; i < c->modifiers.n; i++) {
+        TRY(apply_modifier(c->modifiers.p[i], c, v));
+    }
+    pattern_value_cut(v, c->offset, c->pads || c->width == 0 ? PATTERN_VALUE_BYTES_MAX : c->width);
+    return pattern_value_pad(v, c->pads ? c->width : 0);
+}
+
+static enum err write_code(struct expansion *x, struct code *c)
+{
+    const struct code_variable *variable = x->variables;
+    while (variable->name != NULL && !slice_eq_str(c->variable, variable->letter) &&
+           !slice_eq_str(c->variable, variable->name)) {
+        variable++;
+    }
+    if (variable->name == NULL) {
+        return ERR_INVAL;
+    }
+    struct pattern_value v = {.personal = variable->personal};
+    TRY(pattern_value_set(&v, variable->value));
+    TRY(compute_code(c, &v));
+    x->personal |= v.personal;
+    return buf_append_slice(x->out, pattern_value_slice(&v));
 }
 
 /* The text begins behind the "%". */
@@ -162,13 +184,7 @@ static enum err expand_code(struct expansion *x, struct slice *text)
     }
     const struct slice start = *text;
     struct code c = {0};
-    const bool valid = take_code(text, &c) && c.width <= WIDTH_MAX;
-    const struct code_variable *v = variable_of_code(x, &c);
-    enum err e = ERR_INVAL;
-    if (valid && v != NULL) {
-        x->personal |= v->personal && c.offset == 0 && (c.width == 0 || c.pads);
-        e = write_code(&c, v->value, x->out);
-    }
+    const enum err e = take_code(text, &c) ? write_code(x, &c) : ERR_INVAL;
     if (e == ERR_INVAL) {
         return EXPLAIN(x->why, e, "the code %%%.*s is not supported; there are %s", (int)(start.n - text->n),
                        (const char *)start.p, x->known);
@@ -210,7 +226,8 @@ enum err pattern_path(const char *pattern, const char *address, struct arena *ar
                                               {"u", "user", slice_str(address), true},
                                               {NULL}};
     SCOPED_BUF(text, PATH_MAX);
-    struct expansion x = {variables, "%d, %n and %u", false, &text, why};
+    struct expansion x = {variables, "%d, %n and %u, or %{user | domain}, %{user | username} and %{user}", false, &text,
+                          why};
     struct pattern_path path = {NULL};
     bool fixed = true;
     for (struct slice rest = slice_str(pattern); rest.n > 0;) {

@@ -1,9 +1,9 @@
-/* Dovecot's % codes, in paths and in the format of UIDLs. Pure. ERR_INVAL comes with a reason.
+/* The % codes of Dovecot 2.3 and 2.4, in paths and in the format of UIDLs. Pure. ERR_INVAL comes with a reason.
  *
- *     code   = "%" [[offset "."] width] *("L" / "U" / "X") (letter / "{" name *("|" filter) "}")  /  "%%"
- *     filter = "lower" / "upper" / "hex" / "hex(" width ")"
+ *     code     = "%" [[offset "."] width] *modifier (letter / "{" [digest ":"] name *("|" filter) "}")  /  "%%"
+ *     modifier = "L" / "U" / "X" / "R" / "M" / "N" / "H"
  *
- * A width that begins with 0 pads with zeros. Another one cuts the value. */
+ * A width that begins with 0 pads with zeros. Another one cuts the value. pattern_filter.h has the filters. */
 #ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_H
 #define DEPLOY_PROGRAM_MIGRATION_MAILDIR_PATTERN_H
 
