@@ -173,6 +173,49 @@ class Import(FilesCase):
             self.assertRegex(terminal.read(65536), rb"[1-7] messages copied.* left")
 
 
+class SideFiles(FilesCase):
+    def subjects(self, address):
+        c = self.wire_imap(address, "INBOX")
+        return [int(n) for n in re.findall(rb"Subject: number (\d+)", b"".join(c.must("FETCH 1:* BODY.PEEK[HEADER]")))]
+
+    def test_mail_is_copied_once_without_a_uidlist_and_no_uid_means_another_message(self):
+        address, inbox = self.remote("cut", 4)
+        for uid in inbox.records:
+            os.utime(inbox.file(uid), (DATE, DATE))  # so that only their names tell them apart
+        self.changes(address)
+        (inbox.path / "dovecot-uidlist").write_text("3 V7 N1\n1 :1.test\n2 :2.t")
+        for name in "dovecot-keywords", "dovecot-acl", "dovecot-uidvalidity", "maildirsize", "subscriptions":
+            (inbox.path / name).write_bytes(b"\xff\0\n\x80")
+        result = self.run_import(address)
+        self.assertEqual((result["added"], result["removed"]), (4, 4))
+        for words in "dovecot-uidlist is damaged .* get new UIDs", "dovecot-keywords is damaged", "dovecot-acl", "subscriptions may be lost":
+            self.assertRegex(result["notes"], words)
+        self.assertEqual(self.changes(address), (0, 0, 0))
+        inbox.file(2).unlink()
+        self.assertNotEqual(self.switched(address)["INBOX"]["uidvalidity"], 7)
+        self.assertEqual(self.view(address)["pop3"][0][0], "0000000100000007")
+        inbox.write(5, letter("number 5"))
+        self.assertEqual([self.json("mail", "import", address, "--late")["added"] for _ in range(2)], [1, 0])
+        self.assertEqual(self.subjects(address), [1, 3, 4, 5])
+
+    def test_a_removed_uidlist_takes_its_uidvalidity_along(self):
+        address, inbox = self.remote("removed")
+        self.changes(address)
+        inbox.file(1).unlink()
+        (inbox.path / "dovecot-uidlist").unlink()
+        self.assertNotEqual(self.switched(address)["INBOX"]["uidvalidity"], 7)
+
+    def test_late_mail_is_not_passed_over_when_the_uidlist_is_lost_after_the_switch(self):
+        address, inbox = self.remote("late")
+        inbox.file(1).unlink()
+        self.switched(address)
+        inbox.add()
+        (inbox.path / "dovecot-uidlist").unlink()
+        self.assertIn("cannot be told from the old", str(self.json("mail", "import", address, "--late", status=1)["problems"]))
+        inbox.record()
+        self.assertEqual(self.json("mail", "import", address, "--late")["added"], 1)
+
+
 class Compare(FilesCase):
     def test_each_difference_is_told_and_an_import_removes_it(self):
         address, inbox = self.remote("differs", 6)

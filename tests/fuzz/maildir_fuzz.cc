@@ -13,10 +13,10 @@
 namespace
 {
 
-void as_lists(struct slice text, struct arena *arena, struct buf *why)
+void as_lists(struct slice text, struct arena *arena)
 {
     struct uidlist list;
-    if (uidlist_parse(text, arena, &list, why) == OK) {
+    if (uidlist_parse(text, arena, &list) == OK) {
         for (size_t i = 0; i < list.n; i++) {
             const struct uidlist_record *r = &list.records[i];
             ASSERT(r->uid > (i == 0 ? 0 : r[-1].uid) && r->uid < list.uidnext);
@@ -24,7 +24,8 @@ void as_lists(struct slice text, struct arena *arena, struct buf *why)
         }
     }
     struct letters_table table;
-    letters_table_parse(text, &table);
+    size_t bad_line = letters_table_parse(text, &table);
+    ASSERT(bad_line <= text.n);
 
     /* A folder with one file, "a", in whichever of the two slots its hash has. */
     struct listed_file file = {};
@@ -38,10 +39,10 @@ void as_lists(struct slice text, struct arena *arena, struct buf *why)
         slots[0] = nullptr;
         slots[1] = &file;
     }
-    if (courier_keywords_parse(text, &files) == OK && file.keywords != nullptr) {
+    if (courier_keywords_parse(text, &files, &bad_line) == OK && file.keywords != nullptr) {
         ASSERT(strpbrk(file.keywords, "\r\n()") == nullptr);
     }
-    if (courier_pop3_parse(text, &files) == OK) {
+    if (courier_pop3_parse(text, &files, &bad_line) == OK) {
         ASSERT((file.record.place > 0) == (file.record.uidl.n > 0));
     }
 }
@@ -119,7 +120,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct slice text = slice_make(data, size);
     SCOPED_ARENA(arena, 1 << 28);
     SCOPED_BUF(why, 4096);
-    as_lists(text, &arena, &why);
+    as_lists(text, &arena);
     as_message(text, &why);
     as_names(text, &arena);
     as_words(arena_slice_str(&arena, text), &arena, &why);

@@ -12,7 +12,8 @@ static enum acl_kind acl_kind_of(struct slice name)
     if (slice_eq_str(name, "owner")) {
         return ACL_OWNER;
     }
-    if (slice_istarts_with(name, "!") || slice_istarts_with(name, "$") || slice_istarts_with(name, "group:")) {
+    if (slice_istarts_with(name, "!") || slice_istarts_with(name, "$") || slice_istarts_with(name, "group:") ||
+        slice_istarts_with(name, "group=")) {
         return ACL_GROUP;
     }
     if (name.n == 0 || slice_ieq_str(name, "anonymous")) {

@@ -4,7 +4,6 @@
 #include "deploy/program/migration/import.h"
 #include "deploy/program/migration/lists.h"
 #include "proto/base/bytes.h"
-#include "proto/base/clock.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
 #include "storage/mailbox/name.h"
@@ -281,19 +280,6 @@ static bool must_be_replaced(const struct folder_import *f)
                            old->uidnext > f->source.uidnext || f->source.highestmodseq >= old->base_modseq);
 }
 
-/* A folder that the source has never opened keeps the UIDVALIDITY that an earlier run has chosen. */
-static void uidvalidity_choose(struct folder_import *f)
-{
-    if (f->source.uidvalidity != 0) {
-        return;
-    }
-    if (f->imported != NULL && f->imported->base_modseq != 0) {
-        f->source.uidvalidity = f->imported->uidvalidity;
-    } else {
-        f->source.uidvalidity = (uint32_t)(clock_wall_ms(clock_system()) / 1000);
-    }
-}
-
 static void mailbox_refusal_tell(const struct folder_import *f, enum err e)
 {
     if (e == ERR_LIMIT) {
@@ -401,7 +387,9 @@ enum err import_folder(struct import *im, const struct reader_folder *folder)
     if (only_copy_is_here(&f)) {
         return OK;
     }
-    uidvalidity_choose(&f);
+    if (f.source.uidvalidity == 0) {
+        f.source.uidvalidity = f.source.chosen_uidvalidity;
+    }
     const enum err e = mailbox_sync(&f);
     return job_error_is_of_item(e) ? OK : e;
 }

@@ -62,6 +62,17 @@ static bool renamed_folder_find(struct account_job *j, const struct job_folders 
     return j->run->force;
 }
 
+/* Whether the UIDs of the list mean what they did at the switch. Those that a reader chooses go on from files that it
+ * has numbered itself, but not from a uidlist that is lost. */
+static bool uids_go_on(const struct account_job *j, const struct reader_list *list, const Pb__ImportedFolder *known)
+{
+    if (list->uidvalidity != 0) {
+        return list->uidvalidity == known->uidvalidity;
+    }
+    return list->n == 0 || known->uidvalidity - READER_CHOSEN_UIDVALIDITY_MIN < READER_CHOSEN_UIDVALIDITIES ||
+           known->uidvalidity == 1 || j->run->force;
+}
+
 static enum err late_folder_import(struct account_job *j, const struct reader_folder *folder,
                                    const struct job_folders *marks)
 {
@@ -82,7 +93,7 @@ static enum err late_folder_import(struct account_job *j, const struct reader_fo
     late.uidvalidity = list.uidvalidity != 0 ? list.uidvalidity : 1;
     late.mark = 1;
     if (known != NULL) {
-        if (list.uidvalidity != 0 && list.uidvalidity != known->uidvalidity) {
+        if (!uids_go_on(j, &list, known)) {
             job_problem(
                 j, "%s: it has another UIDVALIDITY than at the switch, so its new mail cannot be told from the old",
                 folder->name);

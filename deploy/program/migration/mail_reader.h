@@ -18,6 +18,9 @@ extern "C" {
 #endif
 
 #define READER_STAMP_BYTES_MAX 48
+/* The range of `chosen_uidvalidity`. It lies above the times of day that servers take, and below 2^31. */
+#define READER_CHOSEN_UIDVALIDITY_MIN 2000000000U
+#define READER_CHOSEN_UIDVALIDITIES 100000000U
 
 struct reader_folder {
     const char *name; /* as it is stored: UTF-8, with "/", without the prefix */
@@ -67,12 +70,14 @@ struct reader_message {
 
 /* The messages of one folder. */
 struct reader_list {
-    uint32_t uidvalidity; /* 0: the source has not given the folder one yet */
+    uint32_t uidvalidity; /* 0: the source has not given the folder one yet, or has lost it */
     uint32_t uidnext;
     uint64_t highestmodseq;          /* 0: not known */
     uint32_t unrecorded_uid;         /* the reader, not the source, has chosen this UID and all above. 0: none */
     struct reader_message *messages; /* by rising UID; also those whose bodies will turn out to be unreadable */
     size_t n;
+    /* In the place of a `uidvalidity` of 0. It differs whenever the UIDs mean other messages. */
+    uint32_t chosen_uidvalidity;
 };
 
 /* One line of a folder's ACL, as GETACL gives it (RFC 4314). */

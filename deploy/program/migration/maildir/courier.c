@@ -2,28 +2,39 @@
 
 #include <stdlib.h>
 
+#include "deploy/program/migration/maildir/findings.h"
 #include "deploy/program/migration/maildir/letters.h"
 #include "deploy/program/migration/maildir/lines.h"
-#include "proto/base/explain.h"
+#include "deploy/program/migration/maildir/side_file.h"
 #include "storage/mailbox/keyword.h"
 
 #define COURIER_FILE_BYTES_MAX ((size_t)256 * 1024 * 1024)
 #define COURIER_LIST ":list"
 #define COURIER_UIDL_BYTES_MAX 1024
+#define COURIER_ACL_BYTES_MAX ((size_t)1024 * 1024)
+#define COURIER_POP3_VERSION_MAX 3
 
-static enum err parse_file(const struct tree_dir *dir, const char *name,
-                           enum err (*parse)(struct slice, struct file_list *), struct file_list *s, struct buf *why)
+static enum err parse_file(struct side_file *file, enum err (*parse)(struct slice, struct file_list *, size_t *),
+                           struct file_list *s)
 {
-    if (!tree_has(dir, name)) {
+    if (!tree_has(file->dir, file->name)) {
         return OK;
     }
     SCOPED_BUF(text, COURIER_FILE_BYTES_MAX);
-    TRY(tree_read(dir, name, &text, why));
-    const enum err e = parse(lines_begin(buf_slice(&text)), s);
-    if (e != OK) {
-        return EXPLAIN(why, e, "%s/%s: %s", dir->path, name, err_text(e));
-    }
+    size_t bad_line;
+    TRY(side_file_read(file, &text));
+    TRY(parse(lines_begin(buf_slice(&text)), s, &bad_line));
+    side_file_note_damage(file, bad_line);
     return OK;
+}
+
+/* A line that is cut off may look valid. */
+static struct slice whole_lines(struct slice text)
+{
+    while (lines_are_cut(text)) {
+        text.n--;
+    }
+    return text;
 }
 
 /* --- keywords --- */
@@ -45,10 +56,34 @@ static enum err set_file_keywords(struct file_list *s, struct listed_file *f, co
     return f->keywords == NULL ? ERR_NOMEM : OK;
 }
 
-/* One keyword a line, an empty line, and then "<file>:<number> <number> ...". */
-enum err courier_keywords_parse(struct slice text, struct file_list *s)
+/* ERR_CORRUPT, ERR_LIMIT: the line is bad. */
+static enum err parse_keyword_numbers(struct slice line, const struct slice *names, size_t n, struct file_list *s)
 {
-    struct slice *names = arena_calloc(s->arena, lines_count(text) + 1, sizeof(*names));
+    SCOPED_BUF(list, KEYWORD_TABLE_BYTES_MAX);
+    if (slice_find(line, ':') == line.n) {
+        return ERR_CORRUPT;
+    }
+    struct listed_file *f = file_list_find(s, piece_cut(&line, ':'));
+    for (; line.n > 0; line = slice_trim(line)) {
+        uint32_t number;
+        if (!lines_number(piece_cut(&line, ' '), &number) || number >= n) {
+            return ERR_CORRUPT;
+        }
+        TRY(add_if_allowed(names[number], &list));
+    }
+    if (f == NULL) {
+        return OK;
+    }
+    return set_file_keywords(s, f, &list);
+}
+
+/* One keyword a line, an empty line, and then "<file>:<number> <number> ...". */
+enum err courier_keywords_parse(struct slice text, struct file_list *s, size_t *out_bad_line)
+{
+    size_t bad_line = lines_first_broken(text);
+    text = whole_lines(text);
+    const size_t lines = lines_count(text);
+    struct slice *names = arena_calloc(s->arena, lines + 1, sizeof(*names));
     if (names == NULL) {
         return ERR_NOMEM;
     }
@@ -56,23 +91,15 @@ enum err courier_keywords_parse(struct slice text, struct file_list *s)
     for (struct slice line = piece_take(&text, '\n'); line.n > 0; line = piece_take(&text, '\n')) {
         names[n++] = line;
     }
-    SCOPED_BUF(list, KEYWORD_TABLE_BYTES_MAX);
-    while (text.n > 0) {
-        struct slice line = piece_take(&text, '\n');
-        struct listed_file *f = file_list_find(s, piece_cut(&line, ':'));
-        if (f == NULL) {
-            continue;
+    lines_mark_bad(&bad_line, n == lines ? n + 1 : 0);
+    for (size_t number = n + 2; text.n > 0; number++) {
+        const enum err e = parse_keyword_numbers(piece_take(&text, '\n'), names, n, s);
+        if (e == ERR_NOMEM) {
+            return e;
         }
-        buf_reset(&list);
-        for (; line.n > 0; line = slice_trim(line)) {
-            uint32_t number;
-            if (!lines_number(piece_cut(&line, ' '), &number) || number >= n) {
-                return ERR_CORRUPT;
-            }
-            TRY(add_if_allowed(names[number], &list));
-        }
-        TRY(set_file_keywords(s, f, &list));
+        lines_mark_bad(&bad_line, e == OK ? 0 : number);
     }
+    *out_bad_line = bad_line;
     return OK;
 }
 
@@ -109,19 +136,27 @@ static enum err find_updates(struct tree_names *names, const struct file_list *s
     return OK;
 }
 
-static enum err apply_update(const struct tree_dir *dir, const struct keyword_update *u, struct file_list *s,
-                             struct buf *why)
+static enum err apply_update(const struct side_file *list_file, const struct keyword_update *u, struct file_list *s)
 {
+    struct side_file file = {list_file->options, list_file->dir, u->name, "that message may lack keywords", false};
     SCOPED_BUF(text, KEYWORD_TABLE_BYTES_MAX);
     SCOPED_BUF(list, KEYWORD_TABLE_BYTES_MAX);
-    TRY(tree_read(dir, u->name, &text, why));
-    for (struct slice rest = buf_slice(&text); rest.n > 0;) {
+    TRY(side_file_read(&file, &text));
+    side_file_note_damage(&file, lines_first_broken(buf_slice(&text)));
+    for (struct slice rest = whole_lines(buf_slice(&text)); rest.n > 0;) {
         TRY(add_if_allowed(piece_take(&rest, '\n'), &list));
     }
     return set_file_keywords(s, u->file, &list);
 }
 
-enum err courier_keywords(const struct tree_dir *folder, struct file_list *s, struct buf *why)
+static enum err list_keyword_files(const struct tree_dir *folder, struct tree_dir *out_dir, struct tree_names *out,
+                                   struct buf *why)
+{
+    TRY(tree_open(folder, COURIER_KEYWORDS, out_dir, why));
+    return tree_names(out_dir, out, why);
+}
+
+enum err courier_keywords(const struct reader_options *options, const struct tree_dir *folder, struct file_list *s)
 {
     if (!tree_has(folder, COURIER_KEYWORDS)) {
         return OK;
@@ -129,9 +164,13 @@ enum err courier_keywords(const struct tree_dir *folder, struct file_list *s, st
     SCOPED_DIR(dir);
     SCOPED_NAMES(names);
     SCOPED_BUF(found, COURIER_FILE_BYTES_MAX);
-    TRY(tree_open(folder, COURIER_KEYWORDS, &dir, why));
-    TRY(tree_names(&dir, &names, why));
-    TRY(parse_file(&dir, COURIER_LIST, courier_keywords_parse, s, why));
+    SCOPED_BUF(why, FINDINGS_BYTES_MAX);
+    struct side_file file = {options, &dir, COURIER_LIST, "the folder's messages may lack keywords", false};
+    TRY(side_file_fail(&file, list_keyword_files(folder, &dir, &names, &why), &why));
+    if (file.unreadable) {
+        return OK;
+    }
+    TRY(parse_file(&file, courier_keywords_parse, s));
     TRY(find_updates(&names, s, &found));
     struct keyword_update *updates = (void *)found.base;
     const size_t n = found.len / sizeof(*updates);
@@ -139,7 +178,7 @@ enum err courier_keywords(const struct tree_dir *folder, struct file_list *s, st
         qsort(updates, n, sizeof(*updates), compare_updates);
     }
     for (size_t i = 0; i < n; i++) {
-        TRY(apply_update(&dir, &updates[i], s, why));
+        TRY(apply_update(&file, &updates[i], s));
     }
     return OK;
 }
@@ -160,51 +199,103 @@ static enum err write_name_uidl(struct slice base, struct buf *out)
     return OK;
 }
 
-/* numbers = [uid [":" uidvalidity]] */
-static enum err write_courier_uidl(struct slice base, struct slice numbers, struct buf *out)
+struct pop3_line {
+    struct slice name;
+    uint64_t uid; /* 0: the UIDL is the file's name */
+    uint64_t uidvalidity;
+};
+
+static struct slice take_last_word(struct slice *io_line)
 {
-    uint64_t uid = 0;
-    uint64_t uidvalidity = 0;
-    if ((numbers.n > 0 && slice_u64(piece_cut(&numbers, ':'), &uid) != OK) ||
-        (numbers.n > 0 && slice_u64(numbers, &uidvalidity) != OK)) {
-        return ERR_CORRUPT;
+    size_t start = io_line->n;
+    while (start > 0 && io_line->p[start - 1] != ' ') {
+        start--;
     }
-    if (uid == 0) {
-        return write_name_uidl(base, out);
-    }
-    TRY(buf_printf(out, "UID%llu", (unsigned long long)uid));
-    if (uidvalidity > 0) {
-        return buf_printf(out, "-%llu", (unsigned long long)uidvalidity);
-    }
-    return OK;
+    const struct slice word = slice_sub(*io_line, start, io_line->n);
+    *io_line = slice_trim(slice_sub(*io_line, 0, start));
+    return word;
 }
 
-/* A header that begins with "/", and then "<file> <size> <numbers>" in POP3's order. */
-enum err courier_pop3_parse(struct slice text, struct file_list *s)
+/* line = file SP size [SP uid [":" uidvalidity [":" utf8]]], with one more field in each version from 0 to 3. A file's
+ * name may have spaces. */
+static bool parse_pop3_line(struct slice line, struct pop3_line *out)
 {
-    if (text.n > 0 && uidlist_is_cut(text)) {
-        return ERR_CORRUPT;
+    struct slice numbers = take_last_word(&line);
+    struct slice name = line;
+    uint64_t size;
+    if (slice_u64(take_last_word(&name), &size) != OK || name.n == 0) {
+        *out = (struct pop3_line){.name = line};
+        return line.n > 0 && slice_u64(numbers, &size) == OK;
     }
+    *out = (struct pop3_line){.name = name};
+    return slice_u64(piece_cut(&numbers, ':'), &out->uid) == OK &&
+           (numbers.n == 0 || slice_u64(piece_cut(&numbers, ':'), &out->uidvalidity) == OK);
+}
+
+static enum err set_courier_uidl(const struct pop3_line *line, struct arena *arena, struct uidlist_record *record)
+{
     SCOPED_BUF(uidl, COURIER_UIDL_BYTES_MAX);
-    for (uint32_t place = 1; text.n > 0;) {
-        struct slice line = piece_take(&text, '\n');
-        struct listed_file *f = file_list_find(s, piece_cut(&line, ' '));
-        if (f == NULL) {
-            continue;
-        }
-        (void)piece_cut(&line, ' ');
-        buf_reset(&uidl);
-        TRY(write_courier_uidl(f->record.base, line, &uidl));
-        f->record.uidl = slice_str(arena_slice_str(s->arena, buf_slice(&uidl)));
-        f->record.place = place++;
-        if (f->record.uidl.p == NULL) {
-            return ERR_NOMEM;
+    if (line->uid == 0) {
+        TRY(write_name_uidl(record->base, &uidl));
+    } else {
+        TRY(buf_printf(&uidl, "UID%llu", (unsigned long long)line->uid));
+    }
+    if (line->uid > 0 && line->uidvalidity > 0) {
+        TRY(buf_printf(&uidl, "-%llu", (unsigned long long)line->uidvalidity));
+    }
+    record->uidl = slice_str(arena_slice_str(arena, buf_slice(&uidl)));
+    return record->uidl.p == NULL ? ERR_NOMEM : OK;
+}
+
+/* header = "/" version SP next-uid [SP uidvalidity]. Version 0 has none. */
+static bool is_known_pop3_header(struct slice line)
+{
+    uint32_t version;
+    line = slice_sub(line, 1, line.n);
+    return lines_number(piece_cut(&line, ' '), &version) && version <= COURIER_POP3_VERSION_MAX;
+}
+
+/* The lines are in POP3's order. Those of an unknown version are taken if they look like known ones. */
+enum err courier_pop3_parse(struct slice text, struct file_list *s, size_t *out_bad_line)
+{
+    size_t bad_line = text.n == 0 && s->n > 0 ? 1 : lines_first_broken(text);
+    text = whole_lines(text);
+    for (uint32_t number = 1, place = 1; text.n > 0; number++) {
+        const struct slice line = piece_take(&text, '\n');
+        struct pop3_line parsed;
+        if (number == 1 && slice_istarts_with(line, "/")) {
+            lines_mark_bad(&bad_line, !is_known_pop3_header(line));
+        } else if (!parse_pop3_line(line, &parsed)) {
+            lines_mark_bad(&bad_line, line.n > 0 ? number : 0);
+        } else {
+            struct listed_file *f = file_list_find(s, parsed.name);
+            if (f != NULL) {
+                TRY(set_courier_uidl(&parsed, s->arena, &f->record));
+                f->record.place = place++;
+            }
         }
     }
+    *out_bad_line = bad_line;
     return OK;
 }
 
-enum err courier_pop3(const struct tree_dir *folder, struct file_list *s, struct buf *why)
+enum err courier_pop3(const struct reader_options *options, const struct tree_dir *folder, struct file_list *s)
 {
-    return parse_file(folder, COURIER_POP3, courier_pop3_parse, s, why);
+    struct side_file file = {options, folder, COURIER_POP3,
+                             "UIDLs may be lost, and POP3 clients then fetch those messages again", false};
+    return parse_file(&file, courier_pop3_parse, s);
+}
+
+/* --- rights --- */
+
+bool courier_may_share(const struct tree_dir *folder)
+{
+    SCOPED_BUF(text, COURIER_ACL_BYTES_MAX);
+    SCOPED_BUF(ignored, FINDINGS_BYTES_MAX);
+    bool shares = tree_has(folder, COURIER_ACL) && tree_read(folder, COURIER_ACL, &text, &ignored) != OK;
+    for (struct slice rest = buf_slice(&text); rest.n > 0 && !shares;) {
+        struct slice line = piece_take(&rest, '\n');
+        shares = line.n > 0 && !slice_iamong(piece_cut(&line, ' '), "owner administrators ");
+    }
+    return shares;
 }

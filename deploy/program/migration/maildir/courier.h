@@ -1,26 +1,32 @@
-/* What Courier keeps in files of its own: keywords, and POP3's UIDLs and order. The functions block, and do nothing if
- * the folder lacks those files. */
+/* What Courier keeps in files of its own: keywords, rights, and POP3's UIDLs and order. The functions block, and do
+ * nothing if the folder lacks those files. They report bad ones as side_file.h has it, and fail only with ERR_NOMEM. */
 #ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_COURIER_H
 #define DEPLOY_PROGRAM_MIGRATION_MAILDIR_COURIER_H
 
+#include "deploy/program/migration/mail_reader.h"
 #include "deploy/program/migration/maildir/file_list.h"
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
+#define COURIER_ACL "courierimapacl"
 #define COURIER_KEYWORDS "courierimapkeywords"
 #define COURIER_POP3 "courierpop3dsizelist"
 #define COURIER_SUBSCRIPTIONS "courierimapsubscribed"
 
 /* Sets `keywords` of the files. */
-MUST_CHECK enum err courier_keywords(const struct tree_dir *folder, struct file_list *s, struct buf *why);
+MUST_CHECK enum err courier_keywords(const struct reader_options *options, const struct tree_dir *folder,
+                                     struct file_list *s);
 /* Sets `uidl` and `place` in the files' records. */
-MUST_CHECK enum err courier_pop3(const struct tree_dir *folder, struct file_list *s, struct buf *why);
+MUST_CHECK enum err courier_pop3(const struct reader_options *options, const struct tree_dir *folder,
+                                 struct file_list *s);
+/* Whether the folder's ACL cannot be read, or has more than the entries that Courier gives to each folder. */
+bool courier_may_share(const struct tree_dir *folder);
 
-/* Their pure parts. ERR_CORRUPT, ERR_LIMIT, ERR_NOMEM. */
-MUST_CHECK enum err courier_keywords_parse(struct slice text, struct file_list *s);
-MUST_CHECK enum err courier_pop3_parse(struct slice text, struct file_list *s);
+/* Their pure parts. They take the lines that are valid, and give the number of the first other one, or 0. */
+MUST_CHECK enum err courier_keywords_parse(struct slice text, struct file_list *s, size_t *out_bad_line);
+MUST_CHECK enum err courier_pop3_parse(struct slice text, struct file_list *s, size_t *out_bad_line);
 
 #ifdef __cplusplus
 }

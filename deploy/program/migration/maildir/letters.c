@@ -49,16 +49,24 @@ enum err letters_write(struct letters letters, struct buf *out)
     return OK;
 }
 
-void letters_table_parse(struct slice text, struct letters_table *out)
+size_t letters_table_parse(struct slice text, struct letters_table *out)
 {
+    size_t bad_line = lines_first_broken(text);
     memset(out, 0, sizeof(*out));
-    for (text = lines_begin(text); text.n > 0;) {
+    text = lines_begin(text);
+    for (size_t line_number = 1; text.n > 0; line_number++) {
         struct slice line = piece_take(&text, '\n');
         uint32_t number;
-        if (lines_number(piece_cut(&line, ' '), &number) && number < LETTERS_KEYWORDS) {
+        if (line.n == 0) {
+            continue;
+        }
+        if (!lines_number(piece_cut(&line, ' '), &number)) {
+            lines_mark_bad(&bad_line, line_number);
+        } else if (number < LETTERS_KEYWORDS) {
             out->names[number] = slice_trim(line);
         }
     }
+    return bad_line;
 }
 
 enum err letters_table_write(const struct letters_table *table, struct buf *out)

@@ -24,8 +24,9 @@ struct letters letters_parse(const char *filename);
 /* Appends ":2," and the letters. */
 MUST_CHECK enum err letters_write(struct letters letters, struct buf *out);
 
-/* The names are views of the text. As in Dovecot, lines of another form mean nothing. */
-void letters_table_parse(struct slice text, struct letters_table *out);
+/* The names are views of the text. As in Dovecot, lines of another form mean nothing. Returns the number of the first
+ * line that is of another form or cut off, or 0. */
+size_t letters_table_parse(struct slice text, struct letters_table *out);
 MUST_CHECK enum err letters_table_write(const struct letters_table *table, struct buf *out);
 
 /* Adds a keyword to a list with spaces, unless the list has it. ERR_INVAL: IMAP does not allow it. */

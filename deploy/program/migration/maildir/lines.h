@@ -36,6 +36,27 @@ static inline size_t lines_count(struct slice text)
     return n;
 }
 
+/* Whether the last line lacks its end, as it does while a server appends to the file. */
+static inline bool lines_are_cut(struct slice text)
+{
+    return text.n > 0 && text.p[text.n - 1] != '\n';
+}
+
+/* The number of the first line that has a NUL byte or no end. 0: there is none. */
+static inline size_t lines_first_broken(struct slice text)
+{
+    const size_t nul = slice_find(text, '\0');
+    return nul < text.n || lines_are_cut(text) ? lines_count(slice_sub(text, 0, nul + 1)) : 0;
+}
+
+/* Keeps the lowest number of a bad line. 0 stands for none. */
+static inline void lines_mark_bad(size_t *io_first, size_t number)
+{
+    if (number > 0 && (*io_first == 0 || number < *io_first)) {
+        *io_first = number;
+    }
+}
+
 static inline bool lines_number(struct slice word, uint32_t *out)
 {
     uint64_t number;

@@ -3,7 +3,9 @@
 #include "deploy/program/migration/maildir/courier.h"
 #include "deploy/program/migration/maildir/findings.h"
 #include "deploy/program/migration/maildir/letters.h"
+#include "deploy/program/migration/maildir/lines.h"
 #include "deploy/program/migration/maildir/reading.h"
+#include "deploy/program/migration/maildir/side_file.h"
 #include "deploy/program/migration/maildir/walk.h"
 #include "proto/base/explain.h"
 #include "proto/base/hash.h"
@@ -225,6 +227,18 @@ static enum err describe_files(const struct reading *r, const struct tree_dir *d
     return settled ? OK : ERR_STALE;
 }
 
+static void note_rights(const struct reading *r, const struct tree_dir *dir)
+{
+    SCOPED_BUF(ignored, FINDINGS_BYTES_MAX);
+    struct stat st;
+    const bool by_dovecot = tree_stat(dir, ACL_FILE, &st, &ignored) == OK && st.st_size > 0;
+    if (by_dovecot || courier_may_share(dir)) {
+        findings_report(&r->options, READER_NOTE,
+                        "%s has a file %s, but the rights of shared folders come only by --imap", dir->path,
+                        by_dovecot ? ACL_FILE : COURIER_ACL);
+    }
+}
+
 /* What fails here leaves the stamp empty, and is reported when the folder is listed. */
 static void examine_folder(const struct reading *r, struct arena *arena, struct reader_folder *folder)
 {
@@ -234,10 +248,8 @@ static void examine_folder(const struct reading *r, struct arena *arena, struct 
     if (tree_open(&r->root, folder->own, &dir, &ignored) != OK) {
         return;
     }
-    struct stat st;
-    if (r->source->imap == NULL && tree_stat(&dir, ACL_FILE, &st, &ignored) == OK && st.st_size > 0) {
-        findings_report(&r->options, READER_NOTE,
-                        "%s has a file " ACL_FILE ", but the rights of shared folders come only by --imap", dir.path);
+    if (r->source->imap == NULL) {
+        note_rights(r, &dir);
     }
     if (describe_files(r, &dir, folder, &facts, &ignored) == OK) {
         static const uint8_t key[16] = {0};
@@ -252,17 +264,11 @@ static enum err read_subscriptions(const struct reading *r, struct arena *arena,
 {
     const bool by_courier = !tree_has(&r->root, DISK_NAME_SUBSCRIPTIONS);
     const char *file = by_courier ? COURIER_SUBSCRIPTIONS : DISK_NAME_SUBSCRIPTIONS;
-    if (!tree_has(&r->root, file)) {
-        return OK;
-    }
+    struct side_file side = {&r->options, &r->root, file, "subscriptions may be lost", false};
     SCOPED_BUF(text, SUBSCRIPTIONS_BYTES_MAX);
-    SCOPED_BUF(why, FINDINGS_BYTES_MAX);
-    const enum err e = tree_read(&r->root, file, &text, &why);
-    if (e != OK) {
-        findings_problem(&r->options, e, &why);
-        account->partial = true;
-        return OK;
-    }
+    TRY(side_file_read(&side, &text));
+    account->partial |= side.unreadable;
+    side_file_note_damage(&side, lines_first_broken(buf_slice(&text)));
     struct disk_subscriptions s;
     TRY(disk_name_subscriptions(buf_slice(&text), by_courier, r->naming, arena, &s));
     if (s.bad_line > 0) {

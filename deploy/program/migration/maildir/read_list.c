@@ -3,9 +3,12 @@
 #include "deploy/program/migration/maildir/courier.h"
 #include "deploy/program/migration/maildir/findings.h"
 #include "deploy/program/migration/maildir/letters.h"
+#include "deploy/program/migration/maildir/lines.h"
 #include "deploy/program/migration/maildir/pattern.h"
 #include "deploy/program/migration/maildir/reading.h"
+#include "deploy/program/migration/maildir/side_file.h"
 #include "proto/base/explain.h"
+#include "proto/base/hash.h"
 
 #define UIDLIST_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 #define LETTERS_FILE_BYTES_MAX ((size_t)1024 * 1024)
@@ -13,12 +16,18 @@
 #define DEFAULT_UIDL_FORMAT "%08Xu%08Xv"
 #define APPEND_WAITS 5
 #define APPEND_WAIT_MS 40
+#define UIDS_LOST                                                                                                      \
+    "the folder's messages get new UIDs, and clients fetch them again, unless the file is restored before the switch"
 
 struct folder_listing {
     const struct reading *r;
     const struct tree_dir *dir;
     struct arena *arena;
+    const char *name;
     bool is_inbox;
+    struct side_file uidlist_file;
+    struct uidlist uidlist;
+    bool renumbers; /* the uidlist is bad, so that no UID of it is kept */
     struct letters_table table;
     uint32_t refused;          /* the letters that have been reported */
     uint32_t last_letters;     /* of the last message that had some */
@@ -29,36 +38,54 @@ struct folder_listing {
 
 /* --- the folder's files --- */
 
-static enum err load_uidlist(const struct tree_dir *dir, const char *name, struct arena *arena, struct uidlist *out,
-                             struct buf *why)
+static enum err keep_file_text(const struct buf *text, struct arena *arena, struct slice *out)
+{
+    *out = slice_make(arena_slice_str(arena, buf_slice(text)), text->len);
+    return out->p == NULL ? ERR_NOMEM : OK;
+}
+
+static enum err load_uidlist(struct folder_listing *l)
 {
     SCOPED_BUF(text, UIDLIST_BYTES_MAX);
-    TRY(tree_read(dir, name, &text, why));
-    for (unsigned i = 0; i < APPEND_WAITS && uidlist_is_cut(buf_slice(&text)); i++) {
+    struct side_file *file = &l->uidlist_file;
+    TRY(side_file_read(file, &text));
+    for (unsigned i = 0; i < APPEND_WAITS && !file->unreadable && (text.len == 0 || lines_are_cut(buf_slice(&text)));
+         i++) {
         (void)poll(NULL, 0, APPEND_WAIT_MS);
-        TRY(tree_read(dir, name, &text, why));
+        TRY(side_file_read(file, &text));
     }
-    const char *kept = arena_slice_str(arena, buf_slice(&text));
-    if (kept == NULL) {
-        return ERR_NOMEM;
+    struct slice kept;
+    TRY(keep_file_text(&text, l->arena, &kept));
+    return uidlist_parse(kept, l->arena, &l->uidlist);
+}
+
+/* Clients may know a file that a damaged uidlist lacks by some UID. Under the same UIDVALIDITY they would take another
+ * message for it. */
+static void judge_uidlist(struct folder_listing *l, const struct file_list *s)
+{
+    const size_t unrecorded = s->n - s->n_recorded;
+    if (unrecorded > UINT32_MAX - l->uidlist.uidnext) {
+        lines_mark_bad(&l->uidlist.bad_line, 1);
     }
-    SCOPED_BUF(reason, FINDINGS_BYTES_MAX);
-    const enum err e = uidlist_parse(slice_make(kept, text.len), arena, out, &reason);
-    if (e == ERR_CORRUPT) {
-        return EXPLAIN(why, e, "%s/%s: %.*s; restore the file, or remove it to give the folder's messages new UIDs",
-                       dir->path, name, (int)reason.len, (const char *)buf_slice(&reason).p);
+    l->renumbers = l->uidlist.bad_line > 0 && (unrecorded > 0 || l->uidlist.uidvalidity == 0);
+    if (l->renumbers) {
+        l->list.uidvalidity = 0;
+        l->list.uidnext = 1;
+    } else {
+        l->uidlist_file.loss = "it has the UIDs of all messages, so they are kept";
     }
-    return e;
+    side_file_note_damage(&l->uidlist_file, l->uidlist.bad_line);
 }
 
 /* Dovecot writes a new keyword's line before it renames a file, so this comes after the scan. */
 static enum err load_letters(struct folder_listing *l)
 {
-    struct slice text = slice_str("");
-    if (tree_has(l->dir, LETTERS_FILE)) {
-        TRY(tree_load(l->dir, LETTERS_FILE, LETTERS_FILE_BYTES_MAX, l->arena, &text, l->why));
-    }
-    letters_table_parse(text, &l->table);
+    struct side_file file = {&l->r->options, l->dir, LETTERS_FILE, "keywords may lose their names", false};
+    SCOPED_BUF(text, LETTERS_FILE_BYTES_MAX);
+    struct slice kept;
+    TRY(side_file_read(&file, &text));
+    TRY(keep_file_text(&text, l->arena, &kept));
+    side_file_note_damage(&file, letters_table_parse(kept, &l->table));
     if (l->table.names[LETTERS_KEYWORDS - 1].n > 0 && l->r->source->imap == NULL) {
         findings_report(&l->r->options, READER_NOTE,
                         "%s/" LETTERS_FILE " is full: if the folder has more than 26 keywords, the others come only by "
@@ -117,15 +144,16 @@ static enum err name_letters(struct folder_listing *l, uint32_t letters, const c
     return OK;
 }
 
-/* Without a UIDVALIDITY no client has seen the folder, and the cluster's own UIDLs will do. */
+/* A UIDL is made of the UID that the source has given, or will give. Without one the cluster's own UIDL will do. */
 static enum err set_uidl_and_place(const struct folder_listing *l, const struct uidlist_record *record,
                                    struct reader_message *m)
 {
     SCOPED_BUF(uidl, FINDINGS_BYTES_MAX);
     TRY(buf_append_slice(&uidl, record->uidl));
-    if (uidl.len == 0 && l->list.uidvalidity != 0) {
+    const uint32_t uid = l->renumbers ? record->uid : m->uid;
+    if (uidl.len == 0 && l->uidlist.uidvalidity != 0 && uid != 0) {
         const char *format = l->r->source->uidl_format;
-        const struct pattern_message values = {m->uid, l->list.uidvalidity, record->base, record->guid};
+        const struct pattern_message values = {uid, l->uidlist.uidvalidity, record->base, record->guid};
         TRY(pattern_uidl(format[0] == '\0' ? DEFAULT_UIDL_FORMAT : format, &values, &uidl, l->why));
     }
     m->place = record->place;
@@ -157,15 +185,12 @@ static enum err list_file(struct folder_listing *l, struct listed_file *f, uint3
 
 /* --- all messages --- */
 
-static enum err list_unrecorded(struct folder_listing *l, struct listed_file *f)
+static enum err list_with_next_uid(struct folder_listing *l, struct listed_file *f)
 {
-    if (!f->regular) {
+    if (!f->regular && f->record.uid == 0) {
         findings_report(&l->r->options, READER_NOTE, "%s/%s/%s is left out: it is not a regular file", l->dir->path,
                         f->in_new ? "new" : "cur", f->name);
         return OK;
-    }
-    if (l->list.uidnext == UINT32_MAX) {
-        return EXPLAIN(l->why, ERR_LIMIT, "%s: no UID is left for %s", l->dir->path, f->name);
     }
     if (l->list.unrecorded_uid == 0) {
         l->list.unrecorded_uid = l->list.uidnext;
@@ -175,12 +200,13 @@ static enum err list_unrecorded(struct folder_listing *l, struct listed_file *f)
 
 static void note_unrecorded(const struct folder_listing *l, size_t n)
 {
-    if (n == 0 || l->r->source->imap != NULL) {
+    if (n == 0 || l->r->source->imap != NULL || l->renumbers) {
         return;
     }
     if (l->list.uidvalidity == 0) {
         findings_report(&l->r->options, READER_NOTE,
-                        "%s has no " UIDLIST_FILE ", so it is only copied at the switch, and gets new UIDs; files: %zu",
+                        "%s has no " UIDLIST_FILE " or " UIDLIST_COURIER_FILE
+                        ", so it is only copied at the switch, and gets new UIDs; files: %zu",
                         l->dir->path, n);
     } else if (!l->r->options.take_unrecorded) {
         findings_report(&l->r->options, READER_NOTE,
@@ -195,40 +221,59 @@ static enum err list_files(struct folder_listing *l, const struct file_list *s)
     if (l->list.messages == NULL) {
         return ERR_NOMEM;
     }
-    for (size_t i = 0; i < s->n_recorded; i++) {
+    const size_t with_uid = l->renumbers ? 0 : s->n_recorded;
+    for (size_t i = 0; i < with_uid; i++) {
         TRY(list_file(l, s->files[i], s->files[i]->record.uid));
     }
-    for (size_t i = s->n_recorded; i < s->n && l->r->options.take_unrecorded; i++) {
-        TRY(list_unrecorded(l, s->files[i]));
+    for (size_t i = with_uid; i < s->n && (l->r->options.take_unrecorded || l->renumbers); i++) {
+        TRY(list_with_next_uid(l, s->files[i]));
     }
     note_unrecorded(l, s->n - s->n_recorded);
     return OK;
+}
+
+static uint32_t choose_uidvalidity(const struct folder_listing *l)
+{
+    uint32_t sum = crc32c(0, l->name, strlen(l->name));
+    for (size_t i = 0; i < l->list.n; i++) {
+        const struct slice base = ((const struct listed_file *)l->list.messages[i].own)->record.base;
+        sum = crc32c(crc32c(sum, "/", 1), base.p, base.n);
+    }
+    return READER_CHOSEN_UIDVALIDITY_MIN + sum % READER_CHOSEN_UIDVALIDITIES;
 }
 
 static enum err list_maildir_folder(struct folder_listing *l, struct file_list *s)
 {
     const bool by_dovecot = tree_has(l->dir, UIDLIST_FILE);
     const char *name = by_dovecot ? UIDLIST_FILE : UIDLIST_COURIER_FILE;
-    struct uidlist uidlist = {.uidnext = 1};
+    l->uidlist_file = (struct side_file){&l->r->options, l->dir, name, UIDS_LOST, false};
+    l->uidlist = (struct uidlist){.uidnext = 1};
     if (by_dovecot || tree_has(l->dir, name)) {
-        TRY(load_uidlist(l->dir, name, l->arena, &uidlist, l->why));
+        TRY(load_uidlist(l));
     }
-    l->list.uidvalidity = uidlist.uidvalidity;
-    l->list.uidnext = uidlist.uidnext;
+    l->list.uidvalidity = l->uidlist.uidvalidity;
+    l->list.uidnext = l->uidlist.uidnext;
     /* A copy that drops empty directories leaves only the uidlist of a folder that never had a message. */
-    const bool never_used = uidlist.uidvalidity != 0 && uidlist.uidnext == 1;
+    const bool never_used = l->list.uidvalidity != 0 && l->list.uidnext == 1;
     if (never_used && !tree_has(l->dir, "cur") && !tree_has(l->dir, "new")) {
         return OK;
     }
     SCOPED_FILE_DIRS(dirs);
     TRY(file_dirs_open(l->dir, &dirs, l->why));
-    TRY(file_list_read(&dirs, &uidlist, l->arena, s, l->why));
+    TRY(file_list_read(&dirs, &l->uidlist, l->arena, s, l->why));
+    judge_uidlist(l, s);
     TRY(load_letters(l));
     if (!by_dovecot) {
-        TRY(courier_keywords(l->dir, s, l->why));
-        TRY(courier_pop3(l->dir, s, l->why));
+        TRY(courier_keywords(&l->r->options, l->dir, s));
     }
-    return list_files(l, s);
+    if (!by_dovecot && l->is_inbox) {
+        TRY(courier_pop3(&l->r->options, l->dir, s));
+    }
+    TRY(list_files(l, s));
+    if (l->list.uidvalidity == 0) {
+        l->list.chosen_uidvalidity = choose_uidvalidity(l);
+    }
+    return OK;
 }
 
 enum err maildir_read_list(struct mail_reader *reader, const struct reader_folder *folder, struct arena *arena,
@@ -237,8 +282,12 @@ enum err maildir_read_list(struct mail_reader *reader, const struct reader_folde
     struct reading *r = (struct reading *)reader;
     SCOPED_DIR(dir);
     TRY(tree_open(&r->root, folder->own, &dir, why));
-    struct folder_listing l = {
-        .r = r, .dir = &dir, .arena = arena, .is_inbox = strcmp(folder->name, "INBOX") == 0, .why = why};
+    struct folder_listing l = {.r = r,
+                               .dir = &dir,
+                               .arena = arena,
+                               .name = folder->name,
+                               .is_inbox = strcmp(folder->name, "INBOX") == 0,
+                               .why = why};
     const size_t said = why->len;
     r->listed = arena_zalloc(arena, sizeof(*r->listed));
     const enum err e = r->listed == NULL ? ERR_NOMEM : list_maildir_folder(&l, r->listed);

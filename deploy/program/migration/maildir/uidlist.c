@@ -1,8 +1,9 @@
 #include "deploy/program/migration/maildir/uidlist.h"
 
 #include "deploy/program/migration/maildir/lines.h"
-#include "proto/base/explain.h"
 #include "proto/base/minmax.h"
+
+#define FIELD_BYTES_MAX 300 /* the rest is dropped; no UIDL is that long */
 
 struct uidlist_parser {
     struct uidlist list;
@@ -43,7 +44,7 @@ static void parse_record_fields(struct uidlist_parser *p, struct slice *line, st
 {
     while (line->n > 0 && line->p[0] != ':') {
         const struct slice field = take_field(line);
-        const struct slice value = slice_sub(field, 1, field.n);
+        const struct slice value = slice_sub(field, 1, FIELD_BYTES_MAX);
         uint32_t order;
         if (field.p[0] == 'P') {
             r->uidl = value;
@@ -58,15 +59,14 @@ static void parse_record_fields(struct uidlist_parser *p, struct slice *line, st
     *line = slice_sub(*line, 1, line->n);
 }
 
-/* What is wrong with the line, or NULL. */
-static const char *parse_record(struct uidlist_parser *p, struct slice line)
+static bool parse_record(struct uidlist_parser *p, struct slice line)
 {
     struct uidlist_record r = {0};
     if (!lines_number(take_field(&line), &r.uid) || r.uid == 0 || r.uid == UINT32_MAX) {
-        return "does not begin with a UID";
+        return false;
     }
     if (p->list.n > 0 && r.uid <= p->list.records[p->list.n - 1].uid) {
-        return "has a UID that is not above the one before";
+        return false;
     }
     bool has_uidl = false;
     if (p->has_fields) {
@@ -74,7 +74,7 @@ static const char *parse_record(struct uidlist_parser *p, struct slice line)
     }
     r.base = piece_cut(&line, ':');
     if (r.base.n == 0 || slice_find(r.base, '/') < r.base.n) {
-        return "has no valid name of a file";
+        return false;
     }
     if (has_uidl && r.uidl.n == 0) {
         r.uidl = r.base;
@@ -84,7 +84,7 @@ static const char *parse_record(struct uidlist_parser *p, struct slice line)
     }
     p->list.records[p->list.n++] = r;
     p->list.uidnext = u32_max(p->list.uidnext, r.uid + 1);
-    return NULL;
+    return true;
 }
 
 static void number_places(struct uidlist_parser *p)
@@ -96,30 +96,22 @@ static void number_places(struct uidlist_parser *p)
     }
 }
 
-bool uidlist_is_cut(struct slice text)
+enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out)
 {
-    return text.n == 0 || text.p[text.n - 1] != '\n';
-}
-
-enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out, struct buf *why)
-{
-    if (uidlist_is_cut(text) || slice_find(text, '\0') < text.n) {
-        return EXPLAIN(why, ERR_CORRUPT, "it is cut off: its last line has no end, or it has NUL bytes");
-    }
+    struct uidlist_parser p = {.list.bad_line = lines_first_broken(text)};
     text = lines_begin(text);
-    struct uidlist_parser p = {0};
     if (!parse_uidlist_header(&p, piece_take(&text, '\n')) || p.list.uidvalidity == 0 || p.list.uidnext == 0) {
-        return EXPLAIN(why, ERR_CORRUPT, "line 1 is not a header of version 1 or 3");
+        *out = (struct uidlist){.uidnext = 1, .bad_line = 1};
+        return OK;
     }
     p.list.records = arena_calloc(arena, lines_count(text) + 1, sizeof(*p.list.records));
     if (p.list.records == NULL) {
-        return EXPLAIN(why, ERR_NOMEM, "it has too many lines");
+        return ERR_NOMEM;
     }
     for (size_t number = 2; text.n > 0; number++) {
         const struct slice line = piece_take(&text, '\n');
-        const char *problem = line.n == 0 ? NULL : parse_record(&p, line);
-        if (problem != NULL) {
-            return EXPLAIN(why, ERR_CORRUPT, "line %zu %s", number, problem);
+        if (line.n > 0 && (slice_find(line, '\0') < line.n || !parse_record(&p, line))) {
+            lines_mark_bad(&p.list.bad_line, number);
         }
     }
     number_places(&p);

@@ -6,7 +6,7 @@
 #define DEPLOY_PROGRAM_MIGRATION_MAILDIR_UIDLIST_H
 
 #include "proto/base/arena.h"
-#include "proto/base/buf.h"
+#include "proto/base/slice.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -25,16 +25,15 @@ struct uidlist_record {
 };
 
 struct uidlist {
-    uint32_t uidvalidity;
+    uint32_t uidvalidity;           /* 0: the header is bad, and there are no records */
     uint32_t uidnext;               /* above all records, whatever the header says */
     struct uidlist_record *records; /* by rising UID; also of files that were expunged */
     size_t n;
+    size_t bad_line; /* the first that is damaged or cut off; 0: none. Records may then be missing */
 };
 
-/* ERR_CORRUPT, with a reason that names the line. ERR_NOMEM. */
-MUST_CHECK enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out, struct buf *why);
-/* Whether the last line lacks its end, as it does while Dovecot appends to the file. */
-bool uidlist_is_cut(struct slice text);
+/* Takes the lines that are valid. ERR_NOMEM. */
+MUST_CHECK enum err uidlist_parse(struct slice text, struct arena *arena, struct uidlist *out);
 
 #ifdef __cplusplus
 }

@@ -30,6 +30,7 @@ static const struct {
     {"QRESYNC", OFFERS_CONDSTORE},
     {"SAVEDATE", OFFERS_SAVEDATE},
     {"ACL", OFFERS_ACL},
+    {"ACL2=UNION", OFFERS_COURIER_ACL},
 };
 
 void imap_client_init(struct imap_client *c, const struct source_account *account)

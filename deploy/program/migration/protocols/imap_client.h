@@ -20,6 +20,7 @@ enum {
     OFFERS_CONDSTORE = 1 << 3,
     OFFERS_SAVEDATE = 1 << 4,
     OFFERS_ACL = 1 << 5,
+    OFFERS_COURIER_ACL = 1 << 6,
 };
 
 /* What EXAMINE has said. */

@@ -455,6 +455,7 @@ struct acl_answer {
     struct arena *arena;
     struct reader_right *rights; /* NULL until the response has come */
     size_t n;
+    bool by_courier; /* which gives all rights on each folder to its group "administrators" */
 };
 
 /* Dovecot also calls the owner "owner", and marks global entries by "#". Cyrus leaves out its default domain. */
@@ -478,7 +479,8 @@ static enum err acl_take(void *user, const struct imap_response *r)
         return ERR_NOMEM;
     }
     for (const struct reader_right *right = r->rights; right < r->rights + r->n; right++) {
-        if (names_owner_or_master(a->account, right->identifier)) {
+        if (names_owner_or_master(a->account, right->identifier) ||
+            (a->by_courier && strcmp(right->identifier, "administrators") == 0)) {
             continue;
         }
         struct reader_right *copy = &a->rights[a->n++];
@@ -503,6 +505,7 @@ enum err imap_client_rights(struct imap_client *c, const struct reader_folder *f
     if ((c->offers & OFFERS_ACL) == 0) {
         return ERR_UNSUPPORTED;
     }
+    a.by_courier = (c->offers & OFFERS_COURIER_ACL) != 0;
     if (!folder->noselect) {
         TRY(imap_client_run(c, "GETACL", own->quoted_name, NULL, acl_take, &a, why));
     }

@@ -57,6 +57,7 @@ struct Folder {
     uint32_t uidnext;
     uint32_t unrecorded_uid;
     std::map<uint32_t, Message> messages;
+    uint32_t chosen_uidvalidity;
 };
 
 struct Account {
@@ -156,6 +157,7 @@ class Home : public ::testing::Test
         struct reader_list list;
         TRY(r->ops->list(r, from, &arena, &list, why));
         to->uidvalidity = list.uidvalidity;
+        to->chosen_uidvalidity = list.chosen_uidvalidity;
         to->uidnext = list.uidnext;
         to->unrecorded_uid = list.unrecorded_uid;
         std::vector<const struct reader_message *> wanted;

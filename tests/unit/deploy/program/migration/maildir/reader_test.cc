@@ -70,29 +70,6 @@ TEST_F(Reader, TakesUidlsFromRecordsOrElseFromTheFormat)
     }
 }
 
-TEST_F(Reader, ADamagedUidlistFailsOnlyItsFolder)
-{
-    mailbox(".");
-    mailbox(".A");
-    put(".A/cur/a:2,", "x");
-    for (const auto &[text, reason] : std::map<std::string, std::string>{{"", "cut off"},
-                                                                         {"3 V7 N1\n1 :a\n2 :b", "cut off"},
-                                                                         {std::string("3 V7 N1\n\0\0\n", 11), "NUL"},
-                                                                         {"3 V0 N1\n", "line 1"},
-                                                                         {"3 V4294967296 N1\n", "line 1"},
-                                                                         {"4 V7 N1\n", "line 1"},
-                                                                         {"3 V7 N1\n2 :a\n2 :b\n", "line 3"},
-                                                                         {"3 V7 N1\n4294967295 :a\n", "line 2"},
-                                                                         {"3 V7 N1\n1 W5\n", "line 2"},
-                                                                         {"3 V7 N1\n1 :../../x\n", "line 2"}}) {
-        put(".A/dovecot-uidlist", text);
-        const Account a = read();
-        EXPECT_TRUE(has(a.folders.at("A").failure, ".A/dovecot-uidlist: "));
-        EXPECT_TRUE(has(a.folders.at("A").failure, reason));
-        EXPECT_EQ(a.folders.at("INBOX").failure, "");
-    }
-}
-
 TEST_F(Reader, TakesTextFilesAsAnEditorLeavesThem)
 {
     mailbox(".", "\r\n1  Pu :a \r\n\r\n",
@@ -294,7 +271,7 @@ TEST_F(Reader, FollowsNoLinkAndWaitsForNoFifo)
     EXPECT_EQ(a.folders.count("Other") + a.folders.count("Loop"), 0u);
     EXPECT_TRUE(has(a.problems, ".Other is left out"));
     for (const std::string part : {"cur", "new", "dovecot-uidlist", "dovecot-keywords"}) {
-        EXPECT_TRUE(has(a.folders.at("L-" + part).failure, part + ": it is a symbolic link"));
+        EXPECT_TRUE(has(a.folders.at("L-" + part).failure + a.problems, part + ": it is a symbolic link"));
     }
     for (const char *problem : {"subscriptions: it is not", "y.sieve: it is a symbolic", ".dovecot.sieve points at"}) {
         EXPECT_TRUE(has(a.problems, problem));
@@ -354,7 +331,7 @@ TEST_F(Reader, TheCheckOfASourceNamesTheOption)
         return text_of(why);
     };
     EXPECT_EQ(check(), "");
-    for (const char *format : {"%m", "%Mf", "%v", "%u %v", "%u%", "%{uid", "%{uid | md5}", "%{uid | hex(4)}", "%Xf"}) {
+    for (const char *format : {"%m", "%{md5}", "%v", "%u %v", "%u%", "%{uid", "%{uid % 1}", "%Xf"}) {
         source.uidl_format = word(format);
         EXPECT_TRUE(has(check(), "--uidl-format: ")) << format;
     }

@@ -175,12 +175,12 @@ TEST_F(Writer, AFolderOrABodyThatCannotBeReadStopsNothingElse)
 {
     folder(".A");
     expect_the_same();
-    put(".A/dovecot-uidlist", "");
+    fs::remove_all(at(".A/cur"));
     folder(".B");
     put(".B/cur/a:2,S", "\x1f\x8b");
     folder(".C");
     EXPECT_EQ(write(), "");
-    EXPECT_TRUE(has(said.problems, ".A/dovecot-uidlist"));
+    EXPECT_TRUE(has(said.problems, ".A/cur"));
     EXPECT_TRUE(has(said.problems, ".B lacks UID 1"));
     const Account back = read_back();
     EXPECT_EQ(back.folders.at("A").messages.size() + back.folders.at("C").messages.size(), 2u);
