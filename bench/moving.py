@@ -129,7 +129,8 @@ class Move:
         target = f"mdbox:{self.old.home(name)}"
         argv = ("doveadm", "-c", self.old.config_file, "backup", "-u", OWNER, target)
         costs = self.measure(*argv), self.measure(*argv)
-        status = self.old.doveadm("-o", f"mail_location={target}", "mailbox", "status", "-u", OWNER, "messages", "INBOX")
+        there = dovecot.by_version([f"-omail_location={target}"], ["-omail_driver=mdbox", f"-omail_path={self.old.home(name)}"])
+        status = self.old.doveadm(*there, "mailbox", "status", "-u", OWNER, "messages", "INBOX")
         assert status.split() == ["INBOX", f"messages={self.count}"], status
         return costs
 
@@ -179,7 +180,7 @@ def main() -> None:
     parser.add_argument("--no-memory", action="store_true", help="measure only CPU time")
     args = parser.parse_args()
     if not dovecot.available():
-        raise SystemExit("this needs root and Dovecot 2.3: run deploy/scripts/install_deps.sh bench")
+        raise SystemExit("this needs root and Dovecot: run deploy/scripts/install_deps.sh bench")
     server = pillarbox.Server({"storage.text_index": "false", "storage.map_size": "32 GiB"}, split=False).start()
     try:
         with dovecot.Dovecot(prefix="", plugins=()) as old:

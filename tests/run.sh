@@ -129,6 +129,8 @@ prepare_labels() {
     phase "build level 8" python3 tests/support/older.py 8
     phase "unpack Cyrus" python3 tests/support/cyrus.py
     phase "unpack 389" python3 tests/support/dirsrv.py
+    phase "unpack Courier" python3 tests/support/courier.py
+    phase "unpack Dovecot" python3 tests/support/dovecot.py
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
     # Without sanitizers and with optimisation a simulator gets six times as far.

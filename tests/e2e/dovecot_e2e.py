@@ -374,5 +374,5 @@ class BesideDovecot(case.ServerCase):
 
 
 if __name__ == "__main__":
-    dovecot.skip_unless_available()
+    dovecot.skip_unless_available("2.3")
     case.main()

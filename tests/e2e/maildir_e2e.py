@@ -85,7 +85,7 @@ class Import(ImportCase):
             with old.managesieve(address) as client:
                 put_scripts(client)
             for i, codec in enumerate(("gz", "bz2", "zstd", "lz4")):
-                old.doveadm("-o", f"plugin/zlib_save={codec}", "save", "-u", address, stdin=message(i, 5000))
+                old.doveadm("-o", dovecot.by_version("plugin/zlib_save=", "mail_compress_write_method=") + codec, "save", "-u", address, stdin=message(i, 5000))
             heads = {open(path, "rb").read(2) for path in glob.glob(f"{old.home(address)}/Maildir/[cn][ue][rw]/*")}
             self.assertEqual(heads, {b"Fr", b"\x1f\x8b", b"BZ", b"\x28\xb5", b"Do"})
             self.assertEqual(self.changes(address), (16, 0, 0))
@@ -184,33 +184,55 @@ class OddTrees(ImportCase):
             result = self.json("mail", "import", address, status=1)
             self.assertEqual((result["added"], result["removed"]), (0, 0))
 
-    def test_what_is_unreadable_or_damaged_is_named_and_its_copy_stays(self):
+    def test_what_is_unreadable_is_named_and_no_mail_leaves_the_copy(self):
         with Dovecot("maildir++") as old:
             address = self.move_in(old, "damaged")
             self.assertIn("doveadm mailbox status -u USER messages INBOX", self.problems(self.json("mail", "import", address, status=1)))
             old.doveadm("mailbox", "status", "-u", address, "messages", "INBOX")
             maildir = f"{old.home(address)}/Maildir"
-            for name in ("Closed", "Cut"):
+            for name in ("Closed", "Uids"):
                 write_folder(f"{maildir}/.{name}", [message(1), message(2)])
             self.assertEqual(self.changes(address), (4, 0, 0))
 
             write_folder(f"{maildir}/.New", [message(3), message(4)])
-            os.truncate(f"{maildir}/.Cut/dovecot-uidlist", 12)
             subprocess.run(["chmod", "-R", "a+rX", old.vmail], check=True, timeout=60)
-            for path in (".Closed/cur", ".New/cur/1.host:2,S"):
+            for path in (".Closed/cur", ".New/cur/1.host:2,S", ".Uids/dovecot-uidlist"):
                 os.chmod(f"{maildir}/{path}", 0)
             r = subprocess.run(["setpriv", "--bounding-set=-dac_override,-dac_read_search", self.server.program, "ctl", "--data", self.server.data,
                                 "mail", "import", address, "--json"], capture_output=True, timeout=120)
             result = json.loads(r.stdout)
-            self.assertEqual((r.returncode, result["added"], result["removed"]), (1, 1, 0))
-            for text in (".Closed/cur: Permission denied", ".New/cur/1.host:2,S: Permission denied", ".Cut/dovecot-uidlist: it is cut off"):
-                self.assertIn(text, self.problems(result))
-            self.json("account", "switch", address, status=1)
+            self.assertEqual((r.returncode, result["added"], result["removed"]), (1, 3, 2))
+            for text in (".Closed/cur", ".New/cur/1.host:2,S", ".Uids/dovecot-uidlist"):
+                self.assertIn(f"{text}: Permission denied", self.problems(result))
 
-            os.remove(f"{maildir}/.Cut/dovecot-uidlist")
             self.server.ctl("account", "switch", address)
             folders = self.ours(address)["folders"]
-            self.assertEqual([len(folders[f"INBOX.{name}"]["messages"]) for name in ("Closed", "Cut", "New")], [2, 2, 2])
+            self.assertEqual([len(folders[f"INBOX.{name}"]["messages"]) for name in ("Closed", "Uids", "New")], [2, 2, 2])
+
+
+class Codes(ImportCase):
+    FOR_23 = ["%d", "%Un", "%1.1n", "%-2.2n", "%0.-2n", "%09n", "%Rn", "%1Mu", "%2.1Mu", "%2.256Nu", "%256Nu", "%Nd", "%2.256Hu", "%3RHu", "%Hn",
+              "%{username}"]
+    FOR_24 = ["%{user | domain}", "%{user | username | upper | lower}", "%{ user|substr(1,1) }", "%{user | substr(-3)}", "%{user | substr(1, -2)}",
+              "%{user | username | reverse | truncate(3)}", "%{user | username | lfill(9) | rfill(11)}", "%{user | md5}", "%{user | md5 | hexlify(1)}",
+              "%{user | md5 | hexlify | substr(2, 1)}", "%{user | md5 | substr(0, 8) % 256 | hex(2)}", "%{user | sha1 % 1000 | hex}",
+              "%{user | sha256 | truncate(2)}", "%{user | hash('sha512') | hexlify(4) | upper}", "%{user | sha384 % 65536 | hex(2)}"]
+
+    def test_paths_and_uidls_are_those_that_dovecot_makes_of_its_codes(self):
+        with Dovecot("maildir++", uidl_format=dovecot.by_version("%Mf.%3Xv", "%{filename | md5}.%{uidvalidity | hex(3)}")) as old:
+            address = old.add_user("ann.lee")
+            self.server.passwords.update(old.passwords)
+            path = "/".join([old.vmail, *dovecot.by_version(self.FOR_23, self.FOR_24), "%{user}"])
+            old.halt()
+            with open(old.config_file, "a") as f:
+                f.write(dovecot.by_version(f"mail_location = maildir:{path}\n", f"mail_path = {path}\n"))
+            old.start().deliver(address, message(1))
+            before = old.view(address)
+            r = self.server.ctl("source", "add", "codes", "--maildir", path, "--prefix", "INBOX.", "--uidl-format", old.uidl_format)
+            self.assertEqual(r.stderr, "")
+            self.server.ctl("account", "import", old.passwd(), "--format", "passwd", "--source", "codes")
+            self.server.ctl("account", "switch", address)
+            self.assertEqual(self.ours(address)["pop3"], before["pop3"])
 
 
 class Memory(MaildirCase):

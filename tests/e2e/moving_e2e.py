@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import account_view
 import dovecot
 import machine
+import unpacked
 from machine import HOST, PASSWORD, eventually, sh
 from moving_case import letter
 from wire import Imap, ManageSieve
@@ -30,10 +31,8 @@ LETTERS = {"\\Draft": "D", "\\Flagged": "F", "\\Answered": "R", "\\Seen": "S", "
 SITE = """
 listen = {old}
 log_path = /dev/stderr
-mail_location = {location}
-mail_fsync = never
+{location}mail_fsync = never
 mail_plugins = acl
-pop3_uidl_format = UID%u-%v
 namespace inbox {{
   prefix = {prefix}
   separator = {separator}
@@ -44,16 +43,32 @@ protocol imap {{
 protocol lda {{
   mail_plugins = acl sieve
 }}
-plugin {{
-  acl = vfile
-}}
 service stats {{
   unix_listener stats-writer {{
     mode = 0666
   }}
 }}
 """
-LISTENER = "service {}-login {{\n  inet_listener test {{\n    address = 127.0.0.1\n    port = {}\n  }}\n}}\n"
+SITE_23 = """
+!include auth-passwdfile.conf.ext
+pop3_uidl_format = UID%u-%v
+plugin {
+  acl = vfile
+}
+"""
+SITE_24 = """
+protocols = imap pop3 lmtp sieve
+mail_inbox_path =
+pop3_uidl_format = UID%{uid}-%{uidvalidity}
+acl_driver = vfile
+passdb passwd-file {
+  passwd_file_path = /etc/dovecot/users
+}
+userdb passwd-file {
+  passwd_file_path = /etc/dovecot/users
+}
+"""
+LISTENER = "service {1}-login {{\n  inet_listener test {{\n    {0} = 127.0.0.1\n    port = {2}\n  }}\n}}\n"
 MBSYNC = f"""
 IMAPStore far
 Host {HOST}
@@ -95,7 +110,7 @@ def copies(root):
 class Move(machine.PageCase):
     page = "moving.md"
     packages = ("dovecot-imapd", "dovecot-pop3d", "dovecot-lmtpd", "dovecot-managesieved", "isync", "mpop")
-    location = prefix = separator = ""
+    layout = prefix = separator = ""
     source_options = export_options = ""  # that the page's text asks for
 
     def setUp(self):
@@ -114,6 +129,9 @@ class Move(machine.PageCase):
         self.start_dovecot()
 
     def start_dovecot(self):
+        if os.environ.get("PB_DOVECOT") == "unpacked":  # as its packages would install it
+            sh(f"""rm -r /etc/dovecot/conf.d /usr/share/dovecot/protocols.d
+                   cp -r {unpacked.folder("dovecot")}/usr/share/dovecot/{{dovecot.conf,conf.d}} /etc/dovecot""")
         secret = sh(f"doveadm pw -s SHA512-CRYPT -p {PASSWORD}").strip()
         machine.add_lines("users", "".join(f"{user}:{secret}:65534:65534::/srv/vmail/{user}::\n" for user in USERS))
         machine.add_lines("users", f"{SUSPENDED}:{secret}:65534:65534::/srv/vmail/{SUSPENDED}::nologin\n")
@@ -121,10 +139,11 @@ class Move(machine.PageCase):
               rm -f /etc/dovecot/local.conf /etc/dovecot/private/*
               cp /etc/pillarbox/mail.pem /etc/dovecot/private/dovecot.pem
               cp /etc/pillarbox/mail.key /etc/dovecot/private/dovecot.key
-              sed -i 's/^!include auth-system/!include auth-passwdfile/' /etc/dovecot/conf.d/10-auth.conf""")
+              sed -i '/^!include auth-system/d' /etc/dovecot/conf.d/10-auth.conf""")
         machine.add_lines("/etc/dovecot/conf.d/99-site.conf",
-                          SITE.format(old=OLD, location=self.location, prefix=self.prefix, separator=self.separator)
-                          + "".join(LISTENER.format(*item) for item in OLD_PORTS.items()))
+                          SITE.format(old=OLD, location=dovecot.location(self.layout), prefix=self.prefix, separator=self.separator)
+                          + dovecot.by_version(SITE_23, SITE_24)
+                          + "".join(LISTENER.format(dovecot.by_version("address", "listen"), *item) for item in OLD_PORTS.items()))
         sh("systemctl start dovecot")
         self.addCleanup(sh, "systemctl stop dovecot")
         machine.wait_port(OLD_PORTS["imap"])
@@ -247,6 +266,11 @@ class Move(machine.PageCase):
 
     def prepare(self):
         self.follow("Prepare Dovecot")
+        if dovecot.version() == "2.3":
+            self.follow("Dovecot 2.3")
+        else:
+            self.follow("Dovecot 2.4")
+        self.follow("Both versions")
         machine.wait_port(OLD_PORTS["imap"])
         printed = self.follow("Add the source", edit=lambda commands: commands.replace("--try", f"{self.source_options} --try"))
         self.assertNotIn("pillarbox ctl", printed, "a warning")
@@ -314,8 +338,9 @@ class Move(machine.PageCase):
         self.follow("The way back", edit=lambda commands: commands.replace("/Maildir >", f"/Maildir {self.export_options} >"))
         self.send(ALICE)
         self.follow("Install the files")
-        if self.location.startswith("mdbox"):
-            self.follow("Convert them, for mdbox or sdbox")
+        if self.layout == "mdbox":
+            other = dovecot.by_version("# 2.4", "# 2.3")
+            self.follow("Convert them, for mdbox or sdbox", edit=lambda commands: re.sub(f".*{other}\n", "", commands))
         self.follow("Give the account back")
         self.wait_for_queue()
         after = self.view(ALICE, OLD_PORTS)
@@ -346,16 +371,16 @@ class Move(machine.PageCase):
 
 
 class MaildirPlusPlus(Move):
-    location, prefix, separator = "maildir:~/Maildir", "INBOX.", "."
+    layout, prefix, separator = "maildir++", "INBOX.", "."
 
 
 class Fs(Move):
-    location, separator, export_options = "maildir:~/Maildir:LAYOUT=fs", "/", "--layout fs"
-    source_options = "--maildir /srv/vmail/%u/Maildir --layout fs"
+    layout, separator, export_options = "fs", "/", "--layout fs"
+    source_options = "--maildir '/srv/vmail/%{user}/Maildir' --layout fs"
 
 
 class Mdbox(Move):
-    location, separator, export_options = "mdbox:~/mdbox", "/", "--layout fs"
+    layout, separator, export_options = "mdbox", "/", "--layout fs"
 
 
 if __name__ == "__main__":

@@ -300,7 +300,7 @@ class BesideDovecot(Namespaced):
         return status, sorted(sorted(re.sub(r'["()]|\\(Un)?Marked', " ", line.decode()).split()) for line in lines)
 
     def test_both_answer_alike(self):
-        if not dovecot.available():
+        if not dovecot.available() or dovecot.version() != "2.3":
             self.skipTest("this needs root and Dovecot 2.3")
         ours = self.client(self.user("alice", *COURIER))
         for name in sorted(USUAL):

@@ -118,7 +118,7 @@ class Maildir(DovecotCase):
 
 
 class WithoutLastingModseq(DovecotCase):
-    options = {"layout": "fs", "config": "mail_location = maildir:~/Maildir:LAYOUT=fs:INDEX=MEMORY\n"}
+    options = {"layout": "fs", "config": dovecot.by_version("mail_location = maildir:~/Maildir:LAYOUT=fs:INDEX=MEMORY\n", "mail_index_path = MEMORY\n")}
 
     def test_a_changed_flag_is_found(self):
         address = self.remote_user("ann")
@@ -140,7 +140,7 @@ class WithoutLastingModseq(DovecotCase):
 
 
 class MasterWithoutRights(DovecotCase):
-    options = {"layout": "mdbox", "plugins": ("acl",), "config": "plugin {\n  acl = vfile\n}\n"}
+    options = {"layout": "mdbox", "plugins": ("acl",), "config": dovecot.by_version("plugin {\n  acl = vfile\n}\n", "acl_driver = vfile\n")}
 
     def test_the_account_does_not_count_as_empty(self):
         address = self.remote_user("ann")
@@ -151,8 +151,8 @@ class MasterWithoutRights(DovecotCase):
 
 
 class Virtual(DovecotCase):
-    options = {"layout": "mdbox", "plugins": ("virtual",),
-               "config": "namespace virtual {\n  prefix = Virtual/\n  separator = /\n  location = virtual:~/virtual\n}\n"}
+    location = dovecot.by_version("location = virtual:~/virtual", "mail_driver = virtual\n  mail_path = ~/virtual")
+    options = {"layout": "mdbox", "plugins": ("virtual",), "config": f"namespace virtual {{\n  prefix = Virtual/\n  separator = /\n  {location}\n}}\n"}
 
     def test_a_virtual_folder_is_noted_and_goes_when_the_source_hides_it(self):
         address = self.remote_user("ann")

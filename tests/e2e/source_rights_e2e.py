@@ -81,7 +81,7 @@ class Rights(MovingCase):
         with open(f"{self.old.folder}/global", "w") as f:
             f.write(f"Global authenticated l\nGlobal owner lrwstipekxa\nGlobal user={dovecot.MASTER} lra\n")
         with open(self.old.config_file, "a") as f:
-            f.write(f"plugin {{\n  acl = vfile:{self.old.folder}/global\n}}\n")
+            f.write(dovecot.by_version("plugin {\n  acl = vfile:%s/global\n}\n", "acl_global_path = %s/global\n") % self.old.folder)
         ann, bob, cat = self.remote_users("ann", "bob", "cat")
         self.old.add_user(cat, fields="userdb_acl_groups=staff")
         late, far = self.old.add_user(f"late@{self.domain}"), self.server.add_user("far")

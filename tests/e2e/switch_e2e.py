@@ -169,7 +169,8 @@ class Switching(SwitchCase):
         self.assertEqual((budget, self.view(user)), ([0], self.old.view(user)))
 
     def test_an_active_script_that_does_not_compile_stops_only_its_account(self) -> None:
-        self.other_source("debugging", Dovecot("fs", config="plugin {\n  sieve_extensions = +vnd.dovecot.debug\n}\n"))
+        config = dovecot.by_version("plugin {\n  sieve_extensions = +vnd.dovecot.debug\n}\n", "sieve_extensions {\n  vnd.dovecot.debug = yes\n}\n")
+        self.other_source("debugging", Dovecot("fs", config=config))
         bad, good = self.remote_user("bad", "debugging", UNKNOWN_HERE), self.user_with_mail("good", "debugging")
         result = self.switch(*self.file_of(bad, good, "nobody@example.test"), "--jobs", "1", status=1)
         self.assertRegex(result["problems"], f"{bad}: the active script 'main' does not compile")

@@ -42,7 +42,7 @@ if [ "$(id -u)" != 0 ] || ! command -v debootstrap >/dev/null; then echo "bare.s
 if [ $# -eq 0 ]; then set -- bash -euc "$(declare -f readme_commands); readme_commands"; fi
 
 root=$PWD/build/bare/$release
-mirror=$(PYTHONPATH=tests/support:tests/package python3 -B -c 'import debian; print(debian.mirror())')
+mirror=$(PYTHONPATH=tests/support python3 -B -c 'import unpacked; print(unpacked.mirror())')
 rm -rf --one-file-system "$root"
 mkdir -p "$root"
 chmod 700 build/bare # the system has setuid programs that get no security updates

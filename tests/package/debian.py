@@ -8,6 +8,7 @@ import subprocess
 
 from container import SCRATCH, read
 from pillarbox import ROOT, has_managesieve
+from unpacked import mirror
 
 SCRIPT = "deploy/scripts/package.sh"
 INSTALLED = "systemd-sysv,dbus,sudo,ca-certificates,curl,iproute2,man-db,bash-completion"
@@ -41,14 +42,6 @@ def older_package(deb, program):
     os.remove(tree + "/DEBIAN/md5sums")
     output("dpkg-deb", "-Znone", "--build", tree, made)
     return made
-
-
-def mirror():
-    """The first archive that this machine's apt uses for its own release."""
-    suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
-    targets = output("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: " + suite, "Component: main", "Created-By: Packages")
-    assert targets, f"apt knows no archive for {suite}: run apt-get update"
-    return targets.split()[0]
 
 
 def bootstrap(tree, suite, deb):

@@ -64,7 +64,9 @@ def _message(words: list[Any]) -> dict[str, Any]:
 
 def _folder(client: Imap, name: str) -> dict[str, Any]:
     opened = b"\n".join(client.must(f"EXAMINE {quoted(name)}"))
-    validity, uidnext, exists = (int(re.findall(p, opened)[-1]) for p in (rb"\[UIDVALIDITY (\d+)", rb"\[UIDNEXT (\d+)", rb"\* (\d+) EXISTS"))
+    if b"[UIDNEXT" not in opened:  # Courier
+        opened += b"\n".join(client.must(f"STATUS {quoted(name)} (UIDNEXT)"))
+    validity, uidnext, exists = (int(re.findall(p, opened)[-1]) for p in (rb"\[UIDVALIDITY (\d+)", rb"UIDNEXT (\d+)", rb"\* (\d+) EXISTS"))
     fetched = _answers(client, "UID FETCH 1:* (UID FLAGS INTERNALDATE RFC822.SIZE BODY.PEEK[])", "FETCH") if exists else ()
     messages = [_message(words[0]) for words in fetched if b"BODY[]" in words[0]]
     assert len(messages) >= exists, (name, exists, len(messages))

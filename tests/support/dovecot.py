@@ -1,4 +1,4 @@
-"""Debian's Dovecot 2.3 on loopback, as an old server from which accounts move in. It needs root.
+"""Debian's Dovecot 2.3 or 2.4 on loopback, as an old server from which accounts move in. It needs root.
 
 It speaks IMAP, POP3, ManageSieve and LMTP with Sieve, has a master user, and believes a proxy on loopback about the client's address.
 
@@ -6,21 +6,25 @@ It speaks IMAP, POP3, ManageSieve and LMTP with Sieve, has a master user, and be
         old.add_user("alice")
         old.deliver("alice", b"Subject: hello\\r\\n\\r\\n")
         server.ctl("source", "add", "old", *old.source_options())
+
+Run as a program on a machine with 2.3, this file unpacks Debian 13's Dovecot 2.4 into build/dovecot.
 """
 
 import contextlib
 import functools
 import os
+import re
 import shutil
 import smtplib
 import subprocess
 import sys
 import tempfile
-from typing import Iterator
+from typing import Iterator, TypeVar
 
 import account_view
 import pillarbox
 import ports
+import unpacked
 from certificates import Authority
 from queue_case import eventually
 from wire import Imap, ManageSieve
@@ -28,11 +32,10 @@ from wire import Imap, ManageSieve
 NOBODY = 65534  # owns the mail
 MASTER, MASTER_PASSWORD = "mover", "pw-mover"
 PROTOCOLS = ("imap", "pop3", "managesieve", "lmtp")
-# For each layout: where the mail lies, and the usual prefix and separator.
-LAYOUTS = {"maildir++": ("maildir:{home}/Maildir", "INBOX.", "."),
-           "fs": ("maildir:{home}/Maildir:LAYOUT=fs", "", "/"),
-           "mdbox": ("mdbox:{home}/mdbox", "", "/")}
+# For each layout: its driver, and the usual prefix and separator.
+LAYOUTS = {"maildir++": ("maildir", "INBOX.", "."), "fs": ("maildir", "", "/"), "mdbox": ("mdbox", "", "/")}
 USES = {"Sent": "\\Sent", "Drafts": "\\Drafts", "Trash": "\\Trash", "Junk": "\\Junk"}
+T = TypeVar("T")
 
 # Each user has a file, because Dovecot looks for changes of a file only once a second.
 CONFIG = """
@@ -44,14 +47,25 @@ listen = 127.0.0.1
 ssl = no
 first_valid_uid = 1
 login_trusted_networks = 127.0.0.0/8
-disable_plaintext_auth = no
 auth_failure_delay = 0
 auth_username_chars =
 postmaster_address = postmaster@example.test
 sendmail_path = /bin/false
-mail_location = {location}
 mail_fsync = never
 pop3_uidl_format = {uidl_format}
+namespace inbox {{
+  inbox = yes
+  prefix = {prefix}
+  separator = {separator}
+{uses}}}
+service anvil {{
+  unix_listener anvil-auth-penalty {{
+    mode = 0
+  }}
+}}
+"""
+CONFIG_23 = """
+disable_plaintext_auth = no
 passdb {{
   driver = passwd-file
   args = {folder}/masters
@@ -66,18 +80,28 @@ userdb {{
   driver = passwd-file
   args = {folder}/users/%u
 }}
-namespace inbox {{
-  inbox = yes
-  prefix = {prefix}
-  separator = {separator}
-{uses}}}
 plugin {{
   sieve = file:~/sieve;active=~/.dovecot.sieve
 }}
-service anvil {{
-  unix_listener anvil-auth-penalty {{
-    mode = 0
-  }}
+"""
+CONFIG_24 = """dovecot_config_version = 2.4.0
+dovecot_storage_version = 2.4.0
+auth_allow_cleartext = yes
+passdb masters {{
+  driver = passwd-file
+  passwd_file_path = {folder}/masters
+  master = yes
+  result_success = continue
+}}
+passdb passwd-file {{
+  passwd_file_path = {folder}/users/%{{user}}
+}}
+userdb passwd-file {{
+  passwd_file_path = {folder}/users/%{{user}}
+}}
+sieve_script personal {{
+  path = ~/sieve
+  active_path = ~/.dovecot.sieve
 }}
 """
 LISTENER = """
@@ -87,23 +111,34 @@ service {service} {{
   }}
 }}
 """
-# With master_user, the master has the rights of the user for whom it logs in.
 SHARING = """
 mail_shared_explicit_inbox = yes
 namespace others {{
   type = shared
   separator = {separator}
   prefix = Other Users{separator}{owner}{separator}
-  location = {location}
   subscriptions = no
   list = children
-}}
+{location}}}
+"""
+# With acl_user, the master has the rights of the user for whom it logs in.
+ACL_23 = """
 plugin {{
   acl = vfile
   acl_anyone = allow
   acl_shared_dict = file:{folder}/shares/list
   acl_user = %u
   master_user = %u
+}}
+"""
+ACL_24 = """
+acl_driver = vfile
+imap_acl_allow_anyone = yes
+acl_user = %{{user}}
+acl_sharing_map {{
+  dict file {{
+    path = {folder}/shares/list
+  }}
 }}
 """
 PLUGINS = """
@@ -115,18 +150,40 @@ protocol lmtp {{
   mail_plugins = {all} sieve
 }}
 """
+CODES_24 = {"%08Xu": "%{uid | hex(8)}", "%08Xv": "%{uidvalidity | hex(8)}", "%u": "%{uid}", "%v": "%{uidvalidity}", "%f": "%{filename}"}
+PACKAGES_24 = ["dovecot-core", "dovecot-sieve", "dovecot-imapd", "dovecot-pop3d", "dovecot-lmtpd", "dovecot-managesieved", "openssl"]
 
 
 @functools.cache
+def version() -> str:
+    """Such as "2.3". Empty: there is no Dovecot."""
+    return subprocess.check_output(["dovecot", "--version"], text=True)[:3] if shutil.which("dovecot") else ""
+
+
+def by_version(for_23: T, for_24: T) -> T:
+    return for_24 if version() == "2.4" else for_23
+
+
 def available() -> bool:
-    return os.geteuid() == 0 and bool(shutil.which("dovecot")) and subprocess.check_output(["dovecot", "--version"]).startswith(b"2.3.")
+    return os.geteuid() == 0 and version() in ("2.3", "2.4")
 
 
-def skip_unless_available() -> None:
-    """Ends the program as a skipped test."""
-    if not available():
-        print("skipped: this needs root and Dovecot 2.3")
+def skip_unless_available(only: str = "") -> None:
+    """Ends the program as a skipped test. With PB_DOVECOT=2.4 it may run the program again, where that version hides the machine's."""
+    if os.environ.get("PB_DOVECOT") == "2.4" and version() == "2.3":
+        unpacked.skip_unless_available("dovecot")
+        os.environ["PB_DOVECOT"] = "unpacked"
+        os.execvp("unshare", [*unpacked.inside("dovecot", "/usr/lib/dovecot"), sys.executable, *sys.argv])
+    if not available() or only not in ("", version()):
+        print("skipped: this needs root, and Dovecot", only or "2.3 or 2.4")
         sys.exit(pillarbox.SKIP)
+
+
+def location(layout: str, home: str = "~", setting_23: str = "mail_location") -> str:
+    """The settings that say where the mail lies."""
+    driver, folder, fs = LAYOUTS[layout][0], "Maildir" if layout != "mdbox" else "mdbox", layout == "fs"
+    return by_version(f"{setting_23} = {driver}:{home}/{folder}{':LAYOUT=fs' * fs}\n",
+                      f"mail_driver = {driver}\nmail_path = {home}/{folder}\n" + "mailbox_list_layout = fs\n" * fs)
 
 
 def address_of(user: str) -> str:
@@ -137,12 +194,14 @@ class Dovecot:
     """start() .. stop(), or `with`. Users are named by address, or by their local part in example.test.
 
     `uses` gives folders a special use once they exist. `sharing` turns on ACL, with shares below "Other Users". `tls` adds STARTTLS and
-    the ports imaps and pop3s; `ca` is then the file to trust. `config` is added to dovecot.conf."""
+    the ports imaps and pop3s; `ca` is then the file to trust. `config` is added to dovecot.conf; see by_version. `uidl_format` and `plugins`
+    are given as 2.3 has them."""
 
     def __init__(self, layout: str = "maildir++", *, prefix: str | None = None, separator: str | None = None, uidl_format: str = "%08Xu%08Xv",
                  uses: dict[str, str] = USES, sharing: bool = False, tls: bool = False, plugins: tuple[str, ...] = ("zlib",), config: str = ""):
-        self.location, usual_prefix, usual_separator = LAYOUTS[layout]
-        self.layout, self.uidl_format = layout, uidl_format
+        _, usual_prefix, usual_separator = LAYOUTS[layout]
+        self.layout = layout
+        self.uidl_format = by_version(uidl_format, re.sub("|".join(CODES_24), lambda code: CODES_24[code[0]], uidl_format))
         self.prefix = usual_prefix if prefix is None else prefix
         self.separator = separator or usual_separator
         self.folder = tempfile.mkdtemp(prefix="pb-dovecot-")
@@ -174,8 +233,8 @@ class Dovecot:
 
     def _basics(self, uses: dict[str, str]) -> str:
         boxes = "".join(f'  mailbox "{name}" {{\n    special_use = {use}\n  }}\n' for name, use in uses.items())
-        return CONFIG.format(folder=self.folder, location=self.location.format(home="~"), uidl_format=self.uidl_format, prefix=self.prefix,
-                             separator=self.separator, uses=boxes)
+        return (by_version(CONFIG_23, CONFIG_24) + CONFIG).format(folder=self.folder, uidl_format=self.uidl_format, prefix=self.prefix,
+                                                                  separator=self.separator, uses=boxes) + location(self.layout)
 
     def _listeners(self) -> str:
         listeners = [("imap-login", "imap", "imap"), ("imap-login", "imaps", "imaps"), ("pop3-login", "pop3", "pop3"),
@@ -183,16 +242,19 @@ class Dovecot:
         return "".join(LISTENER.format(service=service, name=name, port=self.ports.get(key, 0)) for service, name, key in listeners)
 
     def _sharing(self) -> str:
-        owner = "%%n" if self.separator == "." else "%%u"  # a domain has dots
-        return SHARING.format(folder=self.folder, separator=self.separator, owner=owner, location=self.location.format(home="%%h"))
+        owner = by_version("%%n", "$username") if self.separator == "." else by_version("%%u", "$user")  # a domain has dots
+        theirs = location(self.layout, by_version("%%h", "%{owner_home}"), "location")
+        return (SHARING + by_version(ACL_23, ACL_24)).format(folder=self.folder, separator=self.separator, owner=owner, location=theirs)
 
     def _tls(self) -> str:
         authority = Authority(self.folder)
         self.ca = authority.ca
-        return "ssl = yes\nssl_cert = <{}\nssl_key = <{}\n".format(*authority.issue("server"))
+        files = by_version("ssl_cert = <{}\nssl_key = <{}\n", "ssl_server_cert_file = {}\nssl_server_key_file = {}\n")
+        return "ssl = yes\n" + files.format(*authority.issue("server"))
 
     @staticmethod
     def _plugins(plugins: tuple[str, ...]) -> str:
+        plugins = by_version(plugins, tuple(p.replace("zlib", "mail_compress") for p in plugins))
         return PLUGINS.format(all=" ".join(plugins), imap=" ".join(f"imap_{p}" for p in plugins if p in ("acl", "quota", "zlib")))
 
     # --- life ---
@@ -272,7 +334,7 @@ class Dovecot:
 
     def maildir_options(self) -> list[str]:
         """The options of `source add` for its files: alone, or after source_options("lmtp")."""
-        home = f"{self.vmail}/%d/%n"
+        home = self.vmail + by_version("/%d/%n", "/%{user | domain}/%{user | username}")
         return ["--maildir", f"{home}/Maildir", "--layout", self.layout, "--scripts", f"{home}/sieve", "--active-script", f"{home}/.dovecot.sieve",
                 "--separator", self.separator, "--uidl-format", self.uidl_format] + (["--prefix", self.prefix] if self.prefix else [])
 
@@ -305,3 +367,7 @@ class Dovecot:
 
     def view(self, user: str) -> account_view.View:
         return account_view.view(self.ports, *self.credentials(user))
+
+
+if __name__ == "__main__" and version() == "2.3":  # tests/run.sh does it before the long run
+    unpacked.unpack("dovecot", PACKAGES_24, "trixie")
