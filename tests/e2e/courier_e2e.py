@@ -5,6 +5,7 @@
 import glob
 import json
 
+import account_view
 import case
 import courier
 import unpacked
@@ -35,7 +36,10 @@ class FromCourier(MovingCase):
             for folder in FOLDERS:
                 c.must(f'CREATE "{folder}"')
                 c.must(f'SUBSCRIBE "{folder}"')
-                c.append(folder, letter("filed"), '(\\Answered $Label1) "01-Feb-2003 04:05:06 +0700" ')
+                c.send(b'a APPEND "%s" (\\Answered $Label1) "01-Feb-2003 04:05:06 +0700" {%d}\r\n' % (folder.encode(), len(letter("filed"))))
+                c.response()  # it has no LITERAL+
+                c.send(letter("filed") + b"\r\n")
+                self.assertEqual(c.finish(b"a")[0], "OK")
             for command in "SETACL INBOX.Sent anyone lr", "SELECT INBOX", r"STORE 2 +FLAGS (\Flagged work)":
                 c.must(command)
         return address
@@ -74,7 +78,8 @@ class FromCourier(MovingCase):
     def test_by_files_while_its_sessions_are_passed_on(self):
         address = self.used_account("ann")
         self.make_remote("files", self.servers() + self.files(), self.old.passwd(address))
-        self.assertEqual(self.view(address)["pop3"], self.old.view(address)["pop3"])
+        passed_on = account_view.view({name: self.server.ports[name] for name in self.old.ports}, address, self.password(address))
+        self.assertEqual(passed_on, self.old.view(address))
         self.assertEqual(self.move(address).count("courierimapacl"), 1)
 
     def test_by_imap_and_pop3_with_the_users_passwords(self):
@@ -83,7 +88,7 @@ class FromCourier(MovingCase):
         with open(f"{self.old.folder}/passwords", "w") as f:
             print(f"{address}:{self.old.passwords[address]}", file=f)
         self.assertNotIn("administrators", self.move(address, "--passwords", f.name))
-        self.assertEqual(self.rights(address), {"INBOX.Sent anyone": "lr"})
+        self.assertEqual(self.rights(address), {"Sent anyone": "lr"})
 
     def test_a_user_of_pop3_alone_keeps_the_uidls(self):
         address = self.old.add_user(self.address("cat"))

@@ -140,7 +140,8 @@ class WithoutLastingModseq(DovecotCase):
 
 
 class MasterWithoutRights(DovecotCase):
-    options = {"layout": "mdbox", "plugins": ("acl",), "config": dovecot.by_version("plugin {\n  acl = vfile\n}\n", "acl_driver = vfile\n")}
+    options = {"layout": "mdbox", "plugins": ("acl",),
+               "config": dovecot.by_version("plugin {\n  acl = vfile\n}\n", "acl_driver = vfile\nprotocol imap {\n  acl_user = mover\n}\n")}
 
     def test_the_account_does_not_count_as_empty(self):
         address = self.remote_user("ann")
