@@ -248,9 +248,7 @@ static void examine_folder(const struct reading *r, struct arena *arena, struct 
     if (tree_open(&r->root, folder->own, &dir, &ignored) != OK) {
         return;
     }
-    if (r->source->imap == NULL) {
-        note_rights(r, &dir);
-    }
+    note_rights(r, &dir);
     if (describe_files(r, &dir, folder, &facts, &ignored) == OK) {
         static const uint8_t key[16] = {0};
         const uint64_t digest = siphash24(key, buf_slice(&facts).p, facts.len);

@@ -86,7 +86,7 @@ static enum err load_letters(struct folder_listing *l)
     TRY(side_file_read(&file, &text));
     TRY(keep_file_text(&text, l->arena, &kept));
     side_file_note_damage(&file, letters_table_parse(kept, &l->table));
-    if (l->table.names[LETTERS_KEYWORDS - 1].n > 0 && l->r->source->imap == NULL) {
+    if (l->table.names[LETTERS_KEYWORDS - 1].n > 0) {
         findings_report(&l->r->options, READER_NOTE,
                         "%s/" LETTERS_FILE " is full: if the folder has more than 26 keywords, the others come only by "
                         "--imap",
@@ -200,7 +200,7 @@ static enum err list_with_next_uid(struct folder_listing *l, struct listed_file 
 
 static void note_unrecorded(const struct folder_listing *l, size_t n)
 {
-    if (n == 0 || l->r->source->imap != NULL || l->renumbers) {
+    if (n == 0 || l->renumbers) {
         return;
     }
     if (l->list.uidvalidity == 0) {
