@@ -91,13 +91,17 @@ enum err courier_keywords_parse(struct slice text, struct file_list *s, size_t *
     for (struct slice line = piece_take(&text, '\n'); line.n > 0; line = piece_take(&text, '\n')) {
         names[n++] = line;
     }
-    lines_mark_bad(&bad_line, n == lines ? n + 1 : 0);
+    if (n == lines) {
+        lines_mark_bad(&bad_line, n + 1);
+    }
     for (size_t number = n + 2; text.n > 0; number++) {
         const enum err e = parse_keyword_numbers(piece_take(&text, '\n'), names, n, s);
         if (e == ERR_NOMEM) {
             return e;
         }
-        lines_mark_bad(&bad_line, e == OK ? 0 : number);
+        if (e != OK) {
+            lines_mark_bad(&bad_line, number);
+        }
     }
     *out_bad_line = bad_line;
     return OK;
@@ -258,21 +262,24 @@ static bool is_known_pop3_header(struct slice line)
 /* The lines are in POP3's order. Those of an unknown version are taken if they look like known ones. */
 enum err courier_pop3_parse(struct slice text, struct file_list *s, size_t *out_bad_line)
 {
-    size_t bad_line = text.n == 0 && s->n > 0 ? 1 : lines_first_broken(text);
+    size_t bad_line = lines_first_broken(text);
+    if (text.n == 0 && s->n > 0) {
+        bad_line = 1;
+    }
     text = whole_lines(text);
     for (uint32_t number = 1, place = 1; text.n > 0; number++) {
         const struct slice line = piece_take(&text, '\n');
         struct pop3_line parsed;
         if (number == 1 && slice_istarts_with(line, "/")) {
             lines_mark_bad(&bad_line, !is_known_pop3_header(line));
-        } else if (!parse_pop3_line(line, &parsed)) {
-            lines_mark_bad(&bad_line, line.n > 0 ? number : 0);
-        } else {
+        } else if (parse_pop3_line(line, &parsed)) {
             struct listed_file *f = file_list_find(s, parsed.name);
             if (f != NULL) {
                 TRY(set_courier_uidl(&parsed, s->arena, &f->record));
                 f->record.place = place++;
             }
+        } else if (line.n > 0) {
+            lines_mark_bad(&bad_line, number);
         }
     }
     *out_bad_line = bad_line;

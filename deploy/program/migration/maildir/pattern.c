@@ -155,8 +155,12 @@ static enum err compute_code(struct code *c, struct pattern_value *v)
     for (size_t i = 0; i < c->modifiers.n; i++) {
         TRY(apply_modifier(c->modifiers.p[i], c, v));
     }
-    pattern_value_cut(v, c->offset, c->pads || c->width == 0 ? PATTERN_VALUE_BYTES_MAX : c->width);
-    return pattern_value_pad(v, c->pads ? c->width : 0);
+    if (!c->pads && c->width != 0) {
+        pattern_value_cut(v, c->offset, c->width);
+        return OK;
+    }
+    pattern_value_cut(v, c->offset, PATTERN_VALUE_BYTES_MAX);
+    return pattern_value_pad(v, c->width);
 }
 
 static enum err write_code(struct expansion *x, struct code *c)
@@ -184,7 +188,10 @@ static enum err expand_code(struct expansion *x, struct slice *text)
     }
     const struct slice start = *text;
     struct code c = {0};
-    const enum err e = take_code(text, &c) ? write_code(x, &c) : ERR_INVAL;
+    enum err e = ERR_INVAL;
+    if (take_code(text, &c)) {
+        e = write_code(x, &c);
+    }
     if (e == ERR_INVAL) {
         return EXPLAIN(x->why, e, "the code %%%.*s is not supported; there are %s", (int)(start.n - text->n),
                        (const char *)start.p, x->known);

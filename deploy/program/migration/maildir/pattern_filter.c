@@ -13,8 +13,8 @@
 
 struct filter_call {
     struct slice name;
-    char kinds[ARGUMENTS_MAX + 1]; /* for each argument 'n', a number, or 't', a text */
-    int64_t numbers[ARGUMENTS_MAX];
+    char kinds[ARGUMENTS_MAX + 1];  /* for each argument 'n', a number, or 't', a text */
+    int64_t numbers[ARGUMENTS_MAX]; /* a missing first one is 0, and a missing second one has no limit */
     size_t n_numbers;
     struct slice text;
 };
@@ -98,7 +98,7 @@ static enum err filter_domain(const struct filter_call *c, struct pattern_value 
 
 static enum err filter_substr(const struct filter_call *c, struct pattern_value *v)
 {
-    pattern_value_cut(v, c->numbers[0], c->n_numbers > 1 ? c->numbers[1] : PATTERN_VALUE_BYTES_MAX);
+    pattern_value_cut(v, c->numbers[0], c->numbers[1]);
     return OK;
 }
 
@@ -110,10 +110,14 @@ static enum err filter_truncate(const struct filter_call *c, struct pattern_valu
 
 static enum err filter_fill(const struct filter_call *c, struct pattern_value *v)
 {
+    uint8_t filler = '0';
     if (c->text.n > 1) {
         return ERR_INVAL;
     }
-    return fill_value(v, slice_ieq_str(c->name, "lfill") ? 0 : v->n, c->numbers[0], c->text.n > 0 ? c->text.p[0] : '0');
+    if (c->text.n == 1) {
+        filler = c->text.p[0];
+    }
+    return fill_value(v, slice_ieq_str(c->name, "lfill") ? 0 : v->n, c->numbers[0], filler);
 }
 
 /* --- digests and numbers --- */
@@ -246,7 +250,7 @@ static enum err parse_call(struct slice text, struct filter_call *c)
 
 static enum err call_filter(struct slice text, struct pattern_value *v)
 {
-    struct filter_call c = {.n_numbers = 0};
+    struct filter_call c = {.numbers = {0, PATTERN_VALUE_BYTES_MAX}};
     TRY(parse_call(text, &c));
     for (size_t i = 0; i < sizeof(known_filters) / sizeof(known_filters[0]); i++) {
         if (slice_iamong(c.name, known_filters[i].names) && strcmp(c.kinds, known_filters[i].kinds) == 0) {
