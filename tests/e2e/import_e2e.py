@@ -366,23 +366,6 @@ class Following(Panel):
         self.assertEqual((list(self.aliases(d)), self.aliases(other)), (["c@"], {}))
         self.assertEqual(self.sync(d, "a", "b", "c", *off, options=FOLLOW[:2]), {})
 
-    def test_only_what_an_import_has_written_last_is_pruned(self):
-        d, other = self.domain("prune.test"), self.domain("not-in-file.test")
-        self.sync(d, "a", "b", "c", "gone > a", "edited > a", "a > x@far.test", "b > x@far.test", "follows > c", f"x@{other} > a", options=())
-        for alias in "manual", "adopted":
-            self.server.ctl("alias", "add", f"{alias}@{d}", f"a@{d}")
-        self.server.ctl("alias", "add-target", f"edited@{d}", f"b@{d}")
-        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
-        self.server.ctl("user", "rename", f"c@{d}", f"cc@{d}", "--no-alias")
-        rows = ("a", "b", "cc", "b > b")
-        self.assertEqual(self.sync(d, *rows, "adopted > a", options=FOLLOW[:2]), {"aliases_updated": 1})
-        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
-        before = self.aliases(d)
-        self.assertEqual(self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True), {"aliases_removed": 4})
-        self.assertEqual(self.aliases(d), before)
-        self.assertEqual(self.sync(d, *rows, force=True), {"aliases_removed": 4})
-        self.assertEqual((self.aliases(d), list(self.aliases(other))), ({"b@": "own@far.test", "edited@": "a b", "manual@": "a"}, ["x@"]))
-
     def test_an_alias_becomes_a_mailbox_and_back(self):
         d = self.domain("turn.test")
         self.sync(d, "a 1", "info > a")
@@ -420,20 +403,6 @@ class Following(Panel):
         self.assertEqual([self.session(anna, password) for password in ("pw", device)], [None, None])
         self.assertNotIn(ben.encode(), b"".join(self.session(anna, "new").list()[1]))
 
-    def test_ids_move_within_their_domain(self):
-        d, other = self.domain("move.test"), self.domain("move-not.test")
-        self.sync(d, "a 1", "b 2", "c 3", "e 4", "twin1 5", "twin2 5", "a > a x@far.test", "sales > a")
-        self.mail(d, b=2, c=3, e=4, twin1=5)
-        self.server.ctl("alias", "add", f"manual@{d}", f"a@{d}")
-        rows = ("b 1", "a 2", "cc 3", "c 6", f"e@{other} 4", "twin3 5", "b > b x@far.test", "sales > a")
-        dry = self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True)
-        self.assertEqual((self.sync(d, *rows, force=True), dry["users_renamed"]), (dry, 3))
-        self.assertEqual((self.used(d), self.used(other)), ({"a": 2, "b": 0, "c": 0, "cc": 3, "e": 4, "twin1": 5, "twin2": 0, "twin3": 0}, {"e": 0}))
-        self.assertEqual((self.disabled(d), self.aliases(d)), (["e", "twin1", "twin2"], {"b@": "b x@far.test", "manual@": "b", "sales@": "a"}))
-        self.assertEqual(self.sync(d, *rows), {})
-        self.sync(d, "a -", "b -", "c 6", "cc 3", *rows[5:])
-        self.assertEqual(self.sync(d, "a 7", "b 8", "c 6", "cc 3", *rows[5:]), {})
-
     def test_each_guard_counts_by_itself(self):
         d = self.domain("guards.test")
         users, aliases = [f"u{n} {n + 100}" for n in range(40)], [f"a{n} > u39" for n in range(20)]
@@ -445,16 +414,6 @@ class Following(Panel):
         self.assertIn("the id or the address of 3 of", self.refused(d, *changed[:3], *users[3:], *aliases))
         self.assertEqual(self.sync(d, *changed[:2], *users[4:], *aliases[1:]),
                          {"users_displaced": 2, "users_added": 2, "users_disabled": 2, "aliases_removed": 1})
-
-    def test_a_file_that_is_cut_within_its_last_line_changes_nothing(self):
-        d = self.domain("cut.test")
-        head = "address,password,targets,id\n"
-        lines = [f"a@{d},{{PLAIN}}secret,,123", f"x@{d},,someone@far.test"]
-        self.run_import(head + "\n".join(lines), *FOLLOW)
-        before = self.exported(d)
-        for text in (f"{lines[1]}\n{lines[0][:-1]}", f"{lines[1]}\n{lines[0][:-7]}", f"{lines[0]}\n{lines[1][:-2]}"):
-            self.assertIn("cut", self.run_import(head + text, *FOLLOW, "--force", status=1)[1][0].replace(d, ""))
-            self.assertEqual(self.exported(d), before)
 
     def test_one_customers_conflict_stops_nobody_else(self):
         d, full, remote = self.domain("goes-on.test"), "full.test", self.domain("remote.test")
@@ -489,7 +448,48 @@ class FollowingBelowLevel10(Panel):
         self.assertEqual(self.sync(d, "a 2", "-x > a", "-a > a x@far.test", options=FOLLOW[:2]), {"aliases_removed": 2})
 
 
-class FollowingKilled(Panel):
+class FollowingAtLength(Panel):
+    def test_ids_move_within_their_domain(self):
+        d, other = self.domain("move.test"), self.domain("move-not.test")
+        self.sync(d, "a 1", "b 2", "c 3", "e 4", "same1 5", "same2 5", "a > a x@far.test", "sales > a")
+        self.mail(d, b=2, c=3, e=4, same1=5)
+        self.server.ctl("alias", "add", f"manual@{d}", f"a@{d}")
+        rows = ("b 1", "a 2", "cc 3", "c 6", f"e@{other} 4", "same3 5", "b > b x@far.test", "sales > a")
+        dry = self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True)
+        self.assertEqual((self.sync(d, *rows, force=True), dry["users_renamed"]), (dry, 3))
+        self.assertEqual((self.used(d), self.used(other)), ({"a": 2, "b": 0, "c": 0, "cc": 3, "e": 4, "same1": 5, "same2": 0, "same3": 0}, {"e": 0}))
+        self.assertEqual((self.disabled(d), self.aliases(d)), (["e", "same1", "same2"], {"b@": "b x@far.test", "manual@": "b", "sales@": "a"}))
+        self.assertEqual(self.sync(d, *rows), {})
+        self.sync(d, "a -", "b -", "c 6", "cc 3", *rows[5:])
+        self.assertEqual(self.sync(d, "a 7", "b 8", "c 6", "cc 3", *rows[5:]), {})
+
+    def test_a_file_that_is_cut_within_its_last_line_changes_nothing(self):
+        d = self.domain("cut.test")
+        head = "address,password,targets,id\n"
+        lines = [f"a@{d},{{PLAIN}}secret,,123", f"x@{d},,someone@far.test"]
+        self.run_import(head + "\n".join(lines), *FOLLOW)
+        before = self.exported(d)
+        for text in (f"{lines[1]}\n{lines[0][:-1]}", f"{lines[1]}\n{lines[0][:-7]}", f"{lines[0]}\n{lines[1][:-2]}"):
+            self.assertIn("cut", self.run_import(head + text, *FOLLOW, "--force", status=1)[1][0].replace(d, ""))
+            self.assertEqual(self.exported(d), before)
+
+    def test_only_what_an_import_has_written_last_is_pruned(self):
+        d, other = self.domain("prune.test"), self.domain("not-in-file.test")
+        self.sync(d, "a", "b", "c", "gone > a", "edited > a", "a > x@far.test", "b > x@far.test", "follows > c", f"x@{other} > a", options=())
+        for alias in "manual", "adopted":
+            self.server.ctl("alias", "add", f"{alias}@{d}", f"a@{d}")
+        self.server.ctl("alias", "add-target", f"edited@{d}", f"b@{d}")
+        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
+        self.server.ctl("user", "rename", f"c@{d}", f"cc@{d}", "--no-alias")
+        rows = ("a", "b", "cc", "b > b")
+        self.assertEqual(self.sync(d, *rows, "adopted > a", options=FOLLOW[:2]), {"aliases_updated": 1})
+        self.server.ctl("forward", "set", f"b@{d}", "own@far.test", "--keep-copy", "no")
+        before = self.aliases(d)
+        self.assertEqual(self.sync(d, *rows, options=[*FOLLOW, "--dry-run"], force=True), {"aliases_removed": 4})
+        self.assertEqual(self.aliases(d), before)
+        self.assertEqual(self.sync(d, *rows, force=True), {"aliases_removed": 4})
+        self.assertEqual((self.aliases(d), list(self.aliases(other))), ({"b@": "own@far.test", "edited@": "a b", "manual@": "a"}, ["x@"]))
+
     def test_a_run_that_is_killed_at_any_write_is_finished_by_the_next(self):
         first = ("a 1", "b 2", "c 3", "e 4", "info > a", "old > a", "sales > a", "c > c x@far.test")
         second = ("b 1", "a 2", "c 5", "e > a", "info 6", "sales > a", "b > b y@far.test")

@@ -121,21 +121,30 @@ MUST_CHECK enum err verb_import_plan(struct verb *v, struct verb_import *job);
 MUST_CHECK enum err verb_import_compare(struct verb *v, struct verb_import *job);
 /* The first part: finds the domains, and decides which are made. */
 MUST_CHECK enum err verb_import_plan_domains(struct verb *v, struct verb_import *job);
+/* Threads for steps that call the node and may hash a password. */
+uint32_t verb_import_threads(const struct verb_import *job);
+/* What the entry's user gets if it is new. */
+struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e);
+/* Domains, then users, then aliases and lists. Each write is whole, so another run goes on where this one stopped. */
+MUST_CHECK enum err verb_import_apply(struct verb *v, struct verb_import *job);
+
+/* --- import_entry.c --- */
+
 /* Whether the file only says that the address is not active, whatever it is here. */
 bool verb_import_is_only_inactive(const struct import_entry *e);
 /* Whether the entry has its own address among its targets. */
 bool verb_import_names_itself(struct verb *v, const struct import_entry *e);
 /* The changes that are made for an entry: none for a bad one, and without `update` only what is new. */
 unsigned verb_import_changes(const struct verb_import *job, size_t i);
-/* Threads for steps that call the node and may hash a password. */
-uint32_t verb_import_threads(const struct verb_import *job);
 /* The entry's address with the domain as the directory spells it, in the verb's arena. */
 MUST_CHECK enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,
                                             char **out);
-/* What the entry's user gets if it is new. */
-struct verb_quota verb_import_new_quota(const struct verb_import *job, const struct import_entry *e);
-/* Domains, then users, then aliases and lists. Each write is whole, so another run goes on where this one stopped. */
-MUST_CHECK enum err verb_import_apply(struct verb *v, struct verb_import *job);
+/* The address of a displaced mailbox, in the arena; NULL without memory. */
+const char *verb_import_former_name(struct arena *a, const char *name, struct account_id account);
+/* The same for a user who makes way for another one. */
+const char *verb_import_moving_name(struct arena *a, const char *name, struct account_id account);
+/* Whether the account knows itself by another name of the same domain. */
+bool verb_import_is_renaming(struct verb *v, const char *name, const Pb__ReadAccountResult *account);
 
 /* --- import_attempt.c --- */
 
@@ -194,10 +203,6 @@ MUST_CHECK enum err verb_import_holder_disable(struct verb *v, const struct verb
 
 /* --- import_rename.c --- */
 
-/* The address of a displaced mailbox, in the arena; NULL without memory. */
-const char *verb_import_former_name(struct arena *a, const char *name, struct account_id account);
-/* Whether the account knows itself by another name of the same domain. */
-bool verb_import_is_renaming(struct verb *v, const char *name, const Pb__ReadAccountResult *account);
 /* Renames the holders who leave, and disables those who cannot. It comes before verb_import_apply. *out_any: the plan
  * is outdated, and needs verb_import_compare. */
 MUST_CHECK enum err verb_import_rename(struct verb *v, struct verb_import *job, bool *out_any);

@@ -55,17 +55,6 @@ static size_t changes_count(const struct verb_import *job, unsigned of)
     return n;
 }
 
-enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,
-                                 char **out)
-{
-    int local = (int)mail_address_split_str(e->address).local.n;
-    *out = arena_printf(&v->arena, "%.*s@%s", local, e->address, job->domains[e->domain->index].stored);
-    if (*out == NULL) {
-        return ERR_NOMEM;
-    }
-    return OK;
-}
-
 static uint64_t given_or(struct import_number n, uint64_t otherwise)
 {
     return n.given ? n.value : otherwise;

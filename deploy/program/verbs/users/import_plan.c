@@ -8,36 +8,6 @@
 #include "proto/base/minmax.h"
 #include "proto/message/mail_address.h"
 
-bool verb_import_is_only_inactive(const struct import_entry *e)
-{
-    return e->password == NULL && e->n_targets == 0 && e->disabled.value != 0;
-}
-
-bool verb_import_names_itself(struct verb *v, const struct import_entry *e)
-{
-    for (size_t i = 0; i < e->n_targets; i++) {
-        const char *address;
-        if (import_address_fold(&v->arena, slice_str(e->targets[i]), &address) == OK &&
-            strcmp(address, e->address) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-unsigned verb_import_changes(const struct verb_import *job, size_t i)
-{
-    const unsigned changes = job->found[i].changes;
-    if (import_entry_at(&job->set, i)->bad || (changes & CHANGE_HOLDER) != 0) {
-        return 0;
-    }
-    if (job->update) {
-        return changes;
-    }
-    return changes & (CHANGE_USER_NEW | CHANGE_ALIAS_NEW | CHANGE_SENDERS | CHANGE_VACATION | CHANGE_SOURCE |
-                      CHANGE_LOGINS_NEW | CHANGE_ID_NEW);
-}
-
 uint32_t verb_import_threads(const struct verb_import *job)
 {
     for (size_t i = 0; job->update && i < job->set.n_entries; i++) {

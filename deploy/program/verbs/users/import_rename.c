@@ -5,8 +5,6 @@
  * themselves by their former names. */
 #include "deploy/program/verbs/users/import.h"
 
-#include <inttypes.h>
-
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/identity.h"
 #include "deploy/program/verbs/directory/names.h"
@@ -15,33 +13,6 @@
 #include "deploy/program/verbs/tenants/limits.h"
 #include "deploy/program/verbs/users/account.h"
 #include "deploy/program/verbs/users/remove.h"
-#include "proto/message/mail_address.h"
-
-#define FORMER "former"
-#define MOVING "moving"
-#define SUFFIX_BYTES_MAX 32
-
-/* "anna.former-17@example.test", or without "anna." if that would be too long. */
-static const char *name_with(struct arena *a, const char *name, const char *word, struct account_id account)
-{
-    size_t n = mail_address_split_str(name).local.n;
-    if (n + SUFFIX_BYTES_MAX > DIR_LOCAL_BYTES_MAX || strlen(name) + SUFFIX_BYTES_MAX > DIR_ADDRESS_BYTES_MAX) {
-        n = 0;
-    }
-    return arena_printf(a, "%.*s%s%s-%" PRIu64 "@%s", (int)n, name, n == 0 ? "" : ".", word, account.v,
-                        mail_address_domain(name));
-}
-
-const char *verb_import_former_name(struct arena *a, const char *name, struct account_id account)
-{
-    return name_with(a, name, FORMER, account);
-}
-
-bool verb_import_is_renaming(struct verb *v, const char *name, const Pb__ReadAccountResult *account)
-{
-    return strcmp(name, account->name) != 0 && !verb_name_same(v, name, account->name) &&
-           verb_name_same(v, strrchr(name, '@'), strrchr(account->name, '@'));
-}
 
 /* The steps after the directory's. What names the old address follows, unless the mailbox is displaced. */
 static enum err rename_finish(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
@@ -142,7 +113,7 @@ static enum err holder_make_way(struct verb *v, struct verb_import *job, struct 
     if (!h->leaves || h->moves_to == NULL || h->successor == NULL || job->found[h->successor->index].comes == NULL) {
         return OK;
     }
-    return holder_rename(v, job, h, name_with(&v->arena, h->name, MOVING, h->account), &names);
+    return holder_rename(v, job, h, verb_import_moving_name(&v->arena, h->name, h->account), &names);
 }
 
 static enum err holder_move(struct verb *v, struct verb_import *job, struct verb_import_holder *h)
