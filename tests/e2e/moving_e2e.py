@@ -184,10 +184,10 @@ class Move(machine.PageCase):
     def fill(self, user):
         """Six folders, with holes among their UIDs, and a script that files news."""
         with self.session(user) as c:
-            for path in ("Sent", "Trash", "Lists/News", "Entw&APw-rfe", "Project 0"):
+            for path in ("Sent", "Trash", "Lists/News", "B&APw-cher", "Project 0"):
                 c.must(f'CREATE "{self.name(path)}"')
                 c.must(f'SUBSCRIBE "{self.name(path)}"')
-            for path in ("INBOX", "INBOX", "Sent", "Lists/News", "Entw&APw-rfe", "Project 0"):
+            for path in ("INBOX", "INBOX", "Sent", "Lists/News", "B&APw-cher", "Project 0"):
                 c.append(self.name(path), letter("gone"), "(\\Deleted) ")
                 for flags in ("", "(\\Seen $Label1) ", '(\\Answered \\Seen) "03-Feb-2011 04:05:06 +0100" '):
                     c.append(self.name(path), self.new_letter(user), flags)
