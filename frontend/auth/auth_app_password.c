@@ -9,18 +9,14 @@ static bool app_password_counts(const Pb__AppPassword *p, enum login_protocol pr
     return (p->protocols & protocol) != 0 && (p->expires_s == 0 || clock_wall_s(clock_system()) < p->expires_s);
 }
 
-enum err auth_app_password_check(struct attempt *t, bool *out_found)
+static enum err app_password_try(struct attempt *t, struct slice password, bool *out_found)
 {
-    *out_found = false;
-    if (!app_password_has_form(t->password)) {
-        return OK;
-    }
     TRY(attempt_read(t, 0));
     const Pb__Credentials *c = t->state->credentials;
     if (c == NULL) {
         return ERR_CORRUPT;
     }
-    const Pb__AppPassword *p = app_password_find(c->app_passwords, c->n_app_passwords, t->password);
+    const Pb__AppPassword *p = app_password_find(c->app_passwords, c->n_app_passwords, password);
     if (p == NULL) {
         t->login.version = 0; /* nothing was verified */
         return OK;
@@ -32,4 +28,16 @@ enum err auth_app_password_check(struct attempt *t, bool *out_found)
     t->account.grant = (struct login_grant){.app_password = app_password_id(p), .expires_s = p->expires_s};
     TRY(attempt_recall(t));
     return attempt_admit(t);
+}
+
+enum err auth_app_password_check(struct attempt *t, bool *out_found)
+{
+    char password[APP_PASSWORD_BYTES + 1];
+    enum err e = OK;
+    *out_found = false;
+    if (app_password_parse(t->password, password)) {
+        e = app_password_try(t, slice_str(password), out_found);
+    }
+    explicit_bzero(password, sizeof(password));
+    return e;
 }

@@ -3,6 +3,8 @@
 #include <openssl/mem.h>
 #include <openssl/sha.h>
 
+#define NO_BREAK_SPACE "\xc2\xa0"
+
 static const char symbols[] = "abcdefghijklmnopqrstuvwxyz234567";
 
 static bool is_dash_place(size_t i)
@@ -22,17 +24,35 @@ void app_password_make(struct rng *rng, char out[APP_PASSWORD_BYTES + 1])
     out[APP_PASSWORD_BYTES] = '\0';
 }
 
-bool app_password_has_form(struct slice password)
+/* Copying from a web page may give a no-break space. */
+static size_t gap_bytes(struct slice rest)
 {
-    bool fits = password.n == APP_PASSWORD_BYTES;
-    for (size_t i = 0; i < password.n && fits; i++) {
-        if (is_dash_place(i)) {
-            fits = password.p[i] == '-';
-        } else {
-            fits = memchr(symbols, password.p[i], sizeof(symbols) - 1) != NULL;
-        }
+    if (slice_istarts_with(rest, NO_BREAK_SPACE)) {
+        return strlen(NO_BREAK_SPACE);
     }
-    return fits;
+    return rest.p[0] == '-' || slice_trim(slice_sub(rest, 0, 1)).n == 0;
+}
+
+bool app_password_parse(struct slice typed, char out[APP_PASSWORD_BYTES + 1])
+{
+    size_t n = 0;
+    for (size_t i = 0; i < typed.n;) {
+        const size_t gap = gap_bytes(slice_sub(typed, i, typed.n));
+        if (gap > 0) {
+            i += gap;
+            continue;
+        }
+        const uint8_t c = ascii_lower(typed.p[i++]);
+        if (n == APP_PASSWORD_BYTES || memchr(symbols, c, sizeof(symbols) - 1) == NULL) {
+            return false;
+        }
+        if (is_dash_place(n)) {
+            out[n++] = '-';
+        }
+        out[n++] = (char)c;
+    }
+    out[n] = '\0';
+    return n == APP_PASSWORD_BYTES;
 }
 
 void app_password_digest(struct slice password, uint8_t out[APP_PASSWORD_DIGEST_BYTES])

@@ -259,6 +259,11 @@ bool imap_parse_astring(struct imap_cursor *c, struct slice *out)
     return parse_word_or_string(c, is_astring_char, out);
 }
 
+bool imap_parse_wildcard_astring(struct imap_cursor *c, struct slice *out)
+{
+    return parse_word_or_string(c, is_list_char, out);
+}
+
 bool imap_parse_nstring(struct imap_cursor *c, struct slice *out)
 {
     if (imap_take_word(c, "NIL")) {
@@ -370,7 +375,7 @@ bool imap_parse_mailbox(struct imap_cursor *c, char **out)
 bool imap_parse_pattern(struct imap_cursor *c, char **out)
 {
     struct slice name;
-    return parse_word_or_string(c, is_list_char, &name) && decode_name(c, name, out);
+    return imap_parse_wildcard_astring(c, &name) && decode_name(c, name, out);
 }
 
 bool imap_parse_enter(struct imap_cursor *c)

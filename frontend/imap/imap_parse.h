@@ -63,6 +63,8 @@ bool imap_parse_atom(struct imap_cursor *c, struct slice *out);
 /* quoted or literal; quoted pairs are resolved. */
 bool imap_parse_string(struct imap_cursor *c, struct slice *out);
 bool imap_parse_astring(struct imap_cursor *c, struct slice *out);
+/* The same, and % and * need no quotes. */
+bool imap_parse_wildcard_astring(struct imap_cursor *c, struct slice *out);
 /* NIL gives p = NULL. */
 bool imap_parse_nstring(struct imap_cursor *c, struct slice *out);
 bool imap_parse_number(struct imap_cursor *c, uint32_t *out);

@@ -5,7 +5,8 @@ struct login_args {
     struct slice password;
 };
 
-/* login = "LOGIN" SP userid SP password */
+/* login = "LOGIN" SP userid SP password. The grammar wants quotes around a master's user*master, but Python's
+ * imaplib sends none, and Dovecot takes that. */
 static bool login_parse(struct imap_cursor *c, struct imap_command *cmd)
 {
     struct login_args *a = arena_zalloc(c->arena, sizeof(*a));
@@ -13,8 +14,8 @@ static bool login_parse(struct imap_cursor *c, struct imap_command *cmd)
         return imap_parse_nomem(c);
     }
     cmd->args = a;
-    return imap_parse_sp(c) && imap_parse_astring(c, &a->user) && imap_parse_sp(c) &&
-           imap_parse_astring(c, &a->password) && imap_parse_end(c);
+    return imap_parse_sp(c) && imap_parse_wildcard_astring(c, &a->user) && imap_parse_sp(c) &&
+           imap_parse_wildcard_astring(c, &a->password) && imap_parse_end(c);
 }
 
 static bool login_disabled(const struct imap_session *s)

@@ -60,15 +60,27 @@ TEST(AppPassword, HasItsFormAndUsesEverySymbolAtEveryPlace)
     for (int i = 0; i < 1000; i++) {
         char password[APP_PASSWORD_BYTES + 1];
         app_password_make(&rng, password);
-        ASSERT_TRUE(app_password_has_form(slice_str(password))) << password;
+        char parsed[APP_PASSWORD_BYTES + 1];
+        ASSERT_TRUE(app_password_parse(slice_str(password), parsed)) << password;
+        ASSERT_STREQ(password, parsed);
         for (size_t at = 0; at < APP_PASSWORD_BYTES; at++) {
             seen.emplace(at, password[at]);
         }
     }
     EXPECT_EQ(26u * 32 + 4, seen.size());
+}
+
+TEST(AppPassword, CapitalsDashesAndBlanksDoNotCount)
+{
+    char parsed[APP_PASSWORD_BYTES + 1];
+    for (const char *typed : {"aaaaabbbbbcccccdddddeeeee2", "AAAAA-BBBBB-CCCCC-DDDDD-EEEEE2",
+                              " aaaa abbb\tbbcc\u00a0cccd--ddddeeeee2\r\n"}) {
+        ASSERT_TRUE(app_password_parse(slice_str(typed), parsed)) << typed;
+        EXPECT_STREQ("aaaaa-bbbbb-ccccc-ddddd-eeeee2", parsed);
+    }
     for (const char *other :
          {"", "aaaaa-bbbbb-ccccc-ddddd-eeeee", "aaaaa-bbbbb-ccccc-ddddd-eeeee1", "aaaaaabbbbb-ccccc-ddddd-eeeeee"}) {
-        EXPECT_FALSE(app_password_has_form(slice_str(other))) << other;
+        EXPECT_FALSE(app_password_parse(slice_str(other), parsed)) << other;
     }
 }
 
