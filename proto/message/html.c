@@ -17,7 +17,7 @@
 #define GROWTH_MAX 3
 #define BEGUN_BYTES_MAX 64
 
-enum tag_effect { TAG_SPACE, TAG_BREAK, TAG_QUOTE, TAG_HIDE };
+enum tag_effect { TAG_SPACE, TAG_BREAK, TAG_QUOTE, TAG_HIDE, TAG_TITLE };
 
 struct tag {
     char name[11];
@@ -37,7 +37,7 @@ static const struct tag tags[] = {
     {"menu", TAG_BREAK}, {"nav", TAG_BREAK}, {"ol", TAG_BREAK}, {"optgroup", TAG_BREAK}, {"option", TAG_BREAK},
     {"p", TAG_BREAK}, {"pre", TAG_BREAK}, {"script", TAG_HIDE}, {"section", TAG_BREAK}, {"select", TAG_SPACE},
     {"style", TAG_HIDE}, {"summary", TAG_BREAK}, {"table", TAG_BREAK}, {"tbody", TAG_BREAK}, {"td", TAG_SPACE},
-    {"textarea", TAG_SPACE}, {"tfoot", TAG_BREAK}, {"th", TAG_SPACE}, {"thead", TAG_BREAK}, {"title", TAG_BREAK},
+    {"textarea", TAG_SPACE}, {"tfoot", TAG_BREAK}, {"th", TAG_SPACE}, {"thead", TAG_BREAK}, {"title", TAG_TITLE},
     {"tr", TAG_BREAK}, {"ul", TAG_BREAK}, {"xmp", TAG_BREAK},
 };
 /* clang-format on */
@@ -260,7 +260,7 @@ static void html_quote_count(struct msg_html *h)
     if (h->is_end_tag) {
         h->quotes -= h->quotes > 0;
     } else {
-        h->quotes += h->marks_quotes;
+        h->quotes += h->for_preview;
     }
 }
 
@@ -272,7 +272,7 @@ static void html_tag_end(struct msg_html *h)
     if (tag == NULL) {
         return;
     }
-    if (tag->effect == TAG_BREAK) {
+    if (tag->effect == TAG_BREAK || (tag->effect == TAG_TITLE && !h->for_preview)) {
         html_gap_widen(h, MSG_HTML_BREAK);
     } else if (tag->effect == TAG_QUOTE) {
         html_gap_widen(h, MSG_HTML_BREAK);

@@ -26,10 +26,10 @@ enum msg_html_state {
 
 enum msg_html_gap { MSG_HTML_NO_GAP, MSG_HTML_SPACE, MSG_HTML_BREAK };
 
-/* It begins as all zeros, but for marks_quotes. */
+/* It begins as all zeros, but for `for_preview`. */
 struct msg_html {
-    bool marks_quotes; /* each line within <blockquote> begins with ">" */
-    size_t quotes;     /* how many of these are open; counted only with marks_quotes */
+    bool for_preview; /* each line within <blockquote> begins with ">", and <title> is dropped */
+    size_t quotes;    /* how many <blockquote> are open; counted only for a preview */
     enum msg_html_state state;
     enum msg_html_gap gap; /* to be written before the next character */
     bool has_text;

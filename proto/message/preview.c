@@ -4,10 +4,13 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/content.h"
 #include "proto/message/view.h"
 
 #define STEP_BYTES ((uint32_t)2 * 1024)
 #define GRAPHEME_JOINER 0x34f
+#define SCRATCH_BYTES 64 /* for parameters, whose values do not matter here */
+#define PGP_MESSAGE "-----BEGIN PGP MESSAGE-----"
 
 struct words {
     struct msg_preview text;
@@ -34,11 +37,18 @@ static void words_put(struct words *w, struct slice character)
     }
 }
 
+/* Hangul's fillers, the empty pattern of Braille, and what stands for a picture. */
+static bool looks_blank(utf8proc_int32_t c)
+{
+    return c == 0x115f || c == 0x3164 || c == 0xffa0 || c == 0x2800 || c == 0xfffc;
+}
+
 /* Newsletters fill their first lines with blanks and characters without width. Within a word these have a meaning. */
 static void words_add(struct words *w, utf8proc_int32_t c, struct slice character)
 {
     utf8proc_category_t kind = utf8proc_category(c);
-    if (kind == UTF8PROC_CATEGORY_CC || (kind >= UTF8PROC_CATEGORY_ZS && kind <= UTF8PROC_CATEGORY_ZP)) {
+    if (kind == UTF8PROC_CATEGORY_CC || (kind >= UTF8PROC_CATEGORY_ZS && kind <= UTF8PROC_CATEGORY_ZP) ||
+        looks_blank(c)) {
         w->gap = w->begun;
         return;
     }
@@ -76,6 +86,35 @@ static void preview_add(struct previewing *p, struct slice utf8)
     }
 }
 
+/* Other texts are for programs: invitations, cards, tables, AMP. */
+static bool is_for_reading(struct slice header)
+{
+    uint8_t room[2][SCRATCH_BYTES];
+    struct msg_text scratch[2] = {{.b = room[0], .cap = SCRATCH_BYTES}, {.b = room[1], .cap = SCRATCH_BYTES}};
+    struct msg_fields fields;
+    struct msg_content content;
+    msg_fields_read(&fields, header);
+    msg_content_read(&content, &fields, MSG_FAMILY_NONE, scratch);
+    return !content.is_attachment && slice_iamong(content.subtype, "plain html markdown x-markdown ");
+}
+
+/* The record has the fields of the message's own header, but not those of its parts. */
+static enum err part_is_for_reading(struct previewing *p, const struct msg_record *r, const struct msg_part *part,
+                                    bool *out)
+{
+    SCOPED_BUF(header, STEP_BYTES);
+    if (part->index == 0) {
+        *out = is_for_reading(r->headers);
+        return OK;
+    }
+    if (part->header_bytes > strlen("\r\n")) {
+        TRY(p->read(p->ctx, part->header_off, u32_min(part->header_bytes, STEP_BYTES), &header));
+    }
+    *out = is_for_reading(buf_slice(&header));
+    p->bytes_left -= *out ? 0 : STEP_BYTES;
+    return OK;
+}
+
 /* A short step counts as a whole one, which bounds the number of parts too. */
 static enum err preview_part(struct previewing *p, const struct msg_part *part)
 {
@@ -87,7 +126,7 @@ static enum err preview_part(struct previewing *p, const struct msg_part *part)
         kind = MSG_VIEW_HTML;
     }
     TRY(msg_view_open(&view, kind, part->encoding, part->charset));
-    view.html.marks_quotes = true;
+    view.html.for_preview = true;
     p->in_line = false;
     for (uint32_t at = 0; at < part->body_bytes && p->bytes_left > 0 && !preview_is_full(p); at += STEP_BYTES) {
         uint32_t left = part->body_bytes - at;
@@ -111,6 +150,7 @@ enum err msg_preview_make(const struct msg_record *r, msg_preview_read_fn read, 
     words_put(&p.quoted, slice_str(">"));
     for (uint32_t i = 0; i < r->n_parts && p.bytes_left > 0 && !p.own.begun && !p.quoted.begun; i++) {
         struct msg_part part;
+        bool for_reading = false;
         TRY(msg_part_at(r, i, &part));
         if (part.body_bytes == 0 || part.body_off < attached_end) {
             continue;
@@ -118,12 +158,18 @@ enum err msg_preview_make(const struct msg_record *r, msg_preview_read_fn read, 
         if (part.kind == MSG_PART_MESSAGE) {
             attached_end = part.body_off + part.body_bytes;
         } else if (part.is_text && part.encoding != MSG_ENC_OTHER) {
+            TRY(part_is_for_reading(&p, r, &part, &for_reading));
+        }
+        if (for_reading) {
             TRY(preview_part(&p, &part));
         }
     }
     *out = p.own.text;
     if (p.quoted.begun && !p.own.begun) {
         *out = p.quoted.text;
+    }
+    if (slice_istarts_with(slice_make(out->utf8, out->bytes), PGP_MESSAGE)) {
+        out->bytes = out->characters = 0;
     }
     if (out->bytes > 0 && out->utf8[out->bytes - 1] == ' ') { /* the word behind it did not fit */
         out->bytes--;

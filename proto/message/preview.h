@@ -1,6 +1,6 @@
-/* The first words of a message, for a list of mail (RFC 8970). They come from the first part of type text that has any,
- * not from an attached message, and as its reader sees them (view.h). Runs of blanks and controls become one space.
- * Quoted lines are left out; a part that has only these gives them, behind one ">". */
+/* The first words of a message, for a list of mail (RFC 8970). They come from the first part in plain text or HTML that
+ * has any, not from an attachment, and as its reader sees them (view.h). Runs of blanks and controls become one space.
+ * Quoted lines are left out; a part that has only these gives them, behind one ">". An encrypted text has none. */
 #ifndef PROTO_MESSAGE_PREVIEW_H
 #define PROTO_MESSAGE_PREVIEW_H
 
@@ -11,7 +11,7 @@ extern "C" {
 #endif
 
 #define MSG_PREVIEW_CHARACTERS 200
-/* A text is read in steps until there are enough characters, and no more than this of a message. */
+/* A text is read in steps until there are enough characters, and no more than this of a message's texts. */
 #define MSG_PREVIEW_READ_BYTES_MAX ((uint32_t)64 * 1024)
 
 struct msg_preview {

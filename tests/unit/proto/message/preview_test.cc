@@ -96,6 +96,27 @@ TEST(Preview, TheFirstTextWithWordsCounts)
     EXPECT_EQ("", preview("Subject: no body\n"));
 }
 
+TEST(Preview, TextsForProgramsAndAttachmentsDoNotCount)
+{
+    for (const std::string fields : {"Content-Type: text/calendar; method=REPLY", "Content-Type: TEXT/vCard",
+                                     "Content-Type: text/x-amp-html", "Content-Type: text/rfc822-headers",
+                                     "Content-Type: text/plain; name=log.txt", "Content-Disposition: attachment",
+                                     "Content-Type: text/html\nContent-Disposition:\n ATTACHMENT; filename=a"}) {
+        const std::string part = fields + "\n\nsource";
+        EXPECT_EQ("", preview(part)) << fields;
+        EXPECT_EQ("", preview(multipart({"\n", part}))) << fields;
+        EXPECT_EQ("words", preview(multipart({part, HTML + "words"}))) << fields;
+    }
+    EXPECT_EQ("shown", preview(multipart({"Content-Disposition: inline; filename=a.txt\n\nshown"})));
+}
+
+TEST(Preview, WhatNoReaderSeesIsLeftOut)
+{
+    EXPECT_EQ("words", preview(HTML + "<head><TITLE>Template 7</TITLE></head>words"));
+    EXPECT_EQ("a b", preview(UTF8 + "\ufffc a" + times(300, "\u2800\u3164") + "b"));
+    EXPECT_EQ("", preview("\n-----BEGIN PGP MESSAGE-----\n\nhQEMA\n"));
+}
+
 TEST(Preview, OnlyTheStartOfATextIsRead)
 {
     Source usual{crlf(multipart({"Content-Type: image/png\n\n" + times(9000, "PNG\n"), "\n" + times(9000, "word\n")}))};
