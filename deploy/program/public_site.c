@@ -198,6 +198,13 @@ static enum err settings_host_set(const struct public_values *values, const stru
         return OK;
     }
     TRY(e);
+    struct zone_hosts *mx = arena_alloc(arena, sizeof(*mx));
+    if (mx == NULL) {
+        return ERR_NOMEM;
+    }
+    TRY(zone_mx_parse(values->mx.text, arena, mx, why));
+    s->mx = mx->list;
+    s->n_mx = mx->n;
     return public_sts_policy(values, s->host, arena, &s->sts_policy, why);
 }
 

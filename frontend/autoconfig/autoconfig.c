@@ -54,14 +54,45 @@ static enum err hosted_address_take(struct visit *v, struct slice text, const ch
     return OK;
 }
 
+static bool host_is_in(const char *host, struct slice domain)
+{
+    struct slice rest = slice_str(host);
+    while (rest.n > domain.n) {
+        rest = slice_sub(rest, slice_find(rest, '.') + 1, rest.n);
+    }
+    return slice_ieq(rest, domain);
+}
+
+/* K-9 Mail and Thunderbird for Android ask at the domain of the MX host too, and do not say for which address. So a
+ * domain of our own hosts counts as a hosted one. */
+static enum err served_domain_find(struct visit *v, struct slice name, const char **out)
+{
+    bool own = host_is_in(v->settings.host, name);
+    for (size_t i = 0; i < v->settings.n_mx; i++) {
+        own = own || host_is_in(v->settings.mx[i], name);
+    }
+    enum err e = hosted_domain_find(v, name, out);
+    if (e != ERR_NOTFOUND || !own || slice_find(name, '.') == name.n) {
+        return e;
+    }
+    TRY(domain_name_parse(v->arena, name, DOMAIN_DNS, &name));
+    *out = arena_slice_str(v->arena, name);
+    return *out == NULL ? ERR_NOMEM : OK;
+}
+
 /* The domain that the request's host is, or in which it has one label more. */
 static enum err host_domain_find(struct visit *v, const char **out)
 {
     const struct slice host = http_request_host_name(&v->x->request);
-    if (slice_istarts_with(host, "autoconfig.") || hosted_domain_find(v, host, out) != OK) {
-        return hosted_domain_find(v, slice_sub(host, slice_find(host, '.') + 1, host.n), out);
+    const bool may_be_domain = !slice_istarts_with(host, "autoconfig.");
+    if (may_be_domain && hosted_domain_find(v, host, out) == OK) {
+        return OK;
     }
-    return OK;
+    enum err e = served_domain_find(v, slice_sub(host, slice_find(host, '.') + 1, host.n), out);
+    if (e == ERR_NOTFOUND && may_be_domain) {
+        return served_domain_find(v, host, out);
+    }
+    return e;
 }
 
 /* The address in the query counts before the host, since Thunderbird also asks at the domain of the MX host. Without

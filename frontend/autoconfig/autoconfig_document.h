@@ -25,6 +25,8 @@ struct autoconfig_settings {
     const char *host;
     struct autoconfig_service services[AUTOCONFIG_SERVICES_MAX]; /* the preferred ones first */
     size_t n_services;
+    const char *const *mx; /* the MX hosts, if the operator has named them */
+    size_t n_mx;
     const char *sts_policy; /* NULL: there is none */
 };
 

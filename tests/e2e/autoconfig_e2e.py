@@ -92,6 +92,17 @@ class Documents(case.ServerCase):
         self.assertEqual(self.ask(HOST, MOZILLA, "x")[0], 405)
         self.assertEqual(self.ask(HOST, MOZILLA, method="HEAD"), (200, b""))
 
+    def test_k9_gets_the_settings_at_the_domain_of_an_mx_host_without_an_address(self):
+        self.server.ctl("public", "set", "--hostname", "imap.eu.provider.test", "--mx", "mx1.inbound.test")
+        eventually(lambda: self.ask("autoconfig.provider.test", MOZILLA, port=self.http)[0] == 200, "the provider's domain")
+        for domain in "eu.provider.test", "provider.test", "inbound.test":
+            provider = self.xml("autoconfig." + domain, MOZILLA, port=self.http).find("emailProvider")
+            self.assertEqual([provider.get("id"), provider.findtext("domain"), provider.findtext(".//hostname")], [domain, domain, "imap.eu.provider.test"])
+        for host in "autoconfig.vider.test", "autoconfig.test":
+            self.assertEqual(self.ask(host, MOZILLA, port=self.http)[0], 404, host)
+        self.server.ctl("public", "remove", "operator")
+        eventually(lambda: self.offered()[0][1] == HOST, "the own name again")
+
     def test_outlook_gets_the_same_whether_the_account_exists_or_not(self):
         known, unknown = (self.ask("autodiscover." + DOMAIN, "/AutoDiscover/Autodiscover.XML", outlook_request(f"{name}@{DOMAIN}")) for name in ("alice", "nobody"))
         self.assertEqual((known[0], known[1].replace(b"alice", b"nobody")), unknown)
