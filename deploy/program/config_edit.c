@@ -4,10 +4,10 @@
 #include <yaml.h>
 
 #include "deploy/program/config_load.h"
+#include "proto/base/bom.h"
 #include "proto/base/scope.h"
 
 #define DEPTH_MAX 8
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* A walk through the file that looks for one key. */
 struct search {
@@ -146,8 +146,8 @@ enum err config_edit(struct buf *io_text, const char *key, const char *value)
 {
     struct slice text = buf_slice(io_text);
     SCOPED_BUF(edited, io_text->limit_bytes);
-    if (slice_istarts_with(text, BYTE_ORDER_MARK)) {
-        TRY(buf_append_str(&edited, BYTE_ORDER_MARK));
+    if (slice_istarts_with(text, UTF8_BOM)) {
+        TRY(buf_append_str(&edited, UTF8_BOM));
     }
     TRY(edited_append(slice_sub(text, edited.len, text.n), key, value, &edited));
     struct buf old = *io_text;

@@ -9,6 +9,7 @@
 #include "deploy/program/server_config.h"
 #include "frontend/relay/relay.h"
 #include "frontend/sieve_host/script_deliver.h"
+#include "proto/base/bom.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/minmax.h"
@@ -33,6 +34,7 @@ static enum err warning_text_read(const char *key, const char *path, struct buf 
     if (e != OK) {
         return EXPLAIN(why, e, " (%s, at most %d bytes)", key, RELAY_WARNING_BYTES_MAX);
     }
+    bom_drop(out);
     if (utf8_valid_bytes(buf_slice(out), &stop) < out->len || slice_find(buf_slice(out), '\n') == out->len) {
         return EXPLAIN(why, ERR_INVAL, "%s: %s must be UTF-8, with the subject in its first line and the text below",
                        key, path);

@@ -9,6 +9,7 @@
 #include "frontend/http/http_client.h"
 #include "frontend/http/http_url.h"
 #include "frontend/net/fiber_job.h"
+#include "proto/base/bom.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
@@ -238,6 +239,7 @@ static enum err password_read(struct rspamd_learn *t, struct buf *why)
     if (e != OK) {
         return EXPLAIN(why, e, " (rspamd.password_file)");
     }
+    bom_drop(&t->password);
     return OK;
 }
 

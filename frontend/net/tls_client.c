@@ -50,7 +50,7 @@ static enum err client_configure(SSL_CTX *ctx, const char *authorities_pem, stru
         !SSL_CTX_set_verify_algorithm_prefs(ctx, signatures, N_SIGNATURES - N_LEGACY_SIGNATURES)) {
         return ERR_NOMEM;
     }
-    if (authorities_pem != NULL && !SSL_CTX_load_verify_locations(ctx, authorities_pem, NULL)) {
+    if (authorities_pem != NULL && tls_pem_trust(ctx, authorities_pem) != OK) {
         return EXPLAIN(why, ERR_TLS, "%s cannot be read, or has no certificates in PEM", authorities_pem);
     }
     return OK;

@@ -1,6 +1,7 @@
 #include "frontend/route/smarthost.h"
 
 #include "frontend/dns/endpoint.h"
+#include "proto/base/bom.h"
 #include "proto/base/explain.h"
 #include "proto/base/file.h"
 #include "proto/base/piece.h"
@@ -9,7 +10,6 @@
 #define USER_BYTES_MAX 255
 #define PASSWORD_BYTES_MAX 1024
 #define IMPLICIT_TLS_SCHEME "smtps://"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* editors on Windows begin a file with it */
 
 static bool has_control(struct slice text)
 {
@@ -42,9 +42,7 @@ static enum err options_check(const struct smarthost_options *o, struct buf *why
 
 enum err password_file_trim(const char *path, struct buf *text, struct buf *why)
 {
-    if (slice_istarts_with(buf_slice(text), BYTE_ORDER_MARK)) {
-        buf_consume(text, strlen(BYTE_ORDER_MARK));
-    }
+    bom_drop(text);
     struct slice line = buf_slice(text);
     while (line.n > 0 && (line.p[line.n - 1] == '\n' || line.p[line.n - 1] == '\r')) {
         line.n--;

@@ -9,6 +9,7 @@
 #include <openssl/rsa.h>
 
 #include "proto/base/b64.h"
+#include "proto/base/bom.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
 
@@ -186,7 +187,7 @@ enum err dkim_key_import(struct slice file, struct arena *arena, Pb__DkimKey *ke
     SCOPED_PKEY(k);
     k = parse_der(file);
     if (k == NULL) {
-        TRY(parse_text(file, &k, why));
+        TRY(parse_text(bom_skip(file), &k, why));
     }
     if (EVP_PKEY_id(k) == EVP_PKEY_ED25519) {
         key->algorithm = PB__DKIM_KEY__ALGORITHM__ED25519;

@@ -5,11 +5,13 @@
 #include <openssl/pem.h>
 #include <stdio.h>
 
+#include "proto/base/bom.h"
 #include "proto/base/calendar.h"
 #include "proto/base/file.h"
 #include "proto/base/scope.h"
 
 #define CERTIFICATES_MAX 64 /* a file */
+#define AUTHORITIES_BYTES_MAX (64 * 1024 * 1024)
 #define ERROR_TEXT_BYTES 256
 
 static enum err pem_refuse(struct buf *why, const char *path, const char *reason)
@@ -47,11 +49,30 @@ static void bio_free(BIO **bio)
     BIO_free(*bio);
 }
 
+/* A copy without byte order marks, since BoringSSL passes over a block that begins with one. Files that were joined
+ * have several. */
+static BIO *bio_without_marks(struct slice pem)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+    if (bio != NULL) {
+        BIO_set_mem_eof_return(bio, 0);
+    }
+    while (bio != NULL && (pem = bom_skip(pem)).n > 0) {
+        const struct slice line = slice_sub(pem, 0, slice_find(pem, '\n') + 1);
+        if (BIO_write(bio, line.p, (int)line.n) != (int)line.n) {
+            BIO_free(bio);
+            return NULL;
+        }
+        pem = slice_sub(pem, line.n, pem.n);
+    }
+    return bio;
+}
+
 /* BoringSSL refuses the null pointer of an empty slice. */
 static BIO *bio_over(struct slice pem)
 {
-    if (pem.n == 0) {
-        return BIO_new_mem_buf("", 0);
+    if (pem.n == 0 || memmem(pem.p, pem.n, UTF8_BOM, strlen(UTF8_BOM)) != NULL) {
+        return bio_without_marks(pem);
     }
     return BIO_new_mem_buf(pem.p, (int)pem.n);
 }
@@ -101,6 +122,25 @@ enum err tls_pem_certificates(const char *path, tls_pem_take take, void *user, s
     SCOPED_BUF(file, TLS_PEM_BYTES_MAX);
     TRY(file_read(path, &file, why));
     return tls_pem_parse_certificates(path, buf_slice(&file), take, user, why);
+}
+
+static void infos_free(STACK_OF(X509_INFO) * *infos)
+{
+    sk_X509_INFO_pop_free(*infos, X509_INFO_free);
+}
+
+enum err tls_pem_trust(SSL_CTX *ctx, const char *path)
+{
+    size_t added = 0;
+    SCOPED_BUF(file, AUTHORITIES_BYTES_MAX);
+    TRY(file_read(path, &file, NULL));
+    SCOPED(bio_free) BIO *bio = bio_over(buf_slice(&file));
+    SCOPED(infos_free) STACK_OF(X509_INFO) *infos = bio != NULL ? PEM_X509_INFO_read_bio(bio, NULL, NULL, NULL) : NULL;
+    for (size_t i = 0; i < sk_X509_INFO_num(infos); i++) {
+        X509 *x = sk_X509_INFO_value(infos, i)->x509;
+        added += x != NULL && X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), x) == 1;
+    }
+    return added > 0 ? OK : ERR_TLS;
 }
 
 static bool take_own(void *user, X509 *x, size_t index)

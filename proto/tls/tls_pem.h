@@ -22,6 +22,8 @@ MUST_CHECK enum err tls_pem_certificates(const char *path, tls_pem_take take, vo
 /* The same for text in memory. The path only names it in `why`. */
 MUST_CHECK enum err tls_pem_parse_certificates(const char *path, struct slice pem, tls_pem_take take, void *user,
                                                struct buf *why);
+/* Trusts the certificates of a file, which may have as many as the system's. It gives no reason. */
+MUST_CHECK enum err tls_pem_trust(SSL_CTX *ctx, const char *path);
 /* A private key without passphrase, which must fit the leaf unless that is NULL. The caller frees it. */
 MUST_CHECK enum err tls_pem_parse_key(const char *path, struct slice pem, const X509 *leaf, EVP_PKEY **out,
                                       struct buf *why);

@@ -64,6 +64,25 @@ class Imported(Logins):
         self.assertNotIn("x@example.test", self.server.ctl("user", "list").stdout)
 
 
+class AsTyped(Logins):
+    users = ("alice",)
+
+    def test_a_masters_name_needs_no_quotes(self):
+        self.server.ctl("master", "add", "support", stdin="100%*secret\n")
+        self.assertEqual(self.answer("alice@example.test*support", "100%*secret"), "OK")
+        self.assertIn("AUTHENTICATIONFAILED", self.answer("alice%example.test", "pw-alice"))
+
+    def test_an_application_password_counts_without_dashes_and_with_blanks_or_capitals(self):
+        password = self.server.ctl("password", "add", "alice@example.test", "phone").stdout.strip()
+        for typed in password.replace("-", ""), password.replace("-", " ") + " ", password.upper():
+            self.assertEqual(self.answer("alice@example.test", typed), "OK", typed)
+        self.assertIn("AUTHENTICATIONFAILED", self.answer("alice@example.test", password.replace("-", "")[::-1]))
+
+    def test_a_password_from_a_file_has_no_byte_order_mark(self):
+        self.server.ctl("user", "add", "bob@example.test", stdin="\ufeffa secret word\r\n")
+        self.assertEqual(self.answer("bob@example.test", "a secret word"), "OK")
+
+
 class Guessing(Logins):
     users = ("alice", "bob")
     settings = {"auth.failures_per_minute_user": "3", "auth.default_domain": "example.test", "auth.trusted_networks": "127.0.0.9"}

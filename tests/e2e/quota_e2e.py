@@ -179,7 +179,7 @@ class Configured(QuotaCase):
     def setUpClass(cls) -> None:
         text = tempfile.NamedTemporaryFile()
         cls.addClassCleanup(text.close)
-        text.write("Postfach zu %{percent} % gefüllt\r\nGrüße an %{user}, 100%{\r\n".encode())
+        text.write("Postfach zu %{percent} % gefüllt\r\nGrüße an %{user}, 100%{\r\n".encode("utf-8-sig"))
         text.flush()
         cls.settings = {"storage.shards": "2", "quota.warn_percent": "50", "quota.full_percent": "0", "quota.warn_file": text.name,
                         "relay.warn_after": "1 s"}

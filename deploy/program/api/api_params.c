@@ -3,6 +3,7 @@
 #include "deploy/program/verbs/page.h"
 #include "frontend/http/http_json.h"
 #include "frontend/http/http_request.h"
+#include "proto/base/bom.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/domain_name.h"
@@ -140,7 +141,7 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
     if (!type_is_json(r->content_type)) {
         return ERR_UNSUPPORTED;
     }
-    SCOPED_JSON(object) = http_json_parse(r->body, JSON_REJECT_DUPLICATES);
+    SCOPED_JSON(object) = http_json_parse(bom_skip(r->body), JSON_REJECT_DUPLICATES);
     if (object == NULL) {
         return ERR_PROTOCOL;
     }

@@ -1,5 +1,7 @@
 #include "deploy/program/ctl/ctl_password.h"
 
+#include "proto/base/bom.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -10,6 +12,7 @@
 #include <unistd.h>
 
 #define PASSWORD_BYTES_MAX 1024
+#define LINE_BYTES (sizeof(UTF8_BOM) + PASSWORD_BYTES_MAX + 1)
 
 static volatile sig_atomic_t interrupted; /* the signal that came while the terminal did not echo */
 static int wake[2]; /* a pipe, because the handler may run on another thread than the one that waits */
@@ -25,6 +28,10 @@ static void on_signal(int sig)
 static enum err line_read(char *line, size_t n, size_t *out_n)
 {
     char *got = fgets(line, (int)n, stdin);
+    if (got != NULL) {
+        const struct slice text = bom_skip(slice_str(line));
+        memmove(line, text.p, text.n + 1);
+    }
     *out_n = got == NULL ? 0 : strcspn(line, "\r\n");
     if (*out_n == 0 || *out_n > PASSWORD_BYTES_MAX) {
         return ERR_INVAL;
@@ -97,7 +104,7 @@ static enum err password_read(const char *what, char *line, size_t n, size_t *ou
     if (!isatty(STDIN_FILENO)) {
         return line_read(line, n, out_n);
     }
-    char again[PASSWORD_BYTES_MAX + 2];
+    char again[LINE_BYTES];
     enum err e = ask_twice(what, line, again, n, out_n);
     explicit_bzero(again, sizeof(again));
     return e;
@@ -105,7 +112,7 @@ static enum err password_read(const char *what, char *line, size_t n, size_t *ou
 
 enum err ctl_password(struct arena *arena, const char *what, struct slice *out)
 {
-    char line[PASSWORD_BYTES_MAX + 2];
+    char line[LINE_BYTES];
     size_t n = 0;
     enum err e = password_read(what, line, sizeof(line), &n);
     if (e == ERR_INVAL && n == 0) {

@@ -1,10 +1,9 @@
 #include "deploy/program/import/reader.h"
+#include "proto/base/bom.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/charset.h"
 #include "proto/message/utf8.h"
-
-#define UTF8_BOM "\xef\xbb\xbf"
 
 static bool begins(struct slice text, const char *prefix)
 {

@@ -5,13 +5,13 @@
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/users/batch.h"
+#include "proto/base/bom.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 30)
 #define WHY_BYTES_MAX 4096
-#define UTF8_BOM "\xef\xbb\xbf"
 
 bool selection_is_remote(const Pb__Remote *state)
 {
@@ -106,9 +106,7 @@ static enum err file_gather(struct verb *v, struct gathering *g)
     if (slice_find(rest, '\0') < rest.n) {
         return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"), "it is no text in UTF-8");
     }
-    if (slice_istarts_with(rest, UTF8_BOM)) {
-        rest = slice_sub(rest, strlen(UTF8_BOM), rest.n);
-    }
+    rest = bom_skip(rest);
     while (rest.n > 0) {
         SCOPED_ARENA(arena, FILE_BYTES_MAX);
         const char *line = arena_slice_str(&arena, piece_take(&rest, '\n'));

@@ -7,6 +7,7 @@
 #include "deploy/program/installed.h"
 #include "deploy/program/setup/steps.h"
 #include "frontend/dns/endpoint.h"
+#include "proto/base/bom.h"
 #include "proto/base/file.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
@@ -14,7 +15,6 @@
 #include "deploy/program/verbs/text.h"
 
 #define PASSWORD_BYTES_MAX 1024
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 static bool options_fit(const struct setup_answers *a)
 {
@@ -133,10 +133,7 @@ static enum err passwords_read(struct setup *s, const char *file, size_t n, cons
     } else {
         TRY(file_read(file, &text, &s->why));
     }
-    struct slice rest = buf_slice(&text);
-    if (slice_istarts_with(rest, BYTE_ORDER_MARK)) {
-        rest = slice_sub(rest, strlen(BYTE_ORDER_MARK), rest.n);
-    }
+    struct slice rest = bom_skip(buf_slice(&text));
     for (size_t i = 0; i < n; i++) {
         struct slice line = piece_cut(&rest, '\n');
         line = slice_sub(line, 0, slice_find(line, '\r'));

@@ -2,18 +2,16 @@
 
 #include "frontend/sieve/sieve_problem.h"
 #include "frontend/sieve/syntax/syntax.h"
+#include "proto/base/bom.h"
 #include "proto/message/lex.h"
 #include "proto/message/utf8.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define MULTI_LINE_START "text:"
 
 void sieve_lexer_init(struct sieve_lexer *lexer, struct slice script, void (*pause)(void), struct arena *arena,
                       struct sieve_problem *problem)
 {
-    if (slice_istarts_with(script, BYTE_ORDER_MARK)) {
-        script = slice_sub(script, strlen(BYTE_ORDER_MARK), script.n);
-    }
+    script = bom_skip(script);
     *lexer = (struct sieve_lexer){
         .rest = script, .line = 1, .column = 1, .pause = pause, .arena = arena, .problem = problem};
 }

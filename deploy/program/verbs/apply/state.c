@@ -2,9 +2,8 @@
 #include "deploy/program/verbs/apply/state.h"
 
 #include "deploy/program/import/import.h"
+#include "proto/base/bom.h"
 #include "proto/base/scope.h"
-
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 extern VERB(tenant_set);
 extern VERB(domain_set);
@@ -111,9 +110,7 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
 {
     json_error_t error = {.line = 1};
     SCOPED(verb_json_unref) json_t *document = NULL;
-    if (slice_istarts_with(text, BYTE_ORDER_MARK)) {
-        text = slice_sub(text, strlen(BYTE_ORDER_MARK), text.n);
-    }
+    text = bom_skip(text);
     if (text.n > 0) {
         document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     }

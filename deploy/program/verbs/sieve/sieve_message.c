@@ -1,4 +1,5 @@
 #include "deploy/program/verbs/sieve/sieve_test.h"
+#include "proto/base/bom.h"
 #include "proto/base/scope.h"
 #include "proto/message/address.h"
 #include "proto/message/field.h"
@@ -6,7 +7,6 @@
 
 #define MESSAGE_BYTES_MAX (512 * 1024 * 1024)
 #define ADDRESS_PART_BYTES 256
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* In a file without any LF, lines end in CR alone. */
 static void line_ends_fix(struct buf *file)
@@ -110,10 +110,7 @@ enum err verb_sieve_message_read(struct verb *v, const char **io_from, struct sp
     SCOPED_BUF(file, MESSAGE_BYTES_MAX);
     TRY(verb_read(v, "file", &file, why));
     line_ends_fix(&file);
-    struct slice text = buf_slice(&file);
-    if (slice_istarts_with(text, BYTE_ORDER_MARK)) {
-        text = slice_sub(text, strlen(BYTE_ORDER_MARK), text.n);
-    }
+    struct slice text = bom_skip(buf_slice(&file));
     while (slice_istarts_with(text, "\n") || slice_istarts_with(text, "\r\n")) {
         (void)message_line_take(&text);
     }

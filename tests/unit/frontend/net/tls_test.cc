@@ -1,7 +1,9 @@
 #include <openssl/cipher.h>
 #include <openssl/hmac.h>
 
+#include "frontend/net/tls_client.h"
 #include "frontend/net/tls_ticket.h"
+#include "proto/base/bom.h"
 #include "proto/base/mem.h"
 #include "tls_fixture.h"
 
@@ -36,6 +38,20 @@ TEST(TlsTest, wrong_files_are_explained)
     size_t lines = (size_t)std::count(a.cert.begin(), a.cert.end(), '\n') + 1;
     std::string why = open_error(broken, a.key, ERR_TLS);
     EXPECT_NE(why.find("line " + std::to_string(lines)), std::string::npos) << why;
+}
+
+TEST(TlsTest, a_byte_order_mark_hides_no_certificate_and_no_key)
+{
+    Pem a = make_certificate("a.example", "a.example");
+    Pem b = make_certificate("b.example", "");
+    open_error(UTF8_BOM + a.cert, UTF8_BOM + a.key, OK);
+    b.cert[200] = '!';
+    open_error(a.cert + UTF8_BOM + b.cert, a.key, ERR_TLS);
+    TempDir dir;
+    struct tls_client *client = nullptr;
+    write_file(dir.file("ca.pem"), UTF8_BOM + a.cert);
+    EXPECT_EQ(OK, tls_client_new(dir.file("ca.pem").c_str(), &client, nullptr));
+    tls_client_free(client);
 }
 
 TEST(TlsTest, missing_files_are_an_io_error)
