@@ -425,6 +425,9 @@ const struct config_key config_keys[] = {
     STR("smtp.postmaster", smtp_postmaster, "",
         "Who gets mail for <postmaster> without a domain. Empty: the postmaster of this host's domain, else of any "
         "domain without a tenant."),
+    STR("smtp.recipient_delimiter", smtp_recipient_delimiter, "",
+        "The characters that begin the detail of an address, as in user+detail@domain: \"+-\" for two, or none. A "
+        "frontend sets them for the whole cluster when it starts. Empty: they stay as they are, which at first is +."),
     BOOL("smtp.detail_folders", smtp_detail_folders, "true",
          "Mail for user+detail@domain goes to the user's folder `detail` if there is one, else to INBOX."),
     BOOL("smtp.quota_permanent", smtp_quota_permanent, "false",

@@ -4,6 +4,7 @@
 #include "deploy/program/certificates.h"
 #include "deploy/program/incoming.h"
 #include "deploy/program/public_profile.h"
+#include "deploy/program/recipient_delimiter.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
@@ -33,6 +34,7 @@ enum err role_config_check(const struct config *c, struct buf *why)
     TRY(routing_check(c, why));
     TRY(incoming_check(c, why));
     TRY(public_profile_check(c, why));
+    TRY(recipient_delimiter_check(c, why));
     TRY(abuse_check(c, why));
     return certificates_acme_check(c, why);
 }

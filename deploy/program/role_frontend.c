@@ -24,6 +24,7 @@
 #include "deploy/program/memory_limit.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/public_profile.h"
+#include "deploy/program/recipient_delimiter.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/routing.h"
@@ -59,6 +60,7 @@ struct frontend {
     struct sending sending;
     struct reports reports;
     struct public_profile public_profile;
+    struct recipient_delimiter delimiter;
     struct server *server;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
@@ -337,7 +339,8 @@ static void protocols_make(struct frontend *f)
 bool frontend_ready(void *user)
 {
     struct frontend *f = user;
-    return backend_ready(f->backend) && external_ready(f->external) && certificates_ready(f->certificates);
+    return backend_ready(f->backend) && external_ready(f->external) && certificates_ready(f->certificates) &&
+           recipient_delimiter_ready(&f->delimiter);
 }
 
 static bool role_frontend_ready(void *user, struct buf *why)
@@ -456,6 +459,7 @@ static void frontend_free(struct frontend *f)
     }
     certificates_close(f->certificates);
     public_profile_stop(&f->public_profile);
+    recipient_delimiter_stop(&f->delimiter);
     reports_close(&f->reports);
     sending_stop(&f->sending);
     incoming_close(&f->incoming);
@@ -479,6 +483,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
 {
     TRY(listeners_check(f->config, why));
     TRY(public_profile_check(f->config, why));
+    TRY(recipient_delimiter_check(f->config, why));
     TRY(imap_hidden_check(f->config->imap_hidden, why));
     TRY(share_prefix_check(f->config->imap_shared_prefix, why));
     TRY(certificates_open(f->config, &f->certificates, why));
@@ -496,6 +501,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(sending_start(f->config, &f->scripts, f->sources, io, f->node != NULL, &f->sending, why));
     TRY(reports_open(f->config, &f->reports, &f->smtp, why));
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, why));
+    TRY(recipient_delimiter_start(&f->delimiter, f->config, f->backend, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);
     return public_profile_start(&f->public_profile, f->config, f->backend);

@@ -6,6 +6,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/detail.h"
 #include "proto/message/mail_address.h"
 
 #define NEGATIVE_MS 2000
@@ -50,16 +51,25 @@ static enum err resolve_query(struct backend *b, const struct question *q, enum 
     return OK;
 }
 
-/* Addresses are compared without case, so one look-up serves all spellings. The part behind a "+" names a folder
- * and keeps its case. */
-static void lower(struct slice address, uint8_t *out)
+/* Addresses are compared without case, so one look-up serves all spellings. A detail names a folder, so the local part
+ * keeps its case behind this position. */
+static void lower(struct slice address, size_t delimiter_at, uint8_t *out)
 {
-    size_t plus = slice_find(address, '+');
     struct mail_address parts = mail_address_split(address);
     for (size_t i = 0; i < address.n; i++) {
-        bool detail = parts.has_at && i > plus && i < parts.local.n;
+        bool detail = parts.has_at && i > delimiter_at && i < parts.local.n;
         out[i] = detail ? address.p[i] : ascii_lower(address.p[i]);
     }
+}
+
+static bool has_unusual_delimiter(const Pb__ReadResolveResult *r)
+{
+    for (size_t i = 0; i < r->n_targets; i++) {
+        if (r->targets[i]->delimiter != 0 && r->targets[i]->delimiter != DETAIL_USUAL_DELIMITER) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static enum err resolve_answer(struct backend *b, const struct question *q, enum resolve_mode mode, struct arena *arena,
@@ -79,16 +89,29 @@ static enum err resolve_answer(struct backend *b, const struct question *q, enum
     return resolve_query(b, q, mode, arena, out);
 }
 
+/* Only the answer tells whether another character than "+" begins a detail. If that has lost capitals, the question is
+ * asked again with them. */
 enum err backend_resolve_with(struct backend *b, struct slice address, enum resolve_mode mode, struct arena *arena,
                               const Pb__ReadResolveResult **out)
 {
     uint8_t text[ADDRESS_BYTES_MAX];
+    const Pb__ReadResolveResult *r = NULL;
     if (address.n == 0 || address.n > sizeof(text)) {
         return ERR_INVAL;
     }
-    lower(address, text);
+    lower(address, slice_find(address, DETAIL_USUAL_DELIMITER), text);
     const struct question q = {.text = slice_make(text, address.n), .key = slice_make(text, address.n)};
-    return resolve_answer(b, &q, mode, arena, out);
+    TRY(resolve_answer(b, &q, mode, arena, &r));
+    if (has_unusual_delimiter(r)) {
+        const struct slice local = mail_address_split(address).local;
+        const size_t at = detail_find_possible(local);
+        if (!slice_eq(slice_sub(local, at, local.n), slice_sub(q.text, at, local.n))) {
+            lower(address, at, text);
+            TRY(resolve_answer(b, &q, mode, arena, &r));
+        }
+    }
+    *out = r;
+    return OK;
 }
 
 /* The key begins with a capital letter, which that of no address does. */
@@ -99,7 +122,7 @@ enum err backend_resolve_login_name(struct backend *b, struct slice name, enum r
     if (name.n == 0 || name.n > ADDRESS_BYTES_MAX) {
         return ERR_INVAL;
     }
-    lower(name, key + 1);
+    lower(name, name.n, key + 1);
     const struct question q = {.text = name, .login_name = true, .key = slice_make(key, 1 + name.n)};
     return resolve_answer(b, &q, mode, arena, out);
 }

@@ -61,14 +61,20 @@ enum err backend_same_customer(struct backend *b, const char *sender, const char
     return shares_customer(b, sender, r, &arena, out);
 }
 
-/* While a domain yields, a name is still there, or leads aside, or has just been taken away. */
+/* While a domain yields, a name is still there, or leads aside, or has just been taken away. Then a shorter one that is
+ * still there must not take the address for its own with a detail. */
 enum err backend_resolve_queued(struct backend *b, const char *address, uint64_t accepted_ms, struct arena *arena,
                                 const Pb__ReadResolveResult **out)
 {
+    const struct slice local = mail_address_split_str(address).local;
     const Pb__ReadResolveResult *r;
+    const Pb__ReadResolveResult *aside;
     TRY(backend_resolve_with(b, slice_str(address), RESOLVE_FRESH, arena, &r));
-    if (r->aside[0] != '\0' && (r->yielding ? r->n_targets == 0 : accepted_ms <= r->yielded_ms)) {
-        return resolve_in(b, mail_address_split_str(address).local, r->aside, RESOLVE_FRESH, arena, out);
+    const bool gone = r->yielding ? r->n_targets == 0 : accepted_ms <= r->yielded_ms;
+    const bool by_detail = r->yielding && r->name_bytes > 0 && r->name_bytes < local.n;
+    if (r->aside[0] != '\0' && (gone || by_detail)) {
+        TRY(resolve_in(b, local, r->aside, RESOLVE_FRESH, arena, &aside));
+        r = gone || aside->name_bytes > r->name_bytes ? aside : r;
     }
     *out = r;
     return OK;

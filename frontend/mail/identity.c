@@ -1,6 +1,7 @@
 #include "frontend/mail/identity.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/backend/delimiters.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/backend/settings.h"
 #include "proto/base/scope.h"
@@ -29,33 +30,49 @@ static enum identity identity_by_targets(const Pb__ReadResolveResult *r, struct 
     return IDENTITY_OWN;
 }
 
-/* A grant is "@domain", or an address, which also stands for its "+detail" forms. domain: the address's, in ASCII. */
-static bool grant_covers(struct arena *arena, const char *grant, const char *address, struct slice domain)
+/* An address, and what decides which grants cover it. */
+struct claim {
+    struct slice local;
+    struct detail_delimiters delimiters;
+    size_t name_bytes; /* of the local part that are somebody's name here */
+};
+
+/* A grant is "@domain", or an address. That also stands for its forms with a detail, unless they are another name's.
+ * domain: the address's, in ASCII. */
+static bool grant_covers(struct arena *arena, const char *grant, const struct claim *c, struct slice domain)
 {
-    struct slice granted = slice_make(grant, (size_t)(mail_address_domain(grant) - grant));
+    const struct mail_address granted = mail_address_split_str(grant);
     struct slice granted_domain;
-    if (granted.n == 0) {
-        return false;
-    }
-    granted.n--;
-    bool begins = slice_ieq(granted, slice_sub(slice_str(address), 0, granted.n));
-    bool same = begins && (address[granted.n] == '+' || address + granted.n + 1 == mail_address_domain(address));
-    return (granted.n == 0 || same) &&
-           idn_to_ascii(arena, slice_str(mail_address_domain(grant)), &granted_domain) == OK &&
-           slice_eq(granted_domain, domain);
+    bool same = granted.local.n >= c->name_bytes && detail_local_has_name(&c->delimiters, c->local, granted.local);
+    return granted.has_at && (granted.local.n == 0 || same) &&
+           idn_to_ascii(arena, granted.domain, &granted_domain) == OK && slice_eq(granted_domain, domain);
 }
 
 /* domain: the address's, or the one that is one with it during a rename. */
-static enum err grants_apply(const Pb__Identities *identities, const char *address, const char *domain,
+static enum err grants_apply(const Pb__Identities *identities, const struct claim *c, const char *domain,
                              struct arena *arena, enum identity *io)
 {
     struct slice ascii;
     TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
     for (size_t i = 0; i < identities->n_grants && *io != IDENTITY_OWN; i++) {
-        if (grant_covers(arena, identities->grants[i], address, ascii)) {
+        if (grant_covers(arena, identities->grants[i], c, ascii)) {
             *io = IDENTITY_OWN;
         }
     }
+    return OK;
+}
+
+/* Nobody here knows the names of another site, so our delimiters do not count there. r: the address, resolved. */
+static enum err claim_make(struct backend *b, const struct account_ref *a, const char *address,
+                           const Pb__ReadResolveResult *r, struct arena *arena, struct claim *out)
+{
+    struct claim c = {.local = mail_address_split_str(address).local, .delimiters = detail_delimiters_usual()};
+    TRY(backend_resolved_for(b, a->name, arena, &r));
+    if (r->kind != PB__READ_RESOLVE_RESULT__KIND__NOT_LOCAL) {
+        TRY(backend_delimiters(b, c.local, &c.delimiters));
+        c.name_bytes = r->name_bytes;
+    }
+    *out = c;
     return OK;
 }
 
@@ -64,6 +81,7 @@ static enum err identity_look_up(struct backend *b, const struct account_ref *a,
     SCOPED_ARENA(arena, ARENA_BYTES);
     const Pb__ReadResolveResult *r = NULL;
     const Pb__Setting *setting = NULL;
+    struct claim claim;
     TRY(backend_resolve(b, slice_str(address), &arena, &r));
     *io = identity_by_targets(r, a->id);
     if (*io == IDENTITY_OWN || !mail_address_has_at(slice_str(address))) {
@@ -73,11 +91,12 @@ static enum err identity_look_up(struct backend *b, const struct account_ref *a,
     if (setting == NULL || setting->identities == NULL) {
         return OK;
     }
-    TRY(grants_apply(setting->identities, address, mail_address_domain(address), &arena, io));
+    TRY(claim_make(b, a, address, r, &arena, &claim));
+    TRY(grants_apply(setting->identities, &claim, mail_address_domain(address), &arena, io));
     if (r->other_domain[0] == '\0') {
         return OK;
     }
-    return grants_apply(setting->identities, address, r->other_domain, &arena, io);
+    return grants_apply(setting->identities, &claim, r->other_domain, &arena, io);
 }
 
 enum err identity_find(struct backend *b, const struct account_ref *a, const char *address, enum identity *out)

@@ -6,10 +6,11 @@
 
 #define ADDRESS_BYTES_MAX 2048
 
-bool source_envelope_takes_name(const char *login_name)
+bool source_envelope_takes_name(const char *login_name, const struct detail_delimiters *delimiters)
 {
     const struct mail_address parts = mail_address_split_str(login_name);
-    return mail_local_is_dot_string(parts.local) && slice_find(parts.local, '+') == parts.local.n &&
+    return mail_local_is_dot_string(parts.local) && slice_find(parts.local, DETAIL_USUAL_DELIMITER) == parts.local.n &&
+           detail_find_first(delimiters, parts.local) == parts.local.n &&
            (!parts.has_at || mail_address_valid(slice_str(login_name), MAIL_ADDRESS_REMOTE));
 }
 
@@ -17,8 +18,7 @@ static enum err recipient_write(struct mail_address user, struct slice detail, s
 {
     SCOPED_BUF(local, ADDRESS_BYTES_MAX);
     TRY(buf_append_slice(&local, user.local));
-    if (mail_local_is_dot_string(detail) && utf8_is_ascii(detail)) {
-        TRY(buf_append_u8(&local, '+'));
+    if (mail_local_is_dot_string(slice_sub(detail, 1, detail.n)) && utf8_is_ascii(detail)) {
         TRY(buf_append_slice(&local, detail));
     }
     if (!user.has_at) {

@@ -4,6 +4,7 @@
 #define FRONTEND_MAIL_SOURCE_ENVELOPE_H
 
 #include "proto/base/arena.h"
+#include "proto/message/detail.h"
 #include "proto/schema/queue.pb-c.h"
 
 #ifdef __cplusplus
@@ -17,11 +18,12 @@ struct source_envelope {
     Pb__QueueRcpt *rcpts[1];
 };
 
-/* Whether RCPT can have this login name. What follows a "+" would be taken for the detail of another user. */
-bool source_envelope_takes_name(const char *login_name);
+/* Whether RCPT can have this login name. What follows a "+" or one of our delimiters would be taken for the detail of
+ * another user. */
+bool source_envelope_takes_name(const char *login_name, const struct detail_delimiters *delimiters);
 
-/* user: an address as it is stored, or such a login name. The detail is left out if it needs quotes or SMTPUTF8.
- * ERR_NOMEM, ERR_LIMIT. */
+/* user: an address as it is stored, or such a login name. detail: with its delimiter, or empty. It is left out if it
+ * needs quotes or SMTPUTF8. ERR_NOMEM, ERR_LIMIT. */
 MUST_CHECK enum err source_envelope_init(struct source_envelope *e, const Pb__QueueMessage *queued, const char *user,
                                          const char *detail, struct arena *arena);
 

@@ -3,9 +3,13 @@
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/submit_srs.h"
+#include "proto/base/scope.h"
+#include "proto/message/detail.h"
 #include "proto/message/idn.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/orcpt.h"
+
+#define RESOLVE_ARENA_BYTES (1024 * 1024)
 
 enum err submit_rcpt_remote(const char *address, struct arena *arena, struct submit_rcpt *out)
 {
@@ -29,19 +33,51 @@ bool submit_rcpts_leave(const struct submit_rcpts *list)
     return false;
 }
 
-/* The address keeps the spelling of the account's name. */
-static enum err rcpt_of_account(const Pb__ResolvedTarget *t, struct arena *arena, struct submit_rcpt *out)
+/* The account's name with a detail that an alias has passed on may be somebody else's address. */
+static enum err address_is_accounts(struct backend *b, const char *address, const Pb__ResolvedTarget *t, bool *out)
 {
-    const char *domain = mail_address_domain(t->name);
-    struct slice ascii;
-    TRY(idn_to_ascii(arena, slice_str(domain), &ascii));
-    struct submit_rcpt r = {.domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true};
-    if (t->detail[0] == '\0') {
-        r.address = arena_strdup(arena, t->name);
-    } else {
-        r.address = arena_printf(arena, "%.*s+%s@%s", (int)(domain - t->name - 1), t->name, t->detail, domain);
+    const Pb__ReadResolveResult *r = NULL;
+    SCOPED_ARENA(arena, RESOLVE_ARENA_BYTES);
+    enum err e = backend_resolve(b, slice_str(address), &arena, &r);
+    if (e != ERR_INVAL) {
+        TRY(e);
     }
-    if (r.address == NULL || r.domain == NULL) {
+    *out = e == OK && r->n_aliases == 0 && r->n_targets == 1 && r->targets[0]->account == t->account;
+    return OK;
+}
+
+/* The relay resolves this address again. It keeps the spelling of the account's name. */
+static enum err address_of_account(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena, char **out)
+{
+    const struct slice local = mail_address_split_str(t->name).local;
+    bool has_detail = t->detail[0] != '\0';
+    char *address = NULL;
+    if (has_detail) {
+        address = arena_printf(arena, "%.*s%c%s@%s", (int)local.n, t->name, detail_delimiter_or_usual(t->delimiter),
+                               t->detail, mail_address_domain(t->name));
+    }
+    if (address != NULL && t->alias[0] != '\0') {
+        TRY(address_is_accounts(b, address, t, &has_detail));
+    }
+    if (!has_detail) {
+        address = arena_strdup(arena, t->name);
+    }
+    if (address == NULL) {
+        return ERR_NOMEM;
+    }
+    *out = address;
+    return OK;
+}
+
+static enum err rcpt_of_account(struct backend *b, const Pb__ResolvedTarget *t, struct arena *arena,
+                                struct submit_rcpt *out)
+{
+    struct slice ascii;
+    char *address;
+    TRY(idn_to_ascii(arena, slice_str(mail_address_domain(t->name)), &ascii));
+    TRY(address_of_account(b, t, arena, &address));
+    struct submit_rcpt r = {.address = address, .domain = arena_slice_str(arena, ascii), .orcpt = "", .local = true};
+    if (r.domain == NULL) {
         return ERR_NOMEM;
     }
     *out = r;
@@ -76,14 +112,14 @@ static enum err rcpts_add_remote(struct submit_rcpts *list, const char *address,
     return rcpts_append(list, r, to);
 }
 
-static enum err rcpts_add_target(struct submit_rcpts *list, const Pb__ResolvedTarget *t,
+static enum err rcpts_add_target(struct submit_rcpts *list, struct backend *b, const Pb__ResolvedTarget *t,
                                  const struct submit_address *to, struct arena *arena)
 {
     struct submit_rcpt r;
     if (t->account == 0) {
         return rcpts_add_remote(list, t->remote_address, to, arena);
     }
-    TRY(rcpt_of_account(t, arena, &r));
+    TRY(rcpt_of_account(b, t, arena, &r));
     return rcpts_append(list, r, to);
 }
 
@@ -148,7 +184,7 @@ static enum err rcpts_expand(struct submit_rcpts *list, struct backend *b, const
         const Pb__ResolvedTarget *t = r->targets[i];
         const size_t next = list->n;
         if (!only_local || t->account != 0) {
-            TRY(rcpts_add_target(list, t, to, arena));
+            TRY(rcpts_add_target(list, b, t, to, arena));
         }
         if (list->n > next && t->account == 0 && t->forwarder != 0) {
             TRY(rcpt_set_forwarder(&list->all[next], t, named, address, to->originator, arena));

@@ -1,5 +1,6 @@
 #include "frontend/relay/relay_lmtp.h"
 
+#include "frontend/backend/delimiters.h"
 #include "frontend/mail/source_envelope.h"
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_commit.h"
@@ -155,7 +156,7 @@ static void read_result(const struct lmtp_delivery *d)
     }
 }
 
-static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user)
+static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user, const char *detail)
 {
     struct relay_parcel *p = d->parcel;
     const struct relay *r = p->relay;
@@ -172,7 +173,7 @@ static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user)
                                                 .connect = lmtp_connect,
                                                 .start_tls = lmtp_start_tls,
                                                 .user = d};
-    TRY(source_envelope_init(&d->envelope, p->work->message, user, p->detail, &p->arena));
+    TRY(source_envelope_init(&d->envelope, p->work->message, user, detail, &p->arena));
     set_reverse_path(d, false);
     d->session->config = &config;
     d->delivery.query = &query;
@@ -189,18 +190,45 @@ static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user)
     return OK;
 }
 
+/* A source may have other delimiters than ours, and then knows the name only without the detail. */
+static enum err lmtp_attempts_as(struct lmtp_delivery *d, const char *user, const char *detail)
+{
+    TRY(lmtp_attempt(d, user, detail));
+    if (detail[0] == '\0' || !envelope_is_refused(d, NAME_REFUSALS)) {
+        return OK;
+    }
+    relay_status_clear(&d->parcel->statuses);
+    return lmtp_attempt(d, user, "");
+}
+
+/* Names have other delimiters than "+" in them, so an address that no sender has written may be another user's there.
+ */
+static const char *detail_for_source(const struct relay_parcel *p, bool has_login_name)
+{
+    if (p->detail[0] != DETAIL_USUAL_DELIMITER && (has_login_name || p->detail_by_alias)) {
+        return "";
+    }
+    return p->detail;
+}
+
 /* The login name comes first: a source that ignores domains may have the address's local part as another user. */
 static enum err lmtp_attempts(struct lmtp_delivery *d, const char *user)
 {
     struct relay_parcel *p = d->parcel;
-    if (strcmp(user, p->account_name) != 0 && source_envelope_takes_name(user)) {
-        TRY(lmtp_attempt(d, user));
+    struct detail_delimiters delimiters = detail_delimiters_usual();
+    const bool has_login_name = strcmp(user, p->account_name) != 0;
+    const char *detail = detail_for_source(p, has_login_name);
+    if (has_login_name) {
+        TRY(backend_delimiters(p->relay->config.backend, mail_address_split_str(user).local, &delimiters));
+    }
+    if (has_login_name && source_envelope_takes_name(user, &delimiters)) {
+        TRY(lmtp_attempts_as(d, user, detail));
         if (!envelope_is_refused(d, NAME_REFUSALS)) {
             return OK;
         }
         relay_status_clear(&p->statuses);
     }
-    return lmtp_attempt(d, p->account_name);
+    return lmtp_attempts_as(d, p->account_name, detail);
 }
 
 enum err relay_lmtp_deliver(struct relay_parcel *p, const Pb__Source *source, const char *user,

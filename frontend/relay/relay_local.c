@@ -71,7 +71,7 @@ static enum err find_switched_user(struct local_delivery *d)
     for (size_t i = 0; i < found->n_targets; i++) {
         if (found->targets[i]->account == p->work->ref->account) {
             d->target = found->targets[i];
-            d->detail = p->detail;
+            d->detail = p->detail + (p->detail[0] != '\0'); /* behind its delimiter */
             return OK;
         }
     }

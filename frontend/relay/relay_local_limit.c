@@ -1,5 +1,6 @@
 #include "frontend/relay/relay_local_limit.h"
 
+#include "frontend/backend/delimiters.h"
 #include "frontend/relay/relay_scheduler.h"
 #include "proto/base/hash.h"
 #include "proto/message/mail_address.h"
@@ -17,12 +18,17 @@ static struct relay_local_usage *usage_of(struct relay_local_usage buckets[RELAY
     return &buckets[(hash_table_key(a.p, a.n) + hash_table_key(b.p, b.n)) % RELAY_LOCAL_BUCKETS];
 }
 
-/* The address is the account's name, perhaps with a detail. */
+/* The address is the account's name, perhaps with a detail. Names that differ only behind a delimiter count as one. */
 static void find_usage(struct relay_parcel *p)
 {
     struct relay_local_limits *all = &p->relay->local_limits;
     struct mail_address to = mail_address_split_str(p->work->parcel->rcpts[0]->address);
-    p->recipient_usage = usage_of(all->recipients, slice_sub(to.local, 0, slice_find(to.local, '+')), to.domain);
+    struct detail_delimiters delimiters;
+    if (backend_delimiters(p->relay->config.backend, to.local, &delimiters) != OK) { /* the delivery reports that */
+        delimiters = detail_delimiters_usual();
+    }
+    const struct slice name = slice_sub(to.local, 0, detail_find_first(&delimiters, to.local));
+    p->recipient_usage = usage_of(all->recipients, name, to.domain);
     p->sender_usage = usage_of(all->senders, slice_str(p->work->message->originator), slice_str(""));
 }
 

@@ -28,7 +28,8 @@ struct relay_parcel {
     struct relay_session *source_session; /* while relay_source.c works on it */
     bool in_doubt;                        /* noted in the relay's lock file */
     const char *account_name;
-    const char *detail; /* what followed the "+"; "": nothing */
+    const char *detail;   /* with its delimiter; "": none */
+    bool detail_by_alias; /* an alias has passed it on */
 
     /* Mail for another server */
     struct relay_sender *sender;

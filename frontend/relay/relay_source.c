@@ -9,6 +9,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/detail.h"
 
 #define DELIVERY_ARENA_BYTES (1024 * 1024)
 #define RETRY_MS_MAX 300000 /* the account's later mail waits as long */
@@ -54,17 +55,21 @@ static enum err find_detail(struct source_delivery *d)
 {
     struct relay_parcel *p = d->parcel;
     const Pb__ReadResolveResult *found;
-    const char *detail = "";
+    const Pb__ResolvedTarget *t = NULL;
     enum err e = backend_resolve(d->backend, slice_str(p->work->parcel->rcpts[0]->address), d->arena, &found);
     if (e != ERR_INVAL) {
         TRY(e);
     }
-    for (size_t i = 0; e == OK && i < found->n_targets && detail[0] == '\0'; i++) {
-        if (found->targets[i]->account == d->account.id.v) {
-            detail = found->targets[i]->detail;
+    for (size_t i = 0; e == OK && i < found->n_targets && t == NULL; i++) {
+        if (found->targets[i]->account == d->account.id.v && found->targets[i]->detail[0] != '\0') {
+            t = found->targets[i];
         }
     }
-    p->detail = arena_strdup(&p->arena, detail);
+    p->detail = "";
+    if (t != NULL) {
+        p->detail = arena_printf(&p->arena, "%c%s", detail_delimiter_or_usual(t->delimiter), t->detail);
+        p->detail_by_alias = t->alias[0] != '\0';
+    }
     if (p->detail == NULL) {
         return ERR_NOMEM;
     }

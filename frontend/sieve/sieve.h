@@ -128,6 +128,9 @@ struct sieve_host {
     enum err (*dup_record)(void *user, struct slice key);
     /* OK: the owner may send mail from this address. */
     enum err (*identity)(void *user, struct slice address);
+    /* Where the delimiter of an address's detail is in its local part; local.n: it has no detail. The host bounds what
+     * this costs. May be NULL: it is the first "+". */
+    enum err (*detail)(void *user, struct slice local, struct slice domain, size_t *out_at);
     /* Personal scripts name mailboxes as their owner's clients do. All other names in a run are stored names. These two
      * translate into the arena, and give NULL if it is full. Both may be NULL: the names are the same. */
     const char *(*stored_name)(void *user, const char *client_name, struct arena *arena);

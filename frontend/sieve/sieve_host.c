@@ -1,6 +1,7 @@
 /* Commands reach the host and the message through these functions. So the evaluator can tell an error of the host,
  * which ends the run, from the same error of a script, which only ends that script. */
 #include "frontend/sieve/sieve_machine.h"
+#include "proto/message/detail.h"
 
 static enum err host_answered(struct sieve_machine *machine, enum err err)
 {
@@ -55,6 +56,17 @@ static enum err host_identity(void *user, struct slice address)
     return host_answered(machine, host->identity(host->user, address));
 }
 
+static enum err host_detail(void *user, struct slice local, struct slice domain, size_t *out_at)
+{
+    struct sieve_machine *machine = user;
+    const struct sieve_host *host = machine->job->host;
+    if (host->detail == NULL) {
+        *out_at = slice_find(local, DETAIL_USUAL_DELIMITER);
+        return OK;
+    }
+    return host_answered(machine, host->detail(host->user, local, domain, out_at));
+}
+
 static const char *host_stored_name(void *user, const char *name, struct arena *arena)
 {
     const struct sieve_machine *machine = user;
@@ -100,6 +112,7 @@ void sieve_host_wrap(struct sieve_machine *machine)
                                         .metadata = host_metadata,
                                         .dup_record = host_dup_record,
                                         .identity = host_identity,
+                                        .detail = host_detail,
                                         .stored_name = host_stored_name,
                                         .client_name = host_client_name,
                                         .pause = machine->job->host->pause};

@@ -254,6 +254,12 @@ static enum err answer_identity(void *user, struct slice address)
     return OK;
 }
 
+static enum err answer_detail(void *user, struct slice local, struct slice domain, size_t *out_at)
+{
+    struct script_host *h = user;
+    return script_details_find(&h->details, h->backend, h->account->name, local, domain, h->arena, out_at);
+}
+
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,
                       struct arena *arena)
 {
@@ -265,6 +271,7 @@ void script_host_init(struct script_host *h, struct backend *b, struct account_r
                                   .metadata = answer_metadata,
                                   .dup_record = answer_dup_record,
                                   .identity = answer_identity,
+                                  .detail = answer_detail,
                                   .stored_name = answer_stored_name,
                                   .client_name = answer_client_name,
                                   .pause = script_slot_pause};

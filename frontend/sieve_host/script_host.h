@@ -4,6 +4,7 @@
 
 #include "frontend/backend/folders.h"
 #include "frontend/sieve/sieve.h"
+#include "frontend/sieve_host/script_details.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -20,6 +21,7 @@ struct script_host {
     bool dup_records_known; /* every duplicate record is said to be there */
     bool dup_record_missed; /* one was asked for that is not there */
     uint32_t calls;         /* to storage so far */
+    struct script_details details;
 };
 
 void script_host_init(struct script_host *h, struct backend *b, struct account_ref *a, const char *shared_prefix,

@@ -1,5 +1,6 @@
 #include "frontend/smtp/smtp_sender_lists.h"
 
+#include "frontend/backend/delimiters.h"
 #include "frontend/backend/settings.h"
 #include "frontend/smtp/smtp_path.h"
 #include "proto/base/minmax.h"
@@ -12,13 +13,15 @@
 #define ARENA_BYTES (1024 * 1024)
 #define AUTHORS_MAX 20 /* that are looked up */
 #define TEXT_BYTES 256
-/* How closely an entry fits. That of a domain is its length. */
+/* How closely an entry fits. That of a domain is its length. That of an address is less by the sender's detail. */
 #define FIT_ADDRESS SIZE_MAX
-#define FIT_WITHOUT_DETAIL (SIZE_MAX - 1)
+#define FIT_ADDRESS_MIN (SIZE_MAX / 2)
 
 struct sender {
     struct slice local;  /* without quotes */
     struct slice domain; /* as DNS spells it; empty: there is no address */
+    struct detail_delimiters delimiters;
+    size_t name_bytes; /* of the local part that are a name of ours */
 };
 
 /* --- one address --- */
@@ -31,7 +34,7 @@ static enum err sender_make(struct arena *a, struct slice local, struct slice do
     if (idn_to_ascii(a, domain, &domain) == ERR_NOMEM) {
         return ERR_NOMEM;
     }
-    *out = (struct sender){local, domain};
+    *out = (struct sender){.local = local, .domain = domain};
     return OK;
 }
 
@@ -50,13 +53,11 @@ static size_t entry_fit(const char *entry, const struct sender *who)
     if (local.n == 0) {
         return domain_within(who->domain, domain) ? domain.n : 0;
     }
-    if (!slice_ieq(who->domain, domain)) {
+    if (!slice_ieq(who->domain, domain) || local.n < who->name_bytes ||
+        !detail_local_has_name(&who->delimiters, who->local, local)) {
         return 0;
     }
-    if (slice_ieq(who->local, local)) {
-        return FIT_ADDRESS;
-    }
-    return slice_ieq(slice_sub(who->local, 0, slice_find(who->local, '+')), local) ? FIT_WITHOUT_DETAIL : 0;
+    return FIT_ADDRESS - (who->local.n - local.n);
 }
 
 static size_t best_fit(char *const *entries, size_t n, const struct sender *who)
@@ -68,14 +69,30 @@ static size_t best_fit(char *const *entries, size_t n, const struct sender *who)
     return best;
 }
 
-static enum smtp_listed sender_look_up(const Pb__Senders *lists, const struct sender *who)
+static size_t closest_fit(const Pb__Senders *lists, const struct sender *who, enum smtp_listed *out)
 {
     size_t blocked = best_fit(lists->blocked, lists->n_blocked, who);
     size_t allowed = best_fit(lists->allowed, lists->n_allowed, who);
+    *out = blocked > 0 ? SMTP_LISTED_BLOCKED : SMTP_LISTED_NOT;
     if (allowed > blocked) {
-        return SMTP_LISTED_ALLOWED;
+        *out = SMTP_LISTED_ALLOWED;
     }
-    return blocked > 0 ? SMTP_LISTED_BLOCKED : SMTP_LISTED_NOT;
+    return size_max(blocked, allowed);
+}
+
+/* An entry for anna does not fit anna-maria if that is a name of ours. */
+static enum err sender_look_up(const struct smtp_lists *lists, struct sender *who, enum smtp_listed *out)
+{
+    who->delimiters = detail_delimiters_usual();
+    if (lists->backend != NULL) {
+        TRY(backend_delimiters(lists->backend, who->local, &who->delimiters));
+    }
+    const size_t fit = closest_fit(lists->senders, who, out);
+    if (lists->backend != NULL && fit >= FIT_ADDRESS_MIN && fit < FIT_ADDRESS) {
+        TRY(backend_name_bytes(lists->backend, lists->owner, who->local, who->domain, &who->name_bytes));
+        (void)closest_fit(lists->senders, who, out);
+    }
+    return OK;
 }
 
 /* --- the envelope's sender and the authors --- */
@@ -104,8 +121,8 @@ static bool author_is_proved(const struct verdicts *v, const struct sender *who)
            ((aligned && slice_ieq_str(who->domain, d->domain)) || spf_vouches(v, who) || dkim_vouches(v, who));
 }
 
-static enum err check_envelope(const Pb__Senders *lists, const char *reverse_path, const struct verdicts *verdicts,
-                               struct arena *a, enum smtp_listed *out)
+static enum err check_envelope(const struct smtp_lists *lists, const char *reverse_path,
+                               const struct verdicts *verdicts, struct arena *a, enum smtp_listed *out)
 {
     struct smtp_path path;
     struct sender who;
@@ -115,7 +132,8 @@ static enum err check_envelope(const Pb__Senders *lists, const char *reverse_pat
     }
     struct mail_address parts = mail_address_split_str(path.lookup);
     TRY(sender_make(a, parts.local, parts.domain, &who));
-    enum smtp_listed listed = sender_look_up(lists, &who);
+    enum smtp_listed listed;
+    TRY(sender_look_up(lists, &who, &listed));
     if (listed != SMTP_LISTED_ALLOWED || verdicts == NULL || spf_vouches(verdicts, &who)) {
         *out = listed;
     }
@@ -123,7 +141,7 @@ static enum err check_envelope(const Pb__Senders *lists, const char *reverse_pat
 }
 
 struct authors {
-    const Pb__Senders *lists;
+    const struct smtp_lists *lists;
     const struct verdicts *verdicts;
     struct arena *arena;
     struct msg_address address;
@@ -139,7 +157,8 @@ static enum err authors_read(struct authors *a, struct slice value)
     while (a->n < AUTHORS_MAX && msg_address_next(&lex, &a->address)) {
         struct sender who;
         TRY(sender_make(a->arena, msg_text_slice(&a->address.mailbox), msg_text_slice(&a->address.host), &who));
-        enum smtp_listed listed = sender_look_up(a->lists, &who);
+        enum smtp_listed listed;
+        TRY(sender_look_up(a->lists, &who, &listed));
         a->blocked = a->blocked || listed == SMTP_LISTED_BLOCKED;
         a->allowed = listed == SMTP_LISTED_ALLOWED && (a->verdicts == NULL || author_is_proved(a->verdicts, &who));
         a->n += who.domain.n > 0;
@@ -147,7 +166,7 @@ static enum err authors_read(struct authors *a, struct slice value)
     return OK;
 }
 
-static enum err check_authors(const Pb__Senders *lists, struct slice header, const struct verdicts *verdicts,
+static enum err check_authors(const struct smtp_lists *lists, struct slice header, const struct verdicts *verdicts,
                               struct arena *arena, enum smtp_listed *out)
 {
     struct authors a = {.lists = lists, .verdicts = verdicts, .arena = arena};
@@ -171,7 +190,7 @@ static enum err check_authors(const Pb__Senders *lists, struct slice header, con
     return OK;
 }
 
-enum err smtp_lists_match(const Pb__Senders *lists, const char *reverse_path, struct slice header,
+enum err smtp_lists_match(const struct smtp_lists *lists, const char *reverse_path, struct slice header,
                           const struct verdicts *verdicts, enum smtp_listed *out)
 {
     enum smtp_listed envelope;
@@ -195,7 +214,8 @@ static enum err check_for(struct smtp_session *s, const char *name, struct accou
         *out = SMTP_LISTED_NOT;
         return OK;
     }
-    return smtp_lists_match(setting->senders, s->envelope.reverse_path, header, verdicts, out);
+    const struct smtp_lists lists = {.senders = setting->senders, .backend = s->cfg->backend, .owner = name};
+    return smtp_lists_match(&lists, s->envelope.reverse_path, header, verdicts, out);
 }
 
 /* ERR_PERM. */

@@ -12,10 +12,16 @@ extern "C" {
 
 enum smtp_listed { SMTP_LISTED_NOT, SMTP_LISTED_BLOCKED, SMTP_LISTED_ALLOWED };
 
+struct smtp_lists {
+    const Pb__Senders *senders;
+    struct backend *backend; /* says where a sender's detail begins. NULL: at any "+" */
+    const char *owner;       /* the user's address */
+};
+
 /* Of the entries that fit an address, the most specific one counts. A message is blocked if its envelope's sender or
  * one of its authors is. Else it is allowed if the sender or its only author is, and the verdicts prove that address's
- * domain or are NULL. Pure. */
-MUST_CHECK enum err smtp_lists_match(const Pb__Senders *lists, const char *reverse_path, struct slice header,
+ * domain or are NULL. */
+MUST_CHECK enum err smtp_lists_match(const struct smtp_lists *lists, const char *reverse_path, struct slice header,
                                      const struct verdicts *verdicts, enum smtp_listed *out);
 
 /* Refuses a RCPT whose targets all block the envelope's sender. r: before forwards are followed. */

@@ -17,6 +17,15 @@ struct detail_delimiters detail_delimiters_possible(void)
     return (struct detail_delimiters){DETAIL_POSSIBLE_DELIMITERS};
 }
 
+struct detail_delimiters detail_delimiters_stored(const char *text)
+{
+    struct detail_delimiters d;
+    if (text == NULL || detail_delimiters_parse(text, &d) != OK) {
+        return detail_delimiters_usual();
+    }
+    return d;
+}
+
 enum err detail_delimiters_parse(const char *text, struct detail_delimiters *out)
 {
     struct detail_delimiters d = {{0}};
@@ -69,6 +78,16 @@ size_t detail_find_first(const struct detail_delimiters *d, struct slice local)
 {
     size_t at = 0;
     while (at < local.n && !detail_begins_at(d, local, at)) {
+        at++;
+    }
+    return at;
+}
+
+size_t detail_find_possible(struct slice local)
+{
+    const struct detail_delimiters all = detail_delimiters_possible();
+    size_t at = 0;
+    while (at < local.n && !detail_delimiters_have(&all, local.p[at])) {
         at++;
     }
     return at;

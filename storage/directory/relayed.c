@@ -42,41 +42,35 @@ static enum err bucket_find(const struct store *s, struct slice domain, struct s
     return ERR_NOTFOUND;
 }
 
-/* ERR_NOTFOUND. */
-static enum err list_find(const struct store *s, struct slice domain, struct slice name)
-{
-    if (slice_eq_str(name, "postmaster")) { /* RFC 5321, 4.5.1 */
-        return OK;
-    }
-    size_t plus = slice_find(name, '+');
-    enum err e = bucket_find(s, domain, name);
-    if (e == ERR_NOTFOUND && plus < name.n) {
-        return bucket_find(s, domain, slice_sub(name, 0, plus));
-    }
-    return e;
-}
-
-/* ERR_NOTFOUND. */
-static enum err relayed_find(const struct store *s, struct arena *a, struct slice domain, struct slice local)
+/* *io stays if the local part is not safe. ERR_NOTFOUND: the domain is not relayed, or its list lacks the name. */
+static enum err relayed_find(const struct store *s, struct arena *a, struct slice domain, struct slice local,
+                             enum dir_relayed *io)
 {
     const Pb__Recipients *recipients;
     struct slice name;
     TRY(recipients_get(s, arena_slice_str(a, domain), a, &recipients));
     enum err e = name_casefold(a, local, &name);
     if (e == ERR_INVAL || (e == OK && !dir_relayed_safe(name))) {
-        return ERR_NOTFOUND;
+        return OK;
     }
     TRY(e);
-    if (recipients->listed_only) {
-        return list_find(s, domain, name);
+    if (!recipients->listed_only) {
+        *io = DIR_RELAYED_ALL;
+        return OK;
     }
+    *io = DIR_RELAYED_UNLISTED;
+    if (!slice_eq_str(name, "postmaster")) { /* RFC 5321, 4.5.1 */
+        TRY(bucket_find(s, domain, name));
+    }
+    *io = DIR_RELAYED_LISTED;
     return OK;
 }
 
-enum err dir_relayed_has(const struct store *s, struct arena *a, struct slice domain, struct slice local, bool *out)
+enum err dir_relayed_get(const struct store *s, struct arena *a, struct slice domain, struct slice local,
+                         enum dir_relayed *out)
 {
-    enum err e = relayed_find(s, a, domain, local);
-    TRY(store_optional(e));
-    *out = e == OK;
+    enum dir_relayed found = DIR_RELAYED_NEVER;
+    TRY(store_optional(relayed_find(s, a, domain, local, &found)));
+    *out = found;
     return OK;
 }

@@ -14,10 +14,17 @@ extern "C" {
 uint32_t dir_relayed_bucket(struct slice name);
 /* False if the next server could read another destination out of the folded local part: "a%b", "b!a", "a@b". */
 bool dir_relayed_safe(struct slice name);
-/* Whether the address goes on. domain: as it is stored. local: as it was written. Every list has postmaster, and a name
- * stands for its "+detail" forms. */
-MUST_CHECK enum err dir_relayed_has(const struct store *s, struct arena *a, struct slice domain, struct slice local,
-                                    bool *out);
+
+enum dir_relayed {
+    DIR_RELAYED_NEVER,    /* the domain is not relayed, or the local part is not safe */
+    DIR_RELAYED_UNLISTED, /* the domain's list lacks it */
+    DIR_RELAYED_LISTED,   /* every list has postmaster */
+    DIR_RELAYED_ALL,      /* the domain has no list */
+};
+
+/* For exactly this local part, as it was written. domain: as it is stored. */
+MUST_CHECK enum err dir_relayed_get(const struct store *s, struct arena *a, struct slice domain, struct slice local,
+                                    enum dir_relayed *out);
 
 #ifdef __cplusplus
 }

@@ -1,7 +1,10 @@
 #include "storage/directory/resolve.h"
 
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
+#include "storage/directory/alias_domains.h"
+#include "storage/directory/delimiters.h"
 #include "storage/directory/domain_rename.h"
 #include "storage/directory/pending.h"
 #include "storage/directory/relayed.h"
@@ -13,10 +16,11 @@
 struct work {
     struct slice address;
     struct slice alias;  /* the alias that named it */
-    struct slice detail; /* of the address that the alias stood for */
+    struct slice detail; /* of the address that the alias stood for, with its delimiter */
     struct dir_account forwarder;
     const struct work *parent; /* that address; NULL for the first */
     bool stays;                /* an alias domain has led here, and those lead only to domains of ours */
+    bool as_asked;             /* it has the local part that the caller has given */
 };
 
 /* An account whose forward was followed. */
@@ -35,6 +39,8 @@ struct resolver {
     size_t n;
     bool reached[DIR_WORK_MAX]; /* for each work: it is an account or a remote address */
     struct forward *forwards;   /* that were followed */
+    bool has_delimiters;        /* they are read for the first unknown name that may have one */
+    struct detail_delimiters delimiters;
 };
 
 static void enqueue(struct resolver *r, const struct work *w)
@@ -86,13 +92,16 @@ static enum err expand_alias(struct resolver *r, const struct dir_name *n, struc
         r->out->aliases[r->out->n_aliases++] = next.alias;
     }
     for (size_t i = 0; i < list.n; i++) {
-        next.address = list.list[i];
-        next.stays = slice_istarts_with(next.address, "@");
-        if (next.stays) {
-            struct slice domain = slice_sub(next.address, 1, next.address.n);
-            TRY(address_move(r->arena, next.parent->address, domain, &next.address));
+        struct work one = next;
+        one.address = list.list[i];
+        one.stays = slice_istarts_with(one.address, "@");
+        if (one.stays) { /* the other domain's names decide where the detail begins */
+            struct slice domain = slice_sub(one.address, 1, one.address.n);
+            TRY(address_move(r->arena, one.parent->address, domain, &one.address));
+            one.detail = one.parent->detail;
+            one.as_asked = one.parent->as_asked;
         }
-        enqueue(r, &next);
+        enqueue(r, &one);
     }
     return OK;
 }
@@ -273,38 +282,113 @@ static enum err add_relayed(struct resolver *r, const struct work *w, struct sli
     return OK;
 }
 
-/* ERR_NOTFOUND. */
-static enum err try_relayed(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
-                            struct slice local)
+/* What the relayed spellings of a domain say of a name. */
+struct relaying {
+    enum dir_relayed how;
+    struct slice domain;
+};
+
+static enum err relaying_find(struct resolver *r, const struct dir_spellings *ours, struct slice local,
+                              struct relaying *out)
 {
-    for (size_t i = 0; i < ours->n; i++) {
-        bool relayed;
-        TRY(dir_relayed_has(r->store, r->arena, ours->list[i], local, &relayed));
-        if (relayed) {
-            return add_relayed(r, w, ours->list[i]);
+    struct relaying best = {.how = DIR_RELAYED_NEVER};
+    for (size_t i = 0; i < ours->n && best.how <= DIR_RELAYED_UNLISTED; i++) {
+        enum dir_relayed how;
+        TRY(dir_relayed_get(r->store, r->arena, ours->list[i], local, &how));
+        if (how != DIR_RELAYED_NEVER) {
+            best = (struct relaying){how, ours->list[i]};
+        }
+    }
+    *out = best;
+    return OK;
+}
+
+/* The work's address stands for a name of this length. */
+static void name_note(struct resolver *r, const struct work *w, size_t bytes)
+{
+    if (w->as_asked) {
+        r->out->name_bytes = bytes;
+    }
+}
+
+/* What the local part has from a delimiter on, or else the detail that an alias has passed on. */
+static struct slice detail_at(const struct work *w, struct slice local, size_t at)
+{
+    return at + 1 < local.n ? slice_sub(local, at, local.n) : w->detail;
+}
+
+/* A user, an alias or, with `has_list`, a listed name that is the first `bytes` of the local part. ERR_NOTFOUND. */
+static enum err try_beginning(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+                              struct slice local, size_t bytes, bool has_list)
+{
+    struct relaying relaying = {.how = DIR_RELAYED_NEVER};
+    enum err e = try_local(r, w, ours, slice_sub(local, 0, bytes), detail_at(w, local, bytes));
+    if (e == ERR_NOTFOUND && has_list) {
+        TRY(relaying_find(r, ours, slice_sub(local, 0, bytes), &relaying));
+    }
+    TRY(relaying.how == DIR_RELAYED_LISTED ? add_relayed(r, w, relaying.domain) : e);
+    name_note(r, w, bytes);
+    return OK;
+}
+
+/* The longest name wins, so "anna-maria-x" is anna's only if nobody has "anna-maria". ERR_NOTFOUND also if an alias
+ * domain leads to a longer name than its own. */
+static enum err try_details(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+                            struct slice local, bool has_list)
+{
+    struct dir_target_domains targets;
+    size_t longer = local.n;
+    size_t bytes = detail_find_before(&r->delimiters, local, size_min(local.n, DIR_LOCAL_BYTES_MAX + 1));
+    if (bytes == local.n) {
+        return ERR_NOTFOUND;
+    }
+    TRY(dir_target_domains_get(r->store, r->arena, ours, &targets));
+    for (; bytes < local.n; longer = bytes, bytes = detail_find_before(&r->delimiters, local, bytes)) {
+        bool elsewhere;
+        TRY(dir_target_domains_have(r->store, &targets, slice_sub(local, 0, longer), &elsewhere));
+        if (elsewhere) {
+            break;
+        }
+        enum err e = try_beginning(r, w, ours, local, bytes, has_list);
+        if (e != ERR_NOTFOUND) {
+            return e;
         }
     }
     return ERR_NOTFOUND;
 }
 
-/* What follows the first "+" of a local part names a folder, unless somebody has the whole name. */
+/* A local part that no user or alias has as it stands. ERR_NOTFOUND. */
+static enum err look_further(struct resolver *r, const struct work *w, const struct dir_spellings *ours,
+                             struct slice local)
+{
+    struct relaying relaying;
+    TRY(relaying_find(r, ours, local, &relaying));
+    if (relaying.how == DIR_RELAYED_LISTED) {
+        name_note(r, w, local.n);
+        return add_relayed(r, w, relaying.domain);
+    }
+    if (!r->has_delimiters && detail_find_possible(local) < local.n) {
+        TRY(dir_delimiters_get(r->store, r->arena, &r->delimiters));
+        r->has_delimiters = true;
+    }
+    enum err e = try_details(r, w, ours, local, relaying.how == DIR_RELAYED_UNLISTED);
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (relaying.how == DIR_RELAYED_ALL) { /* the catch-all's user could otherwise send as the other server's users */
+        return add_relayed(r, w, relaying.domain);
+    }
+    return try_domains(r, w, ours, slice_make(NULL, 0), detail_at(w, local, detail_find_first(&r->delimiters, local)));
+}
+
 static enum err look_up(struct resolver *r, const struct work *w, const struct dir_spellings *ours, struct slice local)
 {
-    size_t plus = slice_find(local, '+');
-    struct slice own = slice_sub(local, plus + 1, local.n);
-    struct slice detail = own.n > 0 ? own : w->detail;
-    enum err e = try_local(r, w, ours, local, w->detail);
-    r->out->missed = r->out->missed || e == ERR_NOTFOUND;
-    if (e == ERR_NOTFOUND && plus < local.n) {
-        e = try_local(r, w, ours, slice_sub(local, 0, plus), detail);
+    enum err e = try_beginning(r, w, ours, local, local.n, false);
+    if (e != ERR_NOTFOUND) {
+        return e;
     }
-    if (e == ERR_NOTFOUND) { /* before the catch-all, whose user could otherwise send as the other server's users */
-        e = try_relayed(r, w, ours, local);
-    }
-    if (e == ERR_NOTFOUND) {
-        e = try_domains(r, w, ours, slice_make(NULL, 0), detail);
-    }
-    return e;
+    r->out->missed = true;
+    return look_further(r, w, ours, local);
 }
 
 /* The other domain of a rename counts as a last spelling. */
@@ -490,7 +574,7 @@ static enum err resolve_address(const struct store *s, struct arena *a, struct s
     r->arena = a;
     r->out = out;
     r->follow_forwards = follow_forwards;
-    struct work first = {.address = address};
+    struct work first = {.address = address, .as_asked = true};
     if (slice_ieq_str(address, "postmaster")) {
         out->missed = true; /* in the domains before the one that has a postmaster */
         TRY(find_postmaster(r, &first.address));

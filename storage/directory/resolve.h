@@ -1,6 +1,7 @@
 /* Resolves an address to the accounts and remote addresses that get its mail. Aliases may name each other: loops are
  * cut, and there are at most DIR_TARGETS_MAX results and four times as many look-ups. A name that is unknown as it
- * stands is looked up without its "+detail", then among the relayed names (relayed.h), then as the alias "@domain".
+ * stands is looked up without a detail (proto/message/detail.h), the longest name first. The listed names of a relayed
+ * domain (relayed.h) count as names. The rest is relayed if the domain has no list, or goes to the alias "@domain".
  * That is the domain's catch-all, or with the target "@other" it leads to the same name in that domain of ours. The
  * detail goes along through aliases. A domain is found in both its spellings. "postmaster" without a domain is that of
  * the first domain that has one and is no tenant's.
@@ -28,7 +29,7 @@ enum dir_kind { DIR_NOT_LOCAL, DIR_NO_SUCH_USER, DIR_LOCAL };
 struct dir_target {
     struct dir_account account;   /* account 0: remote */
     struct slice name;            /* canonical, or the remote address as it was written */
-    struct slice detail;          /* after the '+', not folded; a view into the address */
+    struct slice detail;          /* with its delimiter, not folded; a view into the address. Empty: none */
     struct slice alias;           /* the alias that names it, empty without */
     struct dir_account forwarder; /* the last account whose forward led here; account 0: none */
     uint64_t tenant;              /* of the account's domain; 0: none */
@@ -48,6 +49,7 @@ struct dir_resolved {
     bool forwards;             /* one of the accounts has a forward */
     struct slice domain;       /* of the address, as it is stored; empty when it is not ours */
     struct slice other_domain; /* that is one with it until a rename is finished; empty: none */
+    size_t name_bytes;         /* as in ReadResolveResult */
     struct dir_domain row;     /* of `domain` */
     struct dir_target targets[DIR_WORK_MAX];
     size_t n;

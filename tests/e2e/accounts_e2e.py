@@ -96,12 +96,12 @@ class Renames(Accounts):
         self.new_user("leaves")
 
     def test_a_target_with_a_folder_never_becomes_the_address_of_somebody_else(self):
-        for old, new, other in ("pam", "pat+x", "pat"), ("sam", "sue", "sue+junk"):
+        for old, new, other, target in ("pam", "pat+x", "pat", "pat+x+Junk"), ("sam", "sue", "sue+junk", "sue"):
             self.new_user(old)
             self.new_user(other)
             self.ctl("alias", "add", "pair@example.test", f"{old}+Junk@example.test")
             self.ctl("user", "rename", f"{old}@example.test", f"{new}@example.test")
-            self.assertEqual(self.aliases("example.test")["pair@example.test"], [f"{new}@example.test"])
+            self.assertEqual(self.aliases("example.test")["pair@example.test"], [f"{target}@example.test"])
 
     def test_refusals_say_which_name_is_wrong(self):
         one, two = self.new_user("one"), self.new_user("two")

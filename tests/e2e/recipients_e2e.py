@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""Relayed domains, alias domains, and users' lists of senders."""
+"""Details, relayed domains, alias domains, and users' lists of senders."""
 # Covers: frontend/smtp/cmd storage/directory
 
+import email
 import imaplib
 import os
 import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import case
+import pillarbox
 from remote import Remote, Rule
 from sending import SendingCase, make_message, transact
 
@@ -213,6 +216,123 @@ class Recipients(SendingCase):
         self.ctl(f"user remove {new} --erase")
         self.ctl("account import -", exported)
         self.assertEqual(self.lists(new), expected)
+
+
+class Delimiters(SendingCase):
+    users = ("anna", "anna-maria", "ben")
+    settings = {"smtp.recipient_delimiter": "+-_", "storage.shards": "2"}
+
+    def ctl(self, command: str, stdin: str = "") -> str:
+        said = self.server.ctl(*command.split(), stdin=stdin)
+        return said.stdout + said.stderr
+
+    def write(self, *addresses: str, sender: str = STRANGER) -> None:
+        """Each message has its recipient as the subject."""
+        with self.lmtp() as client:
+            for to in addresses:
+                client.sendmail(sender, [self.address(to)], f"From: {sender}\r\nTo: {self.address(to)}\r\nSubject: {to}\r\n\r\n".encode())
+
+    def subjects(self, user: str, mailbox: str = "INBOX") -> list[str]:
+        """Takes the messages out."""
+        self.wait_queued([])
+        client = self.imap(user, mailbox)
+        found = [email.message_from_bytes(self.body_of(client, uid))["Subject"] for uid in self.uids(client)]
+        client.uid("STORE", "1:*", "+FLAGS", "\\Deleted")
+        client.close()
+        return found
+
+    def rcpt(self, to: str, sender: str = STRANGER) -> int:
+        with self.smtp() as client:
+            client.ehlo()
+            client.mail(sender)
+            return client.rcpt(self.address(to))[0]
+
+    def senders(self, user: str, *addresses: str) -> list[str]:
+        """Those as whom the user may send."""
+        return [a for a in addresses if transact(self.submission(user), self.address(a), ["x@far.test"], make_message(self.address(a)))[:3] == "250"]
+
+    def test_the_longest_name_gets_the_mail_and_the_detail_names_a_folder(self) -> None:
+        for folder in "maria", "Shop", "shop":
+            self.ok(self.imap("anna").create(folder))
+        self.write("anna-x", "anna_maria-x", "anna+x", "ANNA-Shop", "anna_shop", "anna-maria", "anna-maria-x", "anna-maria+x-y", "anna-mariana")
+        self.assertEqual(self.subjects("anna"), ["anna-x", "anna_maria-x", "anna+x", "anna-mariana"])
+        self.assertEqual([self.subjects("anna", folder) for folder in ("Shop", "shop", "maria")], [["ANNA-Shop"], ["anna_shop"], []])
+        self.assertEqual(self.subjects("anna-maria"), ["anna-maria", "anna-maria-x", "anna-maria+x-y"])
+        self.assertEqual([self.rcpt(to) for to in ("anna.x", "anna-request", "anna-" + "-x" * 100)], [550, 550, 250])
+
+    def test_a_detail_that_an_alias_passes_on_makes_nobody_elses_address(self) -> None:
+        self.ctl("alias add team@example.test anna@example.test")
+        self.ok(self.imap("anna").create("bills"))
+        for to in "team-maria@example.test", "team-bills@example.test":
+            self.submission("ben").sendmail(self.address("ben"), [to], make_message(self.address("ben")))
+        self.managesieve(self.new_user("away")).install('redirect "team-maria@example.test"; redirect "team-bills@example.test";')
+        self.write("away")
+        self.assertEqual(self.subjects("anna-maria"), [])
+        self.assertEqual([self.subjects("anna"), self.subjects("anna", "bills")], [["a letter", "away"]] * 2)
+
+    def test_names_behind_an_alias_domain_or_on_a_relayed_list_win_too(self) -> None:
+        for command in ("domain add alias.test --no-dkim", "domain alias alias.test example.test", "alias add anna@alias.test ben@example.test",
+                        "domain add half.test --no-dkim", "domain relay half.test --only ben-luca carl", "alias add ben@half.test ben@example.test"):
+            self.ctl(command)
+        self.ok(self.imap("anna-maria").create("maria"))
+        self.write("anna-maria@alias.test", "anna-maria-x@alias.test", "anna-x@alias.test", "ben-x@half.test")
+        self.assertEqual(self.subjects("anna-maria"), ["anna-maria@alias.test", "anna-maria-x@alias.test"])
+        for to in "ben-luca@half.test", "ben-luca-x@half.test", "carl_x@half.test":
+            self.smtp().sendmail(STRANGER, [to], MESSAGE)
+            self.left_for(to)
+        self.assertEqual(self.subjects("ben"), ["anna-x@alias.test", "ben-x@half.test"])
+
+    def test_users_and_grants_send_with_a_detail_but_not_as_a_longer_name(self) -> None:
+        deputy, forms = self.new_user("deputy"), ("anna-shop", "anna_shop", "anna-maria", "anna-maria-x")
+        self.ctl(f"identity add {deputy} anna@example.test")
+        self.ctl(f"identity add {deputy} anna@far.test")
+        self.assertEqual(self.senders("anna", *forms), ["anna-shop", "anna_shop"])
+        self.assertEqual(self.senders("anna-maria", *forms), ["anna-maria", "anna-maria-x"])
+        self.assertEqual(self.senders(deputy, *forms, "anna+x@far.test", "anna-x@far.test"), ["anna-shop", "anna_shop", "anna+x@far.test"])
+
+    def test_a_blocked_address_covers_its_details_but_no_longer_name(self) -> None:
+        picky = self.new_user("picky")
+        self.ctl(f"sender block {picky} anna@example.test ads@outside.test")
+        self.ctl(f"sender allow {picky} ads-wanted@outside.test")
+        for sender in "anna-news", "anna-maria", "anna-maria-x", "ads_7@outside.test", "ads-wanted-7@outside.test":
+            self.lmtp().sendmail(self.address(sender), [picky], f"Subject: {sender}\r\n\r\n".encode())
+        self.assertEqual(self.subjects(picky, "Junk"), ["anna-news", "ads_7@outside.test"])
+        self.assertEqual(self.subjects(picky), ["anna-maria", "anna-maria-x", "ads-wanted-7@outside.test"])
+
+    def test_sieve_splits_behind_the_name_and_a_vacation_reply_knows_the_address(self) -> None:
+        user = self.new_user("eva-lena")
+        self.managesieve(user).install("""require ["envelope", "subaddress", "variables", "editheader", "vacation"];
+            if envelope :user :matches "to" "*" { set "s" "${1}"; }
+            if address :detail :matches "to" "*" { set "s" "${s},${1}"; }
+            if address :detail :matches "from" "*" { set "s" "${s},${1}"; }
+            if envelope :detail "to" "a-b" { vacation "away"; }
+            deleteheader "Subject"; addheader "Subject" "${s}";""")
+        self.write("eva-lena", "eva-lena-a-b", "eva-lena+c-d", sender="jo_x@far.test")
+        self.assertEqual(self.subjects(user), ["eva-lena,x", "eva-lena,a-b,x", "eva-lena,c-d,x"])
+        self.left_for("jo_x@far.test")
+
+    def test_verbs_take_a_target_with_a_detail_for_its_user_alone(self) -> None:
+        jan, longer = self.new_user("jan"), self.new_user("jan-ole")
+        self.ctl("alias add staff@example.test jan-x@example.test jan-ole@example.test jan-ole-x@example.test")
+        self.ctl("alias add desk@example.test jan_y@example.test")
+        self.assertLess({"staff@example.test", "desk@example.test"}, {row["address"] for row in self.ask("identity", "list", jan)})
+        self.ctl(f"user rename {jan} john@example.test --no-alias")
+        self.assertEqual(re.findall(r"(j\S+)@", self.ctl("alias show staff@example.test")), ["john-x", "jan-ole", "jan-ole-x"])
+        self.ctl(f"user rename john@example.test {jan} --no-alias")
+        self.ctl(f"user remove {jan} --from-aliases")
+        self.assertEqual(re.findall(r"(j\S+)@", self.ctl("alias show staff@example.test")), ["jan-ole", "jan-ole-x"])
+        self.new_user("jan")
+        self.assertIn(f"mail for {longer} goes to jan ", self.ctl(f"user remove {longer}"))
+        self.assertIn("taken off staff@", self.ctl(f"user remove {longer} --from-aliases"))
+
+    def test_the_cluster_keeps_the_delimiters_until_a_frontend_has_others(self) -> None:
+        for key, codes in ("", [250, 250]), ("-", [550, 250]), ("none", [550, 550]), ("+-_", [250, 250]):
+            self.server.settings["smtp.recipient_delimiter"] = key
+            self.server.kill9()
+            self.server.restart()
+            self.assertEqual([self.rcpt("ben+x"), self.rcpt("ben-x")], codes, key)
+        said = subprocess.run([pillarbox.binary(), "config", "--set", "smtp.recipient_delimiter=+, -"], capture_output=True, text=True)
+        self.assertRegex(f"{said.returncode} {said.stderr}", "(?s)^2 .*smtp.recipient_delimiter: give some of")
 
 
 if __name__ == "__main__":

@@ -130,7 +130,7 @@ class SourceCase(QueueCase):
 
 class Passing(SourceCase):
     """With STARTTLS, and by the relay that a frontend has without relay.enabled."""
-    settings = {**SourceCase.settings, "relay.enabled": "false"}
+    settings = {**SourceCase.settings, "relay.enabled": "false", "smtp.recipient_delimiter": "+-"}
     starttls = True
 
     def test_mail_reaches_the_source_as_it_came_and_only_its_scripts_run(self) -> None:
@@ -169,6 +169,14 @@ class Passing(SourceCase):
         self.assertEqual(self.subjects_at_source(other), [])
         for to in unknown, plus:
             self.assertIn(to, self.old.doveadm("fetch", "-u", to, "hdr.subject", "all"))
+
+    def test_a_detail_makes_no_other_users_name_at_the_source_and_may_be_unknown_there(self) -> None:
+        user, other = self.remote_user("uta"), self.remote_user("uta-lena")
+        self.server.ctl("alias", "add", "office@example.test", user)
+        for to in "office-lena@example.test", "uta-shop@example.test":
+            self.write(to, to)
+        self.assertEqual(self.subjects_at_source(user), ["office-lena@example.test", "uta-shop@example.test"])
+        self.assertEqual(self.subjects_at_source(other), [])
 
     def test_mail_waits_in_order_while_the_source_is_down(self) -> None:
         user = self.remote_user("cleo")

@@ -2,6 +2,7 @@
 
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/message/detail.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
 #include "proto/message/utf8.h"
@@ -40,11 +41,11 @@ static bool has_suffix_in_any_case(struct slice text, const char *suffix)
     return text.n >= n && slice_ieq_str(slice_sub(text, text.n - n, text.n), suffix);
 }
 
-/* What follows a "+" is a detail, or the recipient of a list's VERP. */
+/* At any site, what follows a "+" is a detail, or the recipient of a list's VERP. */
 static bool is_system_address(struct slice sender)
 {
     struct slice local = mail_address_split(sender).local;
-    local = piece_cut(&local, '+');
+    local = piece_cut(&local, DETAIL_USUAL_DELIMITER);
     return fits_any(local, slice_ieq_str, system_names) || fits_any(local, slice_istarts_with, system_prefixes) ||
            fits_any(local, has_suffix_in_any_case, system_suffixes);
 }

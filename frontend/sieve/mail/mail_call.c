@@ -3,7 +3,7 @@
 #include "proto/base/minmax.h"
 
 #define SELECT_STEPS 8
-#define SUBADDRESS_SEPARATOR '+'
+#define DETAIL_STEPS_PER_BYTE 4
 
 const struct sieve_tag sieve_tags_index[] = {
     {.name = "index", .type = SIEVE_NUMBER, .extension = SIEVE_EXT_INDEX},
@@ -182,7 +182,12 @@ enum err sieve_compare_address(struct sieve_call *call, enum sieve_address_part 
                                const struct sieve_mail_address *address)
 {
     struct slice local = address->local;
-    size_t separator = slice_find(local, SUBADDRESS_SEPARATOR);
+    size_t separator = local.n;
+    if (part == SIEVE_ADDRESS_USER || part == SIEVE_ADDRESS_DETAIL) {
+        const struct sieve_host *host = call->eval->host;
+        TRY(sieve_budget_spend(&call->eval->budget, DETAIL_STEPS_PER_BYTE * local.n));
+        TRY(host->detail(host->user, local, address->domain, &separator));
+    }
     const struct slice parts[] = {
         [SIEVE_ADDRESS_ALL] = address->all,
         [SIEVE_ADDRESS_LOCAL] = local,

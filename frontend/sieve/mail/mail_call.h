@@ -60,7 +60,7 @@ enum sieve_address_part {
     SIEVE_ADDRESS_ALL,
     SIEVE_ADDRESS_LOCAL,
     SIEVE_ADDRESS_DOMAIN,
-    SIEVE_ADDRESS_USER,  /* the local part before its first "+" (RFC 5233) */
+    SIEVE_ADDRESS_USER,  /* the local part before the delimiter of its detail (RFC 5233) */
     SIEVE_ADDRESS_DETAIL /* and behind it */
 };
 

@@ -1,8 +1,8 @@
 /* ReadResolve: the accounts and remote addresses that an address delivers to.
  *
  * Only the confirmed leader gives an answer that rests on the absence of a name: a refusal is permanent, and a
- * catch-all, a relayed domain or the user before a "+" would get the mail of somebody who has just been added. So it is
- * with a pending domain, which may just have yielded. */
+ * catch-all, a relayed domain or a user with a shorter name would get the mail of somebody who has just been added. So
+ * it is with a pending domain, which may just have yielded. */
 #include "proto/base/plant.h"
 #include "storage/directory/login_names.h"
 #include "storage/directory/pending.h"
@@ -26,7 +26,7 @@ static Pb__ReadResolveResult__Kind kind_of(enum dir_kind k)
 static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__ResolvedTarget *out)
 {
     char *name = arena_slice_str(a, t->name);
-    char *detail = arena_slice_str(a, t->detail);
+    char *detail = arena_slice_str(a, slice_sub(t->detail, 1, t->detail.n));
     char *alias = arena_slice_str(a, t->alias);
     if (name == NULL || detail == NULL || alias == NULL) {
         return ERR_NOMEM;
@@ -35,6 +35,7 @@ static enum err fill_target(struct arena *a, const struct dir_target *t, Pb__Res
     out->account = t->account.account.v;
     out->shard = t->account.shard.v;
     out->detail = detail;
+    out->delimiter = t->detail.n > 0 ? t->detail.p[0] : 0;
     out->alias = alias;
     if (out->account != 0) {
         out->name = name;
@@ -100,6 +101,7 @@ static enum err fill_answer(struct arena *a, const struct dir_resolved *found, P
     out->n_targets = found->n;
     out->kind = kind_of(found->kind);
     out->no_domains = found->no_domains;
+    out->name_bytes = (uint32_t)found->name_bytes;
     return OK;
 }
 

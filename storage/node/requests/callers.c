@@ -76,8 +76,8 @@ static bool is_of_acme(Pb__SettingKind kind)
 }
 
 /* Other domains' MTA-STS policies, an SRS key where there is none yet, the senders of SRS, the lease for reports, a
- * user's has-scripts flag, their own keys public.*, and what ACME keeps. Of that they remove only host names, which
- * have no owner to go with. */
+ * user's has-scripts flag, their keys public.* and smtp.recipient_delimiter, and what ACME keeps. Of that they remove
+ * only host names, which have no owner to go with. */
 static bool may_write_setting(const Pb__OpSettingSet *op)
 {
     if (op->setting == NULL) {
@@ -90,6 +90,7 @@ static bool may_write_setting(const Pb__OpSettingSet *op)
         return !op->remove && strcmp(op->setting->name, PUBLIC_BY_FRONTENDS) == 0;
     }
     if (op->setting->kind == PB__SETTING_KIND__SETTING_HAS_SCRIPTS ||
+        op->setting->kind == PB__SETTING_KIND__SETTING_DELIMITERS ||
         op->setting->kind == PB__SETTING_KIND__SETTING_SRS_SENDER) {
         return !op->remove;
     }

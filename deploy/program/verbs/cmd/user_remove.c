@@ -71,6 +71,7 @@ static enum err user_remove_run(struct verb *v)
     if (!verb_given(v, "from_aliases") && verb_form(v) != FORM_DATA && !verb_is_nested(v)) {
         verb_memberships_advise(v, address);
     }
+    verb_shorter_name_warn(v, address);
     return OK;
 }
 

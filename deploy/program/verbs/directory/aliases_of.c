@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/directory/delimiters.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "proto/base/hash.h"
@@ -25,6 +26,7 @@ struct search {
     const char *user;
     uint64_t account;
     verb_alias_found found;
+    struct detail_delimiters delimiters;
     struct hmap reaching;          /* address_key of the account and of the aliases found so far */
     struct hmap asked;             /* hashes of the aliases that the directory was asked for */
     struct arena nodes;            /* of both sets, and of the list */
@@ -40,8 +42,8 @@ static enum err set_add(struct search *s, struct hmap *set, uint64_t key)
     return hmap_insert(set, node, key);
 }
 
-/* The same for all spellings of an address or "@domain", with any +detail. 0 if it cannot be told. */
-static uint64_t address_key(const char *address)
+/* The same for all spellings of an address or "@domain", with any detail. 0 if it cannot be told. */
+static uint64_t address_key(const struct search *s, const char *address)
 {
     SCOPED_ARENA(arena, 64 * 1024);
     struct dir_name name;
@@ -49,13 +51,17 @@ static uint64_t address_key(const char *address)
         idn_to_ascii(&arena, mail_address_split_str(address).domain, &name.domain) != OK) {
         return 0;
     }
-    return hash_table_key(name.local.p, slice_find(name.local, '+')) + hash_table_key(name.domain.p, name.domain.n);
+    size_t n = 0;
+    while (n < name.local.n && !detail_delimiters_have(&s->delimiters, name.local.p[n])) {
+        n++;
+    }
+    return hash_table_key(name.local.p, n) + hash_table_key(name.domain.p, name.domain.n);
 }
 
 /* The key of the address's "@domain". */
-static uint64_t domain_key(const char *address)
+static uint64_t domain_key(const struct search *s, const char *address)
 {
-    return address_key(address + mail_address_split_str(address).local.n);
+    return address_key(s, address + mail_address_split_str(address).local.n);
 }
 
 static enum err own_add(struct search *s, const char *address)
@@ -65,16 +71,16 @@ static enum err own_add(struct search *s, const char *address)
     if (own.text == NULL || s->own == NULL) {
         return ERR_NOMEM;
     }
-    return set_add(s, &s->reaching, address_key(address));
+    return set_add(s, &s->reaching, address_key(s, address));
 }
 
 /* False only if none of its targets is among the addresses and catch-alls found so far. */
 static bool may_reach(const struct search *s, const Pb__DirectoryItem *alias)
 {
     for (size_t i = 0; i < alias->n_targets; i++) {
-        uint64_t key = address_key(alias->targets[i]);
+        uint64_t key = address_key(s, alias->targets[i]);
         if (key == 0 || hmap_first(&s->reaching, key) != NULL ||
-            hmap_first(&s->reaching, domain_key(alias->targets[i])) != NULL) {
+            hmap_first(&s->reaching, domain_key(s, alias->targets[i])) != NULL) {
             return true;
         }
     }
@@ -119,12 +125,12 @@ static enum err alias_visit(struct verb *v, const Pb__DirectoryItem *alias, void
     if (verb_targets_domain(&(struct verb_targets){alias->targets, alias->n_targets}) == NULL) {
         return alias_check(v, alias, s);
     }
-    uint64_t other = address_key(alias->targets[0]);
+    uint64_t other = address_key(s, alias->targets[0]);
     for (const struct own_address *own = s->own; own != NULL; own = own->next) {
         char name[ADDRESS_BYTES];
         char *target = own->text;
         snprintf(name, sizeof(name), "%.*s%s", (int)mail_address_split_str(target).local.n, target, alias->name);
-        if (domain_key(target) == other) {
+        if (domain_key(s, target) == other) {
             TRY(alias_check(v, &(Pb__DirectoryItem){.name = name, .targets = &target, .n_targets = 1}, s));
         }
     }
@@ -136,6 +142,7 @@ enum err verb_aliases_of(struct verb *v, const char *user, struct account_id acc
 {
     struct search search = {.user = user, .account = account.v, .found = found};
     size_t known = 0;
+    TRY(verb_delimiters(v, &search.delimiters));
     arena_init(&search.nodes, SETS_BYTES_MAX);
     hmap_init(&search.reaching);
     hmap_init(&search.asked);

@@ -9,9 +9,7 @@ enum err verb_delimiters(struct verb *v, struct detail_delimiters *out)
     if (e != ERR_UNSUPPORTED) { /* an older node has no settings */
         TRY(e);
     }
-    if (setting == NULL || setting->delimiters == NULL) {
-        *out = detail_delimiters_usual();
-        return OK;
-    }
-    return detail_delimiters_parse(setting->delimiters->characters, out);
+    const bool stored = setting != NULL && setting->delimiters != NULL;
+    *out = detail_delimiters_stored(stored ? setting->delimiters->characters : NULL);
+    return OK;
 }

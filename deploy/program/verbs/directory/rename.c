@@ -5,6 +5,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/audit.h"
+#include "deploy/program/verbs/directory/delimiters.h"
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
@@ -45,17 +46,12 @@ static bool is_old_name(struct verb *v, const struct verb_rename *r, const char 
 }
 
 /* The user or alias that takes an address's mail first; "" if there is none. */
-static enum err owner_find(struct verb *v, const char *address, const char **out)
+static const char *owner_of(const Pb__ReadResolveResult *found)
 {
-    const Pb__ReadResolveResult *found;
-    TRY(verb_resolve(v, address, &found));
-    *out = "";
     if (found->n_aliases > 0) {
-        *out = found->aliases[0];
-    } else if (found->n_targets > 0) {
-        *out = found->targets[0]->name;
+        return found->aliases[0];
     }
-    return OK;
+    return found->n_targets > 0 ? found->targets[0]->name : "";
 }
 
 /* The new name, with what the address has behind the first `replaced` bytes of its local part. */
@@ -71,36 +67,56 @@ static enum err address_make(struct verb *v, const struct verb_rename *r, const 
     return OK;
 }
 
-/* "user+folder@" is the user's, unless somebody has that whole name. The folder is left out if the new address would
- * not be the user's with it. */
-static enum err detail_follow(struct verb *v, const struct verb_rename *r, const char *address, size_t plus,
+/* "user+folder@" is the user's, unless somebody has a longer name in it. The folder is left out if the new address
+ * would not be the user's with it. at: where the old name ends. */
+static enum err detail_follow(struct verb *v, const struct verb_rename *r, const char *address, size_t at,
                               const char **out)
 {
-    const char *owner;
-    TRY(owner_find(v, address, &owner));
-    if (strchr(owner, '+') != NULL) {
+    struct detail_delimiters delimiters;
+    const Pb__ReadResolveResult *found;
+    TRY(verb_delimiters(v, &delimiters));
+    if (!detail_begins_at(&delimiters, mail_address_split_str(address).local, at)) {
         return OK;
     }
-    TRY(address_make(v, r, address, plus, out));
-    TRY(owner_find(v, *out, &owner));
-    if (strcmp(owner, r->to) != 0) {
+    TRY(verb_resolve(v, address, &found));
+    if (found->name_bytes > at) {
+        return OK;
+    }
+    if (found->name_bytes == 0 && strchr(owner_of(found), DETAIL_USUAL_DELIMITER) != NULL) { /* an older node */
+        return OK;
+    }
+    TRY(address_make(v, r, address, at, out));
+    TRY(verb_resolve(v, *out, &found));
+    if (strcmp(owner_of(found), r->to) != 0) {
         *out = r->to;
     }
     return OK;
 }
 
+/* Where the name would end if the local part began with it. Folding may change the length of its letters, but leaves
+ * the characters that can be delimiters. */
+static size_t name_end(struct slice local, struct slice name)
+{
+    size_t at = detail_find_possible(local);
+    for (size_t i = detail_find_possible(name); i < name.n && at < local.n; i = detail_find_possible(name)) {
+        name = slice_sub(name, i + 1, name.n);
+        at += 1 + detail_find_possible(slice_sub(local, at + 1, local.n));
+    }
+    return at;
+}
+
 enum err verb_rename_address(struct verb *v, const struct verb_rename *r, const char *address, const char **out)
 {
     struct mail_address parts = mail_address_split_str(address);
-    size_t plus = strcspn(address, "+");
+    size_t at = name_end(parts.local, mail_address_split_str(r->from).local);
     /* Bytes of the local part. */
     size_t replaced = !parts.has_at || mail_address_is_whole_domain(r->from) ? 0 : parts.local.n;
     *out = address;
     if (parts.has_at && is_old_name(v, r, address, replaced)) {
         return address_make(v, r, address, replaced, out);
     }
-    if (plus < replaced && is_old_name(v, r, address, plus)) {
-        return detail_follow(v, r, address, plus, out);
+    if (at < replaced && is_old_name(v, r, address, at)) {
+        return detail_follow(v, r, address, at, out);
     }
     return OK;
 }

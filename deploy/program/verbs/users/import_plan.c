@@ -1,5 +1,6 @@
 /* Compares the entries of a file with the cluster. */
 #include "deploy/program/verbs/access.h"
+#include "deploy/program/verbs/directory/delimiters.h"
 #include "deploy/program/verbs/tokens/bearer.h"
 #include "deploy/program/verbs/users/import.h"
 
@@ -129,7 +130,7 @@ static enum err target_elsewhere_look_up(struct verb *v, const char *target, str
     return OK;
 }
 
-/* Whether somebody has the target is asked only in the file's domains, and not with a +detail, whose user may be in the
+/* Whether somebody has the target is asked only in the file's domains, and not with a detail, whose user may be in the
  * file. */
 static enum err target_look_up(struct verb *v, const struct verb_import *job, const char *target,
                                struct verb_import_found *found)
@@ -145,7 +146,7 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
     if (d == NULL || job->domains[d->index].foreign) {
         return target_elsewhere_look_up(v, target, found);
     }
-    if (strchr(address, '+') != NULL || (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0))) {
+    if (e != NULL && !e->bad && (e->password != NULL || e->n_targets > 0)) {
         return OK;
     }
     TRY(verb_resolve(v, target, &r));
@@ -153,7 +154,12 @@ static enum err target_look_up(struct verb *v, const struct verb_import *job, co
         return OK;
     }
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || job->domains[d->index].create) {
-        found->nobody = target;
+        const struct slice local = mail_address_split_str(address).local;
+        struct detail_delimiters delimiters;
+        TRY(verb_delimiters(v, &delimiters));
+        if (detail_find_first(&delimiters, local) == local.n) {
+            found->nobody = target;
+        }
     }
     return OK;
 }

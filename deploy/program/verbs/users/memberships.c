@@ -2,6 +2,7 @@
 
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/directory/alias.h"
+#include "deploy/program/verbs/directory/delimiters.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/tenants/tenant.h"
@@ -21,6 +22,7 @@ struct name {
 struct search {
     struct arena names; /* of both lists; the verb's is reset */
     uint64_t tenant;
+    struct detail_delimiters delimiters;
     const struct name *leaving; /* the user, and the aliases that have lost their last target */
     const struct name *found;   /* aliases with a target that stands for one of those */
     bool emptied;               /* the last edit has left no target */
@@ -44,8 +46,8 @@ static enum err name_push(struct search *s, const struct name **io_list, const c
 
 /* --- which targets stand for an address --- */
 
-/* Whether the target has the address's local part, with or without a +detail. */
-static bool has_local_part(const char *target, const char *address)
+/* Whether the target has the address's local part, with or without a detail. */
+static bool has_local_part(const struct search *s, const char *target, const char *address)
 {
     struct dir_name given;
     struct dir_name wanted;
@@ -54,8 +56,7 @@ static bool has_local_part(const char *target, const char *address)
         dir_name_parse(&scratch, slice_str(address), &wanted) != OK) {
         return false;
     }
-    return slice_eq(given.local, wanted.local) ||
-           slice_eq(slice_sub(given.local, 0, slice_find(given.local, '+')), wanted.local);
+    return detail_local_has_name(&s->delimiters, given.local, wanted.local);
 }
 
 /* Whether a user or an alias has exactly this address. */
@@ -102,13 +103,15 @@ static enum err domain_leads_to(struct verb *v, const char *domain, const char *
     return OK;
 }
 
-/* A target stands for an address also with a +detail, and in an alias domain, unless it is somebody's own name. */
-static enum err stands_for(struct verb *v, const char *target, const char *address, bool *out)
+/* A target stands for an address also with a detail, and in an alias domain, unless somebody has a longer name in it,
+ * or the whole. */
+static enum err stands_for(struct verb *v, const struct search *s, const char *target, const char *address, bool *out)
 {
     const char *there;
+    const Pb__ReadResolveResult *r;
     bool leads = true;
     bool taken;
-    *out = has_local_part(target, address);
+    *out = has_local_part(s, target, address);
     if (!*out || verb_name_same(v, target, address)) {
         return OK;
     }
@@ -119,7 +122,8 @@ static enum err stands_for(struct verb *v, const char *target, const char *addre
     *out = leads;
     if (leads) {
         TRY(is_taken(v, target, &taken));
-        *out = !taken;
+        TRY(verb_resolve(v, target, &r));
+        *out = !taken && r->name_bytes <= mail_address_split_str(address).local.n;
     }
     return OK;
 }
@@ -128,7 +132,7 @@ static enum err is_leaving(struct verb *v, const struct search *s, const char *t
 {
     *out = false;
     for (const struct name *n = s->leaving; n != NULL && !*out; n = n->next) {
-        TRY(stands_for(v, target, n->text, out));
+        TRY(stands_for(v, s, target, n->text, out));
     }
     return OK;
 }
@@ -187,6 +191,7 @@ static enum err search_begin(struct verb *v, const char *address, struct search 
     TRY(verb_name(v, address, &name));
     TRY(verb_domain_owner(v, name, &domain));
     s->tenant = domain->tenant;
+    TRY(verb_delimiters(v, &s->delimiters));
     return name_push(s, &s->leaving, name);
 }
 
@@ -227,6 +232,12 @@ static enum err alias_leave(struct verb *v, struct search *s, const char *alias)
     return name_push(s, &s->leaving, alias);
 }
 
+/* Whether the address is another name with a detail. r: the address, resolved. */
+static bool is_detail_of_other(const Pb__ReadResolveResult *r, const char *address)
+{
+    return r->name_bytes > 0 && r->name_bytes < mail_address_split_str(address).local.n;
+}
+
 /* ERR_NOTFOUND unless the address is a user's, or could be that of a removed one. */
 static enum err address_check(struct verb *v, const char *address)
 {
@@ -235,7 +246,7 @@ static enum err address_check(struct verb *v, const char *address)
     struct verb_targets catch_all;
     TRY(store_optional(verb_account_find(v, address, &user)));
     TRY(verb_resolve(v, address, &r));
-    if (user != NULL) {
+    if (user != NULL || is_detail_of_other(r, address)) {
         return OK;
     }
     if (r->domain[0] == '\0') {
@@ -288,4 +299,17 @@ void verb_memberships_advise(struct verb *v, const char *address)
                 "%s is still a target of %s, so the address's next user would get that mail; "
                 "`pillarbox ctl user remove %s --from-aliases` takes it off",
                 address, verb_safe(&v->arena, aliases != NULL ? aliases : "aliases"), address);
+}
+
+void verb_shorter_name_warn(struct verb *v, const char *address)
+{
+    const Pb__ReadResolveResult *r;
+    const struct slice local = mail_address_split_str(address).local;
+    if (detail_find_possible(local) == local.n || verb_resolve(v, address, &r) != OK ||
+        !is_detail_of_other(r, address)) {
+        return;
+    }
+    address = verb_safe(&v->arena, address);
+    verb_warn(v, "mail for %s goes to %.*s from now on, since it is that name with a detail", address,
+              (int)r->name_bytes, address);
 }

@@ -21,7 +21,8 @@ struct Lists {
         lists.n_blocked = blocked.size();
         lists.allowed = const_cast<char **>(allowed.data());
         lists.n_allowed = allowed.size();
-        EXPECT_EQ(smtp_lists_match(&lists, sender, slice_str(header.c_str()), v, &listed), OK);
+        const struct smtp_lists all = {&lists, nullptr, ""};
+        EXPECT_EQ(smtp_lists_match(&all, sender, slice_str(header.c_str()), v, &listed), OK);
         return listed;
     }
 };

@@ -1,0 +1,24 @@
+/* Where the detail of an address begins, by the cluster's delimiters and names (proto/message/detail.h). Answers are
+ * cached for a few seconds. Calls block the fiber, and fail as backend_call does. Local parts are without quotes. */
+#ifndef FRONTEND_BACKEND_DELIMITERS_H
+#define FRONTEND_BACKEND_DELIMITERS_H
+
+#include "frontend/backend/backend.h"
+#include "proto/message/detail.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The delimiters for this local part. If it has no character that can be one, nobody is asked. */
+MUST_CHECK enum err backend_delimiters(struct backend *b, struct slice local, struct detail_delimiters *out);
+/* ReadResolveResult.name_bytes of an address, which may be any text. It is 0 in a pending domain that is not ours to
+ * this user. */
+MUST_CHECK enum err backend_name_bytes(struct backend *b, const char *user, struct slice local, struct slice domain,
+                                       size_t *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* FRONTEND_BACKEND_DELIMITERS_H */

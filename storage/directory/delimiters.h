@@ -1,0 +1,18 @@
+/* The delimiters of addresses' details, as the directory has them. */
+#ifndef STORAGE_DIRECTORY_DELIMITERS_H
+#define STORAGE_DIRECTORY_DELIMITERS_H
+
+#include "proto/message/detail.h"
+#include "storage/directory/directory.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+MUST_CHECK enum err dir_delimiters_get(const struct store *s, struct arena *a, struct detail_delimiters *out);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* STORAGE_DIRECTORY_DELIMITERS_H */
