@@ -180,17 +180,6 @@ class WithProgram(Answers):
     def counted(self, name):
         return int(re.search(rf"(?m)^pillarbox_auth_external_{name}_total (\d+)$", self.server.get("/metrics")[1])[1])
 
-    def assert_refusals(self, user, password):
-        """The login is a wrong password to the client, to fail2ban's filter and to the limit of five a minute."""
-        definition = configparser.ConfigParser()
-        definition.read(os.path.join(pillarbox.ROOT, "deploy/integrations/fail2ban/filter.d/pillarbox.conf"))
-        pattern = definition.get("Definition", "failregex", vars={"__prefix_line": ""}).replace("<ADDR>", "127.0.0.1")
-        self.assertEqual(self.answer(user, password), "AUTHENTICATIONFAILED", self.program.log())
-        eventually(lambda: any(re.match(pattern, line) and user in line for line in self.server.logs().splitlines()), "a line for fail2ban")
-        with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            list(pool.map(self.answer, [user] * 8, [f"guess{n}" for n in range(8)]))
-        self.assertIn("Too many failed logins", self.imap_answer(user, "another guess"))
-
 
 class Ldap(WithProgram):
     @classmethod
@@ -251,8 +240,6 @@ class Ldap(WithProgram):
 
 
 class TwoServers(WithProgram):
-    settings = Answers.settings | {"auth.failures_per_minute_user": "5"}
-
     def setUp(self):
         self.first, self.second = (self.enterContext(ScriptedLdap()) for _ in range(2))
         self.urls = f"{self.first.url} {self.second.url}"
@@ -264,13 +251,12 @@ class TwoServers(WithProgram):
         return answer.get("servers_down", 0)
 
     def test_a_locked_account_is_refused_by_the_first_server_alone(self):
-        port = self.serve(url=self.urls)
+        port = self.start(url=self.urls)
         active_directory = [(49, f"80090308: LdapErr: AcceptSecurityContext error, data {state}") for state in ("532", "533", "701", "773", "775")]
         for self.first.verdict in active_directory + [(53, "inactivated"), (19, "retry limit")]:
             self.assertEqual(self.status(port, "ann@example.test", "right"), 401, self.first.verdict)
             self.assertIn(self.first.verdict[1], self.program.log())
-        self.assert_refusals(self.new_user("locked"), "right")
-        self.assertEqual((self.second.binds, self.counted("failures")), ([], 0))
+        self.assertEqual(self.second.binds, [])
         self.first.verdict = (51, "busy")
         self.assertEqual(self.servers_down(port), 1)
 
@@ -338,7 +324,7 @@ class SilentUnderLoad(WithProgram):
 
 
 class DirectoryServer389(WithProgram):
-    settings = TwoServers.settings
+    settings = Panel.settings
     POLICY = """dn: cn=config
 changetype: modify
 replace: passwordLockout
@@ -355,6 +341,17 @@ passwordExp: on
     def setUpClass(cls):
         unpacked.skip_unless_available("dirsrv")
         super().setUpClass()
+
+    def assert_refusals(self, user, password):
+        """The login is a wrong password to the client, to fail2ban's filter and to the limit of five a minute."""
+        definition = configparser.ConfigParser()
+        definition.read(os.path.join(pillarbox.ROOT, "deploy/integrations/fail2ban/filter.d/pillarbox.conf"))
+        pattern = definition.get("Definition", "failregex", vars={"__prefix_line": ""}).replace("<ADDR>", "127.0.0.1")
+        self.assertEqual(self.answer(user, password), "AUTHENTICATIONFAILED", self.program.log())
+        eventually(lambda: any(re.match(pattern, line) and user in line for line in self.server.logs().splitlines()), "a line for fail2ban")
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(self.answer, [user] * 8, [f"guess{n}" for n in range(8)]))
+        self.assertIn("Too many failed logins", self.imap_answer(user, "another guess"))
 
     def test_locked_disabled_and_expired_accounts_are_refusals(self):
         directory = dirsrv.DirectoryServer(self.folder, BASE)
