@@ -13,6 +13,7 @@ pb_library(pb_import DIRS deploy/program/import LINK pb_auth pb_storage PkgConfi
 
 pb_library(pb_protocols DIRS deploy/program/migration/protocols LINK pb_source pb_imap)
 pb_library(pb_maildir DIRS deploy/program/migration/maildir LINK pb_imap pb_storage pb_rpc BZip2::BZip2 PkgConfig::LZ4 PkgConfig::ZLIB PkgConfig::ZSTD)
+pb_library(pb_count DIRS deploy/program/migration/count LINK pb_maildir pb_protocols)
 
 # What both the roles and the verbs make of the configuration.
 pb_library(pb_config_parts SOURCES public_profile.c public_site.c reports.c routing.c LINK pb_config pb_cluster_tls pb_autoconfig pb_zone pb_report pb_route pb_backend)
@@ -22,7 +23,7 @@ list(FILTER verb_sources EXCLUDE REGEX "/verbs/cmd/")
 pb_library(pb_verbs SOURCES ${verb_sources} LINK pb_maildir pb_protocols pb_config_parts pb_cluster_tls pb_import pb_acme pb_smtp pb_sieve_host pb_node)
 pb_table(pb_verbs deploy/program/verbs/cmd verb_def verbs)
 
-pb_library(pb_migration DIRS deploy/program/migration LINK pb_verbs pb_pop3)
+pb_library(pb_migration DIRS deploy/program/migration LINK pb_count pb_verbs pb_pop3)
 
 file(GLOB api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.c)
 list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")

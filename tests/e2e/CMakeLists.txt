@@ -181,6 +181,8 @@ pb_e2e(namespace_dovecot namespace LONG ARGS BesideDovecot)
 pb_e2e(maildir maildir ARGS Import Export)
 pb_e2e(maildir_odd maildir LONG ARGS OddTrees Codes)
 pb_e2e(maildir_costs maildir LONG ARGS Memory Benchmark)
+pb_e2e(left_behind left_behind ARGS Layouts ByImap)
+pb_e2e(left_behind_odd left_behind LONG ARGS OtherStores Names OddServers)
 pb_e2e(moving moving ARGS MaildirPlusPlus)
 pb_e2e(moving_layouts moving LONG ARGS Fs Mdbox)
 # With Dovecot 2.4, also where 2.3 is installed.

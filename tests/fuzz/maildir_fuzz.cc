@@ -1,10 +1,13 @@
 /* The same bytes as each of a Maildir's files, as a file's name, as a folder's name and as a pattern. No name leads out
  * of its directory, and what is written reads the same. */
+#include <algorithm>
 #include <initializer_list>
 
+#include "deploy/program/migration/count/file_kind.h"
 #include "deploy/program/migration/maildir/courier.h"
 #include "deploy/program/migration/maildir/disk_name.h"
 #include "deploy/program/migration/maildir/letters.h"
+#include "deploy/program/migration/maildir/listescape.h"
 #include "deploy/program/migration/maildir/octets.h"
 #include "deploy/program/migration/maildir/pattern.h"
 #include "proto/base/assert.h"
@@ -80,6 +83,13 @@ void write_name(const char *stored, struct disk_naming naming, struct arena *are
     }
 }
 
+void unescape_name(const char *stored, struct disk_naming naming, struct arena *arena)
+{
+    struct listescape_name name;
+    const auto levels = [](const char *text) { return std::count(text, text + strlen(text), '/'); };
+    ASSERT(listescape_decode(stored, naming, "mail", arena, &name) == OK && levels(name.name) == levels(stored));
+}
+
 void as_names(struct slice text, struct arena *arena)
 {
     for (const bool fs : {false, true}) {
@@ -89,6 +99,7 @@ void as_names(struct slice text, struct arena *arena)
             ASSERT(disk_name_subscriptions(text, prefix && !fs, naming, arena, &s) == OK);
             for (size_t i = 0; i < s.n; i++) {
                 write_name(s.names[i], naming, arena);
+                unescape_name(s.names[i], naming, arena);
             }
         }
     }
@@ -123,6 +134,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     as_lists(text, &arena);
     as_message(text, &why);
     as_names(text, &arena);
+    ASSERT(file_kind_of(".a", text) != FILE_KIND_MESSAGE);
     as_words(arena_slice_str(&arena, text), &arena, &why);
     return 0;
 }

@@ -87,6 +87,9 @@ EDGES = {
     "frontend/": ["proto/", "frontend/"],
     "deploy/program/import/": ["proto/", "storage/directory/directory.h", "storage/directory/relayed.h",
                                "frontend/auth/credentials_hash.h", "deploy/program/import/"],
+    # The count looks for the readers' mistakes, so it has none of their code for folders.
+    "deploy/program/migration/count/": ["proto/", "deploy/program/migration/count/", "deploy/program/migration/maildir/pattern.h",
+                                        "deploy/program/migration/maildir/tree.h", "deploy/program/migration/protocols/imap_client.h"],
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],
 }

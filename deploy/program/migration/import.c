@@ -14,6 +14,27 @@ static void import_fini(struct import *im)
     job_copy_close(&im->copy);
 }
 
+/* Files do not tell the namespace, so an earlier run may have had wrong options. Their default gives way if that run
+ * had a problem. Anything else may be the operator's choice. */
+static bool import_namespace_corrects(const struct import *im)
+{
+    struct account_job *j = im->job;
+    const struct reader_account *here = &im->copy.account;
+    if (j->imap != NULL ||
+        (here->separator == j->at_source.separator && strcmp(here->prefix, j->at_source.prefix) == 0)) {
+        return false;
+    }
+    if (here->separator == '.' && here->prefix[0] == '\0' && j->account->state.run_error[0] != '\0') {
+        return true;
+    }
+    job_note(
+        j,
+        "its clients will see the prefix \"%s\" and the separator '%c', which are not the source's; `pillarbox ctl "
+        "user namespace` changes them",
+        here->prefix, here->separator);
+    return false;
+}
+
 /* Only until an import has stored a folder, so that a later choice of the operator stays. */
 static enum err import_namespace(struct import *im)
 {
@@ -21,10 +42,12 @@ static enum err import_namespace(struct import *im)
     const char separator[2] = {j->at_source.separator, '\0'};
     struct folder_namespace names;
     SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    bool first = true;
     for (size_t i = 0; i < im->imported.n; i++) {
-        if (im->imported.list[i]->base_modseq != 0) {
-            return OK;
-        }
+        first &= im->imported.list[i]->base_modseq == 0;
+    }
+    if (!first && !import_namespace_corrects(im)) {
+        return OK;
     }
     TRY(job_fail_why(j, namespace_parse(j->at_source.prefix, separator, &names, &why), NULL, &why));
     if (j->run->dry_run) {

@@ -242,6 +242,7 @@ static enum err job_reader_open(struct account_job *j, struct reader_options *io
         return maildir_reader_open(source, io_options, &j->source, why);
     }
     TRY(protocols_reader_open(j->run->sources.sources, source, io_options, &j->source, why));
+    j->imap = protocols_reader_session(j->source);
     if (source->maildir[0] == '\0') {
         return OK;
     }
@@ -273,6 +274,8 @@ void job_source_close(struct account_job *j)
 {
     mail_reader_close(&j->source);
     j->source = NULL;
+    j->imap = NULL;
+    j->n_skipped = 0;
     j->at_source = (struct reader_account){.n_folders = 0};
     arena_reset(&j->arena);
 }

@@ -19,6 +19,9 @@ struct account_job {
 
     struct mail_reader *source; /* these two from job_source_open on; sorted as lists.h has it */
     struct reader_account at_source;
+    struct reader_folder *skipped; /* by --skip-folders; `at_source` lacks them */
+    size_t n_skipped;
+    struct imap_client *imap; /* the session of `source`; NULL: it reads only files */
 
     bool silent; /* findings are counted, but not told: a later pass will find them again */
     size_t problems;

@@ -24,6 +24,8 @@ extern "C" {
 
 struct reader_folder {
     const char *name; /* as it is stored: UTF-8, with "/", without the prefix */
+    /* Of a source's mailbox, for count/: its path below the Maildir, or its name as the server has it, in quotes. */
+    const char *origin;
     bool noselect;
     uint32_t special_use; /* SPECIAL_USE_* */
     uint32_t messages;    /* about how many it has, for the progress; 0: not known */

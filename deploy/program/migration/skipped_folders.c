@@ -20,16 +20,20 @@ void skipped_folders_drop(struct account_job *j, const struct reader_options *op
     struct reader_account *a = &j->at_source;
     size_t kept = 0;
     for (size_t i = 0; i < a->n_folders; i++) {
-        if (!skipped_folders_have(source, a->folders[i].name)) {
-            a->folders[kept++] = a->folders[i];
-        } else if (a->folders[i].messages > 0) {
+        const struct reader_folder folder = a->folders[i];
+        if (!skipped_folders_have(source, folder.name)) {
+            a->folders[i] = a->folders[kept];
+            a->folders[kept++] = folder;
+        } else if (folder.messages > 0) {
             char text[JOB_WHY_BYTES_MAX];
             (void)snprintf(text, sizeof(text),
                            "%s: its %" PRIu32 " items are not imported, as the source's --skip-folders says",
-                           a->folders[i].name, a->folders[i].messages);
+                           folder.name, folder.messages);
             options->report(options->user, READER_NOTE, text);
         }
     }
+    j->skipped = a->folders + kept;
+    j->n_skipped = a->n_folders - kept;
     a->n_folders = kept;
     kept = 0;
     for (size_t i = 0; i < a->n_subscriptions; i++) {

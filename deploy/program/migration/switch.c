@@ -4,6 +4,7 @@
 #include "deploy/program/migration/customer_notes.h"
 #include "deploy/program/migration/hold.h"
 #include "deploy/program/migration/import.h"
+#include "deploy/program/migration/left_behind.h"
 #include "deploy/program/migration/partners.h"
 #include "deploy/program/migration/special_folders.h"
 #include "deploy/program/verbs/audit.h"
@@ -121,12 +122,13 @@ static bool last_run(struct account_job *j)
         return false;
     }
     if (j->problems > 0) {
+        left_behind_count(j);
         return true;
     }
     j->silent = true;
     compare_account(j, false);
     j->silent = false;
-    if (j->problems == 0) {
+    if (j->problems == 0 && left_behind_is_none(j)) {
         return true;
     }
     j->problems = 0;
@@ -135,6 +137,7 @@ static bool last_run(struct account_job *j)
     if (j->problems == 0) {
         compare_account(j, false);
     }
+    left_behind_count(j);
     return whole;
 }
 

@@ -1,5 +1,6 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/migration/hold.h"
+#include "deploy/program/migration/left_behind.h"
 #include "deploy/program/migration/partners.h"
 #include "deploy/program/migration/switch.h"
 #include "deploy/program/verbs/audit.h"
@@ -13,6 +14,7 @@ static const struct verb_param params[] = {
     {"hold", PARAM_FLAG, PARAM_OPTION, "keep logins and mail waiting until the next switch", .excludes = "back|status"},
     {"back", PARAM_FLAG, PARAM_OPTION, "make the accounts remote again", .excludes = "status"},
     {"status", PARAM_FLAG, PARAM_OPTION, "list the accounts that have a source"},
+    LEFT_BEHIND_PARAM,
     {NULL},
 };
 
@@ -177,8 +179,8 @@ CTL_CMD(account_switch) = {
     .help =
         "make remote accounts local, after a last import; or hold them, give them back to their source, or list them",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
-                             " [--force | --hold | --back] [--json] | --status [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--force | --hold | --back]" LEFT_BEHIND_USAGE
+                             " [--json] | --status [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,11 +1,13 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/migration/compare.h"
+#include "deploy/program/migration/left_behind.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
     SELECTION_PARAMS,
     RUN_JOBS_PARAM,
     RUN_SOURCE_PARAMS,
+    LEFT_BEHIND_PARAM,
     {"octets", PARAM_FLAG, PARAM_OPTION, "also read and compare all bodies"},
     {NULL},
 };
@@ -19,6 +21,7 @@ static void mail_compare_step(struct run_worker *w, size_t i, void *user)
     job_init(&j, w, &w->run->selection.accounts[i]);
     if (job_source_open(&j, !j.account->state.remote) == OK) { /* the switch has taken unrecorded files */
         compare_account(&j, verb_given(w->verb, "octets"));
+        left_behind_find(&j);
     }
     job_count(&j, j.problems > 0);
 }
@@ -36,7 +39,7 @@ CTL_CMD(mail_compare) = {
     .name = "mail compare",
     .help = "compare accounts with their sources: folders, UIDs, flags, dates, subscriptions, POP3 and scripts",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets] [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--octets]" LEFT_BEHIND_USAGE " [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

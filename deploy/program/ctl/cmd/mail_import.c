@@ -1,6 +1,7 @@
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/migration/customer_notes.h"
 #include "deploy/program/migration/import.h"
+#include "deploy/program/migration/left_behind.h"
 #include "proto/base/scope.h"
 
 static const struct verb_param params[] = {
@@ -12,6 +13,7 @@ static const struct verb_param params[] = {
     {"dry_run", PARAM_FLAG, PARAM_OPTION, "only count what would change"},
     {"force", PARAM_FLAG, PARAM_OPTION,
      "after `account switch --back`, remove the mail that the source lacks; with --late, pass over unreadable mail"},
+    LEFT_BEHIND_PARAM,
     {NULL},
 };
 
@@ -31,12 +33,15 @@ static void account_import_changes(struct account_job *j)
         return;
     }
     if (job_source_open(j, false) == OK) {
-        import_account(j, false);
+        const bool whole = import_account(j, false);
         if (j->run->dry_run) {
             customer_notes_take_copy(j);
         }
         customer_notes_tell(j);
         customer_notes_tell_quota(j);
+        if (whole) {
+            left_behind_find(j);
+        }
     }
     import_run_note(j);
 }
@@ -49,6 +54,7 @@ static void account_import_late(struct account_job *j)
     }
     if (job_source_open(j, true) == OK) {
         import_late(j);
+        left_behind_find(j);
     }
     import_run_note(j);
 }
@@ -83,7 +89,8 @@ CTL_CMD(mail_import) = {
     .name = "mail import",
     .help = "copy the mail of remote accounts from their sources, with its UIDs; a later run sends only the difference",
     .params = params,
-    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE " [--rate BYTES] [--late] [--dry-run] [--force] [--json]",
+    .usage = SELECTION_USAGE " [--jobs N] " RUN_SOURCE_USAGE
+                             " [--rate BYTES] [--late] [--dry-run] [--force]" LEFT_BEHIND_USAGE " [--json]",
     .fields = fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,

@@ -1,9 +1,12 @@
+#include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "deploy/program/migration/maildir/courier.h"
 #include "deploy/program/migration/maildir/findings.h"
 #include "deploy/program/migration/maildir/letters.h"
 #include "deploy/program/migration/maildir/lines.h"
+#include "deploy/program/migration/maildir/read_names.h"
 #include "deploy/program/migration/maildir/reading.h"
 #include "deploy/program/migration/maildir/side_file.h"
 #include "deploy/program/migration/maildir/walk.h"
@@ -20,6 +23,7 @@ struct folder_search {
     struct reading *r;
     struct arena *arena;
     const struct walk_entry *entries;
+    const char *dirname;
     const char *inbox; /* its path */
     struct buf found;  /* of struct reader_folder */
     struct buf *why;
@@ -46,7 +50,7 @@ static void folder_search_fini(struct folder_search *s)
 /* path: NULL for a name that is no mailbox. */
 static enum err add_found_folder(struct folder_search *s, const char *name, const char *path)
 {
-    const struct reader_folder folder = {.name = name, .noselect = path == NULL, .own = (void *)path};
+    const struct reader_folder folder = {.name = name, .origin = path, .noselect = path == NULL, .own = (void *)path};
     TRY(buf_append(&s->found, &folder, sizeof(folder)));
     for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         const struct reader_folder parent = {
@@ -64,7 +68,30 @@ static bool has_messages_dir(const struct tree_dir *dir)
     return tree_has(dir, "cur") || tree_has(dir, UIDLIST_FILE);
 }
 
-/* INBOX is the Maildir itself, unless Dovecot's INBOX= has made it a folder. */
+/* Of several spellings the first by its bytes counts, which is INBOX. */
+static enum err find_inbox_directory(struct folder_search *s)
+{
+    SCOPED_BUF(ignored, FINDINGS_BYTES_MAX);
+    SCOPED_NAMES(names);
+    TRY(tree_names(&s->r->root, &names, s->why));
+    for (const char *name = tree_next(&names); name != NULL; name = tree_next(&names)) {
+        SCOPED_DIR(dir);
+        if (!slice_iamong(slice_str(name), "INBOX .INBOX ")) {
+            continue;
+        }
+        const char *path = arena_printf(s->arena, s->dirname[0] == '\0' ? "%s%s" : "%s/%s", name, s->dirname);
+        if (path == NULL) {
+            return ERR_NOMEM;
+        }
+        if (tree_open(&s->r->root, path, &dir, &ignored) == OK && (has_messages_dir(&dir) || tree_has(&dir, "new")) &&
+            (s->inbox[0] == '\0' || strcmp(path, s->inbox) < 0)) {
+            s->inbox = path;
+        }
+    }
+    return OK;
+}
+
+/* INBOX is the Maildir itself, unless Dovecot's INBOX= or DIRNAME= has made it a folder. */
 static enum err find_inbox_path(struct folder_search *s)
 {
     const struct tree_dir *root = &s->r->root;
@@ -72,17 +99,28 @@ static enum err find_inbox_path(struct folder_search *s)
     if (has_messages_dir(root)) {
         return OK;
     }
-    for (const struct walk_entry *e = s->entries; e != NULL; e = e->next) {
-        if (e->kind == WALK_FOLDER && (strcmp(e->path, ".INBOX") == 0 || strcmp(e->path, "INBOX") == 0)) {
-            s->inbox = e->path;
-            return OK;
-        }
+    TRY(find_inbox_directory(s));
+    if (s->inbox[0] != '\0') {
+        return OK;
     }
     if (tree_has(root, "mailboxes")) {
         return EXPLAIN(s->why, ERR_UNSUPPORTED, "%s: it is no Maildir; mdbox and sdbox can only be read by --imap",
                        root->path);
     }
     return EXPLAIN(s->why, ERR_NOTFOUND, "%s: it is no Maildir, since it has no directory cur", root->path);
+}
+
+/* Where the home is the Maildir, the link to the active script lies among the folders. It outlasts its script, and in
+ * a copy of the tree its absolute target is missing. Any other link without a target may be a disk that is not mounted.
+ */
+static bool is_link_to_script(const struct tree_dir *root, const char *path)
+{
+    char target[PATH_MAX] = "";
+    if (readlinkat(root->fd, path, target, sizeof(target) - 1) < 0) {
+        return false;
+    }
+    const char *suffix = strrchr(target, '.');
+    return strcmp(path, ".dovecot.sieve") == 0 || (suffix != NULL && slice_iamong(slice_str(suffix), ".sieve .svbin "));
 }
 
 /* The path of the account's own folder at which a link points, or NULL. Only the target's status is read. */
@@ -103,6 +141,8 @@ static const char *linked_folder(const struct folder_search *s, const struct wal
                 return e->path;
             }
         }
+    } else if (is_link_to_script(root, link->path)) {
+        return NULL;
     }
     findings_report(&s->r->options, READER_PROBLEM,
                     "%s/%s is left out: it is a link, and not to a folder of this account", root->path, link->path);
@@ -113,7 +153,7 @@ static enum err add_walked(struct folder_search *s, const struct walk_entry *ent
 {
     const struct reading *r = s->r;
     const char *path = entry->kind == WALK_LINK ? linked_folder(s, entry) : entry->path;
-    if (path == NULL || entry->path == s->inbox) {
+    if (path == NULL || strcmp(entry->path, s->inbox) == 0) {
         return OK;
     }
     if (entry->kind == WALK_DIRECTORY && !r->naming.fs) {
@@ -122,8 +162,7 @@ static enum err add_walked(struct folder_search *s, const struct walk_entry *ent
         return OK;
     }
     const char *name;
-    const enum err e = r->naming.fs ? disk_name_decode(slice_str(entry->path), '/', r->naming.ns, s->arena, &name)
-                                    : disk_name_decode(slice_str(entry->path + 1), '.', r->naming.ns, s->arena, &name);
+    const enum err e = maildir_read_name(r, entry, s->dirname, s->arena, &name);
     if (e == ERR_INVAL) {
         findings_report(&r->options, READER_PROBLEM,
                         "%s/%s is left out: its name is not UTF-8, is too deep, or has a control character or an empty "
@@ -285,6 +324,7 @@ enum err maildir_read_folders(struct reading *r, struct arena *arena, struct rea
     TRY(walk_folders(&r->root, r->naming.fs, arena, &entries, why));
     SCOPED(folder_search_fini) struct folder_search s = {.r = r, .arena = arena, .entries = entries, .why = why};
     buf_init(&s.found, FOLDERS_BYTES_MAX);
+    s.dirname = maildir_read_dirname(r, entries);
     TRY(find_inbox_path(&s));
     TRY(add_found_folder(&s, "INBOX", s.inbox));
     for (const struct walk_entry *e = entries; e != NULL; e = e->next) {
@@ -297,5 +337,6 @@ enum err maildir_read_folders(struct reading *r, struct arena *arena, struct rea
             examine_folder(r, arena, &account->folders[i]);
         }
     }
-    return read_subscriptions(r, arena, account);
+    TRY(read_subscriptions(r, arena, account));
+    return maildir_read_subscribed_names(r, s.dirname, arena, account);
 }

@@ -285,6 +285,7 @@ static void folder_add(const struct folder_walk *w, struct listed_name *name, st
                               sent.text);
     }
     name->folder.own = &name->own;
+    name->folder.origin = name->own.quoted_name;
     a->folders[a->n_folders++] = name->folder;
 }
 

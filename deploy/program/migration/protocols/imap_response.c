@@ -148,6 +148,7 @@ static bool list_response_parse(struct imap_cursor *c, struct imap_response *r)
     while (value_follows(c) && imap_peek(c) != '(') {
         struct slice attribute = bare_word(c);
         r->listed.noselect = r->listed.noselect || slice_iamong(attribute, "\\Noselect \\NonExistent ");
+        r->listed.has_children = r->listed.has_children || slice_ieq_str(attribute, "\\HasChildren");
         if (r->listed.special_use == SPECIAL_USE_NONE && attribute.p[0] == '\\') {
             r->listed.special_use = folders_use_of(slice_sub(attribute, 1, attribute.n));
         }

@@ -37,6 +37,7 @@ struct imap_namespace {
 struct imap_listed {
     char separator;
     bool noselect;
+    bool has_children;
     uint32_t special_use; /* the first that it has */
 };
 

@@ -97,3 +97,8 @@ enum err protocols_reader_open(struct sources *sources, const Pb__Source *source
     *out = &p->reader;
     return OK;
 }
+
+struct imap_client *protocols_reader_session(struct mail_reader *r)
+{
+    return &protocols_of(r)->imap;
+}

@@ -14,6 +14,8 @@ extern "C" {
 MUST_CHECK enum err protocols_reader_open(struct sources *sources, const Pb__Source *source,
                                           const struct reader_options *options, struct mail_reader **out,
                                           struct buf *why);
+/* The IMAP session of such a reader, which lasts as long as it does. */
+struct imap_client *protocols_reader_session(struct mail_reader *r);
 
 #ifdef __cplusplus
 }

@@ -1,6 +1,7 @@
 #include "deploy/program/migration/protocols/source_probe.h"
 
 #include "deploy/program/migration/protocols/server_link.h"
+#include "deploy/program/migration/protocols/server_sight.h"
 #include "frontend/imap/imap_capability.h"
 #include "frontend/sieve/sieve_extension.h"
 #include "proto/base/explain.h"
@@ -17,6 +18,7 @@ struct offer {
     struct buf lacking;    /* extensions */
     struct buf mechanisms; /* of logins, which we lack too */
     bool starttls;
+    struct server_sight sight;
 };
 
 struct probed_protocol {
@@ -70,6 +72,7 @@ static bool imap_line_ends(struct slice line, const char *command)
 
 static void imap_offer_take(struct slice line, struct offer *o)
 {
+    server_sight_take(&o->sight, line);
     if (!slice_istarts_with(line, "* CAPABILITY ")) {
         return;
     }
@@ -232,7 +235,8 @@ static enum err probe_log_in(struct probing *p, struct buf *why)
     for (struct slice rest = buf_slice(&answer); rest.n > 0;) {
         imap_offer_take(piece_take(&rest, '\n'), &p->offer);
     }
-    return probe_inbox_open(p, why);
+    TRY(probe_inbox_open(p, why));
+    return probe_exchange(p, "p NAMESPACE", "p ", why);
 }
 
 static enum err probe_talk(struct probing *p, struct buf *why)
@@ -280,6 +284,7 @@ static void server_probe(const struct source_probe *probe, const struct probed_p
     if (server != NULL && probe_talk(&p, &why) != OK) {
         sentence_report(probe, PROBE_FAULT, &why);
     }
+    server_sight_report(&p.offer.sight, probe);
     lacking_report(&p, "extensions", &p.offer.lacking);
     lacking_report(&p, "ways to log in", &p.offer.mechanisms);
 }

@@ -12,6 +12,7 @@ extern "C" {
 enum probe_finding {
     PROBE_FAULT,   /* the server cannot be used as the source describes it */
     PROBE_LACKING, /* customers may miss something after the switch */
+    PROBE_SEEN,    /* what the source is */
 };
 
 struct source_probe {

@@ -1,3 +1,4 @@
+#include "deploy/program/migration/maildir/maildir_probe.h"
 #include "deploy/program/migration/maildir/maildir_reader.h"
 #include "deploy/program/migration/protocols/source_probe.h"
 #include "deploy/program/verbs/audit.h"
@@ -299,6 +300,10 @@ static void options_warn(struct verb *v, const Pb__Source *s)
     if (s->maildir[0] != '\0' && maildir_path_is_shared(s->maildir)) {
         verb_warn(v, "--maildir has neither %%n nor %%u, so several accounts would get the same mail");
     }
+    if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
+        verb_warn(v, "with LAYOUT=fs Dovecot announces the separator '/' unless it has another set, but the default "
+                     "here is '.'; give --separator");
+    }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
         verb_warn(v, "without --user, mail can be imported only with the users' own passwords (--passwords)");
     }
@@ -324,6 +329,21 @@ static void probe_finding_tell(void *verb, enum probe_finding finding, const cha
     } else {
         verb_say(verb, "%s", text);
     }
+}
+
+static void files_finding_tell(void *verb, enum reader_finding finding, const char *text)
+{
+    struct verb *v = verb;
+    probe_finding_tell(v, finding == READER_PROBLEM ? PROBE_FAULT : PROBE_SEEN, verb_safe(&v->arena, text));
+}
+
+/* The import reads the files of ctl's machine, which the API's is not. */
+static enum err files_probe(struct verb *v, const Pb__Source *s)
+{
+    if (s->maildir[0] == '\0' || v->caller->client_address != NULL) {
+        return OK;
+    }
+    return maildir_probe(s, &(struct reader_options){.report = files_finding_tell, .user = v});
 }
 
 static enum err servers_probe(struct verb *v, const Pb__Source *s)
@@ -358,6 +378,7 @@ static enum err source_add_run(struct verb *v)
     TRY(file_options_read(v, &source));
     TRY(verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "name"), source_put, &source));
     options_warn(v, &source);
+    TRY(files_probe(v, &source));
     return servers_probe(v, &source);
 }
 

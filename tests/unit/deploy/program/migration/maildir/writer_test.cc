@@ -189,6 +189,7 @@ TEST_F(Writer, AFolderOrABodyThatCannotBeReadStopsNothingElse)
 TEST_F(Writer, NoNameLeavesTheDirectoryOrTakesThePlaceOfAFile)
 {
     source.layout = PB__SOURCE__LAYOUT__FS;
+    source.separator = const_cast<char *>("/");
     std::string wide;
     for (int i = 0; i < 120; i++) {
         wide += "ü";

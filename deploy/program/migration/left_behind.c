@@ -1,0 +1,136 @@
+#include "deploy/program/migration/left_behind.h"
+
+#include "deploy/program/migration/count/count.h"
+#include "deploy/program/migration/maildir_owner.h"
+#include "proto/base/scope.h"
+
+#define COUNT_BYTES_MAX ((size_t)256 << 20)
+
+/* The reader only says where each folder comes from. How many messages the folder has, the cluster says. */
+static enum err copied_folders_list(struct account_job *j, struct count *io)
+{
+    struct job_folders stored = {.n = 0};
+    if (io->numbers) {
+        TRY(job_folders_read(j, false, &stored));
+    }
+    io->copied = arena_calloc(io->arena, j->at_source.n_folders + j->n_skipped + 1, sizeof(*io->copied));
+    if (io->copied == NULL) {
+        return ERR_NOMEM;
+    }
+    for (const struct reader_folder *f = j->at_source.folders; f < j->at_source.folders + j->at_source.n_folders; f++) {
+        const Pb__ImportedFolder *copy = job_folder_find(&stored, f->name);
+        if (!f->noselect && f->origin != NULL) {
+            io->copied[io->n_copied++] =
+                (struct count_copied){f->origin, copy == NULL ? 0 : (uint32_t)copy->messages, false};
+        }
+    }
+    for (size_t i = 0; i < j->n_skipped; i++) {
+        if (!j->skipped[i].noselect && j->skipped[i].origin != NULL) {
+            io->copied[io->n_copied++] = (struct count_copied){j->skipped[i].origin, 0, true};
+        }
+    }
+    return OK;
+}
+
+static const char *other_owner_ask(void *job, const char *path, const struct stat *st)
+{
+    return maildir_owner_find(job, path, st);
+}
+
+static enum err source_count_steps(struct account_job *j, struct count *io, struct buf *why)
+{
+    TRY(copied_folders_list(j, io));
+    if (j->imap != NULL) {
+        return count_imap(io, j->imap, why);
+    }
+    return count_files(io, run_source(j->run, j->account->state.source)->maildir, j->account->name, why);
+}
+
+/* A count that fails is a problem, and gives what it has found. */
+static struct count source_count(struct account_job *j, bool numbers, struct arena *arena)
+{
+    struct count c = {.numbers = numbers,
+                      .leave_behind = verb_text(j->run->verb, "leave_behind"),
+                      .owner_of = other_owner_ask,
+                      .user = j,
+                      .arena = arena};
+    SCOPED_BUF(why, JOB_WHY_BYTES_MAX);
+    const enum err e = source_count_steps(j, &c, &why);
+    if (e != OK) {
+        const struct slice reason = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
+        job_problem(j, "the mail at the source cannot be counted: %.*s", (int)reason.n, (const char *)reason.p);
+    }
+    return c;
+}
+
+static void count_finding_tell(struct account_job *j, const struct count_finding *f)
+{
+    if (f->allowed) {
+        job_note(j, "%s (--leave-behind)", f->text);
+    } else {
+        job_problem(j, "%s", f->text);
+    }
+}
+
+static void count_findings_tell(struct account_job *j, const struct count_finding *first)
+{
+    for (const struct count_finding *f = first; f != NULL; f = f->next) {
+        count_finding_tell(j, f);
+    }
+}
+
+static bool count_has_place(const struct count *c, const char *place)
+{
+    const struct count_finding *f = c->findings;
+    while (f != NULL && strcmp(f->place, place) != 0) {
+        f = f->next;
+    }
+    return f != NULL;
+}
+
+/* A folder that was made or renamed since the reader has listed them is no fault, so a second reader must miss it too.
+ * If that one fails, the first count stands. */
+static struct count source_count_again(struct account_job *j, struct count first)
+{
+    SCOPED(job_fini) struct account_job again;
+    job_source_close(j);
+    job_init(&again, j->worker, j->account);
+    again.silent = true;
+    if (job_source_open(&again, false) != OK) {
+        return first;
+    }
+    again.problems = 0;
+    const struct count second = source_count(&again, false, first.arena);
+    return again.problems == 0 ? second : first;
+}
+
+void left_behind_find(struct account_job *j)
+{
+    SCOPED_ARENA(arena, COUNT_BYTES_MAX);
+    const struct count first = source_count(j, false, &arena);
+    const struct count second = first.n_findings[false] > 0 ? source_count_again(j, first) : first;
+    for (const struct count_finding *f = first.findings; f != NULL; f = f->next) {
+        if (count_has_place(&second, f->place)) {
+            count_finding_tell(j, f);
+        }
+    }
+}
+
+void left_behind_count(struct account_job *j)
+{
+    SCOPED_ARENA(arena, COUNT_BYTES_MAX);
+    count_findings_tell(j, source_count(j, j->problems == 0, &arena).findings);
+}
+
+bool left_behind_is_none(struct account_job *j)
+{
+    SCOPED_ARENA(arena, COUNT_BYTES_MAX);
+    j->silent = true;
+    const struct count c = source_count(j, true, &arena);
+    j->silent = false;
+    if (j->problems > 0 || c.n_findings[false] > 0) {
+        return false;
+    }
+    count_findings_tell(j, c.findings);
+    return true;
+}

@@ -1,0 +1,27 @@
+/* What the directories of a Maildir tell of Dovecot's mail_location. The entries are those of a walk in the layout fs.
+ * It blocks. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H
+
+#include "deploy/program/migration/maildir/walk.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct layout {
+    /* DIRNAME=: each folder has its messages in a directory of this name. Empty: there is none. */
+    const char *dirname;
+    bool dirname_guessed;  /* INBOX does not show it, so the directories might be folders */
+    const char *plus_plus; /* the path of a folder that lies as in Maildir++, or NULL */
+    const char *fs;        /* that of one besides INBOX that lies as in the layout fs */
+};
+
+/* The texts are the entries'. */
+struct layout layout_of(const struct tree_dir *root, const struct walk_entry *entries);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_LAYOUT_H */

@@ -1,0 +1,21 @@
+/* Looks at a few Maildirs of a source for `source add`: who has written them, how their folders lie, and whether the
+ * options fit. It needs no account, reads no message, and blocks. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H
+
+#include "deploy/program/migration/mail_reader.h"
+#include "proto/schema/setting.pb-c.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Of the options only `report` and `user` count. A note says what is seen, and a problem is an option that does not
+ * fit. ERR_NOMEM. */
+MUST_CHECK enum err maildir_probe(const Pb__Source *source, const struct reader_options *options);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_MAILDIR_PROBE_H */

@@ -1,0 +1,17 @@
+/* The names that users saw for the folders of a Maildir, and what is reported where the options cannot give them. */
+#ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H
+#define DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H
+
+#include "deploy/program/migration/maildir/reading.h"
+#include "deploy/program/migration/maildir/walk.h"
+
+/* Dovecot's DIRNAME, or "". */
+const char *maildir_read_dirname(const struct reading *r, const struct walk_entry *entries);
+/* The stored name. ERR_INVAL: no folder can have it. ERR_NOMEM. */
+MUST_CHECK enum err maildir_read_name(const struct reading *r, const struct walk_entry *entry, const char *dirname,
+                                      struct arena *arena, const char **out);
+/* Gives the subscriptions the names that the folders get. ERR_NOMEM. */
+MUST_CHECK enum err maildir_read_subscribed_names(const struct reading *r, const char *dirname, struct arena *arena,
+                                                  struct reader_account *io);
+
+#endif /* DEPLOY_PROGRAM_MIGRATION_MAILDIR_READ_NAMES_H */
