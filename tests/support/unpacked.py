@@ -67,7 +67,7 @@ def inside(name: str, *replaced: str) -> list[str]:
 
 
 def skip_unless_available(name: str) -> None:
-    """Ends the program as a skipped test. tests/support/NAME.py unpacks the packages when it is run as a program."""
+    """Ends the program as a skipped test. The module of that name unpacks the packages when it is run as a program."""
     if os.geteuid() != 0 or not os.path.isdir(folder(name)):
         print(f"skipped: this needs root, and `python3 tests/support/{name}.py` before it")
         sys.exit(pillarbox.SKIP)

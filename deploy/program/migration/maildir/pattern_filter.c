@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/bytes.h"
+#include "proto/base/hex.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
@@ -146,16 +147,12 @@ static enum err filter_digest(const struct filter_call *c, struct pattern_value 
 /* A width pads in front, or keeps the first digits. */
 static enum err filter_hexlify(const struct filter_call *c, struct pattern_value *v)
 {
-    static const char digits[] = "0123456789abcdef";
-    if (2 * v->n > sizeof(v->bytes)) {
+    char digits[PATTERN_VALUE_BYTES_MAX];
+    if (2 * v->n > sizeof(digits)) {
         return ERR_LIMIT;
     }
-    for (size_t i = v->n; i-- > 0;) {
-        const uint8_t octet = v->bytes[i];
-        v->bytes[2 * i] = (uint8_t)digits[octet >> 4];
-        v->bytes[2 * i + 1] = (uint8_t)digits[octet & 15];
-    }
-    v->n *= 2;
+    hex_encode(pattern_value_slice(v), digits);
+    TRY(pattern_value_set(v, slice_make(digits, 2 * v->n)));
     v->binary = false;
     if (c->numbers[0] != 0) {
         TRY(pattern_value_pad(v, c->numbers[0]));

@@ -61,7 +61,7 @@ static enum err load_uidlist(struct folder_listing *l)
 
 /* Clients may know a file that a damaged uidlist lacks by some UID. Under the same UIDVALIDITY they would take another
  * message for it. */
-static void judge_uidlist(struct folder_listing *l, const struct file_list *s)
+static void evaluate_uidlist(struct folder_listing *l, const struct file_list *s)
 {
     const size_t unrecorded = s->n - s->n_recorded;
     if (unrecorded > UINT32_MAX - l->uidlist.uidnext) {
@@ -261,7 +261,7 @@ static enum err list_maildir_folder(struct folder_listing *l, struct file_list *
     SCOPED_FILE_DIRS(dirs);
     TRY(file_dirs_open(l->dir, &dirs, l->why));
     TRY(file_list_read(&dirs, &l->uidlist, l->arena, s, l->why));
-    judge_uidlist(l, s);
+    evaluate_uidlist(l, s);
     TRY(load_letters(l));
     if (!by_dovecot) {
         TRY(courier_keywords(&l->r->options, l->dir, s));
