@@ -15,13 +15,15 @@ from dovecot import Dovecot
 from moving_case import MovingCase, letter
 from source_faults_e2e import OK, Scripted, write_maildir
 
-NAMESPACE = "namespace {0} {{\n  prefix = {0}/\n  separator = /\n  location = {1}\n  {2}\n}}\n"
+
+def namespace(name: str, location: str, more: str) -> str:
+    return f"namespace {name} {{\n  prefix = {name}/\n  separator = /\n  {dovecot.settings_of(location, 'location')}  {more}\n}}\n"
 
 
 class LeftBehindCase(MovingCase):
     def old_server(self, location: str, **options) -> Dovecot:
         """Its separator is "/" unless the options have another."""
-        return self.enterContext(Dovecot("fs", config=f"mail_location = {location}\n" + options.pop("config", ""), **options))
+        return self.enterContext(Dovecot("fs", config=dovecot.settings_of(location) + options.pop("config", ""), **options))
 
     def user_with(self, old: Dovecot, user: str, *folders: str) -> str:
         """INBOX and each of these folders get a message."""
@@ -80,10 +82,10 @@ class Layouts(LeftBehindCase):
 
 class ByImap(LeftBehindCase):
     def test_a_namespace_that_list_leaves_out_stays_only_when_it_is_named(self):
-        old = self.old_server("maildir:~/Maildir", config=NAMESPACE.format("Archive", "maildir:~/Archive", "list = no")
-                              + NAMESPACE.format("Listed", "maildir:~/Listed", "")
-                              + NAMESPACE.format("Expunged", "maildir:~/Expunged", "list = no\n  hidden = yes")
-                              + NAMESPACE.format("Again", "maildir:~/Maildir", "list = no\n  alias_for ="))
+        old = self.old_server("maildir:~/Maildir", config=namespace("Archive", "maildir:~/Archive", "list = no")
+                              + namespace("Listed", "maildir:~/Listed", "")
+                              + namespace("Expunged", "maildir:~/Expunged", "list = no\n  hidden = yes")
+                              + namespace("Again", "maildir:~/Maildir", "list = no\n  alias_for =" + dovecot.by_version("", " inbox")))
         address = self.user_with(old, "imap", "Parent/Child", "Archive/2019/May", "Listed/A", "Expunged/INBOX", "Skipped/A")
         with old.imap(address) as client:
             for command in "CREATE Archive/Empty", "CREATE Gone", "SUBSCRIBE Gone", "DELETE Gone":
@@ -115,7 +117,7 @@ class OtherStores(LeftBehindCase):
 
     def test_mbox_mdbox_and_sdbox_are_named_unless_they_are_empty(self):
         stores = {"a": "mbox:~/mail", "b": "mdbox:~/store", "c": "sdbox:~/Maildir/dbox"}
-        old = self.old_server("maildir:~/Maildir", config="".join(NAMESPACE.format(name, place, "") for name, place in stores.items()))
+        old = self.old_server("maildir:~/Maildir", config="".join(namespace(name, place, "") for name, place in stores.items()))
         address = self.user_with(old, "formats", "a/Old", "a/Emptied", "b/Old", "c/Old")
         old.doveadm("expunge", "-u", address, "mailbox", "a/Emptied", "all")
         self.assertIn("is mdbox or sdbox", self.add_files(old, "formats", "/store").stderr)
@@ -184,7 +186,7 @@ class Names(LeftBehindCase):
         self.assert_moves_whole(old, address)
 
     def test_dirname_is_no_folder(self):
-        old = self.old_server("maildir:~/Maildir:LAYOUT=fs:DIRNAME=Msgs", plugins=("listescape",))
+        old = self.old_server("maildir:~/Maildir:LAYOUT=fs:DIRNAME=Msgs" + dovecot.by_version("", ":INBOX=~/Maildir/INBOX/Msgs"), plugins=("listescape",))
         address = self.user_with(old, "dirname", "Sent", "Sent/2020", "Work/Msgs", "INBOX/Sub")
         r = self.add_files(old, "dirname", "/Maildir", "--layout", "fs", "--separator", "/")
         self.assertEqual((r.stderr, "the layout fs and DIRNAME=Msgs" in r.stdout), ("", True))

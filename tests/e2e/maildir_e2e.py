@@ -214,7 +214,7 @@ class Codes(ImportCase):
     FOR_23 = ["%d", "%Un", "%1.1n", "%-2.2n", "%0.-2n", "%09n", "%Rn", "%1Mu", "%2.1Mu", "%2.256Nu", "%256Nu", "%Nd", "%2.256Hu", "%3RHu", "%Hn",
               "%{username}"]
     FOR_24 = ["%{user | domain}", "%{user | username | upper | lower}", "%{ user|substr(1,1) }", "%{user | substr(-3)}", "%{user | substr(1, -2)}",
-              "%{user | username | reverse | truncate(3)}", "%{user | username | lfill(9) | rfill(11)}", "%{user | md5}", "%{user | md5 | hexlify(1)}",
+              "%{user | username | reverse | truncate(3)}", "%{user | username | lfill(12) | rfill(14)}", "%{user | md5}", "%{user | md5 | hexlify(1)}",
               "%{user | md5 | hexlify | substr(2, 1)}", "%{user | md5 | substr(0, 8) % 256 | hex(2)}", "%{user | sha1 % 1000 | hex}",
               "%{user | sha256 | truncate(2)}", "%{user | hash('sha512') | hexlify(4) | upper}", "%{user | sha384 % 65536 | hex(2)}"]
 
@@ -226,7 +226,8 @@ class Codes(ImportCase):
             old.halt()
             with open(old.config_file, "a") as f:
                 f.write(dovecot.by_version(f"mail_location = maildir:{path}\n", f"mail_path = {path}\n"))
-            old.start().deliver(address, message(1))
+            with old.start().imap(address) as client:
+                client.append("INBOX", message(1))
             before = old.view(address)
             r = self.server.ctl("source", "add", "codes", "--maildir", path, "--prefix", "INBOX.", "--uidl-format", old.uidl_format)
             self.assertEqual(r.stderr, "")

@@ -32,8 +32,10 @@ from wire import Imap, ManageSieve
 NOBODY = 65534  # owns the mail
 MASTER, MASTER_PASSWORD = "mover", "pw-mover"
 PROTOCOLS = ("imap", "pop3", "managesieve", "lmtp")
-# For each layout: its driver, and the usual prefix and separator.
-LAYOUTS = {"maildir++": ("maildir", "INBOX.", "."), "fs": ("maildir", "", "/"), "mdbox": ("mdbox", "", "/")}
+# For each layout: where the mail lies, and the usual prefix and separator.
+LAYOUTS = {"maildir++": ("maildir:{home}/Maildir", "INBOX.", "."),
+           "fs": ("maildir:{home}/Maildir:LAYOUT=fs", "", "/"),
+           "mdbox": ("mdbox:{home}/mdbox", "", "/")}
 USES = {"Sent": "\\Sent", "Drafts": "\\Drafts", "Trash": "\\Trash", "Junk": "\\Junk"}
 T = TypeVar("T")
 
@@ -179,11 +181,17 @@ def skip_unless_available(only: str = "") -> None:
         sys.exit(pillarbox.SKIP)
 
 
-def location(layout: str, home: str = "~", setting_23: str = "mail_location") -> str:
-    """The settings that say where the mail lies."""
-    driver, folder, fs = LAYOUTS[layout][0], "Maildir" if layout != "mdbox" else "mdbox", layout == "fs"
-    return by_version(f"{setting_23} = {driver}:{home}/{folder}{':LAYOUT=fs' * fs}\n",
-                      f"mail_driver = {driver}\nmail_path = {home}/{folder}\n" + "mailbox_list_layout = fs\n" * fs)
+def settings_of(location_23: str, name_23: str = "mail_location") -> str:
+    """The settings for a location that is written as in 2.3."""
+    driver, path, *words = location_23.split(":")
+    parts = {"LAYOUT": "Maildir++" if driver == "maildir" else "fs"} | dict(word.split("=") for word in words)
+    names = {"LAYOUT": "mailbox_list_layout", "INBOX": "mail_inbox_path", "DIRNAME": "mailbox_directory_name"}
+    return by_version(f"{name_23} = {location_23}\n",
+                      f"mail_driver = {driver}\nmail_path = {path}\n" + "".join(f"{names[key]} = {value}\n" for key, value in parts.items()))
+
+
+def location(layout: str, home: str = "~", name_23: str = "mail_location") -> str:
+    return settings_of(LAYOUTS[layout][0].format(home=home), name_23)
 
 
 def address_of(user: str) -> str:
@@ -254,8 +262,9 @@ class Dovecot:
 
     @staticmethod
     def _plugins(plugins: tuple[str, ...]) -> str:
-        plugins = by_version(plugins, tuple(p.replace("zlib", "mail_compress") for p in plugins))
-        return PLUGINS.format(all=" ".join(plugins), imap=" ".join(f"imap_{p}" for p in plugins if p in ("acl", "quota", "zlib")))
+        escape = by_version("", 'mailbox_list_storage_escape_char = "\\\\"\n' * ("listescape" in plugins))
+        plugins = by_version(plugins, tuple(p.replace("zlib", "mail_compress") for p in plugins if p != "listescape"))
+        return escape + PLUGINS.format(all=" ".join(plugins), imap=" ".join(f"imap_{p}" for p in plugins if p in ("acl", "quota", "zlib")))
 
     # --- life ---
 
