@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
+#include "proto/base/bom.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 
 #define FILE_BYTES_MAX ((size_t)1 << 30)
-#define UTF8_BOM "\xef\xbb\xbf"
 
 struct password_entry {
     struct slice name;
@@ -56,9 +56,7 @@ static enum err line_take(struct passwords *p, struct slice line, size_t number,
 enum err passwords_parse(struct passwords *p, struct buf *why)
 {
     struct slice rest = buf_slice(&p->text);
-    if (slice_istarts_with(rest, UTF8_BOM)) {
-        rest = slice_sub(rest, strlen(UTF8_BOM), rest.n);
-    }
+    rest = bom_skip(rest);
     for (size_t number = 1; rest.n > 0; number++) {
         TRY(line_take(p, piece_cut(&rest, '\n'), number, why));
     }

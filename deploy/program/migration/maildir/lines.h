@@ -2,6 +2,7 @@
 #ifndef DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
 #define DEPLOY_PROGRAM_MIGRATION_MAILDIR_LINES_H
 
+#include "proto/base/bom.h"
 #include "proto/base/piece.h"
 
 #ifdef __cplusplus
@@ -10,10 +11,7 @@ extern "C" {
 
 static inline struct slice lines_begin(struct slice text)
 {
-    if (slice_istarts_with(text, "\xef\xbb\xbf")) {
-        return slice_sub(text, 3, text.n);
-    }
-    return text;
+    return bom_skip(text);
 }
 
 /* Takes the next line, without its end. Spaces stay, since a folder's name may end with one. */
