@@ -31,6 +31,7 @@ class TwoProfiles(unittest.TestCase):
         cls.cluster = cluster = Cluster(pillarbox.binary())
         cls.addClassCleanup(cluster.abandon)
         authority = Authority(cluster.folder)
+        cls.ca = authority.ca
         certificate, key = authority.issue("mail")
         cluster.first += ["--users", "1", "--set", f"tls.certificate={certificate}", "--set", f"tls.key={key}"]
         cluster.start()
@@ -183,6 +184,22 @@ class TwoProfiles(unittest.TestCase):
         self.cluster.ctl("share", "add", BOB, ALICE, "Notices", "--rights", "write")
         eventually(lambda: self.left.command("cmd_deleteMessage", "Parking"), "Delete to be enabled")
         eventually(lambda: self.search(BOB, "Notices", "ALL") == [1], "the deletion")
+
+    def test_7_a_share_with_the_dot_as_separator(self):
+        guest = "carol@example.test"
+        self.cluster.ctl("user", "add", guest, stdin=PASSWORD + "\n")
+        self.cluster.ctl("user", "namespace", guest, "--prefix", "", "--separator", ".")
+        self.add_mail(BOB, "v1.2", "Release")
+        self.cluster.ctl("share", "add", BOB, guest, "v1.2")
+        with Imap(self.ports[0]["imap"]) as c:
+            c.login(guest, PASSWORD)
+            c.must('SUBSCRIBE "Other Users.bob@example/test.v1/2"')
+        client = Thunderbird(f"{self.cluster.folder}/profile-2", self.display, self.ports[0]["imaps"], guest, 2830)
+        self.addCleanup(client.close)
+        client.log_in(PASSWORD, self.ca, 0)
+        client.open(eventually(lambda: next((path for path in client.folders() if "v1" in path), None), "the share"))
+        eventually(lambda: client.messages() == {"Release": ""}, "its message")
+        self.must_log(client, r'select "Other Users\.bob@example\^test\.v1\^2"')
 
 
 if __name__ == "__main__":

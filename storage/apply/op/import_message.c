@@ -63,8 +63,9 @@ static enum err late_mailbox(struct op_context *ox, const Pb__Late *late, struct
     if (e == ERR_NOTFOUND) {
         e = op_mailbox_named(ox, t->account, late->name, &t->mailbox);
     }
-    if (e == ERR_NOTFOUND) {
-        e = special_folder_find(ox, t->account, special_use_of_name(p->late.name), late->name, &p->special);
+    const uint32_t use = special_use_of_name(p->late.name);
+    if (e == ERR_NOTFOUND && use != SPECIAL_USE_TRASH) { /* a name alone must not get mail deleted */
+        e = special_folder_find(ox, t->account, use, late->name, &p->special);
         t->mailbox = p->special.mailbox;
     }
     if (e == ERR_NOTFOUND) {
