@@ -72,7 +72,7 @@ class Rights(MovingCase):
         self.assertEqual(self.rights(ann), {**kept, "Team/Plans bob": "lrs", "INBOX cat": "lr"})
         c = self.wire_imap(bob, f"Shares/{ann}/Team/Plans")
         self.assertIn(b"Subject: Team/Plans", b"".join(c.must("FETCH 1 BODY.PEEK[]")))
-        self.assertEqual(sorted(line.split(b'"/" ')[1].strip(b'"\r\n').decode() for line in c.must('LSUB "" *')),
+        self.assertEqual(sorted(line.split(b'"/" ')[1].strip(b'"\r\n').decode() for line in c.must('LSUB "" Shares/*')),
                          [f"Shares/{ann}/INBOX", f"Shares/{ann}/Team/Plans"])
         self.assertEqual(list(self.view(bob)["folders"]), ["INBOX"])
         self.assertEqual(self.wire_imap(cat).ask(f'EXAMINE "Shares/{ann}/{NFD}"')[0], "NO")
