@@ -9,7 +9,7 @@
      "scripts": {"main": b"keep;"}, "active_script": "main"}
 
 Names are in modified UTF-7. \\Recent and the folders of other namespaces are left out, and so is a protocol without a port.
-So is what a switch may add: folders with one of the USUAL names that have never had mail, their subscriptions, and the uses that those names imply.
+So is what a switch may add: folders with one of the USUAL names that have never had mail, their subscriptions, and the uses that those and OTHER_NAMES imply.
 """
 
 import hashlib
@@ -22,6 +22,8 @@ from wire import Imap, ManageSieve, Pop3
 View = dict[str, Any]
 USES = {"\\All", "\\Archive", "\\Drafts", "\\Flagged", "\\Junk", "\\Sent", "\\Trash"}
 USUAL = re.compile(r"(?:INBOX[./])?(Archive|Drafts|Junk|Sent|Trash)")
+OTHER_NAMES = {"Entw&APw-rfe": "Drafts", "Spam": "Junk", "spam": "Junk", "Gesendet": "Sent", "Sent Items": "Sent", "Papierkorb": "Trash",
+               "Deleted Items": "Trash", "Deleted Messages": "Trash"}
 TOKEN = re.compile(rb' *(?:([()])|"((?:[^"\\]|\\.)*)"|\{(\d+)\}\r\n|([^ ()]+))')
 
 
@@ -73,6 +75,11 @@ def _folder(client: Imap, name: str) -> dict[str, Any]:
     return {"uidvalidity": validity, "uidnext": uidnext, "messages": sorted(messages, key=lambda m: m["uid"])}
 
 
+def _implied_use(name: str) -> str:
+    last = re.sub(r"^INBOX[./]", "", name)
+    return "\\" + OTHER_NAMES.get(last, last)
+
+
 def _imap(port: int, login: str, password: str) -> View:
     with Imap(port) as client:
         client.login(login, password)
@@ -84,7 +91,7 @@ def _imap(port: int, login: str, password: str) -> View:
             return {name: a for name, a in sorted(names.items()) if not any((name + separator).startswith(prefix) for prefix, separator in others)}
         folders = listed('LIST "" "*"')
         opened = {name: None if a & {"\\Noselect", "\\Nonexistent"} else _folder(client, name) for name, a in folders.items()}
-        uses = {name: a & USES - {"\\" + USUAL.sub(r"\1", name)} for name, a in folders.items()}
+        uses = {name: a & USES - {_implied_use(name)} for name, a in folders.items()}
 
         def counts(name: str) -> bool:
             return not USUAL.fullmatch(name) or (opened.get(name) or {}).get("uidnext", 1) > 1
