@@ -53,7 +53,10 @@ static enum err set_file_keywords(struct file_list *s, struct listed_file *f, co
         return OK;
     }
     f->keywords = arena_slice_str(s->arena, buf_slice(list));
-    return f->keywords == NULL ? ERR_NOMEM : OK;
+    if (f->keywords == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* ERR_CORRUPT, ERR_LIMIT: the line is bad. */
@@ -248,7 +251,10 @@ static enum err set_courier_uidl(const struct pop3_line *line, struct arena *are
         TRY(buf_printf(&uidl, "-%llu", (unsigned long long)line->uidvalidity));
     }
     record->uidl = slice_str(arena_slice_str(arena, buf_slice(&uidl)));
-    return record->uidl.p == NULL ? ERR_NOMEM : OK;
+    if (record->uidl.p == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* header = "/" version SP next-uid [SP uidvalidity]. Version 0 has none. */

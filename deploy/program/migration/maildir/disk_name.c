@@ -115,7 +115,7 @@ enum err disk_name_subscriptions(struct slice text, bool by_courier, struct disk
         } else if (slice_trim(line).n > 0) {
             const enum err e = decode_subscription(line, between, by_courier, naming.ns, arena, &s.names[s.n]);
             if (e == ERR_INVAL) {
-                s.bad_line = s.bad_line == 0 ? number : s.bad_line;
+                lines_mark_bad(&s.bad_line, number);
                 continue;
             }
             TRY(e);

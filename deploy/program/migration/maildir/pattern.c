@@ -68,7 +68,10 @@ static void take_width(struct slice *text, struct code *c)
     uint64_t width = 0;
     c->width = 0;
     if (slice_u64(take_run(text, "0123456789", WIDTH_DIGITS_MAX), &width) == OK) {
-        c->width = negative ? -(int64_t)width : (int64_t)width;
+        c->width = (int64_t)width;
+    }
+    if (negative) {
+        c->width = -c->width;
     }
 }
 

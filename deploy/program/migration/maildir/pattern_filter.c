@@ -36,8 +36,14 @@ enum err pattern_value_set(struct pattern_value *v, struct slice text)
 
 void pattern_value_cut(struct pattern_value *v, int64_t offset, int64_t length)
 {
-    const size_t from = offset < 0 ? u64_minus(v->n, (uint64_t)-offset) : (size_t)offset;
-    const size_t to = length < 0 ? u64_minus(v->n, (uint64_t)-length) : from + (size_t)length;
+    size_t from = (size_t)offset;
+    if (offset < 0) {
+        from = u64_minus(v->n, (uint64_t)-offset);
+    }
+    size_t to = from + (size_t)length;
+    if (length < 0) {
+        to = u64_minus(v->n, (uint64_t)-length);
+    }
     const struct slice kept = slice_sub(pattern_value_slice(v), from, to);
     memmove(v->bytes, kept.p, kept.n);
     v->n = kept.n;
@@ -133,7 +139,7 @@ static enum err filter_digest(const struct filter_call *c, struct pattern_value 
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned n = 0;
     for (size_t i = 0; i < sizeof(digests) / sizeof(digests[0]); i++) {
-        if (slice_eq_str(c->text.n > 0 ? c->text : c->name, digests[i].name)) {
+        if (slice_eq_str(c->name, digests[i].name) || slice_eq_str(c->text, digests[i].name)) {
             if (EVP_Digest(v->bytes, v->n, digest, &n, digests[i].method(), NULL) != 1) {
                 return ERR_NOMEM;
             }
@@ -224,7 +230,11 @@ static enum err parse_argument(struct slice word, size_t index, struct filter_ca
         return ERR_INVAL;
     }
     c->kinds[index] = 'n';
-    c->numbers[c->n_numbers++] = negative ? -(int64_t)number : (int64_t)number;
+    int64_t *kept = &c->numbers[c->n_numbers++];
+    *kept = (int64_t)number;
+    if (negative) {
+        *kept = -*kept;
+    }
     return OK;
 }
 

@@ -219,7 +219,10 @@ static enum err keep_one_of_each_name(struct folder_search *s, struct reader_acc
     }
     account->folders = arena_dup(s->arena, all, kept * sizeof(*all));
     account->n_folders = kept;
-    return account->folders == NULL ? ERR_NOMEM : OK;
+    if (account->folders == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 /* --- what is known of a folder before it is listed --- */

@@ -41,7 +41,10 @@ struct folder_listing {
 static enum err keep_file_text(const struct buf *text, struct arena *arena, struct slice *out)
 {
     *out = slice_make(arena_slice_str(arena, buf_slice(text)), text->len);
-    return out->p == NULL ? ERR_NOMEM : OK;
+    if (out->p == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err load_uidlist(struct folder_listing *l)
@@ -150,7 +153,10 @@ static enum err set_uidl_and_place(const struct folder_listing *l, const struct 
 {
     SCOPED_BUF(uidl, FINDINGS_BYTES_MAX);
     TRY(buf_append_slice(&uidl, record->uidl));
-    const uint32_t uid = l->renumbers ? record->uid : m->uid;
+    uint32_t uid = m->uid;
+    if (l->renumbers) {
+        uid = record->uid;
+    }
     if (uidl.len == 0 && l->uidlist.uidvalidity != 0 && uid != 0) {
         const char *format = l->r->source->uidl_format;
         const struct pattern_message values = {uid, l->uidlist.uidvalidity, record->base, record->guid};
@@ -161,7 +167,10 @@ static enum err set_uidl_and_place(const struct folder_listing *l, const struct 
         return OK;
     }
     m->uidl = arena_slice_str(l->arena, buf_slice(&uidl));
-    return m->uidl == NULL ? ERR_NOMEM : OK;
+    if (m->uidl == NULL) {
+        return ERR_NOMEM;
+    }
+    return OK;
 }
 
 static enum err list_file(struct folder_listing *l, struct listed_file *f, uint32_t uid)
@@ -221,11 +230,11 @@ static enum err list_files(struct folder_listing *l, const struct file_list *s)
     if (l->list.messages == NULL) {
         return ERR_NOMEM;
     }
-    const size_t with_uid = l->renumbers ? 0 : s->n_recorded;
-    for (size_t i = 0; i < with_uid; i++) {
+    size_t i = 0;
+    for (; i < s->n_recorded && !l->renumbers; i++) {
         TRY(list_file(l, s->files[i], s->files[i]->record.uid));
     }
-    for (size_t i = with_uid; i < s->n && (l->r->options.take_unrecorded || l->renumbers); i++) {
+    for (; i < s->n && (l->r->options.take_unrecorded || l->renumbers); i++) {
         TRY(list_with_next_uid(l, s->files[i]));
     }
     note_unrecorded(l, s->n - s->n_recorded);
