@@ -58,7 +58,6 @@ plugin {
 """
 SITE_24 = """
 protocols = imap pop3 lmtp sieve
-mail_inbox_path =
 pop3_uidl_format = UID%{uid}-%{uidvalidity}
 acl_driver = vfile
 passdb passwd-file {
@@ -142,7 +141,7 @@ class Move(machine.PageCase):
               sed -i '/^!include auth-system/d' /etc/dovecot/conf.d/10-auth.conf""")
         machine.add_lines("/etc/dovecot/conf.d/99-site.conf",
                           SITE.format(old=OLD, location=dovecot.location(self.layout), prefix=self.prefix, separator=self.separator)
-                          + dovecot.by_version(SITE_23, SITE_24)
+                          + dovecot.by_version(SITE_23, SITE_24 + f"mail_inbox_path = {'' if self.layout == 'mdbox' else '.'}\n")
                           + "".join(LISTENER.format(dovecot.by_version("address", "listen"), *item) for item in OLD_PORTS.items()))
         sh("systemctl start dovecot")
         self.addCleanup(sh, "systemctl stop dovecot")
