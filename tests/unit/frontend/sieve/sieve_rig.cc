@@ -242,8 +242,17 @@ std::string SieveRig::run_programs(const std::vector<std::string> &programs)
     result = {};
 
     sieve_message read = {view(header), body.size(), has_body, body_read, this};
-    sieve_host host = {this,          host_script, host_mailbox, host_metadata, host_dup_record,
-                       host_identity, nullptr,     nullptr,      nullptr,       tracing ? host_trace : nullptr};
+    sieve_host host = {this,
+                       host_script,
+                       host_mailbox,
+                       host_metadata,
+                       host_dup_record,
+                       host_identity,
+                       nullptr,
+                       nullptr,
+                       nullptr,
+                       nullptr,
+                       tracing ? host_trace : nullptr};
     sieve_job job = {scripts_run.data(), static_cast<uint32_t>(scripts_run.size()), &read, &facts, &host, &limits};
     enum err err = sieve_run(&job, &memory, &result);
     return err == OK ? result_in_words(result) : err_name(err);
