@@ -120,7 +120,8 @@ TEST_F(ImapResponse, NilAndAPartAreNoBody)
 {
     for (const char *body : {"BODY[] NIL", "BODY[]<0> \"ab\"", "BODY[TEXT] \"ab\""}) {
         ASSERT_EQ(parse("* 1 FETCH (UID 1 "s + body + ")"), OK);
-        EXPECT_EQ(r.fetched.items, unsigned{FETCHED_UID}) << body;
+        EXPECT_EQ(r.fetched.items & ~unsigned{FETCHED_PARTIAL}, unsigned{FETCHED_UID}) << body;
+        EXPECT_EQ((r.fetched.items & FETCHED_PARTIAL) != 0, strchr(body, '<') != nullptr) << body;
     }
 }
 
