@@ -287,6 +287,13 @@ class Panels(Import):
         self.assertEqual(self.exported(d)[1], {})
         self.assertEqual(run(new_holder, "--force"), {"users_displaced": 1, "users_added": 1})
         self.assertEqual(self.used(d), {"al": 0, "al.former": 1, "bo": 0})
+        if panel != "Modoboa":  # whose ids are no times
+            run("UPDATE mailbox SET username = 'cy@D' WHERE username = 'bo@D'", "--force")
+            self.assertEqual(self.used(d), {"al": 0, "al.former": 1, "bo": 0, "cy": 0})
+            self.server.ctl("user", "rename", f"cy@{d}", f"di@{d}", "--no-alias")
+            self.run_import(f"address,id\ndi@{d},-\n", "--update")
+            run("UPDATE mailbox SET username = 'di@D' WHERE username = 'cy@D'", "--force")
+            self.assertEqual(self.used(d), {"al": 0, "al.former": 1, "bo": 0, "di": 0})
         run(domain_off)
         self.assertEqual({u["disabled"] for u in self.exported(d)[0].values()}, {True})
 

@@ -2,7 +2,7 @@
  *
  * An entry means the user who has its address, unless both have ids that differ. An id counts within its domain, since
  * panels number their customers' users alike. It leads to a user at another address only if no other holder and no
- * other entry has it: a time of creation serves as an id, and may be that of several users. */
+ * other entry has it. */
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/directory/list.h"
