@@ -410,6 +410,20 @@ class Following(Panel):
         self.assertEqual([self.session(anna, password) for password in ("pw", device)], [None, None])
         self.assertNotIn(ben.encode(), b"".join(self.session(anna, "new").list()[1]))
 
+    def test_a_new_holder_does_not_get_the_source(self):
+        d = self.domain("source.test")
+        self.server.ctl("source", "add", "former", "--maildir", self.server.folder + "/%n", "--separator", "/")
+        options = [*FOLLOW, "--source", "former"]
+        self.sync(d, "a.b 1", "c 2", "e 3")
+        with mock.patch.dict(os.environ, PILLARBOX_FAULT="ctl.write:4"):
+            killed = self.server.ctl("account", "import", "-", *options, "--force", stdin=self.file(d, "a.b 4", "c 2", "e 3"), check=False)
+        self.assertEqual(killed.returncode, -signal.SIGKILL)
+        for _ in range(2):
+            self.sync(d, "a.b 4", "c 5", "e 3", "a 6", options=options, force=True)
+            states = [json.loads(self.server.ctl("user", "show", f"{name}@{d}", "--json").stdout)["state"] for name in ("a.b", "c", "e", "a")]
+            self.assertEqual(states, ["local", "local", "remote", "remote"])
+            self.assertIn(f"3: c@{d} does not get the source, which may have its former holder's mail", self.said)
+
     def test_each_guard_counts_by_itself(self):
         d = self.domain("guards.test")
         users, aliases = [f"u{n} {n + 100}" for n in range(40)], [f"a{n} > u39" for n in range(20)]

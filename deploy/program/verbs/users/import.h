@@ -46,6 +46,7 @@ struct verb_import_found {
     const char *nobody;      /* a target that no one has */
     uint64_t version;        /* of the credentials that were compared */
     bool has_mail;           /* so it cannot get a source */
+    bool has_displaced;      /* nor can it if the address has a displaced mailbox, whose mail is there */
     bool has_logins;
     const char *login_owner;          /* another user who has one of the entry's login names */
     struct verb_import_holder *comes; /* the user who is renamed to this address */

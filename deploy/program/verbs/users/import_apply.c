@@ -125,7 +125,7 @@ static enum err row_fill(struct verb *v, struct verb_import *job, const struct n
 {
     const struct import_entry *e = u->entry;
     TRY(verb_import_credentials(v, job, e, u->hash, &io_row->credentials));
-    if (job->source != NULL) {
+    if (job->source != NULL && !job->found[e->index].has_displaced) {
         io_row->source = (char *)(uintptr_t)job->source;
     }
     io_row->credentials->disabled = e->disabled.value != 0;

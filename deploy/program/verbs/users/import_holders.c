@@ -11,6 +11,7 @@
 #include "deploy/program/verbs/users/batch.h"
 #include "deploy/program/verbs/users/change.h"
 #include "proto/base/hash.h"
+#include "proto/message/mail_address.h"
 
 struct verb_import_holder *verb_import_holder_at(const struct verb_import *job, size_t i)
 {
@@ -101,6 +102,29 @@ static unsigned id_compare(const struct import_entry *e, const char *has)
     return has[0] == '\0' ? CHANGE_ID_NEW : CHANGE_HOLDER;
 }
 
+/* If the user is a displaced mailbox, tells the entry that has its former address. */
+static enum err displaced_mark(struct verb *v, struct verb_import *job, const char *address, struct account_id account)
+{
+    const char *dot = memrchr(address, '.', mail_address_split_str(address).local.n);
+    if (dot == NULL) {
+        return OK;
+    }
+    const char *left = arena_printf(&v->arena, "%.*s@%s", (int)(dot - address), address, mail_address_domain(address));
+    if (left == NULL) {
+        return ERR_NOMEM;
+    }
+    const struct import_entry *e = import_entry_find(&job->set, left);
+    if (e == NULL) {
+        return OK;
+    }
+    const char *former = verb_import_former_name(&v->arena, left, account);
+    if (former == NULL) {
+        return ERR_NOMEM;
+    }
+    job->found[e->index].has_displaced |= strcmp(former, address) == 0;
+    return OK;
+}
+
 /* An address that the file has only as an alias is no user there. One with a bad line may be. */
 static enum err user_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)
 {
@@ -110,6 +134,7 @@ static enum err user_visit(struct verb *v, const Pb__DirectoryItem *item, void *
     TRY(import_address_fold(&v->arena, slice_str(item->name), &address));
     struct import_entry *e = import_entry_find(&job->set, address);
     job->counts.users++;
+    TRY(displaced_mark(v, job, address, (struct account_id){item->account}));
     if (e != NULL && (e->password != NULL || e->named || e->bad)) {
         struct verb_import_found *found = &job->found[e->index];
         const unsigned change = job->has_ids ? id_compare(e, item->import_id) : 0;
@@ -206,6 +231,8 @@ static void holders_place(struct verb_import *job)
         if (h->moves_to != NULL) {
             user_give(job, h->moves_to, h->shard, h->account);
             job->found[h->moves_to->index].comes = h;
+        } else if (h->successor != NULL) {
+            job->found[h->successor->index].has_displaced = true;
         }
         h->leaves = h->moves_to != NULL || h->successor != NULL;
     }

@@ -34,7 +34,7 @@ static void source_compare(const char *source, const Pb__ReadAccountResult *has,
         return;
     }
     found->has_mail = has->used_messages + has->kept_messages > 0;
-    if (!found->has_mail) {
+    if (!found->has_mail && !found->has_displaced) {
         found->changes |= CHANGE_SOURCE;
     }
 }
@@ -269,6 +269,19 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
     return OK;
 }
 
+static enum err source_lack_note(struct verb_import *job, const struct import_entry *e)
+{
+    const struct verb_import_found *found = &job->found[e->index];
+    if (found->has_mail) {
+        return import_note(&job->set, e->line, "%s " IMPORT_HAS_MAIL, e->address);
+    }
+    if (job->source != NULL && found->has_displaced && e->password != NULL) {
+        return import_note(&job->set, e->line, "%s does not get the source, which may have its former holder's mail",
+                           e->address);
+    }
+    return OK;
+}
+
 static enum err entry_decide(struct verb *v, struct verb_import *job, struct import_entry *e)
 {
     struct verb_import_found *found = &job->found[e->index];
@@ -289,9 +302,7 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
         TRY(import_note(&job->set, e->line, "%s becomes a user, in the place of the alias of %s", e->address,
                         found->replaced));
     }
-    if (found->has_mail) {
-        TRY(import_note(&job->set, e->line, "%s " IMPORT_HAS_MAIL, e->address));
-    }
+    TRY(source_lack_note(job, e));
     if (e->password != NULL && !found->is_user) {
         found->changes |= CHANGE_USER_NEW;
     }
