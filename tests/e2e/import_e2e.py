@@ -424,6 +424,15 @@ class Following(Panel):
             self.assertEqual(states, ["local", "local", "remote", "remote"])
             self.assertIn(f"3: c@{d} does not get the source, which may have its former holder's mail", self.said)
 
+    def test_a_local_user_among_remote_ones_is_noted(self):
+        d, other = self.domain("moving.test"), self.domain("moved.test")
+        self.server.ctl("source", "add", "moving", "--maildir", self.server.folder + "/%n", "--separator", "/")
+        self.sync(d, "a", options=["--source", "moving"])
+        self.sync(d, "b", f"c@{other}", options=())
+        self.assertRegex("\n".join(self.said), rf"^2: b@{d} is added as a local user, .* without --source, .*$")
+        self.assertEqual((self.sync(d, "a", "b"), self.said), ({}, []))
+        self.assertEqual(self.sync(d, "a", "b", options=[*FOLLOW, "--source", "moving"]), {"users_updated": 1})
+
     def test_each_guard_counts_by_itself(self):
         d = self.domain("guards.test")
         users, aliases = [f"u{n} {n + 100}" for n in range(40)], [f"a{n} > u39" for n in range(20)]

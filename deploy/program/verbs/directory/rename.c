@@ -10,6 +10,7 @@
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/scope.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/sources/source.h"
 #include "deploy/program/verbs/tenants/moves.h"
 #include "deploy/program/verbs/tenants/pending.h"
 #include "proto/message/mail_address.h"
@@ -128,24 +129,6 @@ bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, cons
 
 /* --- accounts that a source serves --- */
 
-static enum err source_note(struct verb *v, const Pb__Setting *setting, void *any)
-{
-    (void)v;
-    (void)setting;
-    *(bool *)any = true;
-    return OK;
-}
-
-static enum err sources_exist(struct verb *v, bool *io_any)
-{
-    enum err e = verb_require(v, FEATURE_MIGRATION);
-    if (e == ERR_UNSUPPORTED) {
-        return OK;
-    }
-    TRY(e);
-    return verb_setting_list(v, PB__SETTING_KIND__SETTING_SOURCE, source_note, io_any);
-}
-
 static enum err source_refuse(struct verb *v, const char *name, const char *source)
 {
     if (verb_is_scoped(v)) {
@@ -161,7 +144,7 @@ enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_i
 {
     const Pb__ReadAccountResult *row;
     bool any = false;
-    TRY(sources_exist(v, &any));
+    TRY(verb_sources_exist(v, &any));
     if (!any) {
         return OK;
     }
@@ -184,7 +167,7 @@ static enum err source_user_refuse(struct verb *v, const struct verb_user *u, vo
 enum err verb_rename_check_domain(struct verb *v, const char *domain)
 {
     bool any = false;
-    TRY(sources_exist(v, &any));
+    TRY(verb_sources_exist(v, &any));
     if (!any) {
         return OK;
     }

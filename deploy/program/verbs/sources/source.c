@@ -20,6 +20,24 @@ enum err verb_source_get(struct verb *v, const char *name, Pb__Source **out)
     return OK;
 }
 
+static enum err source_note(struct verb *v, const Pb__Setting *setting, void *any)
+{
+    (void)v;
+    (void)setting;
+    *(bool *)any = true;
+    return OK;
+}
+
+enum err verb_sources_exist(struct verb *v, bool *io_any)
+{
+    enum err e = verb_require(v, FEATURE_MIGRATION);
+    if (e == ERR_UNSUPPORTED) {
+        return OK;
+    }
+    TRY(e);
+    return verb_setting_list(v, PB__SETTING_KIND__SETTING_SOURCE, source_note, io_any);
+}
+
 enum err verb_sources_open(struct verb *v, struct verb_sources *out)
 {
     const struct sources_config config = {.authorities = ROUTING_SYSTEM_AUTHORITIES};

@@ -13,6 +13,8 @@
 
 /* In the arena. Reports that there is none, with ERR_NOTFOUND. */
 MUST_CHECK enum err verb_source_get(struct verb *v, const char *name, Pb__Source **out);
+/* Sets *io_any if the cluster has a source. */
+MUST_CHECK enum err verb_sources_exist(struct verb *v, bool *io_any);
 
 /* What connections to sources share. One serves all threads of a run. */
 struct verb_sources {

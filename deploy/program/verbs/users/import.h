@@ -62,6 +62,8 @@ struct verb_import_domain {
     const char *stored; /* its spelling in the directory; NULL: it is not ours */
     bool foreign;       /* it lies outside the caller's scope, and counts as not ours */
     bool create;
+    bool walked;     /* its users were read for `has_remote` */
+    bool has_remote; /* some of them wait for their switch */
     size_t n_wanted; /* entries that say something */
     struct verb_quota quota;
 };
@@ -122,6 +124,8 @@ MUST_CHECK enum err verb_import_plan(struct verb *v, struct verb_import *job);
 MUST_CHECK enum err verb_import_compare(struct verb *v, struct verb_import *job);
 /* The first part: finds the domains, and decides which are made. */
 MUST_CHECK enum err verb_import_plan_domains(struct verb *v, struct verb_import *job);
+/* The last part: without a source, notes each new user of a domain that has remote users. */
+MUST_CHECK enum err verb_import_local_note(struct verb *v, struct verb_import *job);
 /* Threads for steps that call the node and may hash a password. */
 uint32_t verb_import_threads(const struct verb_import *job);
 /* What the entry's user gets if it is new. */

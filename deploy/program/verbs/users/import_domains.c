@@ -1,10 +1,12 @@
-/* Which domains of a file are ours, and which may be made. */
+/* Which domains of a file are ours, which may be made, and which have remote users. */
 #include "deploy/program/verbs/access.h"
 #include "deploy/program/verbs/users/import.h"
 
 #include "deploy/program/verbs/directory/list.h"
 #include "deploy/program/verbs/directory/names.h"
 #include "deploy/program/verbs/directory/setting.h"
+#include "deploy/program/verbs/sources/source.h"
+#include "deploy/program/verbs/users/walk.h"
 #include "deploy/program/import/typo.h"
 
 #define MODELS_MAX 2000
@@ -134,6 +136,49 @@ enum err verb_import_plan_domains(struct verb *v, struct verb_import *job)
         if (job->domains[i].stored == NULL && !job->domains[i].foreign && job->domains[i].n_wanted > 0) {
             TRY(import_go_on(missing_decide(job, &models, d)));
         }
+    }
+    return OK;
+}
+
+/* --- domains that are moving in --- */
+
+static enum err remote_user_visit(struct verb *v, const struct verb_user *u, void *user)
+{
+    struct verb_import_domain *d = user;
+    (void)v;
+    d->has_remote = d->has_remote || u->needed_source[0] != '\0';
+    return OK;
+}
+
+static enum err local_user_note(struct verb *v, struct verb_import *job, const struct import_entry *e)
+{
+    struct verb_import_domain *d = &job->domains[e->domain->index];
+    if ((verb_import_changes(job, e->index) & CHANGE_USER_NEW) == 0 || job->found[e->index].has_displaced ||
+        d->stored == NULL) {
+        return OK;
+    }
+    if (!d->walked) {
+        d->walked = true;
+        TRY(verb_users_walk(v, d->stored, remote_user_visit, d));
+    }
+    if (!d->has_remote) {
+        return OK;
+    }
+    return import_note(&job->set, e->line,
+                       "%s is added as a local user, although its domain has remote users; without --source, its mail "
+                       "at the old server stays there",
+                       e->address);
+}
+
+enum err verb_import_local_note(struct verb *v, struct verb_import *job)
+{
+    bool any_source = false;
+    if (job->source != NULL || verb_is_scoped(v)) { /* a customer cannot give a source */
+        return OK;
+    }
+    TRY(verb_sources_exist(v, &any_source));
+    for (size_t i = 0; i < job->set.n_entries && any_source; i++) {
+        TRY(local_user_note(v, job, import_entry_at(&job->set, i)));
     }
     return OK;
 }

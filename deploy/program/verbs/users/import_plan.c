@@ -380,5 +380,6 @@ enum err verb_import_plan(struct verb *v, struct verb_import *job)
     TRY(verb_import_scope_check(v, job));
     TRY(ids_check(v, job));
     TRY(verb_import_key(v, job));
-    return verb_import_compare(v, job);
+    TRY(verb_import_compare(v, job));
+    return verb_import_local_note(v, job);
 }
