@@ -258,9 +258,9 @@ PANELS = {
         INSERT INTO modoboa_admin_aliasrecipient VALUES (1, 'al@D'), (1, 'al@D@autoreply.mod'), (2, 'bo@D'), (2, 'bo@else.test'), (3, 'al@D'),
             (4, 'al@D'), (5, '@D');""",
 }
-# What then happens in each: the catch-all is switched off, bo's forward is deleted, al's address goes to somebody else; the domain is switched off.
+# What then happens in each: the catch-all is switched off, bo's forward is deleted or switched off, al's address goes to somebody else; the domain is switched off.
 PANEL_CHANGES = {
-    "PostfixAdmin": ("UPDATE alias SET active = 0 WHERE address = '@D'", "DELETE FROM alias WHERE address = 'bo@D'",
+    "PostfixAdmin": ("UPDATE alias SET active = 0 WHERE address = '@D'", "UPDATE alias SET active = 0 WHERE address = 'bo@D'",
                      "UPDATE mailbox SET created = '2024-01-01 00:00:00' WHERE username = 'al@D'", "UPDATE domain SET active = 0"),
     "iRedMail": ("UPDATE forwardings SET active = 0 WHERE address = 'D'", "DELETE FROM forwardings WHERE address = 'bo@D'",
                  "UPDATE mailbox SET created = '2024-01-01 00:00:00' WHERE username = 'al@D'", "UPDATE domain SET active = 0"),
@@ -285,6 +285,8 @@ class Panels(Import):
         self.assertEqual(list(self.exported(d)[1]), [f"bo@{d}"])
         run(deleted, "--force")
         self.assertEqual(self.exported(d)[1], {})
+        if panel != "Modoboa":  # where every mailbox has an alias
+            self.assertEqual(self.exported("also." + d)[1][f"bo@also.{d}"], [f"bo@{d}"])
         self.assertEqual(run(new_holder, "--force"), {"users_displaced": 1, "users_added": 1})
         self.assertEqual(self.used(d), {"al": 0, "al.former": 1, "bo": 0})
         if panel != "Modoboa":  # whose ids are no times
@@ -315,6 +317,7 @@ class Panels(Import):
                 self.assertEqual({name: set(targets) for name, targets in aliases.items()},
                                  {f"@{d}": {f"al@{d}"}, f"bo@{d}": {f"bo@{d}", "bo@else.test"}})
                 self.assertEqual(self.exported("also." + d)[1][f"al@also.{d}"], [f"al@{d}"])
+                self.assertEqual(self.exported("also." + d)[1].get(f"@also.{d}"), None if panel == "mailcow" else [f"al@{d}"])
                 self.deliver(f"al@also.{d}", b"Subject: hello\r\n\r\n")
                 self.assertEqual(self.session(f"al@{d}", "pw").select()[1], [b"1"])
                 self.follow(panel, d, db, statements[panel])
