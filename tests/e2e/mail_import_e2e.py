@@ -215,6 +215,41 @@ class SideFiles(FilesCase):
         inbox.record()
         self.assertEqual(self.json("mail", "import", address, "--late")["added"], 1)
 
+    def late(self, address):
+        return [self.json("mail", "import", address, "--late")["added"] for _ in range(2)]
+
+    def test_late_mail_comes_once_when_it_takes_the_uid_that_the_switch_gave_to_a_file(self):
+        address, inbox = self.remote("taken", 1)
+        inbox.write(3, letter("number 3").rstrip())
+        self.switched(address)
+        c = self.wire_imap(address, "INBOX")
+        c.must("CREATE Kept")
+        c.must("MOVE 2 Kept")
+        inbox.add()
+        inbox.records[3], inbox.uidnext = "", 4
+        inbox.record()
+        self.assertEqual(self.late(address), [1, 0])
+        self.assertEqual(self.subjects(address), [1, 2])
+        c = self.wire_imap(address, "INBOX")
+        c.must("STORE 2 +FLAGS (\\Deleted)")
+        c.must("EXPUNGE")
+        inbox.add()
+        self.assertEqual(self.late(address), [1, 0])
+        self.assertEqual(self.subjects(address), [1, 4])
+
+    def test_late_mail_comes_once_when_the_file_whose_uid_it_takes_is_gone(self):
+        address, inbox = self.remote("gone", 1)
+        inbox.write(9, letter("number 9"))
+        self.switched(address)
+        inbox.file(9).unlink()
+        time.sleep(1.1)  # the dates of files count in seconds
+        inbox.add()
+        os.utime(inbox.file(2))
+        self.assertEqual(self.late(address), [1, 0])
+        inbox.add()
+        self.assertEqual(self.late(address), [1, 0])
+        self.assertEqual(self.subjects(address), [1, 9, 2, 3])
+
 
 class Compare(FilesCase):
     def test_each_difference_is_told_and_an_import_removes_it(self):

@@ -37,6 +37,7 @@ struct import_target {
     const struct reader_folder *folder; /* at the source; it was listed last */
     uint64_t mailbox;
     Pb__Late *late;           /* its mark follows the messages that are stored */
+    uint32_t late_uid;        /* not 0: the mark passes this UID, and not that of the one message */
     struct size_check *sizes; /* gets each body. Late mail that it doubts is not stored */
 };
 /* Copies these messages. */

@@ -169,6 +169,9 @@ static enum err outgoing_add(struct message_batch *b, const struct reader_messag
     o->op.mailbox = b->to->mailbox;
     o->op.late = b->to->late;
     o->op.uid = m->uid;
+    if (b->to->late_uid != 0) {
+        o->op.uid = b->to->late_uid;
+    }
     o->op.flags = m->flags;
     o->op.internal_s = m->internal_s;
     o->op.save_s = m->saved_s;
