@@ -250,6 +250,14 @@ class SideFiles(FilesCase):
         self.assertEqual(self.late(address), [1, 0])
         self.assertEqual(self.subjects(address), [1, 9, 2, 3])
 
+    def test_late_mail_comes_once_when_a_folder_gets_its_uidlist_after_the_switch(self):
+        address, inbox = self.remote("opened", 2)
+        (inbox.path / "dovecot-uidlist").unlink()
+        self.switched(address)
+        inbox.add()
+        self.assertEqual(self.late(address), [1, 0])
+        self.assertEqual(self.subjects(address), [1, 2, 3])
+
 
 class Compare(FilesCase):
     def test_each_difference_is_told_and_an_import_removes_it(self):

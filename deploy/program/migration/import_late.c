@@ -96,7 +96,7 @@ static bool uids_go_on(const struct account_job *j, const struct reader_list *li
     const bool chosen =
         known->uidvalidity - READER_CHOSEN_UIDVALIDITY_MIN < READER_CHOSEN_UIDVALIDITIES || known->uidvalidity == 1;
     if (list->uidvalidity != 0) {
-        return list->uidvalidity == known->uidvalidity;
+        return list->uidvalidity == known->uidvalidity || (chosen && j->imap == NULL);
     }
     return list->n == 0 || chosen || j->run->force;
 }
