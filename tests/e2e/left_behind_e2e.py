@@ -2,11 +2,13 @@
 """Mail that an import would not take is named and stops the switch, and `source add` says what it sees. A real Dovecot writes the files."""
 # Covers: deploy/program/migration/count deploy/program/migration/maildir
 
+import gzip
 import json
 import os
 import shutil
 import subprocess
 import tempfile
+from pathlib import Path
 
 import account_view
 import case
@@ -128,6 +130,22 @@ class OtherStores(LeftBehindCase):
         self.assertEqual(len(self.told("account switch", address, "--force", status=0)[0]), 3)
         self.assertEqual(len(self.told("mail import", address, "--late")[0]), 3)
         self.told("mail import", address, "--late", "--leave-behind", "dbox,mail,store", status=0)
+
+    def test_gzipped_mbox_files_and_a_maildir_deep_in_the_home_are_named(self):
+        old = self.old_server("maildir:~/Maildir")
+        address = self.user_with(old, "deep")
+        home = Path(old.vmail, *reversed(address.split("@")))
+        mbox = gzip.compress(b"From a@example.test Mon Jan  1 10:00:00 2024\n" + letter("old"))
+        files = {"Maildir/Old.gz": mbox, "mail/Old.gz": mbox, "mail/log.gz": gzip.compress(b"no mail\n"),
+                 "backup/2019/Maildir/cur/1700000001.test:2,S": letter("saved"), "site/a/b/cur/1700000001.png": b"no mail"}
+        for name, octets in files.items():
+            (home / name).parent.mkdir(parents=True, exist_ok=True)
+            (home / name).write_bytes(octets)
+        (home / "backup/2019/Maildir/new").mkdir()
+        self.add_files(old, "deep", "/Maildir")
+        self.move(old, address, "deep")
+        self.assert_stopped(address, "/Maildir/Old.gz is an mbox", "/backup/2019/Maildir holds messages that are not imported: 1",
+                            "/mail/Old.gz is an mbox", verbs=["account switch"])
 
     def test_a_directory_that_cannot_be_read_is_named(self):
         old = self.old_server("maildir:~/Maildir")

@@ -89,6 +89,7 @@ EDGES = {
                                "frontend/auth/credentials_hash.h", "deploy/program/import/"],
     # The count looks for the readers' mistakes, so it has none of their code for folders.
     "deploy/program/migration/count/": ["proto/", "deploy/program/migration/count/", "deploy/program/migration/maildir/pattern.h",
+                                        "deploy/program/migration/maildir/octets.h",
                                         "deploy/program/migration/maildir/tree.h", "deploy/program/migration/protocols/imap_client.h"],
     "deploy/program/": [""],
     "deploy/ldap/": ["proto/base/", "proto/message/", "frontend/http/http_request.h", "deploy/ldap/"],

@@ -14,6 +14,8 @@
 #define DEPTH_MAX 48
 #define ENTRIES_MAX 500000   /* of one account, besides the files in cur, new and tmp */
 #define PEEK_ENTRIES_MAX 500 /* of a directory that may be a store */
+#define SEARCH_DEPTH_MAX 4   /* how far below a directory of the home a Maildir is looked for */
+#define SEARCH_ENTRIES_MAX 5000
 #define OWNER_SEARCHES_MAX 200
 #define SCRATCH_BYTES_MAX ((size_t)256 << 20)
 
@@ -134,6 +136,29 @@ static bool is_store(int fd, const char *name)
     return is_name_of_store(name) || is_maildir_folder(fd) || has_mbox_indexes(fd) ||
            entry_exists(fd, "mailboxes", S_IFDIR) || entry_exists(fd, "dovecot-uidvalidity", S_IFREG) ||
            has_maildir_folder(fd);
+}
+
+/* A whole web site is walked if this is true, so a directory `cur` alone is not enough. */
+static bool has_maildir_below(int fd, unsigned levels, size_t *io_entries)
+{
+    if (entry_exists(fd, "cur", S_IFDIR) && entry_exists(fd, "new", S_IFDIR)) {
+        return true;
+    }
+    if (levels == 0) {
+        return false;
+    }
+    SCOPED(message_files_close) DIR *dir = message_files_open(fd, ".");
+    const struct dirent *entry;
+    while (dir != NULL && ++*io_entries <= SEARCH_ENTRIES_MAX && message_files_next(dir, &entry) == OK) {
+        if (entry->d_type != DT_DIR) {
+            continue;
+        }
+        SCOPED(tree_close_fd) const int child = openat(fd, entry->d_name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        if (has_maildir_below(child, levels - 1, io_entries)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- links --- */
@@ -273,7 +298,8 @@ static bool directory_is_skipped(const struct counted_directory *parent, const c
     }
     if (parent->role == ROLE_HOME) {
         SCOPED(tree_close_fd) const int fd = openat(parent->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-        return !is_store(fd, name);
+        size_t entries = 0;
+        return !is_store(fd, name) && !has_maildir_below(fd, SEARCH_DEPTH_MAX, &entries);
     }
     return strncmp(name, "..DOVECOT-", 10) == 0 ||
            (parent->is_folder && slice_iamong(slice_str(name), "courierimapkeywords shared-folders "));

@@ -1,5 +1,6 @@
 #include "deploy/program/migration/count/file_kind.h"
 
+#include "deploy/program/migration/maildir/octets.h"
 #include "proto/base/piece.h"
 
 static bool bytes_contain(struct slice bytes, const char *text)
@@ -53,6 +54,12 @@ static bool is_mbox_with_mail(struct slice start)
     return !header_has_one_of(start, "X-IMAP ") || bytes_contain(start, "\nFrom ");
 }
 
+static bool is_gzipped_mbox_with_mail(struct slice start)
+{
+    uint8_t plain[FILE_KIND_BYTES];
+    return is_mbox_with_mail(octets_gzip_start(start, plain, sizeof(plain)));
+}
+
 /* The file's header is a line such as "2 M1e C5f000000", and each message begins with two control characters. */
 static bool is_dbox_with_mail(struct slice start)
 {
@@ -80,7 +87,7 @@ static bool is_single_message(struct slice start)
 
 enum file_kind file_kind_of(const char *name, struct slice start)
 {
-    if (is_mbox_with_mail(start)) {
+    if (is_mbox_with_mail(start) || is_gzipped_mbox_with_mail(start)) {
         return FILE_KIND_MBOX;
     }
     if (is_dbox_with_mail(start)) {

@@ -42,6 +42,16 @@ static enum err decode_gzip(struct slice *in, struct buf *out)
     return OK;
 }
 
+struct slice octets_gzip_start(struct slice start, uint8_t *out, size_t cap)
+{
+    SCOPED(gzip_end) z_stream z = {.next_in = start.p, .avail_in = (uInt)start.n, .avail_out = (uInt)cap};
+    z.next_out = out;
+    if (inflateInit2(&z, GZIP_WINDOW) == Z_OK) {
+        (void)inflate(&z, Z_SYNC_FLUSH);
+    }
+    return slice_make(out, cap - z.avail_out);
+}
+
 static void bzip2_end(bz_stream *z)
 {
     (void)BZ2_bzDecompressEnd(z);
