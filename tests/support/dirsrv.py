@@ -18,8 +18,10 @@ from queue_case import eventually
 MANAGER, MANAGER_PASSWORD = "cn=Directory Manager", "pw-manager"
 MANAGER_HASH = "{SHA256}" + base64.b64encode(hashlib.sha256(MANAGER_PASSWORD.encode()).digest()).decode()
 # The paths of its plugins are compiled in, so it gets a /usr of its own. With -d it stays in the foreground; that is its usual log level.
+# It changes the mode of /dev/null, unless that is mounted read-only.
 START = """mount -t overlay overlay -o "lowerdir=$1/usr:/usr" /usr
 mount -t tmpfs tmpfs /dev/shm
+mount --bind -o ro /dev/null /dev/null
 exec /usr/sbin/ns-slapd -d 266354688 -D "$2"
 """
 # By the attribute before which they go. Its own choice of a cache is a file of gigabytes.
