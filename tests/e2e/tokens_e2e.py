@@ -271,10 +271,10 @@ class Elsewhere(Case):
                 self.refusal(user, "wrong")
                 self.assertTrue(self.imap_refuses(user, "wrong"))
             time.sleep(seconds)
-            if "role" not in self.refusal(user, want=(200, 429)):
+            refused = ["role" not in self.refusal(user, want=(200, 429)), self.imap_refuses(user)]  # each hears of the other in its own time
+            if all(refused):
                 break
-        self.refusal(user, want=429)
-        self.assertTrue(self.imap_refuses(user))
+        self.assertEqual(refused, [True, True])
 
     def test_a_login_url_is_asked(self):
         asked = []
