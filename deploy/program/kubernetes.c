@@ -142,19 +142,22 @@ static enum err ca_find(const struct config *c, char out[PATH_MAX], struct buf *
     return OK;
 }
 
-static enum err path_make(const struct config *c, struct buf *out, struct buf *why)
+static enum err path_make(const struct config *c, const struct kubernetes_object *o, struct buf *out, struct buf *why)
 {
     SCOPED_BUF(file, FILE_BYTES_MAX);
-    if (!is_name(slice_str(c->cluster_statefulset))) {
-        return EXPLAIN(why, ERR_INVAL, "cluster.statefulset is no name of a StatefulSet");
+    if (!is_name(slice_str(o->name))) {
+        return EXPLAIN(why, ERR_INVAL, "%s is no name of a %s", o->named_by, o->kind);
     }
-    TRY(account_read(c, "namespace", &file, why));
-    struct slice space = slice_trim(buf_slice(&file));
-    if (!is_name(space)) {
-        return EXPLAIN(why, ERR_INVAL, "%s/namespace has no name of a namespace", c->cluster_service_account);
+    TRY(buf_append_str(out, o->api));
+    if (o->namespaced) {
+        TRY(account_read(c, "namespace", &file, why));
+        struct slice space = slice_trim(buf_slice(&file));
+        if (!is_name(space)) {
+            return EXPLAIN(why, ERR_INVAL, "%s/namespace has no name of a namespace", c->cluster_service_account);
+        }
+        TRY(buf_printf(out, "/namespaces/%.*s", (int)space.n, (const char *)space.p));
     }
-    return buf_printf(out, "/apis/apps/v1/namespaces/%.*s/statefulsets/%s/scale", (int)space.n, (const char *)space.p,
-                      c->cluster_statefulset);
+    return buf_printf(out, "/%s/%s%s", o->resource, o->name, o->subresource);
 }
 
 static enum err fields_make(const struct config *c, struct buf *out, struct buf *why)
@@ -196,8 +199,8 @@ static enum err exchange_run(struct exchange *x)
     return x->result;
 }
 
-static enum err scale_fetch(const struct config *c, const bool *stopped, struct http_response *response,
-                            struct buf *why)
+static enum err object_fetch(const struct config *c, const struct kubernetes_object *o, const bool *stopped,
+                             struct http_response *response, struct buf *why)
 {
     char ca[PATH_MAX];
     struct http_client_request r = {.timeout_ms = KUBERNETES_TIMEOUT_MS, .stopped = stopped};
@@ -206,7 +209,7 @@ static enum err scale_fetch(const struct config *c, const bool *stopped, struct 
     SCOPED_BUF(fields, FILE_BYTES_MAX + TEXT_BYTES_MAX);
     TRY(server_find(&r, &authority, why));
     TRY(ca_find(c, ca, why));
-    TRY(path_make(c, &path, why));
+    TRY(path_make(c, o, &path, why));
     TRY(fields_make(c, &fields, why));
     r.path = buf_slice(&path);
     r.fields = buf_slice(&fields);
@@ -218,19 +221,33 @@ static enum err scale_fetch(const struct config *c, const bool *stopped, struct 
 
 /* --- the answer --- */
 
-static enum err status_check(const struct config *c, uint64_t status, struct buf *why)
+static enum err status_check(const struct kubernetes_object *o, uint64_t status, struct buf *why)
 {
     if (status == 404) {
-        return EXPLAIN(why, ERR_NOTFOUND, "there is no StatefulSet %s", c->cluster_statefulset);
+        return EXPLAIN(why, ERR_NOTFOUND, "there is no %s %s", o->kind, o->name);
     }
     if (status == 401 || status == 403) {
-        return EXPLAIN(why, ERR_PERM, "the service account may not get statefulsets/scale of %s (HTTP %" PRIu64 ")",
-                       c->cluster_statefulset, status);
+        return EXPLAIN(why, ERR_PERM, "the service account may not get %s%s of %s (HTTP %" PRIu64 ")", o->resource,
+                       o->subresource, o->name, status);
     }
     if (status != 200) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the API server answers HTTP %" PRIu64, status);
     }
     return OK;
+}
+
+enum err kubernetes_get(const struct config *c, const struct kubernetes_object *o, const bool *stopped,
+                        struct buf *body, struct buf *why)
+{
+    struct http_response response = {.body = body};
+    enum err e = object_fetch(c, o, stopped, &response, why);
+    if (e == ERR_INVAL || e == ERR_UNSUPPORTED) {
+        return e;
+    }
+    if (e != OK) {
+        return ERR_UNAVAILABLE;
+    }
+    return status_check(o, response.status, why);
 }
 
 /* A Scale of 0 leaves spec.replicas out, so its kind has to tell it from any other document. */
@@ -249,16 +266,15 @@ enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *wh
 
 enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out, struct buf *why)
 {
+    const struct kubernetes_object scale = {.kind = "StatefulSet",
+                                            .api = "/apis/apps/v1",
+                                            .resource = "statefulsets",
+                                            .subresource = "/scale",
+                                            .name = c->cluster_statefulset,
+                                            .named_by = "cluster.statefulset",
+                                            .namespaced = true};
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
-    struct http_response response = {.body = &body};
-    enum err e = scale_fetch(c, stopped, &response, why);
-    if (e == ERR_INVAL || e == ERR_UNSUPPORTED) {
-        return e;
-    }
-    if (e != OK) {
-        return ERR_UNAVAILABLE;
-    }
-    TRY(status_check(c, response.status, why));
+    TRY(kubernetes_get(c, &scale, stopped, &body, why));
     return kubernetes_scale_parse(buf_slice(&body), out, why);
 }
 

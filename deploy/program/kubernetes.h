@@ -1,5 +1,5 @@
-/* What a storage pod knows of its StatefulSet (cluster.statefulset): how many pods it should have, and their
- * addresses. */
+/* What a storage pod asks the API server, and what it knows of its StatefulSet (cluster.statefulset): how many pods it
+ * should have, and their addresses. */
 #ifndef DEPLOY_PROGRAM_KUBERNETES_H
 #define DEPLOY_PROGRAM_KUBERNETES_H
 
@@ -11,12 +11,27 @@ extern "C" {
 
 #define KUBERNETES_TIMEOUT_MS 3000
 
-/* Asks the API server for the StatefulSet's scale, with one GET. The files of the service account are read each time,
- * since the kubelet renews them. It blocks the thread for up to KUBERNETES_TIMEOUT_MS; do not call it on a fiber.
+struct kubernetes_object {
+    const char *kind;        /* "StatefulSet" */
+    const char *api;         /* "/apis/apps/v1" */
+    const char *resource;    /* "statefulsets" */
+    const char *subresource; /* "/scale", or "" */
+    const char *name;
+    const char *named_by; /* where the name is from, for the reason: "cluster.statefulset" */
+    bool namespaced;      /* it lies in the pod's namespace */
+};
+
+/* Asks the API server for an object, with one GET. The files of the service account are read each time, since the
+ * kubelet renews them. It blocks the thread for up to KUBERNETES_TIMEOUT_MS, or until another thread sets *stopped
+ * (atomic); do not call it on a fiber.
  *
- * ERR_NOTFOUND: there is no such StatefulSet. ERR_PERM: the service account may not ask. ERR_INVAL: this is no pod, or
- * the key is no name. ERR_UNSUPPORTED: ca.crt is empty or absent, so nothing was sent. ERR_UNAVAILABLE: any other
- * failure, which may pass. The reason is in why. */
+ * ERR_NOTFOUND: there is no such object. ERR_PERM: the service account may not ask. ERR_INVAL: this is no pod, or the
+ * name is none. ERR_UNSUPPORTED: ca.crt is empty or absent, so nothing was sent. ERR_UNAVAILABLE: any other failure,
+ * which may pass. The reason is in why. */
+MUST_CHECK enum err kubernetes_get(const struct config *c, const struct kubernetes_object *o, const bool *stopped,
+                                   struct buf *body, struct buf *why);
+
+/* The StatefulSet's scale, with the errors of kubernetes_get. */
 MUST_CHECK enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why);
 /* The same, but it ends early once another thread sets *stopped (atomic). */
 MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out,
