@@ -20,6 +20,7 @@
 #include "proto/schema/queue.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/replica.pb-c.h"
 #include "proto/schema/report.pb-c.h"
 #include "proto/schema/restore.pb-c.h"
 #include "proto/schema/rights.pb-c.h"

@@ -153,6 +153,7 @@
     X(FOLDER_CHANGES, folder_changes, 178, ReadFolderChanges, ReadFolderChangesResult)                                 \
     X(SUBSCRIBED, subscribed, 179, ReadSubscribed, ReadSubscribedResult)                                               \
     X(TOKENS, tokens, 182, ReadTokens, ReadTokensResult)                                                               \
+    X(REPLICA, replica, 183, ReadReplica, ReadReplicaResult)                                                           \
     X(SESSIONS, sessions, 184, ReadSessions, ReadSessionsResult)                                                       \
     X(SESSION_LIST, session_list, 185, ReadSessionList, ReadSessionListResult)                                         \
     X(SESSION_KICK, session_kick, 186, ReadSessionKick, ReadSessionKickResult)                                         \

@@ -30,8 +30,9 @@ struct read_context {
     struct kv_txn *txn; /* a read snapshot */
     uint8_t prefix[5];  /* of the shard's state in it */
     struct shard_id shard;
-    uint64_t term;   /* of this leadership */
-    uint64_t now_ms; /* monotonic */
+    uint64_t term;    /* of this leadership */
+    uint64_t applied; /* this replica's index */
+    uint64_t now_ms;  /* monotonic */
     uint64_t deadline_ms;
     uint64_t wall_ms;
     bool unconfirmed;        /* the snapshot may lack the latest writes: an answer that cannot bear this is ERR_STALE */

@@ -149,6 +149,8 @@ enum {
     VERB_LONG = 1 << 0,     /* it may take long, so the API makes a job of it. Running it again finishes it */
     VERB_HARMLESS = 1 << 1, /* read-only and suspended callers may run it, although its method is not GET */
     VERB_PARTIAL = 1 << 2,  /* the API gives its result also if a shard does not answer, and says so */
+    /* It only reads, and needs no leader. An operator may call it also while no leader can confirm the token. */
+    VERB_WITHOUT_MAJORITY = 1 << 3,
 };
 
 struct verb_def {
