@@ -9,6 +9,7 @@
 #include "proto/schema/folder_changes.pb-c.h"
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
+#include "proto/schema/health.pb-c.h"
 #include "proto/schema/history.pb-c.h"
 #include "proto/schema/metadata.pb-c.h"
 #include "proto/schema/migration.pb-c.h"

@@ -170,6 +170,8 @@
     X(BACKUP_ROWS, backup_rows, 200, ReadBackupRows, ReadBackupRowsResult)                                             \
     X(BACKUP_LOG, backup_log, 201, ReadBackupLog, ReadBackupLogResult)                                                 \
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
+    X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult)                                 \
+    X(HEALTH, health, 205, ReadHealth, ReadHealthResult)                                                               \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \
     X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
     X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \
@@ -227,6 +229,7 @@
     X(SESSION_CHANGES)                                                                                                 \
     X(SUSPENDED)                                                                                                       \
     X(PROXY_LEASES)                                                                                                    \
+    X(PROCESS_REPORT)                                                                                                  \
     X(SETTINGS)                                                                                                        \
     X(SETTING_SET) /* only what storage/node/requests/callers.c allows */                                              \
     X(SEND)                                                                                                            \

@@ -153,7 +153,7 @@ static enum verb_form form_choose(const struct verb_def *cmd, const struct ctl_w
 static int words_run(struct verb *v, const struct verb_def *cmd, const struct ctl_words *words)
 {
     static const int statuses[] = {
-        [VERB_DONE] = 0, [VERB_FAILED] = 1, [VERB_REFUSED] = EXIT_USAGE, [VERB_UNDECIDED] = 3};
+        [VERB_DONE] = 0, [VERB_FAILED] = 1, [VERB_REFUSED] = EXIT_USAGE, [VERB_UNDECIDED] = 3, [VERB_WARNED] = 4};
     struct ctl *c = ctl_of(v);
     c->caller.form = form_choose(cmd, words);
     if (verb_report(v, ctl_out_new(c->caller.form, &c->out), NULL) != OK) {

@@ -38,6 +38,7 @@ enum verb_outcome {
     VERB_FAILED,    /* also if only a part was done, or the result says that something is wrong */
     VERB_REFUSED,   /* the request was not understood, and nothing was done */
     VERB_UNDECIDED, /* a check could not be made */
+    VERB_WARNED,    /* a check has found only what can wait */
 };
 
 struct verb {
