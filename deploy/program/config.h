@@ -60,6 +60,8 @@ struct config {
     const char *cluster_rpc_address;
     const char *cluster_events_address;
     const char *cluster_zone;
+    bool cluster_zone_from_node;
+    uint64_t cluster_zone_interval_ms;
     const char *cluster_host;
     const char *cluster_certificate;
     const char *cluster_key;

@@ -135,6 +135,10 @@ const struct config_key config_keys[] = {
     STR("cluster.zone", cluster_zone, "",
         "The zone (rack, building) that this node runs in. A shard's replicas are spread over the zones. A zone from "
         "`ctl node zone` goes before it (role storage)."),
+    BOOL("cluster.zone_from_node", cluster_zone_from_node, "false",
+         "In Kubernetes, while cluster.zone is empty: the zone is the label topology.kubernetes.io/zone of the Node "
+         "that cluster.host names. The service account must be allowed to get nodes (role storage)."),
+    MS("cluster.zone_interval", cluster_zone_interval_ms, "1 min", 100, DAY, "How often that label is read."),
     STR("cluster.host", cluster_host, "",
         "The machine that this node runs on, where several nodes may share one. A shard's replicas are spread over the "
         "hosts. Empty: the machine's host name, unless cluster.peer_listen is on loopback (role storage)."),

@@ -29,6 +29,7 @@ struct storage {
     const struct rpc_tls *rpc_tls, *peer_tls; /* those of the certificates; NULL: plain */
     struct scale_watch *scale_watch;
     struct proof_watch *proof_watch;
+    struct zone_watch *zone_watch;
 };
 /* Opens the cluster's certificates; call this first. The caller has zeroed s, and calls storage_stop in any case. */
 MUST_CHECK enum err storage_tls(const struct config *c, struct storage *s, struct buf *why);

@@ -29,6 +29,9 @@ bool node_serves(const struct node *n);
 bool node_ready(const struct node *n, struct buf *why);
 /* As readiness_set_scaled_away. */
 void node_set_scaled_away(struct node *n, bool any);
+/* With zone_follows: the zone that the node reports from now on; it is copied, and passes dir_node_address_check. NULL:
+ * it could not be found out, and stays as it is. Any thread. */
+void node_set_zone(struct node *n, const char *zone);
 /* Appends a line for each thing that an operator should see to though the node is ready: a full disk, a clock that is
  * off, members that are down. */
 void node_notes(const struct node *n, struct buf *out);

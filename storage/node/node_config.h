@@ -48,6 +48,7 @@ struct node_config {
     const char *events_address;
     const char *zone; /* where it runs; likewise */
     const char *host;
+    bool zone_follows;         /* node_set_zone gives the zone later; until then the row keeps the one that it has */
     uint64_t replace_after_ms; /* a node that is not reached for so long is replaced where there is room; 0: never */
     uint32_t first_replicas;   /* of a cluster that this node founds; 0: the default */
     uint8_t level_max; /* of the cluster, as long as this node has a say (proto/rpc/level.h); 0: as the program knows */
