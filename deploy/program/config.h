@@ -55,6 +55,7 @@ struct config {
     const char *cluster_seeds;
     const char *cluster_statefulset;
     const char *cluster_service_account;
+    bool cluster_watch_pods;
     const char *cluster_peer_listen;
     const char *cluster_peer_address;
     const char *cluster_rpc_address;
@@ -259,6 +260,9 @@ struct config {
     uint64_t relay_history_ms;
     uint64_t relay_history_bytes;
     uint64_t relay_lease_ms;
+    const char *relay_pod_name;
+    const char *relay_pod_uid;
+    const char *relay_pod_namespace;
     uint64_t relay_connect_timeout_ms;
     uint64_t relay_timeout_ms;
     uint64_t quota_warn_percent;

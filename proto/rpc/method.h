@@ -172,6 +172,7 @@
     X(BACKUP_HOLD, backup_hold, 202, ReadBackupHold, ReadBackupHoldResult)                                             \
     X(PROCESS_REPORT, process_report, 204, ReadProcessReport, ReadProcessReportResult)                                 \
     X(HEALTH, health, 205, ReadHealth, ReadHealthResult)                                                               \
+    X(QUEUE_RELAYS, queue_relays, 207, ReadQueueRelays, ReadQueueRelaysResult)                                         \
     X(QUEUE_TAKE, queue_take, 208, ReadQueueTake, ReadQueueTakeResult)                                                 \
     X(QUEUE_BODY, queue_body, 209, ReadQueueBody, ReadQueueBodyResult)                                                 \
     X(QUEUE_LIST, queue_list, 210, ReadQueueList, ReadQueueListResult)                                                 \

@@ -14,6 +14,14 @@ extern "C" {
 
 struct rpc_tls; /* proto/rpc/tls.h */
 
+/* Asks Kubernetes about the pod of a relay. */
+struct node_pods {
+    const void *ctx;
+    /* Whether the pod is known to be dead. It may block for some seconds, or until *stopped (atomic) is set. One thread
+     * calls it. NULL: the node does not ask. */
+    bool (*is_dead)(const void *ctx, const char *pod_namespace, const char *name, const char *uid, const bool *stopped);
+};
+
 struct node_config {
     const char *data_dir;        /* made when missing, mode 0700; holds node.id, volume.mdb, text.mdb, ctl.sock */
     uint32_t shards;             /* at first start; later starts use what the directory shard says */
@@ -56,6 +64,7 @@ struct node_config {
     bool operators;          /* rpc_tls knows a CA of operators: frontends may ask for what they need only */
     bool frontend_here;      /* so may this process */
     bool self_started;       /* no operator made the cluster: while it has no domain, it may stand in for a lost one */
+    struct node_pods pods;
     /* Of tcp connections, outlive the node; NULL: plain. */
     const struct rpc_tls *rpc_tls;  /* RPC and hints */
     const struct rpc_tls *peer_tls; /* between nodes */
