@@ -25,8 +25,10 @@ endif()
 
 add_library(pb_flags INTERFACE)
 target_include_directories(pb_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/gen)
-target_compile_definitions(pb_flags INTERFACE _GNU_SOURCE PB_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(pb_flags INTERFACE _GNU_SOURCE PB_RELEASE="${PROJECT_VERSION}")
 target_compile_options(pb_flags INTERFACE -fno-omit-frame-pointer -fstack-protector-strong -fno-strict-aliasing)
+# Replicas must compute the same on every processor. On arm64 char is unsigned, and a * b + c is rounded once.
+target_compile_options(pb_flags INTERFACE -fsigned-char -ffp-contract=off)
 set(PB_WARNINGS -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wswitch-enum -Wvla -Wformat=2 -Wno-missing-field-initializers)
 if(PB_WERROR)
   list(APPEND PB_WARNINGS -Werror)
@@ -60,6 +62,13 @@ if(NOT PB_SANITIZE) # the sanitizers see more than these do
     $<$<COMPILE_LANGUAGE:C>:-D_FORTIFY_SOURCE=2>)
 endif()
 target_link_options(pb_flags INTERFACE -Wl,-z,relro,-z,now)
+
+# The version follows each commit, and is in this one object (proto/base/version.h).
+set(version_c ${CMAKE_BINARY_DIR}/gen/version.c)
+add_custom_target(pb_version_source BYPRODUCTS ${version_c} COMMENT "Reading the version" VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DOUT=${version_c} -P ${CMAKE_CURRENT_LIST_DIR}/version.cmake)
+add_library(pb_version OBJECT ${version_c})
+add_dependencies(pb_version pb_version_source)
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)

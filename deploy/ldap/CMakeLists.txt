@@ -7,7 +7,7 @@ pb_library(pb_ldap SOURCES ldapd_address.c ldapd_config.c ldapd_connection.c lda
 add_executable(pillarbox-ldap main.c)
 set_target_properties(pillarbox-ldap PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 target_compile_options(pillarbox-ldap PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
-target_link_libraries(pillarbox-ldap PRIVATE pb_ldap)
+target_link_libraries(pillarbox-ldap PRIVATE pb_version pb_ldap)
 
 # An installation has it only if the component is named.
 install(TARGETS pillarbox-ldap DESTINATION bin COMPONENT ldap EXCLUDE_FROM_ALL)

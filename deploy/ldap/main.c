@@ -8,6 +8,7 @@
 #include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 
 #define CONFIG_PATH "/etc/pillarbox/ldap.yaml"
 #define CONFIG_BYTES_MAX (64 * 1024)
@@ -74,7 +75,7 @@ int main(int argc, char **argv)
         return fputs(USAGE, stdout) < 0;
     }
     if (argc == 2 && strcmp(argv[1], "--version") == 0) {
-        return puts("pillarbox-ldap " PB_VERSION) < 0;
+        return printf("pillarbox-ldap %s\n", PB_VERSION) < 0;
     }
     (void)fputs(USAGE, stderr);
     return 2;

@@ -39,6 +39,7 @@ add_executable(pillarbox ${program_sources})
 set_target_properties(pillarbox PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/program)
 pb_table(pillarbox deploy/program/ctl/cmd verb_def ctl)
 target_compile_options(pillarbox PRIVATE ${PB_WARNINGS} -Wmissing-prototypes)
+target_link_libraries(pillarbox PRIVATE pb_version)
 target_link_libraries(pillarbox PRIVATE pb_api pb_ctl_words pb_migration pb_verbs pb_config_parts pb_cluster_tls pb_kubernetes pb_zone pb_import pb_config pb_acme pb_report pb_admin pb_imap pb_smtp pb_pop3 pb_managesieve pb_relay pb_route pb_sieve_host pb_dns pb_sign pb_mail pb_auth pb_limits pb_backend pb_net pb_node pb_storage_check pb_backup pb_storage)
 
 set(console ${CMAKE_SOURCE_DIR}/deploy/console)

@@ -15,6 +15,7 @@
 #include "deploy/program/setup/setup.h"
 #include "proto/base/fault.h"
 #include "proto/base/log.h"
+#include "proto/base/version.h"
 
 #define CONFIG_ARGS "[--config FILE] [--set KEY=VALUE]..."
 
@@ -23,7 +24,7 @@ static int version_run(const struct command *self, int argc, char **argv)
     (void)self;
     (void)argc;
     (void)argv;
-    puts("pillarbox " PB_VERSION);
+    printf("pillarbox %s\n", PB_VERSION);
     return 0;
 }
 

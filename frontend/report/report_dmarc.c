@@ -72,7 +72,7 @@ static void put_metadata(struct xml *x, const Pb__Report *head, const struct rep
         (void)snprintf(text, sizeof(text), "Too many records: %" PRIu64 " messages are left out.", head->omitted);
         put_text(x, "error", text);
     }
-    put_text(x, "generator", "Pillarbox " PB_VERSION);
+    put_text(x, "generator", "Pillarbox " PB_RELEASE);
     end(x, "report_metadata");
 }
 

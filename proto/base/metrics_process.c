@@ -7,6 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/file.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 
 #define STATM_BYTES_MAX 8192 /* one short line, but file_read reserves 4 KiB for each read */
 
@@ -63,7 +64,7 @@ static enum err memory_render(struct buf *out)
 enum err metrics_process_render(struct buf *out)
 {
     TRY(series_begin("pillarbox_build_info", "gauge", "1, with the program's version as a label", out));
-    TRY(buf_append_str(out, "{version=\"" PB_VERSION "\"} 1\n"));
+    TRY(buf_printf(out, "{version=\"%s\"} 1\n", PB_VERSION));
     TRY(series_begin("process_start_time_seconds", "gauge", "Start of the process, in seconds since 1970", out));
     TRY(buf_printf(out, " %" PRIu64 "\n", started_ms / 1000));
     TRY(cpu_render(out));

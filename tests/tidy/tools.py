@@ -68,7 +68,7 @@ def compile_flags(build):
                 elif w == "-isystem" and "boringssl" not in argv[i + 1]:
                     words["-isystem" + argv[i + 1]] = 1
     # Our own folders first, third-party ones after.
-    return sorted(words, key=lambda w: w.startswith("-isystem")) + ["-D_GNU_SOURCE", '-DPB_VERSION="0"']
+    return sorted(words, key=lambda w: w.startswith("-isystem")) + ["-D_GNU_SOURCE", '-DPB_RELEASE="0"']
 
 
 def headers(tree, build):

@@ -16,7 +16,7 @@
 /* All that does not come from a descriptor. It is JSON with ' for ". */
 static const char *const frame[] = {
     "{'openapi': '3.1.0',"
-    " 'info': {'title': 'Pillarbox', 'version': '" PB_VERSION "', 'description': 'Tenants, domains, users and the"
+    " 'info': {'title': 'Pillarbox', 'version': '" PB_RELEASE "', 'description': 'Tenants, domains, users and the"
     " cluster of a Pillarbox mail server. The x-role of an operation or a member is the weakest role that may use it."
     " Later versions only add routes, members and codes.'},"
     " 'servers': [{'url': '/'}],"

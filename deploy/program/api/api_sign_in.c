@@ -8,6 +8,7 @@
 #include "deploy/program/verbs/tokens/totp.h"
 #include "proto/base/clock.h"
 #include "proto/base/hex.h"
+#include "proto/base/version.h"
 #include "proto/message/mail_address.h"
 
 #define SESSION_S (12 * 3600)

@@ -136,7 +136,7 @@ void roff_title(const char *name, int section, const char *summary)
     for (const char *p = name; *p != '\0'; p++) {
         putchar(ascii_upper((uint8_t)*p));
     }
-    printf(" %d %s \"Pillarbox " PB_VERSION "\"\n.nh\n.ad l\n", section, date);
+    printf(" %d %s \"Pillarbox " PB_RELEASE "\"\n.nh\n.ad l\n", section, date);
     roff_section("NAME");
     roff_escaped(slice_str(name));
     fputs(" \\- ", stdout);

@@ -68,7 +68,7 @@ static enum err id_run(struct imap_session *s, struct imap_command *cmd)
         memcpy(s->origin, a->origin.p, a->origin.n);
         s->origin[a->origin.n] = '\0';
     }
-    imap_out_str(&s->out, "* ID (\"name\" \"Pillarbox\" \"version\" \"" PB_VERSION "\")\r\n");
+    imap_out_str(&s->out, "* ID (\"name\" \"Pillarbox\" \"version\" \"" PB_RELEASE "\")\r\n");
     return OK;
 }
 

@@ -26,7 +26,7 @@ static const char *environment_item(const struct sieve_facts *facts, struct slic
         {"phase", "during", "post"},
         {"remote-host", facts->remote_host, facts->remote_host},
         {"remote-ip", facts->remote_ip, facts->remote_ip},
-        {"version", PB_VERSION, PB_VERSION},
+        {"version", PB_RELEASE, PB_RELEASE},
         {"imap.user", "", facts->owner},
         {"imap.email", "", facts->owner},
         {"imap.cause", NULL, facts->cause},

@@ -1,6 +1,7 @@
 /* ReadStatus: the node, its shards and its store. Accounts are counted by reading their rows: COUNT_MAX of a shard at
  * most. */
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 #include "storage/method/read.h"
 #include "storage/method/node_info.h"
 
@@ -73,7 +74,6 @@ static enum err status_run(struct read_context *rc, const ProtobufCMessage *requ
 {
     struct node_facts facts;
     struct kv_stat stat;
-    char version[] = PB_VERSION;
     Pb__ReadStatusResult answer = PB__READ_STATUS_RESULT__INIT;
     (void)request;
     (void)attach;
@@ -92,7 +92,7 @@ static enum err status_run(struct read_context *rc, const ProtobufCMessage *requ
         TRY(shard_status(rc, i, &shards[i]));
         answer.shards[i] = &shards[i];
     }
-    answer.version = version;
+    answer.version = (char *)(uintptr_t)PB_VERSION;
     answer.node = facts.id.v;
     answer.cluster_id = pb_bytes(slice_make(facts.cluster_id.b, sizeof(facts.cluster_id.b)));
     answer.uptime_ms = facts.uptime_ms;

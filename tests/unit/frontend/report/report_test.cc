@@ -122,7 +122,7 @@ TEST_F(Report, the_xml_has_all_that_was_counted)
               "<report_id>dmarc.2024-10-04.9a82aa305fc93fc4@us.test</report_id>"
               "<date_range><begin>1728000000</begin><end>1728086399</end></date_range>"
               "<error>Too many records: 5 messages are left out.</error>"
-              "<generator>Pillarbox " PB_VERSION "</generator></report_metadata>"
+              "<generator>Pillarbox " PB_RELEASE "</generator></report_metadata>"
               "<policy_published><domain>a.test</domain><p>reject</p><sp>quarantine</sp><np>none</np><adkim>s</adkim>"
               "<aspf>r</aspf><discovery_method>treewalk</discovery_method><testing>n</testing></policy_published>"
               "<record><row><source_ip>192.0.2.1</source_ip><count>7</count><policy_evaluated>"
