@@ -87,6 +87,8 @@ struct node_info {
     /* As volume_is_repairing and volume_damage_get (replication/volume_health.h). Both may be NULL. */
     bool (*is_repairing)(void *ctx, struct shard_id shard);
     bool (*damage)(void *ctx, size_t nth, struct volume_damage *out);
+    /* Whether Kubernetes stops the node's pod (storage/node/stop_mark.h). May be NULL. */
+    bool (*is_stopping)(void *ctx);
     /* What the store can still take, the reserve included. May be NULL. */
     uint64_t (*free_bytes)(void *ctx, const struct kv_stat *stat);
 };

@@ -27,6 +27,8 @@ void node_stop(struct node *n);
 bool node_serves(const struct node *n);
 /* True while the next node may stop (readiness.h). Otherwise a line for each reason is appended to why. */
 bool node_ready(const struct node *n, struct buf *why);
+/* Whether that member does not answer. Any thread. */
+bool node_sees_down(const struct node *n, struct node_id member);
 /* As readiness_set_scaled_away. */
 void node_set_scaled_away(struct node *n, bool any);
 /* With zone_follows: the zone that the node reports from now on; it is copied, and passes dir_node_address_check. NULL:
