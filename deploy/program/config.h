@@ -100,6 +100,7 @@ struct config {
     const char *acme_contact;
     const char *acme_listen;
     const char *acme_names;
+    const char *acme_hosts;
     const char *acme_ca_file;
     bool acme_private_addresses;
     uint64_t acme_port;
