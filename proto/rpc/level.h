@@ -80,6 +80,7 @@
 #define LEVEL_HANDOFF_RECEIPTS 10 /* a handoff is applied once, however late, and follows its account */
 #define LEVEL_REFERRERS 10        /* the directory indexes aliases by their targets, and grants by their addresses */
 #define LEVEL_SUBSCRIBED_NAMES 10 /* an account with many subscriptions also has them in the order of their names */
+#define LEVEL_STOPPING 10         /* nodes say whether Kubernetes stops their pod */
 #define LEVEL_HANDOFF_LIST 10     /* nodes count and list the handoffs that wait */
 #define LEVEL_DOMAIN_RENAME 10    /* the directory knows that a domain is being renamed */
 #define LEVEL_SIZE_ESTIMATES 10   /* an imported message keeps the size that its source has estimated */
