@@ -139,6 +139,7 @@ enum err verb_exchange(struct verb *v, const struct verb_exchange *x)
                                         .message = x->message,
                                         .attach = x->attach,
                                         .once = x->once,
+                                        .timeout_ms = x->timeout_ms,
                                         .needs = x->needs,
                                         .caller = v};
     SCOPED_ARENA(unwanted, v->arena.limit_bytes);

@@ -19,8 +19,9 @@ struct verb_exchange {
     struct slice attach;
     ProtobufCMessage **out_reply; /* may be NULL */
     struct buf *out_attach;       /* appended to; may be NULL */
-    enum feature needs;           /* these two as in struct backend_request */
+    enum feature needs;           /* these three as in struct backend_request */
     bool once;
+    uint32_t timeout_ms;
 };
 MUST_CHECK enum err verb_exchange(struct verb *v, const struct verb_exchange *x);
 /* Each call checks the features that it needs. This is for a verb whose first writes need less than its later ones. */

@@ -1,0 +1,132 @@
+#include "storage/node/balance/shards_at_risk.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "storage/directory/nodes.h"
+
+/* The count for zones, or for hosts. */
+struct tally {
+    const struct shards_at_risk_input *in;
+    const char *(*name_of)(const Pb__NodeRow *row);
+    struct failure_domains domains;
+    struct failure_domain **of_node; /* as in->nodes; NULL: the node is down, or no member */
+    uint32_t *votes;                 /* as domains.at: of the shard in hand */
+};
+
+static bool is_member(const Pb__NodeRow *row)
+{
+    return !row->removed && row->claim.len > 0;
+}
+
+static struct failure_domain *domain_enter(struct failure_domains *d, const char *name)
+{
+    for (size_t i = 0; i < d->n; i++) {
+        if (strcmp(d->at[i].name, name) == 0) {
+            return &d->at[i];
+        }
+    }
+    d->at[d->n].name = name;
+    return &d->at[d->n++];
+}
+
+static void nodes_assign(struct tally *t)
+{
+    for (size_t i = 0; i < t->in->n_nodes; i++) {
+        if (is_member(t->in->nodes[i])) {
+            struct failure_domain *d = domain_enter(&t->domains, t->name_of(t->in->nodes[i]));
+            d->nodes++;
+            t->of_node[i] = t->in->down != NULL && t->in->down[i] ? NULL : d;
+        }
+    }
+}
+
+static int row_compare(const void *node, const void *row)
+{
+    const uint64_t a = *(const uint64_t *)node;
+    const uint64_t b = (*(const Pb__NodeRow *const *)row)->node;
+    return (a > b) - (a < b);
+}
+
+/* NULL: the node cannot vote. */
+static struct failure_domain *domain_of(const struct tally *t, uint64_t node)
+{
+    Pb__NodeRow *const *row = bsearch(&node, t->in->nodes, t->in->n_nodes, sizeof(Pb__NodeRow *), row_compare);
+    return row == NULL ? NULL : t->of_node[row - t->in->nodes];
+}
+
+static void shard_count(struct tally *t, const struct shard_voters *s)
+{
+    const size_t majority = s->n / 2 + 1;
+    size_t up = 0;
+    for (size_t i = 0; i < s->n; i++) {
+        const struct failure_domain *d = domain_of(t, s->nodes[i]);
+        if (d != NULL) {
+            t->votes[d - t->domains.at]++;
+            up++;
+        }
+    }
+    for (size_t i = 0; i < s->n; i++) {
+        struct failure_domain *d = domain_of(t, s->nodes[i]);
+        if (d != NULL) {
+            uint32_t *votes = &t->votes[d - t->domains.at];
+            d->shards += up >= majority && up - *votes < majority;
+            *votes = 0; /* so that the domain's other voters do not count the shard again */
+        }
+    }
+}
+
+static bool is_redundant(const struct tally *t)
+{
+    size_t named = 0;
+    bool replicated = false;
+    for (size_t i = 0; i < t->domains.n; i++) {
+        named += t->domains.at[i].name[0] != '\0';
+    }
+    for (size_t i = 0; i < t->in->n_shards; i++) {
+        replicated = replicated || t->in->shards[i].n > 1;
+    }
+    return named > 1 && replicated;
+}
+
+static int domain_compare(const void *a, const void *b)
+{
+    const struct failure_domain *x = a;
+    const struct failure_domain *y = b;
+    if (x->shards != y->shards) {
+        return x->shards > y->shards ? -1 : 1;
+    }
+    return strcmp(x->name, y->name);
+}
+
+static enum err domains_count(const struct shards_at_risk_input *in, const char *(*name_of)(const Pb__NodeRow *row),
+                              struct arena *a, struct failure_domains *out)
+{
+    struct tally t = {.in = in, .name_of = name_of};
+    t.domains.at = arena_calloc(a, in->n_nodes + 1, sizeof(*t.domains.at));
+    t.of_node = arena_calloc(a, in->n_nodes + 1, sizeof(struct failure_domain *));
+    t.votes = arena_calloc(a, in->n_nodes + 1, sizeof(*t.votes));
+    if (t.domains.at == NULL || t.of_node == NULL || t.votes == NULL) {
+        return ERR_NOMEM;
+    }
+    if (in->n_nodes == 0) {
+        t.domains.at[t.domains.n++] = (struct failure_domain){"", 1, (uint32_t)in->n_shards};
+    }
+    nodes_assign(&t);
+    for (size_t i = 0; i < in->n_shards && in->n_nodes > 0; i++) {
+        shard_count(&t, &in->shards[i]);
+    }
+    t.domains.redundant = is_redundant(&t);
+    qsort(t.domains.at, t.domains.n, sizeof(*t.domains.at), domain_compare);
+    *out = t.domains;
+    return OK;
+}
+
+enum err shards_at_risk_count(const struct shards_at_risk_input *in, struct arena *a, struct shards_at_risk *out)
+{
+    struct shards_at_risk r;
+    TRY(domains_count(in, dir_node_zone, a, &r.zones));
+    TRY(domains_count(in, dir_node_host, a, &r.hosts));
+    *out = r;
+    return OK;
+}
