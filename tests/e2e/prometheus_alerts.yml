@@ -115,6 +115,30 @@ tests:
       - {eval_time: 15m, exp_samples: [{labels: '{alertname="PillarboxReplicasOnOneHost"}', value: 1}], expr: *firing}
       - {eval_time: 25m, exp_samples: [], expr: *firing}
 
+  - name: the loss of a zone or host would stop shards, and not in a cluster that has only one
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_zone_shards_at_risk{job="two-zones", instance="a", zone="east"}', values: 23x8 stale}
+      - {series: 'pillarbox_zone_shards_at_risk{job="two-zones", instance="b", zone="east"}', values: _x9 20x10 0x10}
+      - {series: 'pillarbox_zone_shards_at_risk{job="two-zones", instance="b", zone="west"}', values: _x9 0x21}
+      - {series: 'pillarbox_zone_shards_at_risk{job="two-zones", instance="b"}', values: _x9 5x21}
+      - {series: 'pillarbox_cluster_redundant{job="two-zones", instance="a", over="zones"}', values: 1x8 0x21}
+      - {series: 'pillarbox_cluster_redundant{job="two-zones", instance="b", over="zones"}', values: 0x8 1x21}
+      - {series: 'pillarbox_zone_shards_at_risk{job="one-zone", instance="c", zone="east"}', values: 65x30}
+      - {series: 'pillarbox_host_shards_at_risk{job="one-zone", instance="c", host="big"}', values: 65x20 0x9}
+      - {series: 'pillarbox_cluster_redundant{job="one-zone", instance="c", over="zones"}', values: 0x30}
+      - {series: 'pillarbox_cluster_redundant{job="one-zone", instance="c", over="hosts"}', values: 1x30}
+      - {series: 'pillarbox_host_shards_at_risk{job="single", instance="d", host="mail"}', values: 65x30}
+      - {series: 'pillarbox_cluster_redundant{job="single", instance="d", over="hosts"}', values: 0x30}
+    promql_expr_test:
+      - {eval_time: 14m, exp_samples: [], expr: *firing}
+      - eval_time: 15m
+        expr: count by (alertname, job, zone, host) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="PillarboxShardsAtRisk", job="two-zones", zone="east"}', value: 1}
+          - {labels: '{alertname="PillarboxShardsAtRisk", job="one-zone", host="big"}', value: 1}
+      - {eval_time: 25m, exp_samples: [], expr: *firing}
+
   - name: the cluster stays uneven, whichever node plans
     interval: 1m
     input_series:

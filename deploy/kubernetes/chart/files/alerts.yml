@@ -52,6 +52,18 @@ groups:
           summary: "{{ $value }} shards have two replicas on one host"
           description: "The loss of that host takes both. `pillarbox ctl node list` shows the hosts; move a node to another one."
 
+      # A cluster with one zone, one host or one voter for each shard was not set up to survive that loss.
+      - alert: PillarboxShardsAtRisk
+        expr: |
+          max without (instance) (
+            (pillarbox_zone_shards_at_risk{zone!=""} > 0 and ignoring (zone, over) pillarbox_cluster_redundant{over="zones"} == 1)
+            or (pillarbox_host_shards_at_risk{host!=""} > 0 and ignoring (host, over) pillarbox_cluster_redundant{over="hosts"} == 1))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The loss of {{ with $labels.zone }}zone {{ . }}{{ else }}host {{ $labels.host }}{{ end }} would stop {{ $value }} shards"
+          description: "`pillarbox ctl cluster status` lists zones and hosts. Start nodes that are down, or add a node in a third zone or on a third host. `pillarbox ctl balance status` shows moves that wait."
+
       - alert: PillarboxClusterUneven
         expr: max without (instance) (pillarbox_balance_blocked) == 1
         for: 1h
