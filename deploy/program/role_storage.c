@@ -11,6 +11,7 @@
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/notify.h"
+#include "deploy/program/zone_watch.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
@@ -158,6 +159,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .events_address = self.events,
         .zone = c->cluster_zone,
         .host = host_find(c, host),
+        .zone_follows = zone_watch_is_wanted(c),
         .replace_after_ms = c->cluster_replace_after_ms,
         .first_replicas = (uint32_t)(c->cluster_first_replicas[0] - '0'),
         .level_max = (uint8_t)c->cluster_level_max,
@@ -177,6 +179,7 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
     server_config_note(c);
     metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
     __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
+    TRY(zone_watch_start(c, n, &s->zone_watch));
     TRY(proof_watch_start(c, n, &s->proof_watch));
     return scale_watch_start(c, n, &s->scale_watch);
 }
@@ -185,6 +188,8 @@ static void storage_node_stop(struct storage *s)
 {
     proof_watch_stop(s->proof_watch);
     s->proof_watch = NULL;
+    zone_watch_stop(s->zone_watch);
+    s->zone_watch = NULL;
     scale_watch_stop(s->scale_watch);
     s->scale_watch = NULL;
     if (s->node != NULL) {

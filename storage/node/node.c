@@ -14,6 +14,7 @@
 #include "storage/node/jobs/balancer.h"
 #include "storage/node/jobs/housekeeper.h"
 #include "storage/node/jobs/maintenance.h"
+#include "storage/node/jobs/own_location.h"
 #include "storage/node/jobs/scheduler_thread.h"
 #include "storage/node/jobs/cross_copies.h"
 #include "storage/node/jobs/growth.h"
@@ -46,6 +47,7 @@ struct node {
     struct writer *writer;
     struct requests requests;
     struct rpc_server *rpc;
+    struct own_location *location;
     struct maintenance *maintenance;
     struct balancer *balancer;
     struct housekeeper *housekeeper;
@@ -58,8 +60,6 @@ struct node {
     char peer_address[256];
     char rpc_address[256];
     char events_address[256];
-    char zone[256];
-    char host[256];
 };
 
 /* --- the store --- */
@@ -392,6 +392,16 @@ static struct worker worker_of(const struct node *n)
         .node = &n->common, .cluster = &n->cluster, .proposer = n->requests.proposer, .writer = n->writer};
 }
 
+static enum err location_make(struct node *n)
+{
+    return own_location_new(n->cfg, &n->location);
+}
+
+static void location_unmake(struct node *n)
+{
+    own_location_free(n->location);
+}
+
 static enum err maintenance_make(struct node *n)
 {
     const struct maintenance_config cc = {.worker = worker_of(n),
@@ -401,8 +411,7 @@ static enum err maintenance_make(struct node *n)
                                           .peer_address = n->peer_address,
                                           .rpc_address = n->rpc_address,
                                           .events_address = n->events_address,
-                                          .zone = n->zone,
-                                          .host = n->host};
+                                          .location = n->location};
     return maintenance_new(&cc, &n->maintenance);
 }
 
@@ -424,7 +433,7 @@ static void maintenance_end(struct node *n)
 static enum err balancer_make(struct node *n)
 {
     const struct worker w = worker_of(n);
-    return balancer_new(&w, n->writer, n->requests.counts, &n->balancer);
+    return balancer_new(&w, n->writer, n->requests.counts, n->location, &n->balancer);
 }
 
 static void balancer_unmake(struct node *n)
@@ -537,6 +546,7 @@ static const struct component {
     void (*stop)(struct node *n); /* also when it was not started */
 } components[] = {
     {peers_make, peers_unmake}, /* the volume lets go of received frames when it is closed */
+    {location_make, location_unmake},
     {proxies_make, proxies_unmake},
     {activity_make, activity_unmake},
     {store_open, store_close},
@@ -600,8 +610,7 @@ static enum err names_take(struct node *n, const struct node_config *cfg)
     bool fits = copy_text(n->data_dir, sizeof(n->data_dir), cfg->data_dir) &&
                 copy_text(n->peer_address, sizeof(n->peer_address), cfg->peer_address) &&
                 copy_text(n->rpc_address, sizeof(n->rpc_address), cfg->rpc_address) &&
-                copy_text(n->events_address, sizeof(n->events_address), cfg->events_address) &&
-                copy_text(n->zone, sizeof(n->zone), cfg->zone) && copy_text(n->host, sizeof(n->host), cfg->host);
+                copy_text(n->events_address, sizeof(n->events_address), cfg->events_address);
     return fits ? OK : ERR_LIMIT;
 }
 
@@ -680,6 +689,11 @@ bool node_ready(const struct node *n, struct buf *why)
 void node_set_scaled_away(struct node *n, bool any)
 {
     readiness_set_scaled_away(n->readiness, any);
+}
+
+void node_set_zone(struct node *n, const char *zone)
+{
+    own_location_set_zone(n->location, zone);
 }
 
 void node_notes(const struct node *n, struct buf *out)

@@ -279,6 +279,13 @@ static size_t row_seek(const struct table_content *c, uint64_t id)
     return low;
 }
 
+enum err node_table_unpack(struct node_table *t, struct arena *a, Pb__ReadMapResult *out)
+{
+    enum err e = dir_tables_map(node_table_lock(t), PB__TABLE_KIND__TABLE_NODE, a, out);
+    node_table_unlock(t);
+    return e;
+}
+
 enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out)
 {
     pthread_mutex_lock(&t->lock);

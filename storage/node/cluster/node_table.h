@@ -37,6 +37,8 @@ void node_table_save(struct node_table *t);
 struct tables *node_table_lock(struct node_table *t);
 void node_table_unlock(struct node_table *t);
 
+/* Unpacks the node table, with the names of zones and hosts, and the settings into the arena. */
+MUST_CHECK enum err node_table_unpack(struct node_table *t, struct arena *a, Pb__ReadMapResult *out);
 /* ERR_NOTFOUND. */
 MUST_CHECK enum err node_table_get(struct node_table *t, struct node_id id, struct node_table_row *out);
 /* Replaces the row by the one with the next higher id, removed or not. False: there is none. A walk begins with id 0.

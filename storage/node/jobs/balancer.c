@@ -11,13 +11,15 @@
 #include "storage/node/cluster/forward.h"
 #include "storage/node/jobs/balance_log.h"
 #include "storage/node/jobs/load_sender.h"
+#include "storage/node/jobs/own_location.h"
 #include "storage/node/jobs/propose_wait.h"
+#include "storage/node/jobs/risk_gauges.h"
 #include "storage/node/writer/placement_source.h"
 
 #define TICK_MS 500
 #define BUSY_TICK_MS 100 /* while this node's planner has moves */
 #define IDLE_MS 5000     /* between rounds when nothing is new */
-#define ARENA_BYTES ((size_t)4 << 20)
+#define ARENA_BYTES ((size_t)16 << 20)
 #define PAGE_SHARDS 2048
 
 static const struct shard_id directory = {0};
@@ -25,6 +27,7 @@ static const struct shard_id directory = {0};
 struct balancer {
     struct worker by;
     struct writer *writer;
+    struct own_location *location;
     struct job job;
     struct queue inbox; /* requests */
     /* The thread's: */
@@ -66,6 +69,7 @@ static void planner_follow_lead(struct balancer *b)
     b->proposed = false;
     writer_planner_rests(b->writer, WRITER_PLANNER_BUSY);
     balance_log_reset(&b->log);
+    risk_gauges_clear();
 }
 
 static enum err load_stats_take(struct balancer *b, const Pb__ReadLoadReport *load_stats)
@@ -75,6 +79,45 @@ static enum err load_stats_take(struct balancer *b, const Pb__ReadLoadReport *lo
     pthread_mutex_unlock(&b->planning);
     b->news = true;
     return e;
+}
+
+/* --- the shards' voters --- */
+
+/* The plan stands in for a report that has not come. */
+static enum err voters_find(const struct balancer *b, struct shard_id shard, struct arena *a, uint64_t **out,
+                            size_t *out_n)
+{
+    const struct shard_load *load = planner_shard(b->planner, shard);
+    struct placement_wanted wanted = {.voters = 0};
+    if (load->voters == 0) {
+        placement_wanted(&b->input.table, shard, &wanted);
+    }
+    const size_t n = size_max(load->voters, wanted.voters);
+    uint64_t *nodes = arena_calloc(a, n + 1, sizeof(*nodes));
+    if (nodes == NULL) {
+        return ERR_NOMEM;
+    }
+    for (size_t i = 0; i < n; i++) {
+        nodes[i] = load->voters > 0 ? load->members[i] : wanted.nodes[i].v;
+    }
+    *out = nodes;
+    *out_n = n;
+    return OK;
+}
+
+static enum err risk_show(const struct balancer *b)
+{
+    SCOPED_ARENA(arena, ARENA_BYTES);
+    struct shard_voters *shards = arena_calloc(&arena, b->input.n_shards, sizeof(*shards));
+    if (shards == NULL) {
+        return ERR_NOMEM;
+    }
+    for (uint32_t i = 0; i < b->input.n_shards; i++) {
+        uint64_t *nodes;
+        TRY(voters_find(b, (struct shard_id){i}, &arena, &nodes, &shards[i].n));
+        shards[i].nodes = nodes;
+    }
+    return risk_gauges_set(b->by.cluster, shards, b->input.n_shards, &arena);
 }
 
 /* --- rounds --- */
@@ -151,6 +194,18 @@ static void round_run(struct balancer *b, uint64_t now_ms)
         balance_log_moves(b->round);
     }
     balance_log_state(&b->log, &b->round->overview);
+    (void)!risk_show(b); /* without memory the next round does it */
+}
+
+/* The planner gives no replica to a node that has not sent statistics. So a node that starts sends none until the
+ * planner can see its zone and host. */
+static const Pb__ReadLoadReport *load_stats_send(struct balancer *b)
+{
+    uint64_t term;
+    if (!volume_leads(b->by.node->volume, directory, &term) && own_location_is_pending(b->location, &b->by)) {
+        return NULL;
+    }
+    return load_sender_tick(b->sender);
 }
 
 /* Returns the time until the next tick. */
@@ -159,7 +214,7 @@ static uint64_t balancer_tick(struct balancer *b)
     if (node_table_level(b->by.cluster->table) < LEVEL_PLANS) {
         return TICK_MS;
     }
-    const Pb__ReadLoadReport *own = load_sender_tick(b->sender);
+    const Pb__ReadLoadReport *own = load_stats_send(b);
     planner_follow_lead(b); /* the statistics are for the term that is found now, or for one that has ended */
     if (b->planner == NULL) {
         return TICK_MS;
@@ -196,7 +251,7 @@ static enum err shard_show(struct balancer *b, struct shard_id shard, struct are
     s->requests = (uint32_t)(load->recent * 60 + 0.5);
     s->leader = load->leader.v;
     s->pinned = pin->n > 0 || pin->leader != 0;
-    return OK;
+    return voters_find(b, shard, a, &s->voters, &s->n_voters);
 }
 
 static enum err shards_show(struct balancer *b, uint32_t from, struct arena *a, struct buf *out)
@@ -323,7 +378,8 @@ static void balancer_run(void *arg)
     }
 }
 
-enum err balancer_new(const struct worker *by, struct writer *writer, const uint32_t *requests, struct balancer **out)
+enum err balancer_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
+                      struct own_location *location, struct balancer **out)
 {
     struct balancer *b = mem_sparse(1, sizeof(*b));
     if (b == NULL) {
@@ -331,6 +387,7 @@ enum err balancer_new(const struct worker *by, struct writer *writer, const uint
     }
     b->by = *by;
     b->writer = writer;
+    b->location = location;
     pthread_mutex_init(&b->planning, NULL);
     balance_log_reset(&b->log);
     enum err e = load_sender_new(by, writer, requests, &b->sender);

@@ -13,10 +13,11 @@ extern "C" {
 #define BALANCER_UNKNOWN UINT64_MAX
 
 struct balancer;
+struct own_location;
 
 /* `requests` as for load_sender_new. */
 MUST_CHECK enum err balancer_new(const struct worker *by, struct writer *writer, const uint32_t *requests,
-                                 struct balancer **out);
+                                 struct own_location *location, struct balancer **out);
 MUST_CHECK enum err balancer_start(struct balancer *b);
 /* No request comes any more. Those that wait are answered. */
 void balancer_stop(struct balancer *b);

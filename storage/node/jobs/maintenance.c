@@ -11,6 +11,7 @@
 #include "storage/node/jobs/handoffs.h"
 #include "storage/node/jobs/identity.h"
 #include "storage/node/jobs/level.h"
+#include "storage/node/jobs/own_location.h"
 #include "storage/node/jobs/own_row.h"
 
 #define TICK_MS 1000 /* the node's own state, and retries of what could not be delivered */
@@ -27,6 +28,7 @@ struct maintenance {
     struct handoffs_walk *walks; /* by shard */
     struct node_identity identity;
     struct own_row row;
+    struct own_location *location;
     uint32_t first_replicas;
     struct dead_nodes *dead_nodes;
 };
@@ -112,6 +114,7 @@ static void once_a_second(struct maintenance *c)
 {
     const struct cluster *cluster = c->worker.cluster;
     (void)identity_save_made(c->node, &c->identity);
+    own_location_tick(c->location, &c->worker);
     own_row_tick(&c->row, &c->worker);
     dead_nodes_tick(c->dead_nodes, &c->worker);
     level_tick(&c->worker, c->first_replicas);
@@ -161,11 +164,8 @@ enum err maintenance_new(const struct maintenance_config *cfg, struct maintenanc
     c->node = cfg->worker.node;
     c->identity = cfg->identity;
     c->first_replicas = cfg->first_replicas;
-    c->row = (struct own_row){.peer = cfg->peer_address,
-                              .rpc = cfg->rpc_address,
-                              .events = cfg->events_address,
-                              .zone = cfg->zone,
-                              .host = cfg->host};
+    c->row = (struct own_row){.peer = cfg->peer_address, .rpc = cfg->rpc_address, .events = cfg->events_address};
+    c->location = cfg->location;
     pthread_mutex_init(&c->lock, NULL);
     enum err e = components_new(c, cfg);
     if (e != OK) {

@@ -16,6 +16,7 @@ extern "C" {
 #endif
 
 struct maintenance;
+struct own_location;
 
 struct maintenance_config {
     struct worker worker;
@@ -26,8 +27,7 @@ struct maintenance_config {
     char *peer_address;
     char *rpc_address;
     char *events_address;
-    char *zone;
-    char *host;
+    struct own_location *location; /* outlives it too */
 };
 
 /* A life in four steps, because deliveries reach it from before the volume's thread starts until after that has ended:

@@ -7,8 +7,6 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/jobs/propose_wait.h"
 
-#define REPORT_MS 1000 /* the thread has more to do than to wait for another node */
-
 static const struct shard_id directory = {0};
 
 static bool differs(const char *configured, const char *row)
@@ -46,34 +44,8 @@ static bool temporary(enum err e)
     return e == ERR_NOT_LEADER || e == ERR_UNAVAILABLE || e == ERR_TIMEOUT || e == ERR_OVERLOAD;
 }
 
-static bool location_is_due(const struct own_row *r, const struct worker *by)
-{
-    struct node_table_row row;
-    if (node_table_level(by->cluster->table) < LEVEL_LOCATION ||
-        node_table_get(by->cluster->table, by->node->self, &row) != OK || row.removed) {
-        return false;
-    }
-    return row.reported_zone != node_table_name_hash(r->zone) || row.host != node_table_name_hash(r->host);
-}
-
-static void location_announce(const struct own_row *r, const struct worker *by)
-{
-    Pb__OpNodeSet set = PB__OP_NODE_SET__INIT;
-    Pb__NodeLocation location = PB__NODE_LOCATION__INIT;
-    location.zone = r->zone;
-    location.host = r->host;
-    set.node = by->node->self.v;
-    set.location = &location;
-    struct proposal_spec spec = {.shard = directory, .method = METHOD_NODE_SET, .remote_ms = REPORT_MS};
-    enum err e = propose_op_and_wait(by, &spec, &set.base);
-    (void)e; /* it stays due */
-}
-
 void own_row_tick(struct own_row *r, const struct worker *by)
 {
-    if (location_is_due(r, by)) {
-        location_announce(r, by);
-    }
     if (!row_is_due(r, by)) {
         return;
     }

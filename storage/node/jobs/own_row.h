@@ -1,5 +1,5 @@
 /* This node's row of the node table: the directory's leader sees to it that its own row has the addresses of its
- * configuration, and every node that its row has its zone and host. The maintenance thread. */
+ * configuration. The maintenance thread. */
 #ifndef STORAGE_NODE_JOBS_OWN_ROW_H
 #define STORAGE_NODE_JOBS_OWN_ROW_H
 
@@ -14,9 +14,6 @@ struct own_row {
     char *peer;
     char *rpc;
     char *events;
-    /* Of the configuration too, but an empty one replaces the row's: the node may have moved. */
-    char *zone;
-    char *host;
     bool refused; /* said once: the configuration does not change while the node runs */
 };
 
