@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Puts what the program needs at run time into a folder that becomes the image's root: collect.sh PROGRAM FOLDER.
+# pillarbox-ldap must lie beside PROGRAM.
 set -euo pipefail
 
 program=$1
@@ -19,8 +20,19 @@ conversions() { # iconv loads its character sets when a message asks for one: ld
   cp -a "$folder/." "$out$folder/"
 }
 
+add_program() { # add_program FILE PATH: with its libraries
+  install -D -m 0755 "$1" "$out$2"
+  strip --strip-debug "$out$2"
+  libraries "$1" | while read -r file; do copy 0755 "$file"; done
+}
+
+ldap() { # a process of its own, since it loads OpenLDAP's TLS library
+  add_program "$(dirname "$program")/pillarbox-ldap" /usr/bin/pillarbox-ldap
+  echo 'TLS_CACERT /etc/ssl/certs/ca-certificates.crt' | install -D -m 0644 /dev/stdin "$out/etc/ldap/ldap.conf"
+}
+
 resolver() { # a process of its own, since it loads OpenSSL
-  { echo /usr/sbin/unbound && libraries /usr/sbin/unbound; } | while read -r file; do copy 0755 "$file"; done
+  add_program /usr/sbin/unbound /usr/sbin/unbound
   copy 0644 /usr/share/dns/root.key
   install -D -m 0644 "$(dirname "$0")/unbound.conf" "$out/etc/unbound/unbound.conf"
 }
@@ -40,10 +52,10 @@ accounts() {
   install -d -m 1777 "$out/var/tmp"
 }
 
-install -D -m 0755 "$program" "$out/usr/bin/pillarbox"
-strip --strip-debug "$out/usr/bin/pillarbox"
-libraries "$program" | while read -r file; do copy 0755 "$file"; done
+add_program "$program" /usr/bin/pillarbox
+add_program /usr/bin/sleep /usr/bin/sleep # keeps a pod alive for `kubectl exec`
 conversions
+ldap
 resolver
 notices
 accounts

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Renders the kustomize base and its components from the chart. Run it after each change of the chart, or of the alert rules.
+"""Renders the kustomize base and its components from the chart. Run it after each change of the chart, the alert rules or the dashboard.
 
     render.py [--check]         --check writes nothing, and fails if a file differs
 
@@ -21,7 +21,7 @@ SOURCE = re.compile(r"^---\n# Source: pillarbox/templates/(\S+)\n", re.M)
 
 def templates(*settings: str) -> dict[str, str]:
     """What each template renders to, by its name."""
-    command = [os.environ.get("HELM", "helm"), "template", "pillarbox", str(HERE / "chart"), "--values", str(HERE / "base.values.yaml")]
+    command = [os.environ.get("HELM", "helm"), "template", "pillarbox", str(HERE / "chart"), "--skip-tests", "--values", str(HERE / "base.values.yaml")]
     done = subprocess.run(command + [f"--set={s}" for s in settings], capture_output=True, text=True, timeout=120)
     if done.returncode != 0:
         sys.exit(done.stderr)
@@ -35,6 +35,7 @@ def templates(*settings: str) -> dict[str, str]:
 def rendered() -> dict[Path, str]:
     # A chart can read only its own folder, and a link would break a copy of that.
     files = {HERE / "chart/files/alerts.yml": COPIED + (HERE.parent / "integrations/prometheus/alerts.yml").read_text()}
+    files[HERE / "chart/files/dashboard.json"] = (HERE.parent / "integrations/grafana/pillarbox.json").read_text()
     for name, text in templates().items():
         if name.endswith("-config.yaml"):  # kustomize makes the ConfigMaps, of files that an overlay may copy
             files[HERE / "base/config" / name.replace("-config", "")] = textwrap.dedent(text.partition("pillarbox.yaml: |\n")[2])

@@ -3,21 +3,22 @@
 import fs from 'node:fs';
 import http from 'node:http';
 
-const KINDS = { v1: ['ConfigMap', 'Node', 'Secret', 'Service', 'ServiceAccount'], 'apps/v1': ['Deployment', 'StatefulSet'],
+const KINDS = { v1: ['ConfigMap', 'Node', 'PersistentVolumeClaim', 'Secret', 'Service', 'ServiceAccount'], 'apps/v1': ['Deployment', 'StatefulSet'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'], 'networking.k8s.io/v1': ['NetworkPolicy'], 'policy/v1': ['PodDisruptionBudget'],
-  'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding'] };
-const plural = (kind) => `${kind.toLowerCase()}s`;
+  'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding'], 'batch/v1': ['CronJob', 'Job'], 'storage.k8s.io/v1': ['StorageClass'] };
+const plural = (kind) => `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`;
 const group = (groupVersion) => ({ name: groupVersion.split('/')[0], versions: [{ groupVersion, version: groupVersion.split('/')[1] }] });
 
 function answer(docs, url) {
   const groupVersion = url.replace(/^\/apis?\//, '');
-  const resources = KINDS[groupVersion]?.map((kind) => ({ kind, name: plural(kind), namespaced: kind !== 'Node' }));
+  const resources = KINDS[groupVersion]?.map((kind) => ({ kind, name: plural(kind), namespaced: !['Node', 'StorageClass'].includes(kind) }));
   if (resources) return { kind: 'APIResourceList', groupVersion, resources };
   if (url === '/api') return { kind: 'APIVersions', versions: ['v1'] };
   if (url === '/apis') return { kind: 'APIGroupList', groups: Object.keys(KINDS).slice(1).map(group) };
-  if (url === '/api/v1/nodes') return { apiVersion: 'v1', kind: 'NodeList', items: docs.filter((d) => d.kind === 'Node') };
+  const listed = KINDS.v1.find((kind) => url.endsWith(`/${plural(kind)}`));
+  if (listed) return { apiVersion: 'v1', kind: `${listed}List`, items: docs.filter((d) => d.kind === listed) };
   if (url === '/version') return { major: '1', minor: '34', gitVersion: 'v1.34.0' };
-  return docs.find((d) => url.endsWith(`/namespaces/${d.metadata.namespace}/${plural(d.kind)}/${d.metadata.name}`));
+  return docs.find((d) => url.endsWith(`${d.metadata.namespace ? `/namespaces/${d.metadata.namespace}` : ''}/${plural(d.kind)}/${d.metadata.name}`));
 }
 
 // Serves the returned object's `docs` on loopback, and writes a kubeconfig for that.

@@ -3,49 +3,14 @@
 // Covers: deploy/kubernetes/** deploy/integrations/prometheus deploy/integrations/rspamd/**
 
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { promisify } from 'node:util';
-import { apiServer } from './api_server.mjs';
 import { component, kind, lasting, name, ours, pod, ports, selects, servers, setting, workloads } from './documents.mjs';
+import { chart, checked, cluster, folder, frontend, has, named, ONLINE, printed, rendered, run, runTests, volume, written } from './helm.mjs';
 import { ruleErrors, rules } from './rules.mjs';
-import { configurationErrors, finish, modules, printedSet, read, root, scratch, skip, yaml } from './sets.mjs';
+import { modules, printedSet, read, root, scratch, yaml } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
-
-const folder = path.join(root, 'deploy/kubernetes');
-const chart = path.join(folder, 'chart');
-process.env.PATH = `${process.env.PB_HELM}/bin:${process.env.PATH}`;
-process.env.KUBECONFIG = path.join(scratch, 'kubeconfig');
-process.env.KUBECACHEDIR = scratch;
-const has = (program) => !spawnSync(program, ['help']).error;
-if (!has('helm')) skip('helm is not installed; tests/run.sh rest installs it where micromamba is there');
-
-const cluster = await apiServer(process.env.KUBECONFIG);
-const run = async (program, ...args) => (await promisify(execFile)(program, args, { maxBuffer: 1 << 24 })).stdout;
-const named = (set, wanted) => set.entries.map((e) => e.doc).find((d) => name(d) === wanted);
-const frontend = (set, key) => setting(set, component(set, 'frontend'), key);
-const volume = (doc, wanted) => pod(doc).volumes.find((v) => v.name === wanted);
-const printed = new Map(); // every document that was seen, for one run of the compiler
-let files = 0;
-
-function written(values, file = path.join(scratch, `${files++}.yaml`)) {
-  fs.mkdirSync(path.dirname(file), { recursive: true });
-  fs.writeFileSync(file, JSON.stringify(values));
-  return file;
-}
-
-function checked(set, but) {
-  assert.deepEqual([...ruleErrors(set, but), ...configurationErrors(set)], []);
-  for (const e of set.entries) printed.set(e.doc.kind === 'Secret' ? name(e.doc) : JSON.stringify(e.doc), e);
-  return set;
-}
-
-const rendered = async (values, release = 'pillarbox', ...more) =>
-  printedSet('chart', await run('helm', 'template', release, chart, '-n', 'mail', '-f', written(values), ...more));
-
-const ONLINE = ['--dry-run=server', '--is-upgrade', '--disable-openapi-validation']; // `lookup` then asks the stand-in
 
 const SWITCHES = {
   ingress: [{ api: { ingress: { enabled: true, host: 'console.example.test' }, trustedProxies: ['10.0.6.0/24'], config: { 'api.threads': 8 } } }, (s) => {
@@ -142,7 +107,7 @@ function apiIsAdmitted(set) {
 }
 
 async function overlay(kustomization) {
-  const file = path.join(scratch, `overlay-${files++}`, 'kustomization.yaml');
+  const file = path.join(fs.mkdtempSync(path.join(scratch, 'overlay-')), 'kustomization.yaml');
   const near = (list) => list?.map((f) => path.relative(path.dirname(file), path.join(folder, f)));
   written({ ...kustomization, images: [{ name: 'pillarbox', newTag: '1.0' }], resources: near(kustomization.resources), components: near(kustomization.components) }, file);
   return checked(printedSet('overlay', await run('kustomize', 'build', path.dirname(file))));
@@ -250,13 +215,4 @@ const tests = {
   },
 };
 
-const failed = [];
-for (const [what, test] of Object.entries(tests).filter(([n]) => n.includes(process.argv[2] ?? ''))) {
-  try {
-    await test();
-    console.log(`ok: ${what}`);
-  } catch (e) {
-    failed.push(`FAILED: ${what}: ${e.stdout ?? ''}${e.stack}`);
-  }
-}
-finish(failed);
+await runTests(tests);

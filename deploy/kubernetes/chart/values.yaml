@@ -1,6 +1,6 @@
-# The values of the chart. deploy/docs/KUBERNETES.md says how to use them.
+# The values of the chart. deploy/docs/KUBERNETES.md and KUBERNETES-PLATFORM.md say how to use them.
 
-# The name in SMTP greetings and in the certificate for users. MX records point to it.
+# The name in SMTP greetings and in the certificate for users. MX and SRV records point to it, unless `service` has other names.
 hostname: mail.example.test
 # The SPF terms of the addresses from which the relays' mail leaves, such as "ip4:192.0.2.0/28". `ctl domain dns` prints them.
 spf: ""
@@ -12,18 +12,76 @@ image:
   pullPolicy: ""
   pullSecrets: []
 
-# All names begin with this. Empty: the release's name, with "-pillarbox" added unless it has that word.
+# All names begin with this. Empty: the release's name, with "-pillarbox" added unless it has that word. It cannot be changed later.
 fullnameOverride: ""
 
-# The Services for other servers and for users.
+# The Services for other servers (NAME-mx) and for users (NAME-mail).
 service:
   type: ClusterIP
+  # NAME-mail has all ports, and only it gets the settings below. So there is one address.
+  single: false
   annotations: {}
+  labels: {}
+  loadBalancerIP: ""
+  loadBalancerClass: ""
+  loadBalancerSourceRanges: []
+  externalIPs: []
+  # Empty: Local, which keeps the clients' addresses.
+  externalTrafficPolicy: ""
+  ipFamilyPolicy: ""
+  ipFamilies: []
+  # By the port's name, such as {smtp: 30025, imaps: 30993}.
+  nodePorts: {}
+  # Each Service's name in DNS, in place of `hostname`. These two also take the settings above, from `annotations` on.
+  mx:
+    hostname: ""
+  mail:
+    hostname: ""
+
+# Labels for all objects and pods. No selector has them.
+commonLabels: {}
+# Further objects, each a map or a text. They are templates.
+extraObjects: []
+
+# Settings for all pods. storage, frontend, relay, api, rspamd, backup, restore, tools and tests take the same keys for their own.
+podLabels: {}
+podAnnotations: {}
+priorityClassName: ""
+runtimeClassName: ""
+schedulerName: ""
+nodeSelector: {}
+tolerations: []
+affinity: {}
+topologySpreadConstraints: []
+dnsConfig: {}
+hostAliases: []
+# It changes a context that meets the level `restricted`. null leaves the ids to the platform, as OpenShift wants.
+podSecurityContext:
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+# The same for the chart's containers.
+securityContext: {}
+extraContainers: []
+extraInitContainers: []
+extraVolumes: []
+# These three are for the pod's main container.
+extraVolumeMounts: []
+extraEnv: []
+extraEnvFrom: []
+
+networkPolicy:
+  enabled: true
+  # Further TCP ports that relays may reach, such as 24 for an old server's LMTP. Other pods may reach all.
+  egressPorts: []
+  # Further rules, for the relays' egress and for the ingress of all pods.
+  extraEgress: []
+  extraIngress: []
 
 storage:
   # An upgrade keeps what `kubectl scale` has set, unless it changes this value.
   replicas: 3
-  # The size and class of each pod's volume. Kubernetes does not let them change later.
+  # The size and class of each pod's volume. An upgrade that changes them is refused, and prints the steps.
   size: 100Gi
   storageClass: ""
   # required: no two storage pods share a host. preferred: they do when there is no other.
@@ -150,7 +208,20 @@ proxy:
   enabled: false
   # The networks from which it connects. They must hold no pods and no nodes.
   networks: []
+  # It also takes the other settings of `service`, from `labels` to `nodePorts`.
   annotations: {}
+
+# pillarbox-ldap runs beside each frontend and each API process, at http://127.0.0.1:8389.
+ldap:
+  enabled: false
+  # A Secret with the key ldap.yaml. Its other keys, such as ca.crt, are files in /etc/pillarbox/ldap.
+  secretName: pillarbox-ldap
+  resources:
+    requests:
+      cpu: 10m
+      memory: 32Mi
+    limits:
+      memory: 256Mi
 
 # Rspamd scans mail from other servers.
 rspamd:
@@ -174,6 +245,15 @@ serviceMonitor:
   # The labels by which your Prometheus selects them.
   labels: {}
   interval: 15s
+
+# The dashboard, in a ConfigMap for Grafana's sidecar.
+grafanaDashboard:
+  enabled: false
+  # Empty: {grafana_dashboard: "1"}.
+  labels: {}
+  annotations: {}
+  # Empty: the release's.
+  namespace: ""
 
 # Frontends and relays run under a seccomp profile that allows io_uring.
 ioUring:
@@ -222,6 +302,22 @@ restore:
       memory: 512Mi
     limits:
       memory: 4Gi
+
+# A pod that only waits for `kubectl exec`, to run `ctl` with volumes of your own.
+tools:
+  enabled: false
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 4Gi
+
+# The pods of `helm test`.
+tests: {}
+
+# Leave it. It tells these values from those of an earlier chart, which `--reuse-values` brings in their place.
+valuesVersion: 2
 
 # For the `condition` of a chart that depends on this one.
 enabled: true

@@ -16,6 +16,7 @@ metadata:
   {{- end }}
   labels:
     {{- include "pillarbox.podLabels" (list $ (index . 2)) | nindent 4 }}
+    {{- with $.Values.commonLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false

@@ -60,6 +60,11 @@ api.url: {{ include "pillarbox.apiUrl" . }}
 hostname: {{ .Values.hostname }}
 # For `ctl domain dns`: the Services have the standard ports, and mail leaves from addresses that only you know.
 public.ports: standard
+{{- $names := include "pillarbox.publicNames" . | splitList " " | rest }}
+{{- if $names }}
+public.hostname: {{ include "pillarbox.publicName" (list . "mail") }}
+public.mx: {{ include "pillarbox.publicName" (list . "mx") }}
+{{- end }}
 public.spf: {{ .Values.spf | default "unknown" | quote }}
 frontend.storage: {{ include "pillarbox.seeds" . }}
 # The program would start a loop for each CPU of the host.
@@ -86,6 +91,9 @@ proxy.networks: {{ join ", " .Values.proxy.networks | quote }}
 {{- if .Values.acme.enabled }}
 acme.directory: {{ .Values.acme.directory | quote }}
 acme.contact: {{ .Values.acme.contact | quote }}
+{{- with $names }}
+acme.hosts: {{ join ", " . }}
+{{- end }}
 {{- end }}
 {{- if .Values.rspamd.enabled }}
 rspamd.url: {{ .Values.rspamd.url | default (printf "http://%s-rspamd:11333" (include "pillarbox.name" .)) | quote }}

@@ -24,6 +24,11 @@ app.kubernetes.io/component: {{ index . 1 }}
 
 {{/* (list . SUFFIX): the metadata of the object NAME-SUFFIX. */}}
 {{- define "pillarbox.metadata" -}}
+{{- include "pillarbox.labelledMetadata" (list (index . 0) (index . 1) dict) -}}
+{{- end }}
+
+{{/* (list . SUFFIX LABELS): the same with further labels. It ends inside labels. */}}
+{{- define "pillarbox.labelledMetadata" -}}
 {{- $ := index . 0 -}}
 name: {{ include "pillarbox.name" $ }}-{{ index . 1 }}
 {{- if not $.Values.kustomize }}
@@ -31,6 +36,7 @@ namespace: {{ $.Release.Namespace | quote }}
 {{- end }}
 labels:
   {{- include "pillarbox.labels" $ | nindent 2 }}
+  {{- with merge (dict) (index . 2 | default dict) ($.Values.commonLabels | default dict) }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{/* The storage Service in addresses. kustomize can rename a whole value only, so there it is a variable. */}}

@@ -1,3 +1,4 @@
+{{- define "pillarbox.api" -}}
 {{- if .Values.api.enabled -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $config := include "pillarbox.apiConfig" . -}}
@@ -34,6 +35,7 @@ spec:
       {{- include "pillarbox.pod" . | nindent 6 }}
       {{- with include "pillarbox.nodes" .Values.api }}{{ nindent 6 . }}{{ end }}
       {{- include "pillarbox.spreadByHost" (list . "api" "preferred") | nindent 6 }}
+      {{- with include "pillarbox.ldapSidecar" . }}{{ nindent 6 . }}{{ end }}
       containers:
         - name: api
           {{- include "pillarbox.image" . | nindent 10 }}
@@ -55,6 +57,7 @@ spec:
             {{- toYaml .Values.api.resources | nindent 12 }}
           {{- include "pillarbox.frontendContainer" . | nindent 10 }}
       volumes:
+        {{- with include "pillarbox.ldapVolume" . }}{{ nindent 8 . }}{{ end }}
         {{- include "pillarbox.frontendVolumes" (list . (ternary "frontend" "api" .Values.kustomize) (ternary "operator" "api" .Values.api.operatorRights)) | nindent 8 }}
 ---
 {{ include "pillarbox.budget" (list . "api") }}
@@ -123,3 +126,5 @@ spec:
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "api" (include "pillarbox.api" .)) }}

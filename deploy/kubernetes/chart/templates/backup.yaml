@@ -1,3 +1,4 @@
+{{- define "pillarbox.backup" -}}
 {{- if .Values.backup.enabled -}}
 {{- $backup := .Values.backup -}}
 {{- if not $backup.existingClaim -}}
@@ -65,3 +66,5 @@ spec:
                 claimName: {{ include "pillarbox.backupClaim" . }}
             {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 12 }}
 {{- end }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "backup" (include "pillarbox.backup" .)) }}

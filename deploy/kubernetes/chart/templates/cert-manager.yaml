@@ -61,7 +61,7 @@ metadata:
 spec:
   secretName: {{ include "pillarbox.tlsSecret" $ }}
   dnsNames:
-    {{- prepend $.Values.certManager.dnsNames $.Values.hostname | uniq | toYaml | nindent 4 }}
+    {{- concat (include "pillarbox.publicNames" $ | splitList " ") $.Values.certManager.dnsNames | uniq | toYaml | nindent 4 }}
   issuerRef:
     {{- toYaml . | nindent 4 }}
 {{- end }}

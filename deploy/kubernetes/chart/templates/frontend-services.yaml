@@ -1,32 +1,9 @@
-{{- $ports := include "pillarbox.publicPorts" . | fromYamlArray -}}
-{{- range $service := list "mx" "mail" -}}
-# {{ eq $service "mx" | ternary "Mail from other servers" "Users' programs" }}.
-apiVersion: v1
-kind: Service
-metadata:
-  {{- include "pillarbox.metadata" (list $ $service) | nindent 2 }}
-  {{- with $.Values.service.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  {{- if ne $.Values.service.type "ClusterIP" }}
-  type: {{ $.Values.service.type }}
-  # Otherwise all clients that come over one node would share that node's address.
-  externalTrafficPolicy: Local
-  {{- end }}
-  selector:
-    {{- include "pillarbox.podLabels" (list $ "frontend") | nindent 4 }}
-  ports:
-    {{- range $ports }}
-    {{- if or (eq .name "acme") (eq (eq .name "smtp") (eq $service "mx")) }}
-    - name: {{ .name }}
-      port: {{ .port }}
-      targetPort: {{ .name }}
-    {{- end }}
-    {{- end }}
+# Mail from other servers.
+{{ include "pillarbox.publicService" (list . "mx") }}
 ---
-{{ end -}}
+# Users' programs{{ if .Values.service.single }}, and mail from other servers{{ end }}.
+{{ include "pillarbox.publicService" (list . "mail") }}
+---
 # For a trusted mail server within the cluster. Never reachable from outside.
 apiVersion: v1
 kind: Service
@@ -42,24 +19,5 @@ spec:
 {{- if .Values.proxy.enabled }}
 ---
 # The world's way in. The other Services stay for clients within the cluster, which send no header.
-apiVersion: v1
-kind: Service
-metadata:
-  {{- include "pillarbox.metadata" (list . "balancer") | nindent 2 }}
-  {{- with .Values.proxy.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  type: LoadBalancer
-  # Otherwise connections would come from the nodes' addresses, and whoever reaches a node could send a header.
-  externalTrafficPolicy: Local
-  selector:
-    {{- include "pillarbox.podLabels" (list . "frontend") | nindent 4 }}
-  ports:
-    {{- range $ports }}
-    - name: {{ .name }}
-      port: {{ .port }}
-      targetPort: proxy-{{ .port }}
-    {{- end }}
+{{ include "pillarbox.publicService" (list . "balancer") }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- define "pillarbox.frontend" -}}
 {{- $replicas := include "pillarbox.replicas" (list . "Deployment" "frontend" .Values.frontend.replicas) -}}
 {{- if .Values.frontend.autoscaling.enabled -}}
   {{- /* The autoscaler's number stays, also when the least number changes. */ -}}
@@ -29,6 +30,7 @@ spec:
       {{- with include "pillarbox.nodes" .Values.frontend }}{{ nindent 6 . }}{{ end }}
       {{- include "pillarbox.spreadByHost" (list . "frontend" "preferred") | nindent 6 }}
       {{- include "pillarbox.spreadByZone" (list . "frontend" "preferred") | nindent 6 }}
+      {{- with include "pillarbox.ldapSidecar" . }}{{ nindent 6 . }}{{ end }}
       containers:
         - name: frontend
           {{- include "pillarbox.image" . | nindent 10 }}
@@ -92,6 +94,7 @@ spec:
             - name: spool
               mountPath: /var/tmp
       volumes:
+        {{- with include "pillarbox.ldapVolume" . }}{{ nindent 8 . }}{{ end }}
         # Large mail waits here while it is checked: smtp.spool_dir, up to smtp.spool_size (4 GiB).
         - name: spool
           emptyDir:
@@ -110,3 +113,5 @@ spec:
             secretName: {{ include "pillarbox.name" . }}-login-key
             optional: true
             defaultMode: 288 # 0440: the group is fsGroup
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "frontend" (include "pillarbox.frontend" .)) }}

@@ -18,8 +18,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  {{- include "pillarbox.metadata" (list . "metrics") | nindent 2 }}
-    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "pillarbox.labelledMetadata" (list . "metrics" .Values.serviceMonitor.labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -42,8 +41,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  {{- include "pillarbox.metadata" (list . "alerts") | nindent 2 }}
-    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- include "pillarbox.labelledMetadata" (list . "alerts" .Values.serviceMonitor.labels) | nindent 2 }}
 spec:
   {{- .Files.Get "files/alerts.yml" | required "files/alerts.yml is missing" | nindent 2 }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- define "pillarbox.networkPolicies" -}}
 {{- $ports := include "pillarbox.publicPorts" . | fromYamlArray -}}
 # Storage is for storage nodes, frontends, relays and the Jobs; admin (probes, metrics) for anybody in the cluster.
 apiVersion: networking.k8s.io/v1
@@ -97,3 +98,5 @@ spec:
         - port: 53
           protocol: UDP
         - port: 443
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "networkPolicy" (include "pillarbox.networkPolicies" .)) }}

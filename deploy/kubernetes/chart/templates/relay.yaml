@@ -1,3 +1,4 @@
+{{- define "pillarbox.relay" -}}
 {{- $resolver := include "pillarbox.resolverConfig" . -}}
 {{- $annotations := merge (dict "kubectl.kubernetes.io/default-container" "relay") .Values.relay.podAnnotations -}}
 # Relays send queued mail. They have the frontends' configuration and certificate, and no port for clients.
@@ -80,3 +81,5 @@ data:
   unbound.conf: |
     {{- $resolver | nindent 4 }}
         {{- end }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "relay" (include "pillarbox.relay" .)) }}

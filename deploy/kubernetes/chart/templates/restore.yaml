@@ -1,5 +1,5 @@
 {{- if .Values.restore.enabled -}}
-{{- $pod := include "pillarbox.restorePod" . -}}
+{{- $pod := include "pillarbox.withSettings" (list . "restore" (include "pillarbox.restorePod" .)) -}}
 apiVersion: batch/v1
 kind: Job
 metadata:

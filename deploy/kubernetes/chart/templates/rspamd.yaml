@@ -1,3 +1,4 @@
+{{- define "pillarbox.rspamd" -}}
 {{- if and .Values.rspamd.enabled (not .Values.rspamd.url) -}}
 {{- $files := merge (deepCopy .Values.rspamd.files) (dict
   "greylist.conf" "enabled = false;\n"
@@ -96,3 +97,5 @@ spec:
       ports:
         - port: rspamd
 {{- end }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "rspamd" (include "pillarbox.rspamd" .)) }}

@@ -46,8 +46,9 @@ data:
   key: {{ dig "data" "key" (randAlphaNum 64 | b64enc) (lookup "v1" "Secret" .Release.Namespace (print $name "-login-key")) }}
 {{- end }}
 {{- if include "pillarbox.selfSigned" . }}
-{{- $for := print .Values.hostname " " $serial }}
-{{- $own := genSelfSignedCertWithKey .Values.hostname nil (list .Values.hostname) 730 (genPrivateKey "ecdsa") }}
+{{- $names := include "pillarbox.publicNames" . }}
+{{- $for := print $names " " $serial }}
+{{- $own := genSelfSignedCertWithKey .Values.hostname nil (splitList " " $names | uniq) 730 (genPrivateKey "ecdsa") }}
 {{- $data := dict "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key) }}
 ---
 {{ include "pillarbox.issuedSecret" (list . "self-signed" $for (include "pillarbox.keptSecret" (list . "self-signed" $for) | fromYaml) $data) }}

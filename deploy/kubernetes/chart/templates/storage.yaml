@@ -1,3 +1,4 @@
+{{- define "pillarbox.storage" -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $service := include "pillarbox.storageName" . -}}
 apiVersion: apps/v1
@@ -152,3 +153,5 @@ spec:
         resources:
           requests:
             storage: {{ .Values.storage.size }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "storage" (include "pillarbox.storage" .)) }}

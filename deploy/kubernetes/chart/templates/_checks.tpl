@@ -1,0 +1,199 @@
+{{/*
+What Kubernetes would refuse when Helm has applied half of the objects, and what would cut a cluster off from its volumes or
+certificates. Each helper fails with the steps to take, or prints nothing. Without a cluster, `lookup` finds nothing.
+*/}}
+
+{{/* (QUANTITY): its value as a number. */}}
+{{- define "pillarbox.quantity" -}}
+{{- $text := toString . -}}
+{{- $number := regexFind "^[0-9]*\\.?[0-9]+([eE][-+]?[0-9]+)?" $text -}}
+{{- $units := dict "" 1 "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x400 "Mi" 0x100000 "Gi" 0x40000000 "Ti" 0x10000000000 "Pi" 0x4000000000000 -}}
+{{- $unit := get $units (trimPrefix $number $text) -}}
+{{- if not (and $number $unit) }}{{ fail (printf "%q among the resources is no quantity, such as 500m or 2Gi." $text) }}{{ end -}}
+{{- mulf $number $unit -}}
+{{- end }}
+
+{{/* (list A B): "less", "more", or nothing if the quantities are equal. */}}
+{{- define "pillarbox.compare" -}}
+{{- $a := include "pillarbox.quantity" (first .) | float64 -}}
+{{- $b := include "pillarbox.quantity" (last .) | float64 -}}
+{{- if lt $a $b }}less{{ else if gt $a $b }}more{{ end -}}
+{{- end }}
+
+{{/* (list LIVE FIELD VALUE): not empty if VALUE changes that field of the spec. An empty one leaves what the cluster has filled in. */}}
+{{- define "pillarbox.changes" -}}
+{{- $live := index . 0 -}}
+{{- $field := index . 1 -}}
+{{- if index . 2 -}}
+  {{- if ne (index . 2) (get $live.spec $field) }}true{{ end -}}
+{{- else -}}
+  {{- range $live.metadata.managedFields -}}
+    {{- if and (contains "helm" .manager) (hasKey (dig "fieldsV1" "f:spec" dict .) (print "f:" $field)) }}true{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* (list WHAT KEY ENTRIES): no two entries have the same KEY. */}}
+{{- define "pillarbox.checkUnique" -}}
+{{- $seen := dict -}}
+{{- range $entry := index . 2 -}}
+  {{- $value := get $entry (index $ 1) | toString -}}
+  {{- if hasKey $seen $value }}{{ fail (printf "%s have the %s %s. Choose another." (index $ 0) (index $ 1) $value) }}{{ end -}}
+  {{- if $value }}{{ $_ := set $seen $value true }}{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* (list COMPONENT SPEC): a pod with its settings. */}}
+{{- define "pillarbox.checkPod" -}}
+{{- $component := index . 0 -}}
+{{- $pod := index . 1 -}}
+{{- $containers := concat ($pod.initContainers | default list) $pod.containers -}}
+{{- $volumes := concat ($pod.volumes | default list) (eq $component "storage" | ternary (list (dict "name" "data")) list) -}}
+{{- $names := list -}}
+{{- range $volumes }}{{ $names = append $names .name }}{{ end -}}
+{{- include "pillarbox.checkUnique" (list (print "extraContainers, extraInitContainers: two containers of the " $component " pods") "name" $containers) -}}
+{{- include "pillarbox.checkUnique" (list (print "extraVolumes: two volumes of the " $component " pods") "name" $volumes) -}}
+{{- range $c := $containers -}}
+  {{- $where := printf "the container %s of the %s pods" $c.name $component -}}
+  {{- include "pillarbox.checkUnique" (list (print "extraVolumeMounts: two mounts in " $where) "mountPath" $c.volumeMounts) -}}
+  {{- range $c.volumeMounts -}}
+    {{- if not (has .name $names) }}{{ fail (printf "extraVolumes lacks the volume %s, which %s mounts." .name $where) }}{{ end -}}
+  {{- end -}}
+  {{- range $key, $limit := ($c.resources).limits -}}
+    {{- $request := get ($c.resources.requests | default dict) $key | default 0 -}}
+    {{- if eq (include "pillarbox.compare" (list $request $limit)) "more" -}}
+      {{- fail (printf "resources: %s requests %v of %s, which is more than its limit of %v. Raise the limit too." $where $request $key $limit) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- range ($c.resources).requests }}{{ $_ := include "pillarbox.quantity" . }}{{ end -}}
+  {{- $context := $c.securityContext | default dict -}}
+  {{- $user := dig "runAsUser" (dig "runAsUser" 1 $pod.securityContext) $context -}}
+  {{- if and (not $user) (dig "runAsNonRoot" $pod.securityContext.runAsNonRoot $context) -}}
+    {{- fail (printf "securityContext: %s has runAsUser 0, so it needs runAsNonRoot: false." $where) -}}
+  {{- end -}}
+  {{- if and $context.privileged (not (dig "allowPrivilegeEscalation" true $context)) -}}
+    {{- fail (printf "securityContext: %s is privileged, so it needs allowPrivilegeEscalation: true." $where) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "pillarbox.checkServices" -}}
+{{- $name := include "pillarbox.name" . -}}
+{{- $nodePorts := list -}}
+{{- $held := dict -}}
+{{- range $key, $value := omit (.Values.service.mx | default dict) "hostname" -}}
+  {{- if and $value $.Values.service.single -}}
+    {{- fail (printf "service.mx.%s has no effect with service.single, where %s-mail has all ports. Set service.%s in its place." $key $name $key) -}}
+  {{- end -}}
+{{- end -}}
+{{- range $which := list "mx" "mail" "balancer" -}}
+  {{- $live := lookup "v1" "Service" $.Release.Namespace (print $name "-" $which) -}}
+  {{- range ($live.spec).ports }}{{ if .nodePort }}{{ $_ := set $held (toString .nodePort) $which }}{{ end }}{{ end -}}
+  {{- if or (ne $which "balancer") $.Values.proxy.enabled -}}
+    {{- $s := include "pillarbox.service" (list $ $which) | fromYaml -}}
+    {{- $values := eq $which "balancer" | ternary "proxy" "service" -}}
+    {{- range $s.ports }}{{ $nodePorts = append $nodePorts (dict "nodePort" .nodePort "service" $which) }}{{ end -}}
+    {{- range list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" -}}
+      {{- if and (get $s .) (ne $s.type "LoadBalancer") }}{{ fail (printf "service: %s needs service.type=LoadBalancer." .) }}{{ end -}}
+    {{- end -}}
+    {{- if and $s.nodePorts (eq $s.type "ClusterIP") }}{{ fail "service: nodePorts needs service.type=NodePort or LoadBalancer." }}{{ end -}}
+    {{- if and (gt (len ($s.ipFamilies | default list)) 1) (not (hasSuffix "DualStack" ($s.ipFamilyPolicy | default ""))) -}}
+      {{- fail (printf "%s: two ipFamilies need the ipFamilyPolicy PreferDualStack or RequireDualStack." $values) -}}
+    {{- end -}}
+    {{- $anew := printf "Run `kubectl -n %s delete service %s-%s`, and upgrade at once. The Service may get another address." $.Release.Namespace $name $which -}}
+    {{- if and $live (eq $s.type "LoadBalancer") (eq ($live.spec.type | default "") $s.type) (include "pillarbox.changes" (list $live "loadBalancerClass" $s.loadBalancerClass)) -}}
+      {{- fail (printf "%s: a Service's loadBalancerClass cannot be changed. %s" $values $anew) -}}
+    {{- end -}}
+    {{- if and $s.ipFamilies ($live.spec).ipFamilies (ne (first $s.ipFamilies) (first $live.spec.ipFamilies)) -}}
+      {{- fail (printf "%s: the first of a Service's ipFamilies cannot be changed. %s" $values $anew) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- include "pillarbox.checkUnique" (list "service, proxy: two ports" "nodePort" $nodePorts) -}}
+{{- range $nodePorts -}}
+  {{- $holder := get $held (toString .nodePort) -}}
+  {{- if and $holder (ne $holder .service) -}}
+    {{- fail (printf "nodePorts: the Service %s-%s has the node port %v. Free it in one upgrade, and give it to %s-%s in the next." $name $holder .nodePort $name .service) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* (list . STATEFULSET): the StatefulSet's claim template cannot be changed. */}}
+{{- define "pillarbox.checkVolumes" -}}
+{{- $ := index . 0 -}}
+{{- $live := index . 1 -}}
+{{- $claim := (first $live.spec.volumeClaimTemplates).spec -}}
+{{- $size := $claim.resources.requests.storage -}}
+{{- $class := $claim.storageClassName | default "" -}}
+{{- $wanted := $.Values.storage -}}
+{{- $change := include "pillarbox.compare" (list $wanted.size $size) -}}
+{{- $kubectl := print "kubectl -n " $.Release.Namespace -}}
+{{- $again := printf "    %s delete statefulset %s --cascade=orphan\n    repeat this upgrade, with --set storage.replicas=%v" $kubectl $live.metadata.name $live.spec.replicas -}}
+{{- if or (ne $class $wanted.storageClass) (eq $change "less") -}}
+  {{- fail (printf "The volumes have storage.size=%s and storage.storageClass=%q, and can neither shrink nor change their class. Keep these values, or replace the volumes while mail goes on:\n%s\n    then delete one pod's claim and that pod, wait until it is Ready, and take the next (KUBERNETES-PLATFORM.md, \"Other volumes\")" $size $class $again) -}}
+{{- else if $change -}}
+  {{- $patch := printf "%s get pvc -l app.kubernetes.io/instance=%s,app.kubernetes.io/component=storage -o name | xargs %s patch -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":%q}}}}'" $kubectl $.Release.Name $kubectl $wanted.size -}}
+  {{- fail (printf "storage.size is %s, and Helm cannot grow the volumes. These steps do, while mail goes on:\n    %s\n%s" $size $patch $again) -}}
+{{- end -}}
+{{- end }}
+
+{{/* A release that has volumes under another name would found an empty cluster beside them. */}}
+{{- define "pillarbox.checkName" -}}
+{{- $names := list -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items -}}
+  {{- $labels := .metadata.labels | default dict -}}
+  {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/name") "pillarbox") (regexMatch "^data-.+-storage-[0-9]+$" .metadata.name) -}}
+    {{- $names = append $names (regexReplaceAll "^data-(.+)-storage-[0-9]+$" .metadata.name "${1}") -}}
+  {{- end -}}
+{{- end -}}
+{{- if and $names (not (has (include "pillarbox.name" .) $names)) -}}
+  {{- fail (printf "This release's mail is in the claims data-%s-storage-N, and under another name it would start empty. Set fullnameOverride=%s. For another name, restore a backup into a second release." (first $names) (first $names)) -}}
+{{- end -}}
+{{- end }}
+
+{{- define "pillarbox.checkBackupClaim" -}}
+{{- $name := include "pillarbox.backupClaim" . -}}
+{{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name -}}
+  {{- $size := .spec.resources.requests.storage -}}
+  {{- $class := .spec.storageClassName | default "" -}}
+  {{- $change := include "pillarbox.compare" (list $.Values.backup.size $size) -}}
+  {{- $other := printf "Keep backup.size=%s and backup.storageClass=%q, or make another claim and name it in backup.existingClaim. %s stays, with its backups." $size $class $name -}}
+  {{- if or (eq $change "less") (include "pillarbox.changes" (list . "storageClassName" $.Values.backup.storageClass)) -}}
+    {{- fail (printf "The claim %s can neither shrink nor change its class. %s" $name $other) -}}
+  {{- else if and $change (not (and $class (eq ((.status).phase | default "") "Bound") (lookup "storage.k8s.io/v1" "StorageClass" "" $class).allowVolumeExpansion)) -}}
+    {{- fail (printf "The claim %s can grow only when it is bound, and its class allows that. %s" $name $other) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* (list . STATEFULSET): pods with the certificates of other CAs cannot talk to those that run. */}}
+{{- define "pillarbox.checkIssuer" -}}
+{{- $ := index . 0 -}}
+{{- $live := index . 1 -}}
+{{- $name := include "pillarbox.name" $ -}}
+{{- $kubectl := print "kubectl -n " $.Release.Namespace -}}
+{{- $annotations := dig "metadata" "annotations" dict (lookup "v1" "Secret" $.Release.Namespace (print $name "-node")) -}}
+{{- if not (hasKey $annotations "pillarbox/issued-for") -}}
+{{- else if $.Values.certManager.enabled -}}
+  {{- if $live.spec.replicas -}}
+    {{- fail (printf "certManager.enabled brings other CAs, so the processes cannot change over one by one. Mail waits during these steps:\n    %s scale statefulset %s --replicas=0\n    repeat this upgrade\n    %s scale statefulset %s --replicas=%v" $kubectl $live.metadata.name $kubectl $live.metadata.name $live.spec.replicas) -}}
+  {{- end -}}
+{{- else if and (not $.Values.certificates.generate) (not (hasKey $annotations "helm.sh/resource-policy")) -}}
+  {{- fail (printf "With certificates.generate=false Helm would delete the Secrets that the pods need. Make them yours first:\n    %s annotate secret -l app.kubernetes.io/instance=%s helm.sh/resource-policy=keep" $kubectl $.Release.Name) -}}
+{{- end -}}
+{{- end }}
+
+{{/* (list . STATEFULSET): Kubernetes gives a volume's files to the pod only when fsGroup has changed. */}}
+{{- define "pillarbox.checkOwner" -}}
+{{- $ids := list -}}
+{{- range list (last .) (include "pillarbox.withSettings" (list (first .) "storage" (include "pillarbox.storage" (first .))) | fromYaml) -}}
+  {{- $pod := .spec.template.spec -}}
+  {{- $user := (first $pod.containers).securityContext.runAsUser | default $pod.securityContext.runAsUser -}}
+  {{- $ids = append $ids (dict "user" (int $user) "group" (int $pod.securityContext.fsGroup)) -}}
+{{- end -}}
+{{- $was := first $ids -}}
+{{- $is := last $ids -}}
+{{- if and $was.user $is.user (ne $was.user $is.user) (eq $was.group $is.group) -}}
+  {{- fail (printf "The files on the volumes belong to user %d, and runAsUser %d could not read them. Change podSecurityContext.fsGroup in the same upgrade." $was.user $is.user) -}}
+{{- end -}}
+{{- end }}

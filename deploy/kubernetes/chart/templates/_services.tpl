@@ -1,0 +1,106 @@
+{{/* The Services that the world reaches, and their names in DNS. `--reuse-values` may bring values without these keys. */}}
+
+{{/* (list . mx|mail): the name in DNS that leads to this Service's ports. */}}
+{{- define "pillarbox.publicName" -}}
+{{- dig (index . 1) "hostname" "" (index . 0).Values.service | default (index . 0).Values.hostname -}}
+{{- end }}
+
+{{/* All names that need a certificate, with spaces between them. The first is `hostname`. */}}
+{{- define "pillarbox.publicNames" -}}
+{{- list .Values.hostname (include "pillarbox.publicName" (list . "mx")) (include "pillarbox.publicName" (list . "mail")) | uniq | join " " -}}
+{{- end }}
+
+{{/* (list . mx|mail|balancer): the Service's settings as YAML, with its type and its entries of pillarbox.publicPorts. */}}
+{{- define "pillarbox.service" -}}
+{{- $ := index . 0 -}}
+{{- $which := index . 1 -}}
+{{- $all := $.Values.service -}}
+{{- $s := dict "type" "ClusterIP" -}}
+{{- if eq $which "balancer" -}}
+  {{- $s = set (deepCopy $.Values.proxy) "type" "LoadBalancer" -}}
+{{- else if not (and $all.single (eq $which "mx")) -}}
+  {{- $s = omit $all "mx" "mail" | deepCopy -}}
+  {{- range $key, $value := get $all $which | default dict -}}
+    {{- if $value }}{{ $_ := mergeOverwrite $s (dict $key $value | deepCopy) }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- $whole := or (eq $which "balancer") (and $all.single (eq $which "mail")) -}}
+{{- $ports := list -}}
+{{- range include "pillarbox.publicPorts" $ | fromYamlArray -}}
+  {{- if or $whole (eq .name "acme") (eq (eq .name "smtp") (eq $which "mx")) -}}
+    {{- $ports = append $ports (set . "nodePort" (get ($s.nodePorts | default dict) .name)) -}}
+  {{- end -}}
+{{- end -}}
+{{- toYaml (set $s "ports" $ports) -}}
+{{- end }}
+
+{{/* (list . mx|mail|balancer): that Service. */}}
+{{- define "pillarbox.publicService" -}}
+{{- $ := index . 0 -}}
+{{- $which := index . 1 -}}
+{{- $s := include "pillarbox.service" . | fromYaml -}}
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "pillarbox.labelledMetadata" (list $ $which $s.labels) | nindent 2 }}
+  {{- with $s.annotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- if ne $s.type "ClusterIP" }}
+  type: {{ $s.type }}
+  # With Cluster, connections have the address of the node over which they come.
+  externalTrafficPolicy: {{ $s.externalTrafficPolicy | default "Local" }}
+  {{- end }}
+  {{- range $key := list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalIPs" "ipFamilyPolicy" "ipFamilies" }}
+  {{- with get $s $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  selector:
+    {{- include "pillarbox.podLabels" (list $ "frontend") | nindent 4 }}
+  ports:
+    {{- range $s.ports }}
+    - name: {{ .name }}
+      port: {{ .port }}
+      targetPort: {{ eq $which "balancer" | ternary (print "proxy-" .port) .name }}
+      {{- with .nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
+    {{- end }}
+{{- end }}
+
+{{/* For NOTES.txt: which name must lead to which Service. */}}
+{{- define "pillarbox.addressNotes" -}}
+{{- $name := include "pillarbox.name" . -}}
+{{- $names := dict -}}
+{{- $services := dict -}}
+{{- range list "mx" "mail" -}}
+  {{- $_ := set $names . (include "pillarbox.publicName" (list $ .)) -}}
+  {{- $_ := set $services . (include "pillarbox.service" (list $ .) | fromYaml) -}}
+{{- end -}}
+{{- $get := printf "kubectl -n %s get service" .Release.Namespace -}}
+{{- if or .Values.proxy.enabled (and .Values.service.single (ne .Values.service.type "ClusterIP")) }}
+
+Publish the address of this Service for {{ list $names.mail $names.mx | uniq | join " and " }}:
+
+    {{ $get }} {{ $name }}-{{ ternary "balancer" "mail" .Values.proxy.enabled }}
+{{- else if ne .Values.service.type "LoadBalancer" }}
+{{- else if or (ne $names.mx $names.mail) (and $services.mx.loadBalancerIP (eq $services.mx.loadBalancerIP $services.mail.loadBalancerIP)) }}
+
+Publish the address of {{ $name }}-mx for {{ $names.mx }}, and that of {{ $name }}-mail for {{ $names.mail }}:
+
+    {{ $get }} {{ $name }}-mx {{ $name }}-mail
+{{- else }}
+
+WARNING: {{ $name }}-mx (port 25) and {{ $name }}-mail (users) are two balancers, but `domain dns` prints the one name {{ $names.mx }} for both.
+Unless they share an address, either other servers or users cannot connect. Set service.single=true for one address, or service.mx.hostname for a second name.
+{{- end }}
+{{- if .Values.service.single }}
+{{- range dig "status" "loadBalancer" "ingress" list (lookup "v1" "Service" .Release.Namespace (print $name "-mx")) }}
+
+WARNING: {{ $name }}-mx gives up the address {{ .ip | default .hostname }}. Change the records that lead there. Other servers keep their mail until then.
+{{- end }}
+{{- end }}
+{{- end }}
