@@ -7,6 +7,7 @@
 #include "deploy/program/commands.h"
 #include "deploy/program/config_keys.h"
 #include "deploy/program/open_ports.h"
+#include "deploy/program/process_reporter.h"
 #include "deploy/program/roles.h"
 #include "frontend/admin/admin.h"
 #include "frontend/backend/gateway.h"
@@ -42,6 +43,7 @@ struct api_role {
     struct server_place places[LISTENERS_MAX];
     size_t n_listeners;
     struct server *server;
+    struct process_reporter reporter;
 };
 
 /* --- storage --- */
@@ -193,12 +195,20 @@ static enum err api_role_start(struct api_role *r, struct buf *why)
                                    .user = r};
     TRY(api_open(&cfg, &r->api, why));
     r->admin = (struct admin_config){.ready = api_role_ready_why, .user = r};
-    return api_server_start(r, why);
+    TRY(api_server_start(r, why));
+    r->reporter = (struct process_reporter){.role = PB__PROCESS__ROLE__API,
+                                            .listen = r->listeners[0].address,
+                                            .backend = r->backend,
+                                            .gateways = r->gateways,
+                                            .ready = api_role_ready,
+                                            .user = r};
+    return process_reporter_start(&r->reporter);
 }
 
 /* Verbs that outlast the drain fail at their next call to storage. A connection lasts until its verb has ended. */
 static void api_role_stop(struct api_role *r)
 {
+    process_reporter_end(&r->reporter);
     if (r->server != NULL) {
         server_drain(r->server, r->config->drain_ms);
     }
@@ -208,6 +218,7 @@ static void api_role_stop(struct api_role *r)
     while (r->server != NULL && server_connections(r->server) > 0) {
         (void)poll(NULL, 0, END_POLL_MS);
     }
+    process_reporter_stop(&r->reporter);
     api_close(r->api);
     server_stop(r->server);
     certificates_close(r->certificates);

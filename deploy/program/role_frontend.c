@@ -23,6 +23,7 @@
 #include "deploy/program/incoming.h"
 #include "deploy/program/memory_limit.h"
 #include "deploy/program/open_ports.h"
+#include "deploy/program/process_reporter.h"
 #include "deploy/program/public_profile.h"
 #include "deploy/program/recipient_delimiter.h"
 #include "deploy/program/reports.h"
@@ -62,6 +63,7 @@ struct frontend {
     struct public_profile public_profile;
     struct recipient_delimiter delimiter;
     struct server *server;
+    struct process_reporter reporter;
     struct smtp_server_config smtp;
     struct imap_server_config imap;
     struct pop3_server_config pop3;
@@ -452,8 +454,23 @@ static enum err server_up(struct frontend *f, enum io_backend io, struct buf *wh
     return server_start(&sc, f->listeners, f->n_listeners, &f->server, why);
 }
 
+/* A frontend that has no listener for clients is a relay, whatever its command. */
+static enum err reporter_start(struct frontend *f)
+{
+    f->reporter = (struct process_reporter){
+        .role = PB__PROCESS__ROLE__RELAY, .backend = f->backend, .ready = frontend_ready, .user = f};
+    for (size_t i = 0; i < f->n_listeners && f->reporter.role == PB__PROCESS__ROLE__RELAY; i++) {
+        f->reporter.listen = f->listeners[i].address;
+        if (!f->listeners[i].operators) {
+            f->reporter.role = PB__PROCESS__ROLE__FRONTEND;
+        }
+    }
+    return process_reporter_start(&f->reporter);
+}
+
 static void frontend_free(struct frontend *f)
 {
+    process_reporter_stop(&f->reporter);
     if (f->server != NULL) {
         server_stop(f->server);
     }
@@ -504,6 +521,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(certificates_acme_open(f->certificates, f->config, f->backend, why));
     TRY(server_up(f, io, why));
     certificates_acme_begin(f->certificates);
+    TRY(reporter_start(f));
     return public_profile_start(&f->public_profile, f->config, f->backend);
 }
 
@@ -536,6 +554,7 @@ enum err frontend_reload(void *user, const struct config *c, struct buf *why)
 
 void frontend_stop(struct frontend *f)
 {
+    process_reporter_end(&f->reporter);
     relays_drain(f->sending.relays);
     abuse_stop(f->abuse);
     server_drain(f->server, f->config->drain_ms);

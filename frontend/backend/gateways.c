@@ -125,6 +125,17 @@ enum err gateways_take(struct gateways *g, uint64_t until_ms, struct rpc_client 
     return ERR_SHUTDOWN;
 }
 
+size_t gateways_connected(const struct gateways *g, struct rpc_client *out[GATEWAYS_MAX])
+{
+    size_t n = 0;
+    for (size_t i = 0; i < g->n; i++) {
+        if (rpc_client_connected(g->clients[i])) {
+            out[n++] = g->clients[i];
+        }
+    }
+    return n;
+}
+
 uint64_t gateways_outage_ms(const struct gateways *g)
 {
     const uint64_t since_ms = __atomic_load_n(&g->outage_since_ms, __ATOMIC_RELAXED);

@@ -28,6 +28,8 @@ uint64_t gateways_outage_ms(const struct gateways *g);
 /* As backend_level and backend_clock_ahead_ms. They are up to a second old. */
 uint8_t gateways_level(const struct gateways *g);
 int64_t gateways_clock_ahead_ms(const struct gateways *g);
+/* The connections that are up. Returns their number. */
+size_t gateways_connected(const struct gateways *g, struct rpc_client *out[GATEWAYS_MAX]);
 /* The connection for a call. Blocks. ERR_UNAVAILABLE: none has come up by that monotonic time. */
 MUST_CHECK enum err gateways_take(struct gateways *g, uint64_t until_ms, struct rpc_client **out);
 

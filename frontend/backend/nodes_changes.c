@@ -20,7 +20,7 @@ struct slice nodes_changes_request(struct nodes *m, struct node *n, uint64_t now
     if (n->asked_changes) {
         since.run = n->run;
         since.stamp = n->stamp;
-        since.leaders = since.states = true;
+        since.leaders = since.states = since.reports = true;
     }
     if (n->asked_changes && (m->fetcher == NULL || now_ms - m->fetcher->sent_ms >= FETCH_TIMEOUT_MS)) {
         m->fetcher = n;

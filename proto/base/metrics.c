@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/metrics_find.h"
 #include "proto/base/metrics_process.h"
 #include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
@@ -40,6 +41,17 @@ void metric_set(struct metric *m, int64_t value)
 {
     metric_register(m);
     __atomic_store_n(&m->value, value, __ATOMIC_RELAXED);
+}
+
+bool metrics_find(const char *name, const char *labels, int64_t *out_value)
+{
+    for (struct metric *m = __atomic_load_n(&registry, __ATOMIC_ACQUIRE); m != NULL; m = m->next) {
+        if (strcmp(m->name, name) == 0 && (labels == NULL || (m->labels != NULL && strcmp(m->labels, labels) == 0))) {
+            *out_value = __atomic_load_n(&m->value, __ATOMIC_RELAXED);
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Index of the first bucket whose bound is not less; METRIC_BUCKETS when only +Inf holds it. */

@@ -45,6 +45,22 @@ void metric_top_set(struct metric_top *m, const struct metric_top_value *values,
     pthread_mutex_unlock(&lock);
 }
 
+bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_NAME_BYTES], uint64_t *out_value)
+{
+    pthread_mutex_lock(&lock);
+    const struct metric_top *m = registry;
+    while (m != NULL && strcmp(m->name, name) != 0) {
+        m = m->next;
+    }
+    const bool found = m != NULL && index < m->n;
+    if (found) {
+        memcpy(out_label, m->names[index], METRIC_TOP_NAME_BYTES);
+        *out_value = m->values[index];
+    }
+    pthread_mutex_unlock(&lock);
+    return found;
+}
+
 static enum err registry_render(struct buf *out)
 {
     for (const struct metric_top *m = registry; m != NULL; m = m->next) {

@@ -37,6 +37,8 @@ struct metric_top {
 
 /* Replaces all series by the first METRIC_TOP_MAX of these. Values of the same name are added up. */
 void metric_top_set(struct metric_top *m, const struct metric_top_value *values, size_t n);
+/* A series of the gauge with this name, in the order in which they were set. False: it has fewer. */
+bool metric_top_find(const char *name, size_t index, char out_label[METRIC_TOP_NAME_BYTES], uint64_t *out_value);
 /* For metrics_render. */
 MUST_CHECK enum err metric_top_render_all(struct buf *out);
 

@@ -19,6 +19,7 @@ struct activity;
 struct guest;
 struct node_info;
 struct pop3_locks;
+struct process_table;
 struct proxy_table;
 struct search_cache;
 struct verified_table;
@@ -42,6 +43,7 @@ struct read_context {
     struct proxy_table *proxies;    /* the leases of proxied sessions; storage/method/proxy_table.h */
     struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
     struct activity *activity;      /* storage/method/activity.h */
+    struct process_table *processes; /* storage/method/process_table.h */
     const struct node_info *node;   /* storage/method/node_info.h */
     struct arena *arena;            /* the call's */
     const struct guest *guest;      /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */

@@ -4,6 +4,7 @@
 #include "proto/base/scope.h"
 #include "storage/directory/tables.h"
 #include "storage/method/node_info.h"
+#include "storage/method/process_table.h"
 #include "storage/method/read.h"
 
 /* Of the first n shards. */
@@ -60,6 +61,9 @@ static enum err fill_states(struct read_context *rc, Pb__ReadMapResult *answer)
 /* Another node needs nothing but the changes. */
 static enum err fill_since(struct read_context *rc, const Pb__MapSince *since, Pb__ReadMapResult *answer)
 {
+    if (since->requester == 0 && since->leaders && !since->reports && rc->processes != NULL) {
+        process_table_note_unreported(rc->processes, rc->now_ms);
+    }
     if (since->requester == 0) {
         TRY(fill_shards(rc, 1, answer));
         TRY(fill_rows(rc, PB__TABLE_KIND__TABLE_FACTS, answer));

@@ -2,6 +2,7 @@
 
 #include "proto/base/minmax.h"
 #include "proto/base/thread.h"
+#include "proto/rpc/figures.h"
 #include "storage/node/cluster/conditions.h"
 #include "storage/node/cluster/leaders.h"
 #include "storage/node/cluster/left_replicas.h"
@@ -38,6 +39,7 @@ static void cluster_tick(const struct cluster *c)
     maps_run(c->maps);
     conditions_tick(c->conditions);
     own_damage_metrics_update(c->node);
+    figures_sample(clock_mono_ms(c->node->clock));
     node_table_save(c->table); /* long before a replica of the directory is deleted */
     left_replicas_tick(c->left_replicas);
     peers_stamp(c->peers, clock_mono_ms(c->node->clock));

@@ -32,7 +32,7 @@ static const enum method api_methods[] = {
     METHOD_SEND_COUNTS, METHOD_TRACE, METHOD_AUDIT, METHOD_TLS_COUNTS, METHOD_DMARC_COUNTS,
     /* the cluster's state */
     METHOD_MAP, METHOD_STATUS, METHOD_SHARD, METHOD_SHARD_SIZE, METHOD_GROWTH, METHOD_MOVES, METHOD_BALANCE,
-    METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES};
+    METHOD_INDEX_STATUS, METHOD_HISTORY, METHOD_DAMAGE_NAMES, METHOD_HEALTH, METHOD_PROCESS_REPORT};
 
 /* It may ask for the state of the scrub, and have a line stored for a command of its own. */
 static bool api_may_ask(unsigned method, struct slice request)

@@ -13,6 +13,7 @@
 #include "storage/method/directory_replica.h"
 #include "storage/method/method.h"
 #include "storage/method/pop3_locks.h"
+#include "storage/method/process_table.h"
 #include "storage/method/session_table.h"
 #include "storage/node/cluster/forward.h"
 #include "storage/node/cluster/maps.h"
@@ -56,6 +57,7 @@ struct readers {
     struct verified_table *logins;
     struct session_table *sessions;
     struct abuse_sums *sums;
+    struct process_table *processes;
     struct search_cache *search_cache;
     struct pool *threads;
     /* Under its lock. */
@@ -113,6 +115,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .sessions = all->sessions,
         .proxies = n->proxies,
         .sums = all->sums,
+        .processes = all->processes,
         .activity = n->activity,
         .node = &all->info,
         .arena = &rd->arena,
@@ -302,6 +305,7 @@ static enum err shared_open(struct readers *p)
 {
     TRY(pop3_locks_new(&p->pop3));
     TRY(verified_open(LOGINS_MAX, LOGINS_MS, &p->logins));
+    TRY(process_table_new(&p->processes));
     TRY(abuse_sums_new(SUMS_ROWS, &p->sums));
     TRY(search_cache_new(SEARCH_CACHE_BYTES, &p->search_cache));
     return session_table_new(&p->sessions);
@@ -359,6 +363,7 @@ void readers_close(struct readers *p)
     pop3_locks_free(p->pop3);
     session_table_free(p->sessions);
     abuse_sums_free(p->sums);
+    process_table_free(p->processes);
     search_cache_free(p->search_cache);
     mem_free(p);
 }

@@ -1,0 +1,19 @@
+/* Reads a series of metrics.h by its name, for code that does not own it. Any thread. */
+#ifndef PROTO_BASE_METRICS_FIND_H
+#define PROTO_BASE_METRICS_FIND_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* labels: as in struct metric. False: the series is not registered. */
+bool metrics_find(const char *name, const char *labels, int64_t *out_value);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_METRICS_FIND_H */
