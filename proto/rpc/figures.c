@@ -9,6 +9,7 @@
 #include "proto/base/metrics_find.h"
 #include "proto/base/metrics_top.h"
 #include "proto/base/minmax.h"
+#include "proto/base/version.h"
 
 #define SCRAPE_MS 15000
 #define FIGURES_MAX (FIGURES_END * FIGURE_SERIES_MAX)
@@ -26,6 +27,7 @@ static const struct source {
     const char *labels;
 } sources[FIGURES_END] = {
     [FIGURE_ELECTIONS] = {"pillarbox_elections", OF_NODES | EVENTS, NULL},
+    [FIGURE_NODES_DOWN] = {"pillarbox_nodes_down", OF_NODES, NULL},
     [FIGURE_AILING] = {"pillarbox_node_ailing", OF_NODES, NULL},
     [FIGURE_SHARING_HOST] = {"pillarbox_shards_sharing_host", OF_NODES, NULL},
     [FIGURE_BALANCE_BLOCKED] = {"pillarbox_balance_blocked", OF_NODES, NULL},
@@ -58,6 +60,11 @@ static const struct source {
     [FIGURE_STORAGE_UNAVAILABLE] = {"pillarbox_backend_unavailable_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_LOGINS_FAILED] = {"pillarbox_auth_external_failures_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_LOGINS_DEGRADED] = {"pillarbox_auth_external_degraded_total", OF_CLIENTS | EVENTS, NULL},
+    [FIGURE_ZONE_SHARDS_AT_RISK] = {"pillarbox_zone_shards_at_risk", OF_NODES | TOP, NULL},
+    [FIGURE_HOST_SHARDS_AT_RISK] = {"pillarbox_host_shards_at_risk", OF_NODES | TOP, NULL},
+    [FIGURE_ZONES_REDUNDANT] = {"pillarbox_cluster_redundant", OF_NODES, "over=\"zones\""},
+    [FIGURE_HOSTS_REDUNDANT] = {"pillarbox_cluster_redundant", OF_NODES, "over=\"hosts\""},
+    [FIGURE_STOP_DELAYED] = {"pillarbox_node_stop_delayed", OF_NODES, NULL},
 };
 
 /* --- events --- */

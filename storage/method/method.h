@@ -38,17 +38,17 @@ struct read_context {
     uint64_t wall_ms;
     bool unconfirmed;        /* the snapshot may lack the latest writes: an answer that cannot bear this is ERR_STALE */
     struct pop3_locks *pop3; /* the leader's leases; storage/method/pop3_locks.h */
-    struct verified_table *logins;  /* logins that frontends have verified; storage/method/read/login.c */
-    struct session_table *sessions; /* sessions that frontends have reported; storage/method/session_table.h */
-    struct proxy_table *proxies;    /* the leases of proxied sessions; storage/method/proxy_table.h */
-    struct abuse_sums *sums;        /* what frontends have counted of clients; storage/method/abuse_sums.h */
-    struct activity *activity;      /* storage/method/activity.h */
+    struct verified_table *logins;   /* logins that frontends have verified; storage/method/read/login.c */
+    struct session_table *sessions;  /* sessions that frontends have reported; storage/method/session_table.h */
+    struct proxy_table *proxies;     /* the leases of proxied sessions; storage/method/proxy_table.h */
+    struct abuse_sums *sums;         /* what frontends have counted of clients; storage/method/abuse_sums.h */
+    struct activity *activity;       /* storage/method/activity.h */
     struct process_table *processes; /* storage/method/process_table.h */
-    const struct node_info *node;   /* storage/method/node_info.h */
-    struct arena *arena;            /* the call's */
-    const struct guest *guest;      /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
-    struct text_use *text;          /* the call's; storage/text/text_index.h */
-    struct search_cache *searched;  /* storage/search/search_cache.h */
+    const struct node_info *node;    /* storage/method/node_info.h */
+    struct arena *arena;             /* the call's */
+    const struct guest *guest;       /* storage_method_run sets it; NULL: the owner asks; storage/mailbox/access.h */
+    struct text_use *text;           /* the call's; storage/text/text_index.h */
+    struct search_cache *searched;   /* storage/search/search_cache.h */
 };
 
 /* Whether the method is about the node, so that any node answers it and not only the shard's leader. */

@@ -185,6 +185,7 @@ static enum err page_fill(const struct process_table *t, size_t i, uint64_t now_
         TRY(pb_unpack(&pb__process__descriptor, slice_make(p->report, p->report_bytes), arena, &message));
         Pb__Process *report = (Pb__Process *)(void *)message;
         report->ended = p->ended;
+        report->n_figures = p->ended ? 0 : report->n_figures;
         report->silent_ms = silent_ms(p, now_ms);
         io->processes[io->n_processes++] = report;
     }

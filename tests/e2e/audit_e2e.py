@@ -212,7 +212,7 @@ CHANGES_NOTHING = {"audit list", "cluster history", "mail compare", "master list
                    "cluster status", "dkim list", "domain dns", "domain list", "identity list", "index build", "index status",
                    "limit list", "limit show", "node list", "queue list", "queue show", "queue status", "route list", "sender list", "session list",
                    "balance status", "shard list", "public show", "user client-settings", "user apple-profile",
-                   "report list", "report print", "scrub status",
+                   "report list", "report print", "scrub status", "health",
                    "claim list", "domain show", "tenant list", "tenant show", "tenant usage",
                    "deleted list", "forward show", "sender show", "vacation show",
                    "sieve get", "sieve list", "sieve redirects", "sieve test", "source list",

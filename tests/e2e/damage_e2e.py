@@ -9,6 +9,7 @@ import time
 import unittest
 
 import case
+import health
 import mail
 import pillarbox
 from queue_case import eventually
@@ -59,6 +60,8 @@ class Alone(Case):
 
         eventually(lambda: self.metric("pillarbox_damage_unrepaired") == 1, "the metric")
         self.assertEqual(self.metric('pillarbox_replicas_unsound{health="damaged"}'), 1)
+        health.finds(self.server, "PillarboxDamageUnrepaired", "in 1 place")
+        health.finds(self.server, "PillarboxDamageFound")
         self.assertRegex(self.server.get("/readyz")[1], r"shard \d: this node's replica is damaged")
         for verb, words in (("cluster", "\ndamage   damaged\n"), ("shard", "\tdegraded\t1=voter(damaged)\n")):
             r = self.server.ctl(verb, "status", check=False)
@@ -113,6 +116,10 @@ class Passes(Case):
         eventually(lambda: self.metric("pillarbox_scrub_age_seconds") >= 86400, "the age of the last complete pass")
         self.server.ctl("scrub", "start", "--wait")
         eventually(lambda: self.metric("pillarbox_scrub_age_seconds") < 3600, "the age of this one")
+
+        self.server.settings.update({"storage.scrub_interval": "1 h", "storage.scrub_rate": "64 KiB"})
+        self.restart(note_skipped_replica)
+        health.finds(self.server, "PillarboxScrubOverdue", "24 hours")
 
 
 if __name__ == "__main__":

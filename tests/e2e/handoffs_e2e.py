@@ -11,6 +11,7 @@ import time
 import unittest
 
 import case
+import health
 import mail
 import older
 import pillarbox
@@ -143,11 +144,14 @@ class Upgrade(Late):
         self.server.program = pillarbox.binary()
         self.restart(73 * HOUR_S)
         eventually(lambda: self.events("handoff.refused") and self.events("courier.retry"), "one to fail, and one to wait for the level")
+        health.finds(self.server, "PillarboxMailGivenUp")
+        health.finds(self.server, "PillarboxHandoffsStuck")
         self.assertEqual(self.count("bob"), 0)
         self.server.settings["cluster.level_max"] = 0
         self.restart(74 * HOUR_S)
         eventually(lambda: self.count("bob") == 1, "the scheduled mail")
         self.server.await_log("handoff.located")
+        health.lacks(self.server, "handoffs_stuck")
         self.assertEqual([e["recipient"] for e in self.events("handoff.refused")], [address("cid")])
 
     def test_a_handoff_without_evidence_is_delivered_and_logged(self):

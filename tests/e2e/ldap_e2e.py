@@ -23,6 +23,7 @@ import urllib.parse
 
 import case
 import dirsrv
+import health
 import pillarbox
 import ports
 import unpacked
@@ -222,6 +223,7 @@ class Ldap(WithProgram):
         self.assertNotIn("ldap-bob", self.program.log() + self.server.logs())
         self.program.terminate()
         self.assertEqual((self.answer(bob, "ldap-bob"), self.answer(ann, "another")), ("ok", "UNAVAILABLE"))
+        health.finds(self.server, "PillarboxExternalLoginsFailing")
 
     def test_names_stay_values_and_an_empty_password_is_wrong(self):
         subprocess.run(["ldapwhoami", "-x", "-H", self.ldap, "-D", "uid=bob," + BASE, "-w", ""], check=True, capture_output=True, timeout=60)
@@ -306,6 +308,7 @@ class TwoServers(WithProgram):
         self.first.silent, self.first.verdict = "start", (49, "")
         self.assertEqual((self.answer(ann, "right"), self.counted("degraded")), ("ok", before + 1))
         self.first.silent, self.first.verdict = "", (0, "")
+        health.finds(self.server, "PillarboxLdapServerDown")
         eventually(lambda: self.servers_down(port) == 0, "the first server to come back")
         self.second.binds.clear()
         self.assertEqual((self.answer(ann, "also right"), self.second.binds, self.counted("degraded")), ("ok", [], before + 1))

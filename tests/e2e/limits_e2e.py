@@ -7,6 +7,7 @@ import itertools
 import smtplib
 
 import case
+import health
 from queue_case import QueueCase, eventually, send
 from remote import Rule
 
@@ -60,6 +61,7 @@ class Users(LimitCase):
         self.assertRegex(self.server.ctl("queue", "status").stdout, rf"held account: {user} .*{reason} \(queued recipients: 101\)")
         self.assertIn(reason, self.server.ctl("limit", "show", user).stdout)
         self.assertIn("account-held", self.events(first))
+        health.finds(self.server, "PillarboxAccountHeld", user)
 
         # Nothing short of a release of the account lets its mail out.
         self.server.kill9()
@@ -77,6 +79,7 @@ class Users(LimitCase):
         self.assertIn(f"account released: {user}", self.server.ctl("queue", "release", "--from", user).stdout)
         self.leaves(self.submission(user))
         self.assertNotIn(user, self.held_accounts())
+        self.assertNotIn(user, str(health.verdict(self.server)))
         self.assertEqual(self.arrived(thief), 11)
 
     def test_a_release_sends_what_was_held_and_gives_the_whole_allowance(self):

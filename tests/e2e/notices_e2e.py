@@ -11,6 +11,7 @@ from unittest import mock
 
 import case
 import dkim_sign
+import health
 from compression_e2e import metric, noise
 from dns_lab import DnsLab
 from queue_case import eventually
@@ -122,6 +123,7 @@ class AtOnce(Case):
         self.receive(STRANGER, self.alias("nobodys", "fixed@far.test"))
         self.wait_held("fixed@far.test")
         eventually(lambda: metric(self.server, "queue_undeliverable") >= 1, "the gauge")
+        health.finds(self.server, "PillarboxMailUndeliverable")
         self.remote.rules.pop()
         self.server.ctl("queue", "release", "--to", "fixed@far.test")
         self.assertIn(CONTENT.encode(), self.left_for("fixed@far.test").data)

@@ -18,6 +18,7 @@ import unittest
 import urllib.request
 
 import case
+import health
 import mail
 import pillarbox
 import ports
@@ -76,9 +77,9 @@ class Pod:
         return subprocess.Popen(self.argv("prestop") + list(options), env={**self.env, **env}, stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT, text=True, preexec_fn=pillarbox.die_with_parent)
 
-    def ctl(self, *argv, stdin=""):
+    def ctl(self, *argv, stdin="", check=False):
         return subprocess.run([pillarbox.binary(), "ctl", "--data", self.data, *argv], input=stdin, capture_output=True, text=True,
-                              timeout=pillarbox.CTL_S)
+                              timeout=pillarbox.CTL_S, check=check)
 
     def metric(self, name):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/metrics", timeout=10) as r:
@@ -237,6 +238,7 @@ class Obstacles(StatefulSet):
         self.assertIn("stays", self.ended(hooks[0], 0))
         self.pods[4].process.kill()
         eventually(lambda: self.pods[0].metric("pillarbox_nodes_scaled_away") == self.pods[0].metric("pillarbox_nodes_down") == 1, "the alert")
+        health.finds(self.pods[0], "PillarboxNodeScaledAway", "not drained: 1")
         self.api.replicas = 5
         self.pods[4].start()
         self.wait_members(5)

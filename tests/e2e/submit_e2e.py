@@ -7,6 +7,7 @@ import email
 import re
 
 import case
+import health
 from dkim_verify import keys_of, verify
 from queue_case import eventually
 from remote import Message
@@ -172,10 +173,12 @@ class WithoutRelay(ScriptCase):
         self.assertEqual(self.stored(correspondent, 1)[0]["Auto-Submitted"], "auto-replied")
         eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "1", "the gauge of the alert")
         self.assertEqual(self.gauge("pillarbox_queue_relays"), "0")
+        health.finds(self.server, "PillarboxQueueWithoutRelay")
         self.assertEqual([(p["to"], p["attempts"]) for p in self.ask("queue", "list")], [(["waits@far.test"], 0)])
         self.server.ctl("queue", "bounce", "--all")
         self.assertEqual(self.stored(correspondent, 2)[1].get_content_type(), "multipart/report")
         eventually(lambda: self.gauge("pillarbox_queue_unserved_parcels") == "0", "the end of the alert")
+        health.lacks(self.server, "queue_without_relay")
         self.assertEqual(self.remote.connections, [])
 
 

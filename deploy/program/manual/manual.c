@@ -99,7 +99,8 @@ static void ctl_page(void)
         roff_text(p->help);
     }
     roff_section("EXIT STATUS");
-    roff_text("0: done. 1: refused or failed. 2: the command line or the configuration was refused.");
+    roff_text("0: done. 1: refused or failed. 2: the command line or the configuration was refused. "
+              "3: a check could not be made. 4: `health` has found warnings.");
     roff_section("SEE ALSO");
     roff_text("`pillarbox.yaml`(5), `pillarbox`(8)");
 }

@@ -379,6 +379,7 @@ class Shard
         rc.proxies = proxies;
         rc.sums = sums;
         rc.activity = activity;
+        rc.processes = processes;
         rc.node = node;
         rc.text = text;
         rc.arena = &arena;
@@ -834,6 +835,7 @@ class Shard
     struct abuse_sums *sums = nullptr;
     const struct node_info *node = nullptr;
     struct activity *activity = nullptr;
+    struct process_table *processes = nullptr;
     struct text_use *text = nullptr;
     uint8_t level = 0;  /* of entries; 0: the first */
     bool keeps = false; /* the leader keeps what is expunged */

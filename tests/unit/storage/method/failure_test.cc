@@ -18,6 +18,7 @@
 #include "proto/schema/growth.pb-c.h"
 #include "proto/schema/abuse.pb-c.h"
 #include "storage/method/node_info.h"
+#include "storage/method/process_table.h"
 #include "tests/unit/storage/apply/import_requests.h"
 #include "tests/unit/storage/apply/metadata_op.hh"
 #include "tests/unit/storage/apply/rights_requests.h"
@@ -85,6 +86,7 @@ class MethodFailure : public ::testing::Test
         node = facts_of(&s);
         s.node = &node;
         ASSERT_EQ(OK, activity_new(&s.activity));
+        ASSERT_EQ(OK, process_table_new(&s.processes));
         node_of_directory = facts_of(&directory);
         directory.node = &node_of_directory;
         ASSERT_EQ(OK, s.create_account(kAlice));
@@ -575,6 +577,12 @@ class MethodFailure : public ::testing::Test
         list.filter = nullptr;
         list.handoffs = true;
         add(METHOD_QUEUE_LIST, ask(&s, METHOD_QUEUE_LIST, list));
+        static Pb__Process process = PB__PROCESS__INIT;
+        Pb__ReadProcessReport running = PB__READ_PROCESS_REPORT__INIT;
+        process.role = PB__PROCESS__ROLE__RELAY;
+        running.process = &process;
+        add(METHOD_PROCESS_REPORT, ask(&s, METHOD_PROCESS_REPORT, running));
+        add(METHOD_HEALTH, ask(&s, METHOD_HEALTH, Pb__ReadHealth(PB__READ_HEALTH__INIT)));
         add(METHOD_TRACE, ask(&s, METHOD_TRACE, Pb__ReadTrace(PB__READ_TRACE__INIT)));
         add(METHOD_AUDIT, ask(&directory, METHOD_AUDIT, Pb__ReadAudit(PB__READ_AUDIT__INIT)));
         add(METHOD_HISTORY, ask(&s, METHOD_HISTORY, Pb__ReadHistory(PB__READ_HISTORY__INIT)));
@@ -694,6 +702,7 @@ class MethodFailure : public ::testing::Test
     void TearDown() override
     {
         activity_free(s.activity);
+        process_table_free(s.processes);
     }
 
     struct node_info node = {};
@@ -724,7 +733,8 @@ TEST_F(MethodFailure, a_failed_read_comes_back_as_its_error)
             uint64_t fired = fail_each(c, false);
             EXPECT_TRUE(fired > 0 || c.method == METHOD_SHARD || c.method == METHOD_SESSION_LIST ||
                         c.method == METHOD_INDEX_BUILD || c.method == METHOD_BACKUP_HOLD || c.method == METHOD_SCRUB ||
-                        c.method == METHOD_GUARD_COUNT || c.method == METHOD_HISTORY)
+                        c.method == METHOD_GUARD_COUNT || c.method == METHOD_PROCESS_REPORT ||
+                        c.method == METHOD_HISTORY)
                 << "method " << c.method << " read nothing";
         }
     }

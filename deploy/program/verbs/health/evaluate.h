@@ -1,0 +1,35 @@
+/* The conditions of the checks. Pure. They are those of the alert rules, without the time for which a rule waits. */
+#ifndef DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H
+#define DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H
+
+#include "deploy/program/verbs/health/findings.h"
+#include "deploy/program/verbs/health/survey.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+#define EVALUATE_HOUR_S 3600
+
+/* Of a complete survey. The caller has zeroed the findings, and set their arena. ERR_NOMEM. */
+MUST_CHECK enum err health_evaluate(const struct health_survey *s, struct findings *f);
+
+/* --- its parts --- */
+
+void evaluate_cluster(const struct health_survey *s, struct findings *f);
+void evaluate_stores(const struct health_survey *s, struct findings *f);
+void evaluate_processes(const struct health_survey *s, struct findings *f);
+void evaluate_certificates(const struct health_survey *s, struct findings *f);
+void evaluate_queue(const struct health_survey *s, struct findings *f);
+
+/* "3 of 16 shards (about 19% of the users)" */
+const char *evaluate_share(const struct health_survey *s, struct findings *f, uint64_t account_shards);
+/* The commands that show the state and the log of a pod, or of a service on the machine where they are run. */
+const char *evaluate_state_command(struct findings *f, bool pod, const char *name);
+const char *evaluate_log_command(struct findings *f, bool pod, const char *name);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* DEPLOY_PROGRAM_VERBS_HEALTH_EVALUATE_H */

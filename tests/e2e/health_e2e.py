@@ -1,0 +1,301 @@
+#!/usr/bin/env python3
+"""`ctl health` finds what the alert rules find. Conditions that another suite causes anyway are looked for there."""
+# Covers: deploy/program/verbs/health deploy/integrations/prometheus
+
+import ctypes
+import os
+import pathlib
+import re
+import signal
+import smtplib
+import socket
+import struct
+import time
+import unittest
+
+import api
+import case
+import health
+import mail
+import older
+import pillarbox
+from kubernetes_api import ApiServer
+from lmdb_pages import Pages
+from members_e2e import NodesCase
+from queue_case import eventually
+from renewal_e2e import BOTH_SIDES, Roles, openssl
+
+USER = "alice@" + pillarbox.DOMAIN
+SENDER = "sender@far.test"
+PROMPT_S = 10  # other verbs wait for 20 s
+
+
+def read(path):
+    return pathlib.Path(pillarbox.ROOT, path).read_text()
+
+
+def running(verdict):
+    return sorted(p["role"] for p in verdict["processes"] if p["up"])
+
+
+class Rules(unittest.TestCase):
+    def test_each_rule_has_a_check_of_its_severity_a_line_in_the_manual_and_a_test(self):
+        source = read("deploy/program/verbs/health/checks.c")
+        checks = [(name, alert, severity.lower()) for name, alert, severity in re.findall(r'\{"(\w+)",\s*(?:NULL|"(\w+)"),\s*HEALTH_(\w+)', source)]
+        self.assertEqual(len(health.rules()), read("deploy/integrations/prometheus/alerts.yml").count("- alert:"))
+        self.assertEqual({alert: severity for _, alert, severity in checks if alert}, health.rules())
+        self.assertCountEqual(re.findall(r"(?m)^\| `(\w+)` \| (?:`(\w+)` )?\| (critical|warning|note) \|", read("deploy/docs/operating/health.md")), checks)
+        suites = "".join(path.read_text() for path in pathlib.Path(pillarbox.ROOT, "tests/e2e").glob("*_e2e.py"))
+        self.assertEqual(set(health.rules()) - set(re.findall(r'health\.finds\([^,]+, "(\w+)"', suites)), set())
+
+
+class OneServer(case.ServerCase):
+    users = ()
+
+    def test_a_fresh_server_is_well_and_each_finding_ends_with_its_cause(self):
+        server, name = self.server, socket.gethostname()
+        health.finds(server, "no_backup")
+        verdict = health.well(server)
+        self.assertEqual((verdict["majority"], verdict["last_backup"]), (True, None))
+        version = server.ctl("status", "--json").stdout
+        self.assertEqual([(p["role"], p["name"], p["up"], p["version"] in version) for p in verdict["processes"]],
+                         [("storage", name, True, True), ("frontend", name, True, True)])
+
+        server.ctl("queue", "stop")
+        stopped = health.finds(server, "PillarboxQueueStopped", "outgoing mail of all users waits")
+        r = server.ctl("health", check=False)
+        self.assertEqual((r.returncode, r.stderr), (1, ""))
+        self.assertRegex(r.stdout, r"^status    critical\n(.+\n)+\ncritical  The queue of 4 shards is stopped.\n(  .*\n){2}  run     pillarbox ctl queue start\n")
+        server.ctl(*stopped["command"].split()[2:])
+        health.well(server)
+
+
+class Waiting(case.ServerCase):
+    users = ("alice",)
+    settings = {"storage.backup_age_max": "1 h", "limits.user_recipients_hour": "0", "limits.user_messages_hour": "0",
+                "limits.user_recipients_day": "0", "limits.user_messages_day": "0"}
+
+    def restart(self, **settings):
+        for process in reversed(self.server.processes):
+            self.assertEqual(process.terminate(), 0)
+        self.server.settings.update(settings)
+        self.server.restart()
+
+    def test_backups(self):
+        health.finds(self.server, "PillarboxBackupMissing")
+        self.server.ctl("backup", "rotate", os.path.join(self.server.folder, "backups"))
+        self.assertAlmostEqual(health.lacks(self.server, "backup_missing")["last_backup"], time.time(), delta=120)
+        self.restart(**{"storage.backup_age_max": "1 s"})
+        health.finds(self.server, "PillarboxBackupOld", r"is \d+ seconds old")
+
+    def test_a_long_queue(self):
+        client = self.submission("alice")
+        for n in range(1001):
+            client.sendmail(USER, ["far@far.test"], mail.made(n, author=USER))
+        health.finds(self.server, "PillarboxQueueLong", "1001 messages")
+        self.server.ctl("queue", "drop", "--all")
+        health.lacks(self.server, "queue_long")
+
+    def test_a_full_store_says_that_mail_is_refused(self):
+        self.restart(**{"storage.map_size": "0", "storage.reserve": "1000000 GiB"})
+        health.finds(self.server, "PillarboxDiskFull", "New mail is refused for all users")
+        self.assertRaises(smtplib.SMTPException, self.deliver, "alice", mail.made(1))
+        self.restart(**{"storage.map_size": "512 MiB", "storage.reserve": "1 MiB"})
+        health.finds(self.server, "PillarboxDiskLow", r"room for \d+.\d MiB")
+        self.restart(**{"storage.map_size": "4 GiB"})
+        health.lacks(self.server, "disk_low", "disk_full")
+
+    def test_kubernetes_does_not_answer(self):
+        kubernetes = ApiServer(self.server.folder, 1)
+        self.addCleanup(kubernetes.close)
+        kubernetes.status = 500
+        self.server.environment = kubernetes.env
+        self.restart()
+        self.assertEqual(health.finds(self.server, "PillarboxKubernetesApiSilent")["command"], "kubectl logs " + socket.gethostname())
+        kubernetes.status = 200
+        health.lacks(self.server, "kubernetes_silent")
+        self.server.environment = {}
+        self.restart()
+
+
+class WithTls(unittest.TestCase):
+    """A storage node, a frontend, a relay and the API, each with a certificate of its kind."""
+
+    def setUp(self):
+        self.server = Roles()
+        self.server.cas["api"] = self.server.new_ca("api")
+        self.server.settings["cluster.api_ca"] = self.server.cas["api"].certificate
+        self.server.start()
+        self.addCleanup(self.server.abandon)
+
+    def ctl(self, *argv, check):
+        own = self.server.pairs["operator"]
+        return pillarbox.Server.ctl(self.server, *pillarbox.options_for(self.server.program, self.keys(own)), *argv, check=check)
+
+    def keys(self, pair):
+        return {"cluster.certificate": pair.certificate, "cluster.key": pair.key, "cluster.node_ca": self.server.node.folder / "node-ca.crt"}
+
+    def renew(self, days):
+        """The node's certificate, and the one for clients."""
+        pair, ca = self.server.pairs["node"], self.server.cas["node"]
+        extensions = pathlib.Path(self.server.folder, "short.ext")
+        extensions.write_text(BOTH_SIDES)
+        self.server.node.swap({"tls.crt": openssl(f"x509 -req -CA {ca.certificate} -CAkey {ca.key} -set_serial 9{days} -days {days} -extfile {extensions}",
+                                                  openssl(f"req -new -key {pair.key} -subj /CN=pillarbox"))})
+        openssl(f"req -x509 -key {self.server.key} -days {days} -subj /CN=localhost -addext subjectAltName=DNS:localhost -out {self.server.certificate}")
+
+    def test_the_api_and_the_operator_read_and_a_frontend_only_reports(self):
+        pair = self.server.issue("api")
+        door = api.Api(self.server, self.keys(pair)).launch().wait_ready()
+        client = door.token("operator")
+        verdict = health.wait(self, lambda v: v["status"] == "ok" and running(v) == ["api", "frontend", "relay", "storage"], "all four")
+        self.assertEqual(client.get("/health")["processes"], verdict["processes"])
+        refused = pillarbox.Server.ctl(self.server, *pillarbox.options_for(self.server.program, self.keys(self.server.pairs["frontend"])), "health", check=False)
+        self.assertEqual((refused.returncode, refused.stdout), (3, ""))
+
+        self.renew(10)
+        health.finds(self, "PillarboxCertificateExpiresSoon", "localhost expires in 9 days, on frontend")
+        health.finds(self, "PillarboxClusterCertificateExpiresSoon", "cluster.certificate expires in 9 days, on node 1")
+        self.renew(1)
+        health.finds(self, "PillarboxCertificateExpires", "23 hours")
+        health.finds(self, "PillarboxClusterCertificateExpires", "23 hours")
+        self.assertEqual(client.get("/health")["status"], "critical")
+        self.renew(30)
+        health.well(self)
+        self.assertEqual(door.process.terminate(), 0)
+        self.assertEqual([p["role"] for p in health.well(self)["processes"]], ["storage", "frontend", "relay"])
+
+
+class ClusterCase(NodesCase):
+    def cluster(self, *settings):
+        """One node for each of the settings."""
+        for i, own in enumerate(settings):
+            node = self.node("abc"[i])
+            node.settings.update({"storage.map_size": "4 GiB", **own})
+            if i == 0:
+                node.start()
+                self.eventually(lambda: [n["node"] for n in node.status().get("nodes", [])] == [1], "the first node")
+            else:
+                self.nodes[0].ctl("node", "add", node.peer)
+                node.start_waiting(self.nodes[0])
+        self.settle()
+        self.nodes[0].ctl("domain", "add", pillarbox.DOMAIN)
+        self.nodes[0].ctl("user", "add", USER, stdin="password\n")
+        return self.nodes
+
+    def settle(self):
+        def settled():
+            r = self.nodes[0].ctl("shard", "status", check=False)
+            return r.returncode == 0 and r.stdout.count("voter") == 4 * len(self.nodes)
+        self.eventually(settled, "all are voters")
+
+    def frontend(self, program=None):
+        server = pillarbox.Server({"frontend.storage": ",".join(n.rpc for n in self.nodes), "frontend.rpc_timeout": "1 s"}, split=False, program=program)
+        self.addCleanup(server.abandon)
+        return self.launch(server)
+
+    @staticmethod
+    def launch(server):
+        server.processes = [pillarbox.Process("frontend", [server.program, "frontend", *server.options()], server.folder)]
+        server.wait_ready()
+        return server
+
+    @staticmethod
+    def accepts(server, octets):
+        try:
+            with smtplib.LMTP("127.0.0.1", server.ports["lmtp"], "client.example.test") as client:
+                return client.sendmail(SENDER, [USER], octets) == {}
+        except smtplib.SMTPException:
+            return False
+
+
+class Outage(ClusterCase):
+    def promptly(self, node):
+        begun = time.monotonic()
+        verdict = health.verdict(node)
+        self.assertLess(time.monotonic() - begun, PROMPT_S)
+        return verdict
+
+    def test_a_lone_survivor_knows_nodes_shards_and_frontends(self):
+        a, b, c = self.cluster(*({"cluster.zone": zone, "cluster.host": "host-" + zone} for zone in "abc"))
+        first, second, third = self.frontend(), self.frontend(), self.frontend()
+        health.wait(a, lambda v: v["status"] == "ok" and running(v).count("frontend") == 3, "three frontends")
+        self.assertEqual(third.processes[0].terminate(), 0)
+        self.assertEqual(running(health.well(b)), ["frontend"] * 2 + ["storage"] * 3)
+
+        os.kill(c.process.pid, signal.SIGSTOP)
+        self.addCleanup(c.process.kill)
+        self.assertTrue(health.named(self.promptly(a), "node_down"))
+        health.finds(c, "PillarboxNoStoragePod")
+        self.assertEqual(c.ctl("health", check=False).returncode, 3)
+        c.process.kill()
+        health.finds(a, "PillarboxPeerDown", r"Node 3 \(host-c\) is down. Nobody yet, but the loss of one more node can stop 4 shards")
+        health.finds(a, "PillarboxShardsAtRisk", "zone a would stop 4 shards")
+
+        b.process.kill()
+        health.finds(a, "PillarboxShardsWithoutLeader", "4 of 4 shards.* all users")
+        verdict = self.promptly(a)
+        self.assertEqual((verdict["majority"], running(verdict)), (False, ["frontend", "frontend", "storage"]))
+        self.assertFalse(self.accepts(first, mail.made(1)))
+        health.finds(a, "PillarboxStorageUnreachable", str(first.ports["smtp"]))
+
+        second.processes[0].kill()
+        health.finds(a, "PillarboxTargetDown", f"{second.ports['smtp']}.*Other frontends that run: 1")
+        self.assertEqual(first.processes[0].terminate(), 0)
+        health.finds(a, "no_frontend")
+        health.finds(a, "PillarboxLeaderChanges", wait_s=120)
+
+        b.start()
+        c.start()
+        self.launch(second)
+        verdict = health.wait(b, lambda v: v["majority"] and {f["id"] for f in v["findings"]} <= {"leader_changes", "no_backup"}, "the repair")
+        self.assertEqual(running(verdict), ["frontend"] + ["storage"] * 3)
+
+    def test_an_older_frontend_is_not_taken_for_none(self):
+        program, why = older.build()
+        if program is None:
+            self.skipTest(why)
+        a, = self.cluster({})
+        self.frontend(program)
+        health.finds(a, "unknown", "A frontend or relay runs an older version")
+        self.assertEqual(health.verdict(a)["status"], "warning")
+
+
+class Stores(ClusterCase):
+    def test_nodes_on_one_host_fill_up(self):
+        a, _, _ = self.cluster(*({"storage.map_size": f"{size} MiB", "cluster.host": "one"} for size in (84, 64, 64)))
+        health.finds(a, "PillarboxReplicasOnOneHost", "4 shards")
+        frontend = self.frontend()
+        eventually(lambda: not self.accepts(frontend, mail.dense(time.monotonic_ns(), 1_500_000)) and health.named(health.verdict(a), "disk_full"), "a full store")
+        health.finds(a, "PillarboxNodeAiling", "its disk is full")
+        health.finds(a, "PillarboxClusterFilling")
+        health.finds(a, "PillarboxClusterUneven")
+
+    @staticmethod
+    def lose_row(node, nth):
+        """Deletes a row of the user from the store, as a disk that loses a write would."""
+        path = os.path.join(node.data, "volume.mdb")
+        key = sorted(k for k in Pages(path).values() if k[4:6] == b"Sa")[nth]
+        lmdb, env, txn, dbi = ctypes.CDLL("liblmdb.so.0"), ctypes.c_void_p(), ctypes.c_void_p(), ctypes.c_uint()
+        room = ctypes.create_string_buffer(key)
+        no_subdir_no_lock = 0x4000 | 0x400000
+        assert not (lmdb.mdb_env_create(ctypes.byref(env)) or lmdb.mdb_env_open(env, path.encode(), no_subdir_no_lock, 0o600)
+                    or lmdb.mdb_txn_begin(env, None, 0, ctypes.byref(txn)) or lmdb.mdb_dbi_open(txn, None, 0, ctypes.byref(dbi))
+                    or lmdb.mdb_del(txn, dbi, struct.pack("NP", len(key), ctypes.addressof(room)), None) or lmdb.mdb_txn_commit(txn))
+        lmdb.mdb_env_close(env)
+
+    def test_three_replicas_that_differ(self):
+        nodes = self.cluster({}, {}, {})
+        self.settle()
+        for node in nodes:
+            self.assertEqual(node.process.terminate(), 0)
+        for nth, node in enumerate(nodes):
+            self.lose_row(node, -1 - nth)
+            node.start()
+        self.eventually(lambda: health.verdict(nodes[0])["majority"])
+        nodes[0].ctl("scrub", "start", check=False)
+        health.finds(nodes[0], "PillarboxReplicasDisputed", "1 shard")
+
+
+if __name__ == "__main__":
+    case.main()

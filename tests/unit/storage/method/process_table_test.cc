@@ -1,0 +1,119 @@
+#include "storage/method/process_table.h"
+
+#include <gtest/gtest.h>
+
+#include <set>
+#include <string>
+
+#include "proto/base/scope.h"
+#include "proto/rpc/figures.h"
+
+namespace
+{
+
+using Runs = std::set<uint64_t>;
+
+class ProcessTable : public ::testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        ASSERT_EQ(OK, process_table_new(&table));
+    }
+
+    void TearDown() override
+    {
+        process_table_free(table);
+    }
+
+    enum err report(uint64_t run, std::string name, uint64_t uptime_ms = 0, bool ended = false)
+    {
+        Pb__Process p = PB__PROCESS__INIT;
+        p.run = run;
+        p.role = role;
+        p.name = name.data();
+        p.pod = pod;
+        p.ended = ended;
+        p.uptime_ms = uptime_ms;
+        return process_table_put(table, &p, now_ms);
+    }
+
+    /* Those that have not ended, from all pages. */
+    Runs listed()
+    {
+        Runs runs;
+        do {
+            SCOPED_ARENA(arena, 1 << 20);
+            EXPECT_EQ(OK, process_table_page(table, page.next, now_ms, &arena, &page));
+            for (size_t i = 0; i < page.n_processes; i++) {
+                if (!page.processes[i]->ended) {
+                    runs.insert(page.processes[i]->run);
+                }
+            }
+        } while (page.next != 0);
+        return runs;
+    }
+
+    struct process_table *table = nullptr;
+    Pb__ReadHealthResult page = PB__READ_HEALTH_RESULT__INIT;
+    Pb__Process__Role role = PB__PROCESS__ROLE__FRONTEND;
+    bool pod = false;
+    uint64_t now_ms = 1000000;
+};
+
+TEST_F(ProcessTable, AnEndIsNotUndoneByAReportThatItHasOvertaken)
+{
+    ASSERT_EQ(OK, report(1, "a", 10, true));
+    ASSERT_EQ(OK, report(1, "a", 5));
+    EXPECT_EQ(Runs{}, listed());
+}
+
+TEST_F(ProcessTable, ASilentProcessStaysUntilItsPlaceIsTakenOrAnHourHasPassed)
+{
+    ASSERT_EQ(OK, report(1, "a"));
+    ASSERT_EQ(OK, report(2, "b"));
+    now_ms += 60000;
+    ASSERT_EQ(OK, report(3, "c"));
+    ASSERT_EQ(OK, report(4, "a"));
+    EXPECT_EQ((Runs{2, 3, 4}), listed());
+    now_ms += PROCESS_KEPT_MS - 1;
+    EXPECT_EQ((Runs{3, 4}), listed());
+}
+
+TEST_F(ProcessTable, APodReplacesOneThatFellSilentBeforeItStarted)
+{
+    pod = true;
+    ASSERT_EQ(OK, report(1, "a"));
+    ASSERT_EQ(OK, report(2, "b"));
+    now_ms += 20000;
+    ASSERT_EQ(OK, report(3, "old", 100000));
+    EXPECT_EQ((Runs{1, 2, 3}), listed());
+    ASSERT_EQ(OK, report(4, "young", 1000));
+    ASSERT_EQ(OK, report(4, "young", 2000));
+    EXPECT_EQ((Runs{2, 3, 4}), listed());
+    ASSERT_EQ(OK, report(1, "a", 20000));
+    EXPECT_EQ((Runs{1, 2, 3, 4}), listed()) << "it was only cut off";
+}
+
+TEST_F(ProcessTable, AFullTableForgetsNoProcessThatRuns)
+{
+    for (uint64_t run = 1; run <= PROCESS_TABLE_MAX; run++) {
+        ASSERT_EQ(OK, report(run, std::to_string(run)));
+    }
+    EXPECT_EQ(ERR_LIMIT, report(9999, "more"));
+    EXPECT_EQ(size_t{PROCESS_TABLE_MAX}, listed().size());
+    EXPECT_TRUE(page.table_full);
+    ASSERT_EQ(OK, report(7, "7", 1, true));
+    EXPECT_EQ(OK, report(9999, "more"));
+    EXPECT_EQ(size_t{PROCESS_TABLE_MAX}, listed().size());
+}
+
+TEST_F(ProcessTable, ALargeReportAndANodesRoleAreRefused)
+{
+    EXPECT_EQ(ERR_LIMIT, report(1, std::string(PROCESS_REPORT_BYTES_MAX, 'a')));
+    role = PB__PROCESS__ROLE__STORAGE;
+    EXPECT_EQ(ERR_INVAL, report(1, "a"));
+    EXPECT_EQ(Runs{}, listed());
+}
+
+} // namespace
