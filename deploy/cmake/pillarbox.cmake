@@ -60,6 +60,10 @@ endif()
 if(NOT PB_SANITIZE) # the sanitizers see more than these do
   target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:-fstack-clash-protection> $<$<COMPILE_LANGUAGE:C>:-U_FORTIFY_SOURCE>
     $<$<COMPILE_LANGUAGE:C>:-D_FORTIFY_SOURCE=2>)
+  # Else gcc counts on a guard of 64 KiB there, and a large frame could step over the one page below a fiber's stack.
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64 AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+    target_compile_options(pb_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:--param=stack-clash-protection-guard-size=12>)
+  endif()
 endif()
 target_link_options(pb_flags INTERFACE -Wl,-z,relro,-z,now)
 
@@ -102,7 +106,7 @@ if(BORINGSSL_ROOT)
   set(bssl_inc ${BORINGSSL_ROOT}/include)
   set(bssl_lib ${BORINGSSL_ROOT}/lib)
 else()
-  set(bssl_inc /usr/include/android)
+  set(bssl_inc ${CMAKE_SYSROOT}/usr/include/android)
   set(bssl_lib /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE}/android)
 endif()
 find_library(BORINGSSL_SSL ssl PATHS ${bssl_lib} NO_DEFAULT_PATH REQUIRED)

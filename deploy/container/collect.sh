@@ -14,7 +14,7 @@ libraries() { # libraries PROGRAM: the libraries that the loader would load, and
 
 conversions() { # iconv loads its character sets when a message asks for one: ldd does not know them
   local folder
-  folder=$(dirname "$(find /usr/lib -name gconv-modules.cache -print -quit)")
+  folder=$(dirname "$(realpath "$(libraries "$program" | grep '/libc\.so')")")/gconv # the machine may have those of other processors too
   [ -d "$folder" ] || { echo "collect: no gconv modules; the image could read UTF-8 only" >&2; exit 1; }
   mkdir -p "$out$folder"
   cp -a "$folder/." "$out$folder/"

@@ -7,8 +7,10 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#elif defined(__ARM_FEATURE_CRC32)
+#elif defined(__aarch64__) && !defined(__clang__) /* clang 14 cannot choose them for one function */
+#define CRC32C_ARM64 1
 #include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 #define CRC32C_POLY_REFLECTED 0x82f63b78U
@@ -143,10 +145,9 @@ uint32_t crc32c(uint32_t crc, const void *p, size_t n)
     }
     return long_sum(crc, p, n);
 }
-#elif defined(__ARM_FEATURE_CRC32)
-uint32_t crc32c(uint32_t crc, const void *p, size_t n)
+#elif defined(CRC32C_ARM64)
+__attribute__((target("+crc"))) static uint32_t instruction_sum(uint32_t crc, const uint8_t *at, size_t n)
 {
-    const uint8_t *at = p;
     crc = ~crc;
     for (; n >= 8; n -= 8, at += 8) {
         crc = __crc32cd(crc, get_le64(at));
@@ -155,6 +156,15 @@ uint32_t crc32c(uint32_t crc, const void *p, size_t n)
         crc = __crc32cb(crc, *at);
     }
     return ~crc;
+}
+
+/* Debian compiles for ARMv8.0, where the instruction is optional. */
+uint32_t crc32c(uint32_t crc, const void *p, size_t n)
+{
+    if ((getauxval(AT_HWCAP) & HWCAP_CRC32) == 0) {
+        return crc32c_portable(crc, p, n);
+    }
+    return instruction_sum(crc, p, n);
 }
 #else
 uint32_t crc32c(uint32_t crc, const void *p, size_t n)

@@ -20,7 +20,7 @@ from nodes_rig import SHARDS, Cluster
 from wire import Imap, Smtp
 
 USERS = [f"u{i:04}@example.test" for i in range(1, 9)]
-FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
+FAKETIME = f"/usr/lib/{os.uname().machine}-linux-gnu/faketime/libfaketimeMT.so.1"
 AHEAD_S = 600
 TOLD_S = 30  # some 2 s on a quiet machine
 BACK_S = 40  # a node that is well leads again after ten seconds, and shards are handed over a few at a time
