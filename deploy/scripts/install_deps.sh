@@ -2,6 +2,7 @@
 # Installs the Debian packages that Pillarbox needs: `install_deps.sh build` to compile and run it,
 # `install_deps.sh basic` for the basic tests as well, `install_deps.sh test` for all tests, which need other servers and a browser,
 # `install_deps.sh desktop` for the graphical clients that tests/README.md names,
+# `install_deps.sh release` for release.sh, `install_deps.sh arm64` for the cross build of tests/arm64,
 # `install_deps.sh bench` for what bench/compare.sh compares with. Works as root and with sudo, on Debian 12 and 13.
 # Installs only what is missing, so a second run costs a fraction of a second.
 set -euo pipefail
@@ -19,6 +20,8 @@ test_pkgs=("${basic_pkgs[@]}" clang clang-format clang-tidy llvm libclang-rt-14-
   clamav-daemon clamav-milter amavisd-milter sieve-connect dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-managesieved dovecot-fts-xapian mpop slapd ldap-utils
   chromium fonts-liberation
   php-common php-cgi php-curl roundcube-sqlite3 roundcube-core roundcube-plugins php-net-sieve) # in this order, or apt takes Apache for Roundcube
+release_pkgs=(buildah unbound dns-root-data python3)
+arm64_pkgs=("${basic_pkgs[@]}" g++-aarch64-linux-gnu qemu-user)
 desktop_pkgs=(thunderbird xvfb imagemagick fonts-dejavu-core fonts-inter)
 bench_pkgs=(dovecot-imapd dovecot-pop3d dovecot-lmtpd dovecot-sieve dovecot-managesieved dovecot-fts-xapian postfix unbound time python3 python3-dkim python3-authres "${text_pkgs[@]}")
 
@@ -74,6 +77,8 @@ if [ "$want" = test ]; then
   command -v npm >/dev/null 2>&1 || pkgs+=(nodejs npm)
 fi
 if [ "$want" = desktop ]; then pkgs+=("${desktop_pkgs[@]}"); fi
+if [ "$want" = release ]; then pkgs+=("${release_pkgs[@]}"); fi
+if [ "$want" = arm64 ]; then pkgs+=("${arm64_pkgs[@]}"); fi
 if [ "$want" = bench ]; then pkgs+=("${bench_pkgs[@]}"); fi
 
 missing=()

@@ -27,15 +27,18 @@ def mirror() -> str:
     return targets.split()[0]
 
 
-def _apt_of(release: str, scratch: str) -> list[str]:
-    """An apt-get that knows only this release and no installed package. It leaves the machine's lists alone."""
+def apt_of(releases: list[str], scratch: str, architecture: str = "") -> list[str]:
+    """An apt-get that knows only these releases and no installed package. It leaves the machine's lists alone."""
     for name in ("lists/partial", "cache/archives/partial", "parts"):
         os.makedirs(f"{scratch}/{name}")
-    for name, text in (("status", ""), ("sources.list", f"deb [signed-by={KEYRING}] {mirror()} {release} main\n")):
+    sources = "".join(f"deb [signed-by={KEYRING}] {mirror()} {release} main\n" for release in releases)
+    for name, text in (("status", ""), ("sources.list", sources)):
         with open(f"{scratch}/{name}", "w") as f:
             f.write(text)
     places = {"Etc::SourceList": "sources.list", "Etc::SourceParts": "parts", "State::Lists": "lists", "State::status": "status", "Cache": "cache"}
     apt = ["apt-get", *(f"-oDir::{key}={scratch}/{name}" for key, name in places.items())]
+    if architecture:
+        apt += [f"-oAPT::Architecture={architecture}", f"-oAPT::Architectures={architecture}"]
     subprocess.run([*apt, "update", "-q", "--error-on=any"], check=True, timeout=600)
     return apt
 
@@ -48,7 +51,7 @@ def unpack(name: str, packages: list[str], release: str = "") -> None:
         return
     os.makedirs(os.path.dirname(folder(name)), exist_ok=True)
     with tempfile.TemporaryDirectory(dir=os.path.dirname(folder(name))) as scratch:
-        apt = _apt_of(release, scratch) if release else ["apt-get"]
+        apt = apt_of([release], scratch) if release else ["apt-get"]
         plan = subprocess.run([*apt, "--simulate", "install", "--no-install-recommends", *packages], check=True, capture_output=True, text=True)
         missing = re.findall(r"(?m)^Inst (z?lib\S+)", plan.stdout)
         subprocess.run([*apt, "download", "-q", *dict.fromkeys(packages + missing)], cwd=scratch, check=True, timeout=600)
