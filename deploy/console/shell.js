@@ -60,7 +60,8 @@ function sidebar(signedOut) {
     h('div', { class: 'whoami' },
       h('p', {}, text(me.mailbox ?? me.scope ?? 'Signed in by a link')),
       h('p', { class: 'muted' }, ROLE_NAMES[me.role]),
-      button('Sign out', () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true })));
+      button('Sign out', () => api.post('/logout').then(signedOut), { icon: 'signOut', kind: 'quiet', reads: true }),
+      h('p', { class: 'version muted', title: 'The version of Pillarbox' }, me.version)));
   /** @param {boolean} is */
   function open(is) {
     element.classList.toggle('open', is);

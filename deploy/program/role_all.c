@@ -4,6 +4,7 @@
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 
 static enum err all_start(const struct config *c, struct storage *storage, struct frontend **out_front, struct buf *why)
 {
@@ -33,7 +34,8 @@ int role_all(struct service *s)
         log_error("all.start", "could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
-    log_info("all.ready", "storage and frontends serve", LOG_STR("data_dir", c->data_dir));
+    log_info("all.ready", "storage and frontends serve", LOG_STR("data_dir", c->data_dir),
+             LOG_STR("version", PB_VERSION));
     s->data_dir = c->data_dir;
     s->user = front;
     s->ready = frontend_ready;

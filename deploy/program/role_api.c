@@ -19,6 +19,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 
 #define LISTENERS_MAX 16
 #define TEXT_BYTES_MAX (16 * 1024 * 1024)
@@ -251,7 +252,8 @@ int role_api(struct service *s)
         log_error("api.start", "the API could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
-    log_info("api.ready", "the API serves", LOG_STR("listen", s->config->api_listen), LOG_STR("storage", r.storage));
+    log_info("api.ready", "the API serves", LOG_STR("listen", s->config->api_listen), LOG_STR("storage", r.storage),
+             LOG_STR("version", PB_VERSION));
     s->user = &r;
     s->ready = api_role_ready;
     s->certificates_reload = api_role_reload;

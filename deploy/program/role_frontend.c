@@ -34,6 +34,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 #include "storage/node/node.h"
 
 #define LISTENERS_MAX 64
@@ -585,7 +586,8 @@ static int frontend_serve(const struct config *c, struct service *s)
         log_error("frontend.start", "the frontend could not start", LOG_SLICE("why", buf_slice(&why)), LOG_ERR(e));
         return 1;
     }
-    log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage));
+    log_info("frontend.ready", "frontend serves", LOG_STR("storage", c->frontend_storage),
+             LOG_STR("version", PB_VERSION));
     s->user = f;
     s->ready = frontend_ready;
     s->must_restart = storage_is_replaced;

@@ -17,6 +17,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/base/version.h"
 #include "proto/rpc/socket.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/node.h"
@@ -322,7 +323,7 @@ static enum err role_run(struct service *s)
     }
     if (e == OK) {
         log_info("storage.ready", "storage node serves", LOG_STR("data_dir", c->data_dir),
-                 LOG_STR("listen", c->storage_listen));
+                 LOG_STR("listen", c->storage_listen), LOG_STR("version", PB_VERSION));
         s->data_dir = c->data_dir;
         s->user = &r;
         s->ready = role_storage_serves;

@@ -16,6 +16,7 @@ const ROLES = /** @type {const} */ (['user', 'domain', 'tenant', 'provider', 'op
  * @property {boolean} read_only
  * @property {boolean} domain_moves
  * @property {boolean} suspended
+ * @property {string} version of the program that serves the API
  */
 
 /** @type {Me} */

@@ -36,6 +36,7 @@ async function signedIn(tab, world, tenant) {
 export const short = {
   async userGoesAwayAndBringsMailBack(tab, world) {
     const { address } = await signedIn(tab, world, 'away');
+    await tab.sees((await world.get('/me')).version);
     await tab.sees('mail.example.net');
     await tab.press('Away and forward');
     await tab.submit('Save away message', { 'Last day': '2099-07-31', Subject: 'Closed', Message: 'We are back in August.' });
