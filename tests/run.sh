@@ -121,7 +121,7 @@ prepare_labels() {
   if want rest full e2e long; then phase "install npm clients" npm_packages tests/e2e build/npm; fi
   if want rest full e2e long; then phase "install console tests" npm_packages tests/console build/npm-console; fi
   if want rest full; then phase "install API types" api_types; fi
-  if want rest full; then helm_install; fi
+  if want rest full long; then helm_install; fi
   phase "build asan" build_asan
   lists=(build/asan)
   if want rest full cluster e2e long; then other_programs; fi
@@ -131,6 +131,8 @@ prepare_labels() {
     phase "unpack 389" python3 tests/support/dirsrv.py
     phase "unpack Courier" python3 tests/support/courier.py
     phase "unpack Dovecot" python3 tests/support/dovecot.py
+    phase "build release of ldap" build_release pillarbox-ldap
+    phase "install release tools" ./deploy/scripts/install_deps.sh release
     phase "build tsan" build_tsan
     lists+=("build/tsan=long:$threaded")
     # Without sanitizers and with optimisation a simulator gets six times as far.

@@ -84,7 +84,9 @@ base_make() { # base_make IMAGE SUITE
 # --- commands ---
 
 build() {
+  local version
   need buildah buildah
+  version=$("$root/deploy/scripts/version.sh")
   if [ -z "$base" ]; then
     base=localhost/pillarbox-base:$(suite)
     buildah inspect --type image "$base" >/dev/null 2>&1 || base_make "$base" "$(suite)"
@@ -92,7 +94,8 @@ build() {
   say "image $tag on $base"
   # chroot: as little of a container as possible, so that a build works inside of one too.
   buildah bud --isolation chroot --network host --layers=false --pull-never --ignorefile "$root/deploy/container/ignore" \
-    --build-arg "BASE=$base" --build-arg "JOBS=$jobs" --tag "$tag" --file "$root/deploy/container/Containerfile" "$root"
+    --build-arg "BASE=$base" --build-arg "JOBS=$jobs" --build-arg "PB_VERSION=$version" \
+    --tag "$tag" --file "$root/deploy/container/Containerfile" "$root"
   if [ -n "$archive" ]; then
     rm -f "$archive"
     buildah push -q "$tag" "oci-archive:$archive:localhost/$tag"

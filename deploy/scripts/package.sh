@@ -3,33 +3,40 @@
 #
 #   package.sh [FOLDER]          puts it into FOLDER (build/package), in place of the package of an earlier run
 #   package.sh --ldap [FOLDER]   the same for the package pillarbox-ldap
+#   --build FOLDER               takes the program from this build; installs and builds nothing
 set -euo pipefail
 
-name=pillarbox
-case ${1:-} in
-  --ldap) name=pillarbox-ldap && shift ;;
-  -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0" && exit ;;
-  -*) echo "package: unknown option '$1'" >&2 && exit 2 ;;
-esac
+name=pillarbox build=''
+while [[ ${1:-} = -* ]]; do
+  case $1 in
+    --ldap) name=pillarbox-ldap && shift ;;
+    --build) build=$(realpath -e "${2:?--build needs a folder}") && shift 2 ;;
+    -h | --help) sed -n '2,6s/^# \{0,1\}//p' "$0" && exit ;;
+    *) echo "package: unknown option '$1'" >&2 && exit 2 ;;
+  esac
+done
 root=$(cd "$(dirname "$0")/../.." && pwd)
 out=$(realpath -m "${1:-$root/build/package}")
 cd "$root"
 
 say() { printf '==> %s\n' "$*"; }
 
-say "packages (installs what is missing)"
-./deploy/scripts/install_deps.sh build
+if [ -z "$build" ]; then
+  say "packages (installs what is missing)"
+  ./deploy/scripts/install_deps.sh build
 
-say "build (release), some minutes the first time"
-[ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null
-progress=() # for people; a log needs no line a file
-[ -t 1 ] || progress=(--quiet)
-ninja -C build/release "${progress[@]}" "$name"
+  say "build (release), some minutes the first time"
+  [ -f build/release/build.ninja ] || cmake --preset release --log-level=WARNING >/dev/null
+  progress=() # for people; a log needs no line a file
+  [ -t 1 ] || progress=(--quiet)
+  ninja -C build/release "${progress[@]}" "$name"
+  build=build/release
+fi
 
 say "package"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cpack --config build/release/CPackConfig.cmake -P "$name" -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }
+cpack --config "$build/CPackConfig.cmake" -P "$name" -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }
 mkdir -p "$out"
 rm -f "$out"/"$name"_*.deb
 mv "$work"/"$name"_*.deb "$out/"

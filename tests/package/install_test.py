@@ -1,4 +1,4 @@
-"""`cmake --install` with other prefixes than the package's, and the package's version."""
+"""`cmake --install` with other prefixes than the package's, and the package pillarbox-ldap."""
 # Covers: deploy/cmake deploy/package/** deploy/ldap/**
 
 import glob
@@ -72,25 +72,6 @@ class Ldap(Case):
         depends = output("dpkg-deb", "--field", deb, "Depends")
         self.assertRegex(depends, r"libldap-?\d")
         self.assertNotIn("boringssl", depends)
-
-
-class Version(Case):
-    def commit(self, time):
-        """Makes a commit, and returns the version of its package."""
-        output("git", "-C", self.folder, "-c", "user.name=Test", "-c", "user.email=test@example.test", "-c", "commit.gpgsign=false",
-               "commit", "--quiet", "--allow-empty", "-m", "test", GIT_COMMITTER_DATE=time)
-        return output("cmake", "-DCPACK_PACKAGE_VERSION=0.1.0", "-P", self.folder + "/print.cmake").split()[1]
-
-    def test_it_rises_with_each_commit(self):
-        shutil.copytree(ROOT + "/deploy/package", self.folder + "/deploy/package")
-        with open(self.folder + "/print.cmake", "w") as f:
-            f.write('include("${CMAKE_CURRENT_LIST_DIR}/deploy/package/debian/package.cmake")\nmessage(STATUS ${CPACK_DEBIAN_PACKAGE_VERSION})\n')
-        output("git", "init", "--quiet", self.folder)
-        # Commits of one second, as a rebase makes them, then later ones whose local time is earlier.
-        times = ["2026-09-30T23:59:59+0200"] * 11 + ["2026-09-30T22:00:00+0000", "2026-09-30T16:00:01-0800"]
-        versions = [self.commit(time) for time in times]
-        for earlier, later in zip(versions, versions[1:]):
-            output("dpkg", "--compare-versions", earlier, "lt", later)
 
 
 if __name__ == "__main__":

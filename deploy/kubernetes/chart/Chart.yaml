@@ -2,5 +2,7 @@ apiVersion: v2
 name: pillarbox
 description: A replicated mail store with SMTP, IMAP, POP3 and ManageSieve
 type: application
-version: 0.1.0
+# A checkout cannot know its commit. deploy/scripts/release.sh puts the versions into the packaged chart.
+version: 0.1.0+checkout
+appVersion: dev
 kubeVersion: ">=1.30.0-0"

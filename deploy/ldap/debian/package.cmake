@@ -1,5 +1,4 @@
 # What the package pillarbox-ldap has in place of the values of deploy/package/debian/package.cmake.
-list(GET CPACK_INSTALL_CMAKE_PROJECTS 0 build)
 set(CPACK_INSTALL_CMAKE_PROJECTS "${build};pillarbox;ldap;/")
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, libldap-common")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "pillarbox")

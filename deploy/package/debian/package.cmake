@@ -1,4 +1,4 @@
-# cpack reads this file each time it runs, so the version is that of today's commit and not of the one that was configured.
+# cpack reads this file each time it runs, so the version is that of the built program and not of the commit that was configured.
 cmake_policy(VERSION 3.25)
 set(here ${CMAKE_CURRENT_LIST_DIR})
 
@@ -8,22 +8,16 @@ function(output_of out)
   set(${out} "${text}" PARENT_SCOPE)
 endfunction()
 
-# The commit's time makes the version rise, also in a shallow clone. The number of commits orders those of one second.
-if(EXISTS ${here}/../../../.git)
-  output_of(seconds git log -1 --no-show-signature --format=%ct)
-  output_of(maintainer git log -1 --no-show-signature "--format=%cn <%ce>")
-  output_of(count git rev-list --count HEAD)
-  output_of(hash git rev-parse --short=7 HEAD)
-  set(commit .${count}.g${hash})
-else()
-  string(TIMESTAMP seconds %s UTC)
-  set(maintainer "Pillarbox <root@localhost>")
-  set(commit "")
-endif()
-output_of(time date -u -d @${seconds} +%Y%m%d.%H%M%S)
+list(GET CPACK_INSTALL_CMAKE_PROJECTS 0 build)
+output_of(said ${build}/program/${CPACK_PACKAGE_NAME} --version)
+string(REPLACE "${CPACK_PACKAGE_NAME} " "" version "${said}")
+output_of(CPACK_DEBIAN_PACKAGE_VERSION bash ../../scripts/version.sh package ${version})
+output_of(seconds bash ../../scripts/version.sh seconds ${version})
 output_of(date date -u -d @${seconds} -R)
-cmake_host_system_information(RESULT debian QUERY DISTRIB_VERSION_ID)
-set(CPACK_DEBIAN_PACKAGE_VERSION ${CPACK_PACKAGE_VERSION}+${time}${commit}+deb${debian})
+set(maintainer "Pillarbox <root@localhost>")
+if(EXISTS ${here}/../../../.git)
+  output_of(maintainer git log -1 --no-show-signature "--format=%cn <%ce>")
+endif()
 
 # BoringSSL changes its interface from one release to the next, and keeps the names of its libraries.
 output_of(boringssl dpkg-query -W "-f=\${Version}" android-libboringssl)
