@@ -55,6 +55,8 @@ static const struct {
     {"relay.user", "relay.smarthost"},
     {"relay.password_file", "relay.smarthost"},
     {"relay.tls", "relay.smarthost"},
+    {"relay.pod_uid", "relay.pod_name"},
+    {"relay.pod_namespace", "relay.pod_uid"},
 };
 
 static const struct config_key *key_of(const char *name)

@@ -122,6 +122,9 @@ const struct config_key config_keys[] = {
         "has. Its own addresses must have its pod's name in them. Empty: it never asks (role storage)."),
     STR("cluster.service_account", cluster_service_account, "/var/run/secrets/kubernetes.io/serviceaccount",
         "The folder with the files token, ca.crt and namespace, by which the node asks about cluster.statefulset."),
+    BOOL("cluster.watch_pods", cluster_watch_pods, "false",
+         "In Kubernetes, the node asks the API server whether the pod of a silent relay is dead. If it is, the mail "
+         "that the relay has taken leaves within a minute. The service account needs `get` on pods."),
     STR("cluster.peer_listen", cluster_peer_listen, "",
         "Where this node listens for replication by other storage nodes, e.g. tcp://127.0.0.1:2102. Empty: it stays "
         "alone."),
@@ -525,7 +528,15 @@ const struct config_key config_keys[] = {
           "The most that storage nodes keep of that history for each shard. A message takes 150 to 500 bytes."),
     MS("relay.lease", relay_lease_ms, "5 min", SECOND, 15 * MINUTE,
        "How long mail that a relay has taken is given to no other. Mail of a relay whose machine or pod is lost is "
-       "this late, and up to a quarter more."),
+       "this late, and up to a quarter more, unless cluster.watch_pods or `ctl queue reclaim` ends the wait."),
+    STR("relay.pod_name", relay_pod_name, "",
+        "In Kubernetes, the name of this process's pod (metadata.name). `ctl queue reclaim` knows the relay by it. "
+        "Empty: by its machine's name."),
+    STR("relay.pod_uid", relay_pod_uid, "",
+        "The uid of that pod (metadata.uid), for storage nodes with cluster.watch_pods. Set it only if they run in the "
+        "same Kubernetes cluster. Empty: they never ask about the pod."),
+    STR("relay.pod_namespace", relay_pod_namespace, "",
+        "The namespace of that pod (metadata.namespace). Empty: that of the storage nodes."),
     MS("relay.connect_timeout", relay_connect_timeout_ms, "30 s", 100, 10 * MINUTE,
        "Time limit for connecting to another mail server."),
     MS("relay.timeout", relay_timeout_ms, "5 min", 100, 20 * MINUTE,

@@ -149,7 +149,12 @@ static enum err path_make(const struct config *c, const struct kubernetes_object
         return EXPLAIN(why, ERR_INVAL, "%s is no name of a %s", o->named_by, o->kind);
     }
     TRY(buf_append_str(out, o->api));
-    if (o->namespaced) {
+    if (o->in_namespace != NULL && o->in_namespace[0] != '\0') {
+        if (!is_name(slice_str(o->in_namespace))) {
+            return EXPLAIN(why, ERR_INVAL, "the namespace of %s %s has no valid name", o->kind, o->name);
+        }
+        TRY(buf_printf(out, "/namespaces/%s", o->in_namespace));
+    } else if (o->namespaced) {
         TRY(account_read(c, "namespace", &file, why));
         struct slice space = slice_trim(buf_slice(&file));
         if (!is_name(space)) {

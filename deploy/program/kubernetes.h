@@ -17,8 +17,9 @@ struct kubernetes_object {
     const char *resource;    /* "statefulsets" */
     const char *subresource; /* "/scale", or "" */
     const char *name;
-    const char *named_by; /* where the name is from, for the reason: "cluster.statefulset" */
-    bool namespaced;      /* it lies in the pod's namespace */
+    const char *named_by;     /* where the name is from, for the reason: "cluster.statefulset" */
+    bool namespaced;          /* it lies in the pod's namespace, */
+    const char *in_namespace; /* or in this one, unless that is NULL or empty */
 };
 
 /* Asks the API server for an object, with one GET. The files of the service account are read each time, since the

@@ -8,6 +8,7 @@
 #include "deploy/program/join/join.h"
 #include "deploy/program/open_ports.h"
 #include "deploy/program/proof_watch.h"
+#include "deploy/program/relay_pods.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/scale_watch.h"
 #include "deploy/program/service/notify.h"
@@ -111,6 +112,23 @@ static uint32_t readers_of(const struct config *c)
     return u32_min(u32_max(READERS_A_CPU * (uint32_t)get_nprocs(), READERS_MIN), READERS_MAX);
 }
 
+static enum err storage_node_start(const struct config *c, const struct node_config *cfg, struct storage *s,
+                                   struct buf *why)
+{
+    struct node *n;
+    TRY(room_check(c, why));
+    TRY(location_check("cluster.zone", c->cluster_zone, why));
+    TRY(location_check("cluster.host", c->cluster_host, why));
+    (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
+    TRY(node_start_when_space(cfg, &n, why));
+    server_config_note(c);
+    metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
+    __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
+    TRY(zone_watch_start(c, n, &s->zone_watch));
+    TRY(proof_watch_start(c, n, &s->proof_watch));
+    return scale_watch_start(c, n, &s->scale_watch);
+}
+
 enum err storage_start(const struct config *c, bool in_process, struct storage *s, struct buf *why)
 {
     char rpc_copy[1024];
@@ -168,21 +186,11 @@ enum err storage_start(const struct config *c, bool in_process, struct storage *
         .operators = c->cluster_operator_ca[0] != '\0',
         .frontend_here = in_process,
         .self_started = join_is_automatic(c),
+        .pods = relay_pods_of(c),
         .rpc_tls = s->rpc_tls,
         .peer_tls = s->peer_tls,
     };
-    struct node *n;
-    TRY(room_check(c, why));
-    TRY(location_check("cluster.zone", c->cluster_zone, why));
-    TRY(location_check("cluster.host", c->cluster_host, why));
-    (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
-    TRY(node_start_when_space(&cfg, &n, why));
-    server_config_note(c);
-    metric_set(&metric_backup_age_max, (int64_t)(c->storage_backup_age_max_ms / 1000));
-    __atomic_store_n(&s->node, n, __ATOMIC_RELEASE);
-    TRY(zone_watch_start(c, n, &s->zone_watch));
-    TRY(proof_watch_start(c, n, &s->proof_watch));
-    return scale_watch_start(c, n, &s->scale_watch);
+    return storage_node_start(c, &cfg, s, why);
 }
 
 static void storage_node_stop(struct storage *s)

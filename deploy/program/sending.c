@@ -1,5 +1,6 @@
 /* Sending, inside a frontend or alone. Without relay.enabled, one thread still delivers to our own users. */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -58,6 +59,23 @@ static enum err lock_dir_choose(const struct config *c, bool has_store, struct b
     return buf_append(out, "", 1);
 }
 
+/* `hostname` is the name for other mail servers, which the relays of all machines share. */
+static enum err host_describe(const struct config *c, struct relay_host_config *out, struct buf *why)
+{
+    if (!queue_relay_host_fits(c->relay_pod_name, c->relay_pod_uid, c->relay_pod_namespace)) {
+        return EXPLAIN(why, ERR_INVAL,
+                       "relay.pod_name may have %d characters, and relay.pod_uid and relay.pod_namespace %d each",
+                       QUEUE_RELAY_NAME_BYTES_MAX, QUEUE_POD_LABEL_BYTES_MAX);
+    }
+    if (c->relay_pod_name[0] == '\0') {
+        return gethostname(out->name, sizeof(out->name)) == 0 ? OK : ERR_IO;
+    }
+    snprintf(out->name, sizeof(out->name), "%s", c->relay_pod_name);
+    snprintf(out->pod_uid, sizeof(out->pod_uid), "%s", c->relay_pod_uid);
+    snprintf(out->pod_namespace, sizeof(out->pod_namespace), "%s", c->relay_pod_namespace);
+    return OK;
+}
+
 enum err sending_start(const struct config *c, const struct script_config *scripts, struct sources *sources,
                        enum io_backend io, bool has_store, struct sending *s, struct buf *why)
 {
@@ -89,6 +107,7 @@ enum err sending_start(const struct config *c, const struct script_config *scrip
         .connect_timeout_ms = c->relay_connect_timeout_ms,
         .timeout_ms = c->relay_timeout_ms,
         .drain_ms = c->drain_ms};
+    TRY(host_describe(c, &config.host, why));
     return relays_start(&config, &s->relays);
 }
 

@@ -7,6 +7,7 @@
 #include "frontend/net/loop.h"
 #include "proto/base/err.h"
 #include "proto/base/slice.h"
+#include "proto/rpc/queue_lease.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -20,6 +21,13 @@ struct script_config;
 struct sources;
 struct submit_config;
 
+/* Where the relays run: the fields of QueueRelayHost. */
+struct relay_host_config {
+    char name[QUEUE_RELAY_NAME_BYTES_MAX + 1];
+    char pod_uid[QUEUE_POD_LABEL_BYTES_MAX + 1];
+    char pod_namespace[QUEUE_POD_LABEL_BYTES_MAX + 1];
+};
+
 /* What the pointers name outlives the relays. The numbers are those of the keys relay.*. */
 struct relay_config {
     struct backend *backend;
@@ -32,6 +40,7 @@ struct relay_config {
     enum io_backend io;                  /* decided: not AUTO */
     const char *lock_dir;                /* see relay_lock.h */
     bool lock_dir_in_store;              /* it lies in the data directory of this process's storage node */
+    struct relay_host_config host;
     unsigned threads;
     uint32_t connections_max; /* of all threads */
     uint32_t site_connections_max;

@@ -68,6 +68,9 @@ static enum err grant_credit(struct relay *r, struct arena *arena, Pb__ReadQueue
         take->wait_ms = FULL_WAIT_MS;
         return OK;
     }
+    if (relay_is_in_pod(r)) { /* so that the usual parcel needs no renewal before its final dot */
+        take->wait_ms = u32_min(take->wait_ms, QUEUE_POD_DOT_MS / 2);
+    }
     size_t most = size_min(r->sites.count - r->n_idle_sites, NAMED_SITES_MAX);
     Pb__QueueCredit *credits = arena_alloc(arena, most * sizeof(*credits));
     take->sites = arena_alloc(arena, most * sizeof(Pb__QueueCredit *));
@@ -184,6 +187,11 @@ static enum err take_once(struct relay_poller *p, bool leaving)
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
     struct backend_node_request request = {
         .node = p->node, .method = METHOD_QUEUE_TAKE, .message = &take.base, .timeout_ms = LEAVE_MS};
+    Pb__QueueRelayHost host = PB__QUEUE_RELAY_HOST__INIT;
+    host.name = r->config.host.name;
+    host.pod_uid = r->config.host.pod_uid;
+    host.pod_namespace = r->config.host.pod_namespace;
+    take.host = &host;
     take.relay = r->id;
     take.last_batch = p->last_batch;
     take.orphans = p->orphans;

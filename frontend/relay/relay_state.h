@@ -104,6 +104,12 @@ static inline uint64_t relay_wall_ms(const struct relay *r)
     return backend_wall_ms(r->config.backend);
 }
 
+/* Storage may then end its leases early: see queue_lease.h. */
+static inline bool relay_is_in_pod(const struct relay *r)
+{
+    return r->config.host.pod_uid[0] != '\0';
+}
+
 /* How often leases are checked, and failed calls to storage are repeated. */
 static inline uint64_t relay_tick_ms(const struct relay *r)
 {

@@ -1,5 +1,7 @@
 #include "proto/rpc/queue_lease.h"
 
+#include <string.h>
+
 #include "proto/rpc/queue.h"
 
 #define RENEW_FIFTHS 2
@@ -11,6 +13,11 @@
 static bool has_run(const struct queue_lease *lease, uint64_t fifths, uint64_t now_ms)
 {
     return now_ms + lease->age_ms >= lease->asked_ms + lease->lease_ms * fifths / 5;
+}
+
+static bool is_too_old_for_pod(const struct queue_lease *lease, uint64_t now_ms)
+{
+    return lease->at_dot_in_pod && now_ms + lease->age_ms >= lease->asked_ms + QUEUE_POD_DOT_MS;
 }
 
 uint32_t queue_lease_wait_ms(uint32_t lease_ms)
@@ -49,13 +56,13 @@ void queue_lease_lost(struct queue_lease *lease)
 
 bool queue_lease_wants_renewal(const struct queue_lease *lease, uint64_t now_ms)
 {
-    return lease->lease_ms > 0 && has_run(lease, RENEW_FIFTHS, now_ms) &&
+    return lease->lease_ms > 0 && (has_run(lease, RENEW_FIFTHS, now_ms) || is_too_old_for_pod(lease, now_ms)) &&
            now_ms < lease->taken_ms + QUEUE_LEASE_RENEW_MS_MAX;
 }
 
 bool queue_lease_allows_dot(const struct queue_lease *lease, uint64_t now_ms)
 {
-    return !has_run(lease, LAST_DOT_FIFTHS, now_ms);
+    return !has_run(lease, LAST_DOT_FIFTHS, now_ms) && !is_too_old_for_pod(lease, now_ms);
 }
 
 bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms)
@@ -66,6 +73,12 @@ bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms)
 bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now_ms)
 {
     return unreported == 0 || (unreported < QUEUE_UNREPORTED_MAX && now_ms <= oldest_ms + QUEUE_UNREPORTED_MS_MAX);
+}
+
+bool queue_relay_host_fits(const char *name, const char *pod_uid, const char *pod_namespace)
+{
+    return strlen(name) <= QUEUE_RELAY_NAME_BYTES_MAX && strlen(pod_uid) <= QUEUE_POD_LABEL_BYTES_MAX &&
+           strlen(pod_namespace) <= QUEUE_POD_LABEL_BYTES_MAX;
 }
 
 uint64_t queue_lease_account_bit(uint64_t account)

@@ -4,6 +4,10 @@
  *     0            2/5           3/5             4/5          1
  *     call sent    renew         no final dot    give up      storage may hand it to another relay
  *
+ * The leases of a relay whose pod is known to be dead end sooner, after QUEUE_POD_LEASE_MS without a renewal. Such a
+ * pod may still run. So a relay in a pod also renews a lease that is QUEUE_POD_DOT_MS old before the final dot, and as
+ * often while it waits for the reply.
+ *
  * Times are milliseconds of the relay's monotonic clock. A lease counts from the moment at which the call for it was
  * sent, since nobody knows how long the answer was on its way. */
 #ifndef PROTO_RPC_QUEUE_LEASE_H
@@ -22,12 +26,17 @@ extern "C" {
 #define QUEUE_UNREPORTED_MS_MAX 1000
 #define QUEUE_DEAD_RELAYS_MAX 256 /* in one ReadQueueTake */
 #define QUEUE_DEAD_GRACE_MS 2000  /* a dead relay's last results may still be on their way */
+#define QUEUE_POD_DOT_MS 10000
+#define QUEUE_POD_LEASE_MS 30000
+#define QUEUE_RELAY_NAME_BYTES_MAX 253 /* of QueueRelayHost.name */
+#define QUEUE_POD_LABEL_BYTES_MAX 63   /* of its other fields */
 
 struct queue_lease {
     uint64_t taken_ms; /* when the call that brought the parcel was sent */
     uint64_t asked_ms; /* when that call, or the last renewal that was taken, was sent */
     uint32_t age_ms;   /* of the lease at asked_ms */
     uint32_t lease_ms;
+    bool at_dot_in_pod; /* the relay runs in a pod, and sets this when the parcel has come to its final dot */
 };
 
 /* The longest ReadQueueTake.wait_ms for leases of this length: the time that a call waits is lost to the leases that it
@@ -56,6 +65,9 @@ bool queue_lease_is_over(const struct queue_lease *lease, uint64_t now_ms);
 /* Whether a final dot may be written for a shard of which `unreported` results have no receipt, the oldest of them
  * since oldest_ms. This bounds what is sent twice when the relay dies or cannot reach storage. */
 bool queue_reports_allow_dot(size_t unreported, uint64_t oldest_ms, uint64_t now_ms);
+
+/* Whether nodes take a QueueRelayHost with these fields. */
+bool queue_relay_host_fits(const char *name, const char *pod_uid, const char *pod_namespace);
 
 /* The account's bit in QueueDeadRelay.in_doubt. Many accounts share one. */
 uint64_t queue_lease_account_bit(uint64_t account);

@@ -508,7 +508,7 @@ static void growth_end(struct node *n)
 static enum err scheduler_thread_make(struct node *n)
 {
     const struct worker w = worker_of(n);
-    return scheduler_thread_new(&w, &n->scheduler);
+    return scheduler_thread_new(&w, n->cfg->pods, &n->scheduler);
 }
 
 static void scheduler_thread_unmake(struct node *n)

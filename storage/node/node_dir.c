@@ -18,6 +18,7 @@
 #define TABLES "node.tables"
 #define SCRUB "node.scrub"
 #define STAMPS "node.stamps"
+#define RELAYS "node.relays"
 #define HOLD "node.hold"
 #define ASIDE_UNFINISHED "removed-unfinished"
 
@@ -417,6 +418,16 @@ enum err node_dir_stamps_get(const char *path, struct buf *out)
 enum err node_dir_stamps_put(const char *path, struct slice bytes)
 {
     return bytes_put(path, STAMPS, STAMPS ".new", bytes);
+}
+
+enum err node_dir_relays_get(const char *path, struct buf *out)
+{
+    return bytes_get(path, RELAYS, out);
+}
+
+enum err node_dir_relays_put(const char *path, struct slice bytes)
+{
+    return bytes_put(path, RELAYS, RELAYS ".new", bytes);
 }
 
 bool node_dir_hold_get(const char *path)

@@ -69,6 +69,9 @@ MUST_CHECK enum err node_dir_scrub_put(const char *path, struct slice bytes);
 /* The same for `node.stamps` (cluster/stamps.h). */
 MUST_CHECK enum err node_dir_stamps_get(const char *path, struct buf *out);
 MUST_CHECK enum err node_dir_stamps_put(const char *path, struct slice bytes);
+/* The same for `node.relays` (jobs/relay_hosts_thread.h). */
+MUST_CHECK enum err node_dir_relays_get(const char *path, struct buf *out);
+MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
 /* The empty file `node.hold` says that a backup held the logs when the node last ran. A failure to change it is
  * ignored. */
 bool node_dir_hold_get(const char *path);

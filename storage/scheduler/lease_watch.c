@@ -4,11 +4,15 @@
  * nor the time of leading decides. The leader looks at the shard's leases in rounds. Each round commits an entry, and
  * the next one begins after a pause from that commit. A lease lapses when it has stayed the same for pauses that add up
  * to its length: by then its relay has stopped sending (proto/rpc/queue_lease.h), and could have committed a result all
- * along. */
+ * along.
+ *
+ * A pod that Kubernetes holds for dead may still run. So its leases lapse in the same way, but after
+ * QUEUE_POD_LEASE_MS: a relay in a pod sends no final dot for a lease that has stayed the same for a third of that. */
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/base/plant.h"
+#include "proto/rpc/queue_lease.h"
 #include "storage/scheduler/scheduler_internal.h"
 #include "storage/scheduler/rows.h"
 #include "storage/queue/queued.h"
@@ -41,10 +45,18 @@ void lease_watch_restart(struct scheduler_shard *sh)
     sh->watch = (struct lease_watch){.round_ms = 0};
 }
 
+static uint32_t round_pause_ms(const struct scheduler *sched, uint32_t lease_ms)
+{
+    if (sched->host.ask_pod != NULL) {
+        return u32_min(lease_ms, QUEUE_POD_LEASE_MS) / ROUNDS_PER_LEASE;
+    }
+    return lease_ms / ROUNDS_PER_LEASE;
+}
+
 void lease_watch_expect(const struct scheduler *sched, struct scheduler_shard *sh)
 {
     if (sh->watch.round_ms == SCHEDULER_NEVER) {
-        sh->watch.round_ms = sched->now.mono_ms + sched->lease_ms / ROUNDS_PER_LEASE;
+        sh->watch.round_ms = sched->now.mono_ms + round_pause_ms(sched, sched->lease_ms);
     }
 }
 
@@ -99,6 +111,18 @@ static uint64_t lease_silent_ms(struct round *r, const struct watched_lease *lea
     return before->silent_ms + w->pause_ms;
 }
 
+/* Kubernetes is asked from half of the time on, so that its answer is there at the end. */
+static bool has_lapsed(struct scheduler *sched, const struct parcel_row *row, uint64_t silent_ms)
+{
+    if (silent_ms >= row->lease_ms) {
+        return true;
+    }
+    if (sched->host.ask_pod == NULL || silent_ms < QUEUE_POD_LEASE_MS / 2) {
+        return false;
+    }
+    return relay_hosts_pod_is_dead(sched, row->holder) && silent_ms >= QUEUE_POD_LEASE_MS;
+}
+
 static enum err lease_check(struct round *r, const struct queue_index_entry *e)
 {
     struct parcel p;
@@ -114,7 +138,7 @@ static enum err lease_check(struct round *r, const struct queue_index_entry *e)
         lease.silent_ms = p.row.lease_ms;
     }
     r->lease_ms = u32_min(r->lease_ms, u32_max(p.row.lease_ms, SCHEDULER_LEASE_MS_MIN));
-    if (lease.silent_ms >= p.row.lease_ms && r->results.op.n_results < QUEUE_BATCH_MAX) {
+    if (has_lapsed(r->sched, &p.row, lease.silent_ms) && r->results.op.n_results < QUEUE_BATCH_MAX) {
         return lease_lapse(r->sched, r->shard, r->store, &p, &r->results);
     }
     return buf_append(r->seen, &lease, sizeof(lease));
@@ -152,7 +176,7 @@ static enum err round_run(struct round *r)
     w->n = r->seen->len / sizeof(struct watched_lease);
     w->deadline_ms = r->sched->now.mono_ms + r->lease_ms / 2;
     if (r->results.op.n_results < QUEUE_BATCH_MAX) { /* else more may have lapsed */
-        w->pause_ms = r->lease_ms / ROUNDS_PER_LEASE + 1;
+        w->pause_ms = round_pause_ms(r->sched, r->lease_ms) + 1;
     }
     return OK;
 }

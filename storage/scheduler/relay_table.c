@@ -3,6 +3,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/queue_lease.h"
+#include "proto/schema/queue_admin.pb-c.h"
 #include "storage/scheduler/scheduler_internal.h"
 #include "storage/mailbox/pb.h"
 
@@ -79,23 +80,20 @@ static void relay_called(struct scheduler *sched, struct relay_state *relay, con
 }
 
 /* A dead relay loses its sites at once, and its last call gets no work. */
-static enum err relays_died(struct scheduler *sched, const Pb__ReadQueueTake *take)
+static enum err relay_died(struct scheduler *sched, const Pb__QueueDeadRelay *told)
 {
-    for (size_t i = 0; i < take->n_dead; i++) {
-        uint64_t id = take->dead[i]->relay;
-        if (dead_relay_find(sched, id) != NULL) {
-            continue;
-        }
-        TRY(dead_relay_add(sched, take->dead[i]));
-        struct relay_state *relay = relay_find(sched, id);
-        if (relay == NULL) {
-            continue;
-        }
-        relay->leaving = true;
-        work_item_free_all(&relay->sent);
-        if (relay->call != NULL) {
-            batch_answer_empty(sched, relay);
-        }
+    if (dead_relay_find(sched, told->relay) != NULL) {
+        return OK;
+    }
+    TRY(dead_relay_add(sched, told));
+    struct relay_state *relay = relay_find(sched, told->relay);
+    if (relay == NULL) {
+        return OK;
+    }
+    relay->leaving = true;
+    work_item_free_all(&relay->sent);
+    if (relay->call != NULL) {
+        batch_answer_empty(sched, relay);
     }
     return OK;
 }
@@ -110,10 +108,13 @@ enum err relay_table_call(struct scheduler *sched, void *call, struct slice requ
         (take->orphans != NULL && take->orphans->n_refs > QUEUE_BATCH_MAX)) {
         return ERR_INVAL;
     }
-    TRY(relays_died(sched, take));
+    for (size_t i = 0; i < take->n_dead; i++) {
+        TRY(relay_died(sched, take->dead[i]));
+    }
     if (dead_relay_find(sched, take->relay) != NULL) { /* if it lives after all, it takes a new id */
         return ERR_STALE;
     }
+    TRY(relay_hosts_called(sched, take));
     struct relay_state *relay = relay_find(sched, take->relay);
     if (relay == NULL && take->local_only &&
         sched->n_relays >= RELAYS_MAX / 2) { /* relays that send must find a place */
@@ -129,6 +130,34 @@ enum err relay_table_call(struct scheduler *sched, void *call, struct slice requ
     relay_called(sched, relay, take);
     relay->call = call;
     return OK;
+}
+
+/* An operator cannot tell which final dots the relay has sent to sources, so all its mail for remote accounts waits. */
+static enum err relay_declare_dead(struct scheduler *sched, uint64_t id)
+{
+    Pb__QueueDeadRelay dead = PB__QUEUE_DEAD_RELAY__INIT;
+    if (relay_hosts_is_heard(sched, id)) {
+        return OK;
+    }
+    dead.relay = id;
+    dead.in_doubt = UINT64_MAX;
+    return relay_died(sched, &dead);
+}
+
+enum err scheduler_relays(struct scheduler *sched, struct slice request, struct scheduler_time now, struct buf *out)
+{
+    ProtobufCMessage *message;
+    SCOPED_ARENA(arena, REQUEST_ARENA_BYTES);
+    sched->now = now;
+    TRY(pb_unpack(&pb__read_queue_relays__descriptor, request, &arena, &message));
+    const Pb__ReadQueueRelays *req = (const Pb__ReadQueueRelays *)message;
+    if (req->n_dead > QUEUE_DEAD_RELAYS_MAX) {
+        return ERR_INVAL;
+    }
+    for (size_t i = 0; i < req->n_dead; i++) {
+        TRY(relay_declare_dead(sched, req->dead[i]));
+    }
+    return relay_hosts_pack(sched, req->host, QUEUE_DEAD_RELAYS_MAX, out);
 }
 
 /* --- owners --- */

@@ -28,6 +28,8 @@ enum err scheduler_new(const struct scheduler_host *host, uint32_t n_shards, str
     sched->lease_ms = LEASE_MS_DEFAULT;
     rng_seeded_init(&sched->rng, 1);
     hmap_init(&sched->dead.by_id);
+    hmap_init(&sched->hosts.by_id);
+    list_init(&sched->hosts.by_call);
     buf_init(&sched->packed, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES);
     scheduler_grow(sched, n_shards);
     *out = sched;
@@ -57,6 +59,7 @@ void scheduler_free(struct scheduler *sched)
         work_item_free_all(&sched->shards[i].leasing.items);
     }
     relay_table_free(sched);
+    relay_hosts_free(sched);
     hmap_fini(&sched->dead.by_id);
     buf_fini(&sched->packed);
     mem_sparse_free(sched->order);

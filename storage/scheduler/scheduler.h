@@ -6,7 +6,9 @@
 #ifndef STORAGE_SCHEDULER_SCHEDULER_H
 #define STORAGE_SCHEDULER_SCHEDULER_H
 
+#include "proto/base/buf.h"
 #include "proto/rpc/method.h"
+#include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
 #include "storage/queue/queue_event.h"
 
@@ -16,7 +18,8 @@ extern "C" {
 
 #define SCHEDULER_NEVER UINT64_MAX
 #define SCHEDULER_LEASE_MS_MIN 100
-#define SCHEDULER_RESULT_BYTES_MAX 512 /* scheduler_done needs no more of a result */
+#define SCHEDULER_RESULT_BYTES_MAX 512              /* scheduler_done needs no more of a result */
+#define SCHEDULER_HOSTS_BYTES_MAX ((size_t)2 << 20) /* scheduler_hosts_save writes no more */
 
 struct scheduler;
 
@@ -57,6 +60,9 @@ struct scheduler_host {
     void (*failed)(void *ctx, struct shard_id shard, enum err why);
     /* Pairs of shard and site with due mail that are kept in memory, beside 64 for each shard. 0: 65,536. */
     uint32_t backlogs_max;
+    /* Has Kubernetes asked about the pod of a silent relay. After OK the host calls scheduler_pod_known once. NULL: it
+     * cannot ask. */
+    enum err (*ask_pod)(void *ctx, const Pb__QueueRelayHost *pod);
 };
 
 /* n_shards: with the directory. */
@@ -80,6 +86,18 @@ void scheduler_take(struct scheduler *sched, void *call, struct slice request, s
 /* A proposal has ended. status: replication's or the operation's. result: the operation's result message. */
 void scheduler_done(struct scheduler *sched, uint32_t ticket, enum err status, struct slice result,
                     struct scheduler_time now);
+/* The answer to ask_pod. False also if there was none. */
+void scheduler_pod_known(struct scheduler *sched, const Pb__QueueRelayHost *pod, bool is_dead,
+                         struct scheduler_time now);
+/* Runs a packed ReadQueueRelays, and appends its result to out. ERR_INVAL. */
+MUST_CHECK enum err scheduler_relays(struct scheduler *sched, struct slice request, struct scheduler_time now,
+                                     struct buf *out);
+
+/* Appends what the next scheduler of this node should know of the relays' hosts. ERR_NOTFOUND: no relay has come since
+ * the last call. */
+MUST_CHECK enum err scheduler_hosts_save(struct scheduler *sched, struct buf *out);
+/* Before the first call of a relay. ERR_INVAL: the bytes are damaged. */
+MUST_CHECK enum err scheduler_hosts_load(struct scheduler *sched, struct slice saved, struct scheduler_time now);
 
 /* Does a bounded amount of what is due. Returns the milliseconds after which it wants to run again if nothing happens,
  * or SCHEDULER_NEVER. */

@@ -19,6 +19,7 @@
 
 #define RELAYS_MAX 1024
 #define DEAD_RELAYS_MAX 4096
+#define RELAY_HOSTS_MAX 4096
 #define QUESTIONS_MAX 65536 /* that wait for one relay */
 #define RECENT_MAX 64       /* backlogs of a shard */
 #define EXPIRY_SCAN_ACCOUNTS 64
@@ -108,7 +109,7 @@ struct lease_watch {
     uint32_t pause_ms;    /* from the commit of the last round's entry to the next round */
 };
 
-/* A relay that another one has proven dead. */
+/* A relay that another one has proven dead, or that an operator knows to be. */
 struct dead_relay {
     struct hmap_node node; /* its hash is the id */
     uint64_t in_doubt;     /* as in QueueDeadRelay */
@@ -119,6 +120,12 @@ struct dead_relays {
     struct hmap by_id;
     uint32_t next; /* in the ring; the oldest entry once that is full */
     struct dead_relay ring[DEAD_RELAYS_MAX];
+};
+
+struct relay_hosts {
+    struct hmap by_id;
+    struct list by_call; /* the relay that has called last is the last */
+    bool changed;        /* since they were saved */
 };
 
 struct lease_scan {
@@ -210,6 +217,7 @@ struct scheduler {
     uint32_t n_owners_local;
     uint64_t owners_local[RELAYS_MAX]; /* the same for relays that are local_only */
     struct dead_relays dead;
+    struct relay_hosts hosts;
     size_t n_backlogs;
     uint64_t filled_ms; /* when their number last reached host.backlogs_max */
     uint64_t lease_not_before_ms;
@@ -269,6 +277,18 @@ MUST_CHECK enum err relay_table_call(struct scheduler *sched, void *call, struct
 /* Answers calls, and reassigns the sites when relays have come or gone. Returns when it is due again. */
 uint64_t relay_table_run(struct scheduler *sched);
 void relay_table_free(struct scheduler *sched);
+
+/* --- relay_hosts.c --- */
+
+/* ERR_INVAL: a name is too long. */
+MUST_CHECK enum err relay_hosts_called(struct scheduler *sched, const Pb__ReadQueueTake *take);
+bool relay_hosts_is_heard(const struct scheduler *sched, uint64_t relay);
+/* Appends a ReadQueueRelaysResult of the relays with this name, or of all for "". */
+MUST_CHECK enum err relay_hosts_pack(struct scheduler *sched, const char *name, size_t most, struct buf *out);
+/* Whether the relay is silent, and its pod is known to be dead. If it is only silent, the host is asked about the pod
+ * from time to time. The host must have ask_pod. */
+bool relay_hosts_pod_is_dead(struct scheduler *sched, uint64_t relay);
+void relay_hosts_free(struct scheduler *sched);
 
 /* --- batch.c --- */
 

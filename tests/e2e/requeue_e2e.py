@@ -3,13 +3,16 @@
 # Covers: frontend/relay storage/scheduler
 
 import os
+import pathlib
 import shutil
 import signal
+import socket
 import struct
 import time
 import unittest.mock
 
 import case
+import kubernetes_api
 import pillarbox
 import ports
 from queue_case import QueueCase, eventually, send
@@ -110,11 +113,11 @@ class RelaysCase(RequeueCase):
         os.makedirs(folder, exist_ok=True)
         return folder
 
-    def relay(self, state: str) -> pillarbox.Process:
+    def relay(self, state: str, **environment: str) -> pillarbox.Process:
         """As systemd starts it."""
         admin = ports.block()[0]
         process = pillarbox.Process("relay", [self.server.program, "relay", *self.server.options(), "--set", f"admin.listen=127.0.0.1:{admin}"],
-                                    self.server.folder, dict(os.environ, STATE_DIRECTORY=state))
+                                    self.server.folder, dict(os.environ, STATE_DIRECTORY=state, **environment))
         self.addCleanup(lambda: process.alive() and self.assertEqual(process.terminate(), 0))
         eventually(lambda: "frontend.ready" in process.log()[process.log_start:], "the relay to start")
         return process
@@ -213,6 +216,72 @@ class TwoProcesses(RelaysCase):
         self.server.await_log("cannot be read from the queue")
         self.restart_storage()
         self.must_leave_soon("fred@far.test")
+
+
+class LostMachine(RelaysCase):
+    def test_an_operator_says_that_its_relay_is_dead(self) -> None:
+        lost = self.relay(self.state("-lost"), PILLARBOX_RELAY_POD_NAME="lost", PILLARBOX_RELAY_LEASE="20 s")
+        recipient = self.stall("lena")
+        for host in "lost", socket.gethostname():  # the frontend has a relay for local mail
+            self.assertIn("still heard", self.fails(1, "queue", "reclaim", host))
+        lost.kill()
+        self.relay(self.state())
+        eventually(lambda: "fallen silent on lost\n" in self.fails(1, "queue", "reclaim", "lots"), "the relay to be silent")
+        self.assertEqual(self.queued("--state", "sending"), [recipient])
+        self.assertEqual(self.server.ctl("queue", "reclaim", "lost").stderr, "")
+        self.must_leave_soon(recipient)
+        self.assertIn(("queue reclaim", "host lost", "relays=dead"), [(x["verb"], x["subject"], x["after"]) for x in self.ask("audit", "list")])
+
+
+def pod(uid: str, phase: str, **metadata: str) -> tuple[int, dict[str, object]]:
+    return 200, {"kind": "Pod", "metadata": {"uid": uid, "annotations": {"large": "x" * 200_000}, **metadata}, "status": {"phase": phase}}
+
+
+class Pods(RelaysCase):
+    """Each pod takes one message. The API server does not know the pods "deleted", "cut-off" and "heard"."""
+
+    def take(self, name: str) -> pillarbox.Process:
+        stalled = self.remote.stalled
+        relay = self.relay(self.state(name), PILLARBOX_RELAY_POD_NAME=name, PILLARBOX_RELAY_POD_UID=f"uid-{name}",
+                           PILLARBOX_RELAY_POD_NAMESPACE="other" if name == "forbidden" else kubernetes_api.NAMESPACE)
+        self.remote.rules = [Rule("RCPT", STALL, nth=1)]
+        send(self.sender(name), f"{name}@far.test")
+        self.remote.wait(lambda: self.remote.stalled > stalled, "a stall at RCPT")
+        saved = pathlib.Path(self.server.data, "node.relays")
+        eventually(lambda: saved.exists() and f"uid-{name}".encode() in saved.read_bytes(), "the node to note the pod")
+        return relay
+
+    def test_only_the_mail_of_dead_pods_leaves_early_and_none_twice(self) -> None:
+        api = kubernetes_api.ApiServer(self.state(), 1)
+        self.addCleanup(api.close)
+        api.pods = {"replaced": pod("another", "Running"), "failed": pod("uid-failed", "Failed"), "proxied": (404, {}),
+                    "terminating": pod("uid-terminating", "Running", deletionTimestamp="2026-01-01T00:00:00Z")}
+        environment = {**api.env, "PILLARBOX_CLUSTER_STATEFULSET": "", "PILLARBOX_CLUSTER_WATCH_PODS": "true"}
+        dead, unknown = ["deleted", "replaced", "failed"], ["terminating", "proxied", "forbidden"]
+        for name in dead + unknown:
+            self.take(name).kill()
+            self.restart_storage(environment=environment)  # or the next message would go to the same relay
+        cut_off = self.take("cut-off")
+        os.kill(cut_off.pid, signal.SIGSTOP)
+        self.addCleanup(cut_off.kill)
+        its_connection = self.remote.connections[-1]
+        self.restart_storage(environment=environment)
+        self.take("heard")
+
+        for name in dead + ["cut-off"]:
+            self.remote.wait_messages(1, f"{name}@far.test", 60)
+        self.wait_queued([f"{name}@far.test" for name in unknown + ["heard"]], "--state", "sending")
+        self.assertEqual(set(api.pods_asked), {*dead, "cut-off", "terminating", "proxied"})
+        self.assertLessEqual(api.pods_asked.count("deleted"), 1)
+        self.assertIn("may not get pods of forbidden", self.server.processes[0].log())
+
+        os.kill(cut_off.pid, signal.SIGCONT)
+        self.remote.release()
+        self.remote.wait_messages(1, "heard@far.test")
+        eventually(lambda: its_connection.closed, "the pod that was cut off to give up")
+        for name in unknown:
+            self.server.ctl("queue", "reclaim", name)
+        self.must_leave_soon(*(f"{name}@far.test" for name in unknown + dead + ["cut-off", "heard"]))
 
 
 class DamagedParcel(RelaysCase):

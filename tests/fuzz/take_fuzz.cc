@@ -157,7 +157,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static Shard *shard = new Shard(1);
     Input in = {data, size};
     Host h = {shard};
-    const scheduler_host host = {&h, on_snapshot, on_propose, on_answer, nullptr, nullptr, in.u8() % 4u};
+    const scheduler_host host = {&h, on_snapshot, on_propose, on_answer, nullptr, nullptr, in.u8() % 4u, nullptr};
     shard->begin();
     must(scheduler_new(&host, 2, &h.d) == OK);
     commit(&h, METHOD_QUEUE_SWITCH, queue_requests::switch_op(kBob, false));

@@ -19,12 +19,16 @@ class ApiServer:
     status   another HTTP status than 200: 404 is a StatefulSet that was deleted
     body     bytes to answer with instead of the scale
     silent   requests get no answer
+
+    `pods` has the answer for each pod's name: (status, document). `pods_asked` lists the names that were asked for.
     """
 
     def __init__(self, folder, replicas, name="storage", host="127.0.0.1"):
         self.replicas, self.name = replicas, name
         self.status, self.body, self.silent = 200, None, False
         self.requests = 0
+        self.pods = {}
+        self.pods_asked = []
         self.account = os.path.join(folder, "serviceaccount")
         os.makedirs(self.account)
         authority = certificates.Authority(self.account)
@@ -57,6 +61,10 @@ class ApiServer:
         status = self.status
         if authorization != f"Bearer {self.token}":
             status = 401
+        elif status == 200 and path.startswith(f"/api/v1/namespaces/{NAMESPACE}/pods/"):
+            self.pods_asked.append(os.path.basename(path))
+            status, document = self.pods.get(os.path.basename(path), (404, {"kind": "Status", "reason": "NotFound", "code": 404}))
+            return status, json.dumps(document).encode()
         elif path != f"/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{self.name}/scale":
             status = 403
         if status != 200:

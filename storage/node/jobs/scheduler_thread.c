@@ -5,7 +5,10 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "storage/node/jobs/queue_gauges.h"
+#include "storage/node/jobs/relay_hosts_thread.h"
+#include "storage/node/requests/node_calls.h"
 #include "storage/node/requests/propose.h"
 
 #define CHECK_MS 500 /* between updates of the gauges; an idle thread looks as often which shards the node leads */
@@ -34,6 +37,7 @@ struct scheduler_thread {
     struct proposer *proposer;
     struct worker worker;
     struct job job;
+    struct relay_hosts_thread hosts;
 
     /* any thread */
     struct queue calls;
@@ -146,6 +150,12 @@ static void on_answer(void *ctx, void *call, enum err status, struct slice resul
     rpc_request_reply(call, status, 0, result, slice_str(""));
 }
 
+static enum err on_ask_pod(void *ctx, const Pb__QueueRelayHost *pod)
+{
+    struct scheduler_thread *t = ctx;
+    return relay_hosts_thread_ask(&t->hosts, pod);
+}
+
 static void on_suspect(void *ctx, const struct scheduler_suspect *s)
 {
     (void)ctx;
@@ -186,6 +196,17 @@ static void leadership_notify(struct scheduler_thread *t)
     }
 }
 
+static void call_notify(struct scheduler_thread *t, struct rpc_request *r, struct scheduler_time now)
+{
+    if (r->head.method == METHOD_QUEUE_TAKE) {
+        scheduler_take(t->scheduler, r, r->meta, now);
+    } else if (!node_calls_pass_on(t->worker.cluster, r)) {
+        SCOPED_BUF(result, RPC_FRAME_BYTES_MAX - RPC_HEAD_BYTES);
+        const enum err e = scheduler_relays(t->scheduler, r->meta, now, &result);
+        on_answer(t, r, e, e == OK ? buf_slice(&result) : slice_str(""));
+    }
+}
+
 /* The clock is read after the inbox was taken: nothing may count as having happened earlier than it did. */
 static void inbox_notify(struct scheduler_thread *t)
 {
@@ -211,8 +232,9 @@ static void inbox_notify(struct scheduler_thread *t)
     while (calls != NULL) {
         struct rpc_request *r = (struct rpc_request *)(void *)calls;
         calls = calls->next;
-        scheduler_take(t->scheduler, r, r->meta, now);
+        call_notify(t, r, now);
     }
+    relay_hosts_thread_answer(&t->hosts, t->scheduler, now);
 }
 
 /* Returns how long it may sleep. */
@@ -227,6 +249,7 @@ static uint64_t thread_work(struct scheduler_thread *t)
     }
     if (now.mono_ms >= t->gauges_ms && queue_stats_get(t->scheduler, &stats) == OK) {
         queue_gauges_set(&stats, now.wall_ms, &t->shards_stopped);
+        relay_hosts_thread_save(&t->hosts, t->scheduler);
         t->gauges_ms = now.mono_ms + CHECK_MS;
     }
     return u64_min(wait_ms, CHECK_MS);
@@ -236,6 +259,7 @@ static void thread_run(void *arg)
 {
     struct scheduler_thread *t = arg;
     uint64_t wait_ms = 0;
+    relay_hosts_thread_load(&t->hosts, t->scheduler, thread_now(t));
     while (job_sleep(&t->job, wait_ms) == OK) {
         wait_ms = thread_work(t);
     }
@@ -245,11 +269,12 @@ static void thread_run(void *arg)
         job_wait(&t->job, wait_ms);
         wait_ms = thread_work(t);
     }
+    relay_hosts_thread_save(&t->hosts, t->scheduler);
 }
 
 /* --- life --- */
 
-enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **out)
+enum err scheduler_thread_new(const struct worker *w, struct node_pods pods, struct scheduler_thread **out)
 {
     struct scheduler_thread *t = mem_sparse(1, sizeof(*t) + (SHARDS_MAX + 1) * sizeof(t->terms[0]));
     const struct scheduler_host host = {.ctx = t,
@@ -257,7 +282,8 @@ enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **
                                         .propose = on_propose,
                                         .answer = on_answer,
                                         .suspect = on_suspect,
-                                        .failed = on_failed};
+                                        .failed = on_failed,
+                                        .ask_pod = pods.is_dead != NULL ? on_ask_pod : NULL};
     if (t == NULL || scheduler_new(&host, node_n_shards(w->node), &t->scheduler) != OK) {
         mem_sparse_free(t);
         return ERR_NOMEM;
@@ -265,6 +291,8 @@ enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **
     t->node = w->node;
     t->proposer = w->proposer;
     t->worker = *w;
+    t->hosts.data_dir = w->node->data_dir;
+    t->hosts.pods = pods;
     queue_init(&t->calls);
     queue_init(&t->events);
     queue_init(&t->outcomes);
@@ -274,6 +302,7 @@ enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **
 
 enum err scheduler_thread_start(struct scheduler_thread *t)
 {
+    TRY(relay_hosts_thread_start(&t->hosts));
     return job_start(&t->job, "pb-scheduler", thread_run, t);
 }
 
@@ -283,6 +312,7 @@ void scheduler_thread_stop(struct scheduler_thread *t)
         return;
     }
     job_stop(&t->job);
+    relay_hosts_thread_stop(&t->hosts);
     scheduler_free(t->scheduler);
     for (struct queue_node *call = queue_take(&t->calls); call != NULL;) {
         struct queue_node *next = call->next;

@@ -1,8 +1,10 @@
-/* The thread that hosts the scheduler (storage/scheduler). Calls of QUEUE_TAKE wait there, not with a reader. */
+/* The thread that hosts the scheduler (storage/scheduler). Calls of QUEUE_TAKE wait there, not with a reader. It
+ * also answers QUEUE_RELAYS. */
 #ifndef STORAGE_NODE_JOBS_SCHEDULER_THREAD_H
 #define STORAGE_NODE_JOBS_SCHEDULER_THREAD_H
 
 #include "storage/node/jobs/worker.h"
+#include "storage/node/node_config.h"
 
 #ifdef __cplusplus
 extern "C" {
@@ -13,7 +15,7 @@ struct queue_event;
 struct rpc_request;
 
 /* Others reach it before its thread runs and after that has ended. */
-MUST_CHECK enum err scheduler_thread_new(const struct worker *w, struct scheduler_thread **out);
+MUST_CHECK enum err scheduler_thread_new(const struct worker *w, struct node_pods pods, struct scheduler_thread **out);
 MUST_CHECK enum err scheduler_thread_start(struct scheduler_thread *t);
 /* No call comes any more, and the volume's thread still runs. Releases the leases that no relay has got. */
 void scheduler_thread_stop(struct scheduler_thread *t);

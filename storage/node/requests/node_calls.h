@@ -1,5 +1,5 @@
 /* Some requests name the node that they are for, since ctl may reach only one node: those about a node's full-text
- * index and its damage, and a backup's hold on its logs. */
+ * index, its damage and its relays, and a backup's hold on its logs. */
 #ifndef STORAGE_NODE_REQUESTS_NODE_CALLS_H
 #define STORAGE_NODE_REQUESTS_NODE_CALLS_H
 

@@ -60,7 +60,7 @@ void requests_take(void *requests, struct rpc_request *r)
     enum err e = audit_take(all->audit, r);
     if (e != OK) {
         rpc_request_reply(r, e, 0, slice_str(""), slice_str(""));
-    } else if (r->head.method == METHOD_QUEUE_TAKE) {
+    } else if (r->head.method == METHOD_QUEUE_TAKE || r->head.method == METHOD_QUEUE_RELAYS) {
         all->relays.take(all->relays.ctx, r);
     } else if (r->head.method == METHOD_LOAD_REPORT || r->head.method == METHOD_BALANCE) {
         all->balancer.take(all->balancer.ctx, r);

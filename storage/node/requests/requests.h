@@ -38,7 +38,7 @@ struct requests_config {
     struct indexer *indexer;
     struct scrub *scrub;
     struct propose_events on;
-    struct maintenance_calls relays;   /* QUEUE_TAKE, which may wait for long */
+    struct maintenance_calls relays;   /* QUEUE_TAKE, which may wait for long, and QUEUE_RELAYS */
     struct maintenance_calls balancer; /* LOAD_REPORT and BALANCE */
     uint32_t readers;                  /* threads */
     bool operators;                    /* struct callers has the meaning of both */

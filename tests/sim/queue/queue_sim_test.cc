@@ -121,6 +121,25 @@ TEST(QueueSim, TheMailOfARelayThatIsProvenDeadLeavesWithinSeconds)
     EXPECT_GT(taken_over, 0u);
 }
 
+/* The checker excuses no final dot that a relay sends after its lease has ended. */
+TEST(QueueSim, PodsThatAreHeldForDeadAndRunOnSendNothingLate)
+{
+    Happened happened = run(1, [](uint64_t seed) {
+        Options o = sending::calm(seed);
+        o.ms = 90000;
+        o.lease_ms = 90000;
+        o.pods = true;
+        o.accounts = 1;
+        o.pause_ms = 3000;
+        o.slow_percent = 50;
+        o.relay_cut_per_min = 2;
+        o.transfer_per_min = 1;
+        return o;
+    });
+    EXPECT_GT(happened["pods held for dead"], 0u);
+    EXPECT_GT(happened["renewal STALE"], 0u);
+}
+
 TEST(QueueSim, LeasesThatAFallenLeaderHasNotHandedOverEndWithinSeconds)
 {
     Happened happened = run(STORY_SEEDS, [](uint64_t seed) {

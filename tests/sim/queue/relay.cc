@@ -163,7 +163,7 @@ bool Relay::has_moved(const Attempt &a) const
 void Relay::set_away(Attempt *a, uint64_t ms) const
 {
     a->away_ms = ms;
-    a->faults->relay_away = ms >= w_->queue.lease_ms * 2 / 5;
+    a->faults->relay_away = ms >= (w_->queue.pods ? QUEUE_POD_LEASE_MS - QUEUE_POD_DOT_MS : w_->queue.lease_ms * 2 / 5);
 }
 
 /* --- taking work --- */
@@ -202,6 +202,10 @@ std::string Relay::take_request(const Poll &poll) const
     orphans.shard = poll.orphans_shard;
     parts.list(&orphans.refs, &orphans.n_refs, refs);
     Pb__ReadQueueTake take = PB__READ_QUEUE_TAKE__INIT;
+    Pb__QueueRelayHost host = PB__QUEUE_RELAY_HOST__INIT;
+    std::string pod = std::to_string(id_);
+    host.name = host.pod_uid = pod.data();
+    take.host = w_->queue.pods ? &host : nullptr;
     take.orphans = &orphans;
     take.relay = id_;
     take.last_batch = poll.last_batch;
@@ -340,6 +344,7 @@ void Relay::advance(const AttemptRef &a)
     if (w_->now() < a->stage_at || a->stage == Stage::CALLING || a->stage == Stage::REPORTING) {
         return;
     }
+    a->lease.at_dot_in_pod = w_->queue.pods;
     if (is_notice(*a->work)) {
         send_dsn(a); /* also when the lease is over: `settles` must guard it */
     } else if (a->stage == Stage::AWAITING_REPLY || queue_lease_is_over(&a->lease, w_->now())) {

@@ -19,6 +19,7 @@ Scheduler::Scheduler(Sending *world, cluster::Node *node) : world_(world), node_
     host.propose = propose;
     host.answer = answer;
     host.failed = failed;
+    host.ask_pod = world->queue.pods ? ask_pod : nullptr;
     EXPECT_EQ(scheduler_new(&host, static_cast<uint32_t>(terms_.size()), &scheduler_), OK);
 }
 
@@ -74,6 +75,12 @@ void Scheduler::failed(void *ctx, struct shard_id shard, enum err why)
         << "the scheduler of shard " << shard.v << ": " << err_name(why);
 }
 
+enum err Scheduler::ask_pod(void *ctx, const Pb__QueueRelayHost *pod)
+{
+    static_cast<Scheduler *>(ctx)->pods_asked_.emplace_back(pod->name);
+    return OK;
+}
+
 void Scheduler::take(const std::string &request, Reply reply)
 {
     scheduler_take(scheduler_, new Reply(std::move(reply)), slice_make(request.data(), request.size()), time());
@@ -118,6 +125,13 @@ void Scheduler::tick()
         kv_abort(snapshot_);
         snapshot_ = nullptr;
     }
+    for (std::string &name : pods_asked_) {
+        Pb__QueueRelayHost pod = PB__QUEUE_RELAY_HOST__INIT;
+        pod.name = pod.pod_uid = name.data();
+        world_->happened["pods held for dead"]++;
+        scheduler_pod_known(scheduler_, &pod, true, time());
+    }
+    pods_asked_.clear();
 }
 
 void Scheduler::drain()

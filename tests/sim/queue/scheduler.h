@@ -32,14 +32,16 @@ class Scheduler : public std::enable_shared_from_this<Scheduler>
     static enum err propose(void *ctx, const struct scheduler_proposal *p);
     static void answer(void *ctx, void *call, enum err status, struct slice result);
     static void failed(void *ctx, struct shard_id shard, enum err why);
+    static enum err ask_pod(void *ctx, const Pb__QueueRelayHost *pod);
     struct scheduler_time time() const;
 
     Sending *world_;
     cluster::Node *node_;
     struct scheduler *scheduler_ = nullptr;
     struct kv_txn *snapshot_ = nullptr;
-    std::vector<uint64_t> terms_; /* by shard, as the scheduler was told */
-    uint64_t run_at_ = 0;         /* by the node's clock */
+    std::vector<uint64_t> terms_;         /* by shard, as the scheduler was told */
+    std::vector<std::string> pods_asked_; /* their names, which are their uids too */
+    uint64_t run_at_ = 0;                 /* by the node's clock */
     uint64_t stop_at_ = UINT64_MAX;
 };
 

@@ -15,6 +15,7 @@ struct Options : post::PostOptions {
     unsigned relays = 2;
     uint32_t backlogs_max = 0; /* of scheduler_host */
     uint32_t lease_ms = 10000;
+    bool pods = false; /* relays run in pods, and Kubernetes holds each of those for dead */
     uint64_t messages_max = UINT64_MAX;
     unsigned parcels_max = 3;    /* of a message */
     unsigned recipients_max = 3; /* of a parcel */

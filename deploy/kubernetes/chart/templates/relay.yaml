@@ -54,6 +54,19 @@ spec:
             {{- if .Values.kustomize }}
             {{- include "pillarbox.storageNameEnv" . | nindent 12 }}
             {{- end }}
+            # Storage nodes ask about this pod when its relay falls silent, if rbac.readPods lets them.
+            - name: PILLARBOX_RELAY_POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: PILLARBOX_RELAY_POD_UID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
+            - name: PILLARBOX_RELAY_POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
           ports:
             - name: admin
               containerPort: 2080

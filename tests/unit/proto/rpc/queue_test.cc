@@ -48,6 +48,22 @@ TEST(QueueSite, ANewRelayMovesNoSiteBetweenTheOthers)
     }
 }
 
+TEST(QueueLease, InAPodTheDotNeedsARecentRenewal)
+{
+    queue_lease lease = queue_lease_begin(ASKED, 1000, LEASE);
+    const uint64_t old = ASKED + QUEUE_POD_DOT_MS - 1000;
+    EXPECT_FALSE(queue_lease_wants_renewal(&lease, old));
+    lease.at_dot_in_pod = true;
+    EXPECT_TRUE(queue_lease_allows_dot(&lease, old - 1));
+    EXPECT_FALSE(queue_lease_wants_renewal(&lease, old - 1));
+    EXPECT_FALSE(queue_lease_allows_dot(&lease, old));
+    EXPECT_TRUE(queue_lease_wants_renewal(&lease, old));
+    EXPECT_FALSE(queue_lease_is_over(&lease, old));
+    queue_lease_renewed(&lease, old);
+    EXPECT_TRUE(queue_lease_allows_dot(&lease, old + QUEUE_POD_DOT_MS - 1));
+    EXPECT_TRUE(queue_lease_wants_renewal(&lease, old + QUEUE_POD_DOT_MS));
+}
+
 TEST(QueueLease, IsRenewedThenForbidsTheDotThenEnds)
 {
     for (uint32_t fifth : {MINUTE, 400u, UINT32_MAX / 5}) {

@@ -53,6 +53,7 @@ struct Relay {
     uint32_t known_flags = 0;
     bool leaving = false;
     bool local_only = false;
+    std::string host, pod_uid; /* without a host it is a relay of an older release */
     uint64_t last_batch = 0;
     int open_calls = 0;
     enum err status = OK;
@@ -94,7 +95,14 @@ class Host : public ::testing::Test
 
     void restart(uint32_t backlogs_max = 0)
     {
-        struct scheduler_host host = {this, on_snapshot, on_propose, on_answer, nullptr, nullptr, backlogs_max};
+        struct scheduler_host host = {this,    on_snapshot, on_propose,   on_answer,
+                                      nullptr, nullptr,     backlogs_max, nullptr};
+        if (watches_pods) {
+            host.ask_pod = [](void *ctx, const Pb__QueueRelayHost *pod) {
+                of(ctx).pods_asked.push_back(pod->pod_uid);
+                return OK;
+            };
+        }
         host.suspect = [](void *ctx, const struct scheduler_suspect *s) { of(ctx).suspects.push_back(s->id); };
         host.failed = [](void *ctx, struct shard_id, enum err) { of(ctx).failures++; };
         scheduler_free(d);
@@ -229,6 +237,10 @@ class Host : public ::testing::Test
         orphans.shard = r.orphans_shard;
         orphans.refs = refs.data();
         orphans.n_refs = refs.size();
+        Pb__QueueRelayHost host = PB__QUEUE_RELAY_HOST__INIT;
+        host.name = const_cast<char *>(r.host.c_str());
+        host.pod_uid = const_cast<char *>(r.pod_uid.c_str());
+        q.host = r.host.empty() ? nullptr : &host;
         q.orphans = &orphans;
         q.dead = named.data();
         q.n_dead = named.size();
@@ -338,6 +350,8 @@ class Host : public ::testing::Test
     uint32_t hung = 0; /* this shard commits no proposal */
     std::vector<Proposal> proposals;
     std::vector<std::string> suspects;
+    bool watches_pods = false;
+    std::vector<std::string> pods_asked; /* their uids */
     size_t failures = 0;
     size_t snapshots = 0;
     uint64_t reads = 0; /* of shard 1 */

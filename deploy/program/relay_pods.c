@@ -1,0 +1,85 @@
+#include "deploy/program/relay_pods.h"
+
+#include <string.h>
+
+#include "deploy/program/kubernetes.h"
+#include "frontend/http/http_json.h"
+#include "proto/base/explain.h"
+#include "proto/base/log.h"
+#include "proto/base/scope.h"
+
+#define POD_BYTES_MAX (2 * 1024 * 1024) /* more than Kubernetes stores of an object */
+#define WHY_BYTES_MAX 1024
+
+/* *out_end says how the pod has ended, and stays as it is while the pod may run. A pod that is being deleted runs until
+ * its kubelet says otherwise, and so does one whose machine does not answer. */
+static enum err pod_check(struct slice text, const char *uid, const char **out_end, struct buf *why)
+{
+    SCOPED_JSON(pod) = http_json_parse(text, 0);
+    const char *found = http_json_text(json_object_get(pod, "metadata"), "uid");
+    const char *phase = http_json_text(json_object_get(pod, "status"), "phase");
+    if (strcmp(http_json_text(pod, "kind"), "Pod") != 0 || found[0] == '\0') {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Pod");
+    }
+    if (strcmp(found, uid) != 0) {
+        *out_end = "another pod has its name";
+    } else if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0) {
+        *out_end = "its containers have ended";
+    }
+    return OK;
+}
+
+/* A proxy in front of the API server can answer 404 too. */
+static bool is_status(struct slice text)
+{
+    SCOPED_JSON(status) = http_json_parse(text, 0);
+    return strcmp(http_json_text(status, "kind"), "Status") == 0;
+}
+
+static enum err pod_ask(const struct config *c, const struct kubernetes_object *pod, const char *uid,
+                        const bool *stopped, const char **out_end, struct buf *why)
+{
+    SCOPED_BUF(body, POD_BYTES_MAX);
+    const enum err e = kubernetes_get(c, pod, stopped, &body, why);
+    if (e == OK) {
+        return pod_check(buf_slice(&body), uid, out_end, why);
+    }
+    if (e != ERR_NOTFOUND) {
+        return e;
+    }
+    if (!is_status(buf_slice(&body))) {
+        buf_reset(why);
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer HTTP 404 is not the API server's");
+    }
+    *out_end = "it is deleted";
+    return OK;
+}
+
+static bool pod_is_dead(const void *ctx, const char *pod_namespace, const char *name, const char *uid,
+                        const bool *stopped)
+{
+    const struct kubernetes_object pod = {.kind = "Pod",
+                                          .api = "/api/v1",
+                                          .resource = "pods",
+                                          .subresource = "",
+                                          .name = name,
+                                          .named_by = "relay.pod_name",
+                                          .namespaced = true,
+                                          .in_namespace = pod_namespace};
+    const char *end = NULL;
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    if (pod_ask(ctx, &pod, uid, stopped, &end, &why) != OK && !__atomic_load_n(stopped, __ATOMIC_ACQUIRE)) {
+        log_warn("queue.pod_unknown", "a relay is silent, and Kubernetes does not say whether its pod is dead",
+                 LOG_STR("pod", name), LOG_SLICE("why", buf_slice(&why)));
+    }
+    if (end != NULL) {
+        log_info("queue.pod_dead", "the pod of a silent relay is dead; other relays get its mail", LOG_STR("pod", name),
+                 LOG_STR("why", end));
+    }
+    return end != NULL;
+}
+
+struct node_pods relay_pods_of(const struct config *c)
+{
+    return (struct node_pods){.ctx = c, .is_dead = c->cluster_watch_pods ? pod_is_dead : NULL};
+}
