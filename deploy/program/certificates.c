@@ -149,6 +149,7 @@ static struct acme_config acme_config_of(const struct config *c)
     struct acme_config cfg = {.directory = c->acme_directory,
                               .contact = c->acme_contact,
                               .hostname = c->hostname,
+                              .hosts = c->acme_hosts,
                               .names = c->acme_names,
                               .authorities = c->acme_ca_file,
                               .dns = routing_dns_config(c),

@@ -43,6 +43,7 @@ static const struct {
     {"acme.contact", "acme.directory"},
     {"acme.directory", "acme.contact"},
     {"acme.names", "acme.directory"},
+    {"acme.hosts", "acme.directory"},
     {"acme.ca_file", "acme.directory"},
     {"auth.cache_lifetime", "auth.cache_entries"},
     {"rspamd.on_failure", "rspamd.url"},

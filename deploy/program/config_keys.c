@@ -222,6 +222,8 @@ const struct config_key config_keys[] = {
         "HTTP, for the authority's challenges; port 80 of each name must lead here. Closed while ACME is off."),
     STR("acme.names", acme_names, "mail, imap, smtp",
         "The names in each hosted domain that get a certificate; at most 6. @ is the domain itself."),
+    STR("acme.hosts", acme_hosts, "",
+        "Host names besides hostname that get a certificate, such as those of public.mx, with commas between them."),
     STR("acme.ca_file", acme_ca_file, "", "PEM certificates to trust for acme.directory. Empty: those of the system."),
     BOOL("acme.private_addresses", acme_private_addresses, "false",
          "Names may lead here by private or loopback addresses, as with a private authority."),

@@ -61,7 +61,7 @@ static enum err await_level(struct acme *a)
 static void acme_round(struct acme *a)
 {
     if (!a->cfg.follows) {
-        acme_log_storage_error(a, "announce the host name", acme_announce_host(a));
+        acme_log_storage_error(a, "announce the host name", acme_announce_hosts(a));
     }
     enum err e = acme_mirror_update(a, &a->hosts);
     if (e == OK) {

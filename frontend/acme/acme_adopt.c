@@ -6,6 +6,7 @@
 #include "frontend/acme/acme_mirror.h"
 #include "frontend/acme/acme_store.h"
 #include "proto/base/minmax.h"
+#include "proto/base/piece.h"
 
 #define ANNOUNCE_MS (24 * 3600 * 1000)
 #define LISTING_MS_PER_DOMAIN 30 /* 10,000 domains are listed every five minutes */
@@ -20,14 +21,26 @@ static enum err names_plan(Pb__Setting *setting, struct arena *arena, void *user
     return acme_plan_apply(&a->plan, setting, acme_wall_s(a), arena, &changed);
 }
 
-enum err acme_announce_host(struct acme *a)
+static enum err host_announce(struct acme *a, struct slice host, bool again)
 {
-    bool announced = acme_mono_ms() < a->announce_ms && acme_mirror_find(&a->hosts, a->hostname) != NULL;
-    if (a->hostname[0] == '\0' || announced) {
+    char name[ACME_NAME_BYTES];
+    (void)snprintf(name, sizeof(name), "%.*s", (int)host.n, (const char *)host.p);
+    if (host.n == 0 || (!again && acme_mirror_find(&a->hosts, name) != NULL)) {
         return OK;
     }
-    TRY(acme_store_change(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_HOST, a->hostname, names_plan, a));
-    a->announce_ms = acme_mono_ms() + ANNOUNCE_MS;
+    return acme_store_change(a->cfg.backend, PB__SETTING_KIND__SETTING_ACME_HOST, name, names_plan, a);
+}
+
+enum err acme_announce_hosts(struct acme *a)
+{
+    const bool again = acme_mono_ms() >= a->announce_ms;
+    TRY(host_announce(a, slice_str(a->hostname), again));
+    for (struct slice rest = slice_str(a->cfg.hosts); rest.n > 0;) {
+        TRY(host_announce(a, piece_take(&rest, ','), again));
+    }
+    if (again) {
+        a->announce_ms = acme_mono_ms() + ANNOUNCE_MS;
+    }
     return OK;
 }
 

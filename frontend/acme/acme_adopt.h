@@ -9,8 +9,8 @@
 extern "C" {
 #endif
 
-/* Tells the directory that this frontend's host name needs a certificate. */
-MUST_CHECK enum err acme_announce_host(struct acme *a);
+/* Tells the directory that this frontend's host names need certificates. */
+MUST_CHECK enum err acme_announce_hosts(struct acme *a);
 /* The leader gives each hosted domain a setting. */
 MUST_CHECK enum err acme_adopt_domains(struct acme *a);
 

@@ -3,6 +3,8 @@
 #include "frontend/acme/acme_plan.h"
 #include "frontend/http/http_url.h"
 #include "proto/base/explain.h"
+#include "proto/base/piece.h"
+#include "proto/message/domain_name.h"
 #include "proto/message/mail_address.h"
 
 #define CONTACT_BYTES_MAX 254
@@ -18,6 +20,16 @@ static bool contact_valid(const char *contact)
     return parts.local.n > 0 && parts.domain.n > 0 && strlen(contact) <= CONTACT_BYTES_MAX;
 }
 
+static bool hosts_valid(const char *hosts)
+{
+    for (struct slice rest = slice_str(hosts); rest.n > 0;) {
+        if (!domain_name_valid(piece_take(&rest, ','), DOMAIN_HOST)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
 {
     struct http_url url;
@@ -27,6 +39,9 @@ enum err acme_config_check(const struct acme_config *cfg, struct buf *why)
     }
     if (!contact_valid(cfg->contact)) {
         return EXPLAIN(why, ERR_INVAL, "acme.contact must be one mail address in ASCII, without mailto:");
+    }
+    if (!hosts_valid(cfg->hosts)) {
+        return EXPLAIN(why, ERR_INVAL, "acme.hosts must be full host names in lower case, with commas between them");
     }
     if (acme_plan_init(&plan, cfg->names, cfg->directory, cfg->retry_ms) != OK) {
         return EXPLAIN(why, ERR_INVAL, "acme.names must be at most %d labels in lower case, such as mail, or @",

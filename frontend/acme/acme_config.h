@@ -16,6 +16,7 @@ struct acme_config {
     const char *directory; /* the authority's URL */
     const char *contact;   /* a mail address */
     const char *hostname;
+    const char *hosts;       /* further host names, with commas between them; may be NULL */
     const char *names;       /* in each domain: "mail, imap, @" */
     const char *more_names;  /* the same, as far as there is room for them; may be NULL */
     const char *authorities; /* path of the PEM file that is trusted for `directory` */
@@ -32,7 +33,7 @@ struct acme_config {
     bool follows; /* it only serves the certificates that others order */
 };
 
-/* Checks how directory, contact and names are written. ERR_INVAL with the reason in why. */
+/* Checks how directory, contact, hosts and names are written. ERR_INVAL with the reason in why. */
 MUST_CHECK enum err acme_config_check(const struct acme_config *cfg, struct buf *why);
 
 #ifdef __cplusplus

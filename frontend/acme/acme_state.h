@@ -64,7 +64,7 @@ struct acme {
 
     struct acme_mirror hosts, domains;
     char hostname[ACME_NAME_BYTES]; /* in ASCII; empty when no authority would certify it */
-    uint64_t announce_ms;           /* when the directory is told again that the host name is in use */
+    uint64_t announce_ms;           /* when the directory is told again that the host names are in use */
     uint64_t adopt_ms;              /* when the domains are listed again */
     char adopted[ACME_NAME_BYTES];  /* the last domain of a listing that is not finished */
     uint64_t log_again_ms;          /* before this, trouble with the directory is not logged again */

@@ -92,7 +92,7 @@ proxy.networks: {{ join ", " .Values.proxy.networks | quote }}
 acme.directory: {{ .Values.acme.directory | quote }}
 acme.contact: {{ .Values.acme.contact | quote }}
 {{- with $names }}
-acme.hosts: {{ join ", " . }}
+acme.hosts: {{ join ", " . | lower }}
 {{- end }}
 {{- end }}
 {{- if .Values.rspamd.enabled }}
