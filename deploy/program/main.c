@@ -9,6 +9,7 @@
 #include "deploy/program/launch.h"
 #include "deploy/program/manual/completion.h"
 #include "deploy/program/manual/manual.h"
+#include "deploy/program/probe.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/prestop.h"
 #include "deploy/program/service/reload_command.h"
@@ -43,6 +44,7 @@ const struct command commands[] = {
      reload_command_more, reload_command_run, NULL},
     {"prestop", CONFIG_ARGS " [--patience TIME]", "in Kubernetes, drains a storage node whose pod is scaled away",
      prestop_more, prestop_run, NULL},
+    {"probe", "URL...", "tries whether a server answers by SMTP, IMAP or POP3, with TLS", probe_more, probe_run, NULL},
     {"config", CONFIG_ARGS, "prints the effective configuration with every key's documentation", NULL, launch_config,
      NULL},
     {"openapi", "", "prints the OpenAPI document of the HTTP API", NULL, role_openapi, NULL},

@@ -214,7 +214,8 @@ class Guards(AcmeCase):
         self.assertEqual(self.authority.requests, [])
 
     def test_bad_keys_are_refused(self):
-        for key, value in (("acme.directory", "http://127.0.0.1:1/"), ("acme.contact", "nobody"), ("acme.names", "a,b,c,d,e,f,g")):
+        for key, value in (("acme.directory", "http://127.0.0.1:1/"), ("acme.contact", "nobody"), ("acme.names", "a,b,c,d,e,f,g"),
+                           ("acme.hosts", "mx.example.test, nodot")):
             options = [w for k, v in {**self.authority.settings(self.port), key: value}.items() for w in ("--set", f"{k}={v}")]
             r = subprocess.run([pillarbox.binary(), "config"] + options, capture_output=True, text=True, timeout=60)
             self.assertEqual((r.returncode, key + " must" in r.stderr), (2, True), r.stderr)
@@ -227,6 +228,8 @@ class Guards(AcmeCase):
         with smtplib.SMTP("127.0.0.1", server.ports["smtp"], local_hostname="client.test") as client:
             client.ehlo()
             self.assertFalse(client.has_extn("starttls"))
+        r = subprocess.run([pillarbox.binary(), "probe", f"smtp://127.0.0.1:{server.ports['smtp']}"], capture_output=True, text=True, timeout=120)
+        self.assertEqual((r.returncode, "may lack a certificate" in r.stdout), (1, True), r.stdout)
 
     def test_the_listener_serves_open_challenges_only_and_spares_the_directory(self):
         self.authority.faults["challenge", HOST] = Reply(None)
@@ -253,6 +256,11 @@ class Guards(AcmeCase):
         self.assertEqual({name.split(".")[0] for name in self.listed(server) if name != HOST}, {*"abcd", "autoconfig", "mta-sts"})
         self.assertEqual(len(events(server, "acme.names_full")), 1)
         self.assertIn("<domain>new.here.test<", self.ask("GET /mail/config-v1.1.xml HTTP/1.1\r\nHost: autoconfig.new.here.test\r\n\r\n"))
+
+    def test_further_host_names_get_certificates(self):
+        server = self.new_server({"acme.hosts": "in.here.test, imap.here.test"}).start()
+        for name in (HOST, "in.here.test", "imap.here.test"):
+            self.await_shown(server, name)
 
     def test_behind_a_balancer_only_requests_with_a_proxy_header_get_the_challenge(self):
         self.authority.faults["challenge", HOST] = Reply(None)

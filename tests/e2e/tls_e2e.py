@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """TLS on every port: STARTTLS and STLS, implicit, ALPN, no passwords in the clear, reload of certificates."""
-# Covers: frontend/net proto/tls
+# Covers: frontend/net proto/tls deploy/program/probe.c
 
 import imaplib
 import os
@@ -9,10 +9,12 @@ import signal
 import smtplib
 import socket
 import ssl
+import subprocess
 import time
 
 import case
 import mail
+import pillarbox
 from certificates import Authority
 from wire import Closed, Wire
 
@@ -38,6 +40,16 @@ class Tls(case.ServerCase):
         c = imaplib.IMAP4_SSL("localhost", self.server.ports["imaps"], ssl_context=self.tls())
         self.closing(c, c.shutdown)
         self.ok(c.login(self.address("alice"), self.password("alice")))
+
+    def test_probe_tries_each_port_and_fails_for_another_protocol(self):
+        def probe(*pairs):
+            urls = [f"{scheme}://127.0.0.1:{self.server.ports[listener]}" for scheme, listener in pairs]
+            r = subprocess.run([pillarbox.binary(), "probe", *urls], capture_output=True, text=True, timeout=120)
+            return r.returncode, [line.split(": ")[1] for line in r.stdout.splitlines()]
+        good = [("smtp", "submission"), ("smtps", "submissions"), *((name, name) for name in ("smtp", "imap", "imaps", "pop3", "pop3s"))]
+        self.assertEqual(probe(*good), (0, ["ok"] * 7))
+        self.assertEqual(probe(("smtp", "imap"), ("imaps", "imap"), ("imap", "imap")), (1, ["failed", "failed", "ok"]))
+        self.assertEqual(probe(("http", "imap")), (2, []))
 
     def test_pop3_logs_in_after_stls_and_on_the_tls_port(self):
         c = poplib.POP3("localhost", self.server.ports["pop3"])

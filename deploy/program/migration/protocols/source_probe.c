@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 
 #define PROBE_SILENCE_MS 5000
+#define OWN_SILENCE_MS 65000 /* smtp.greet_delay can be a minute */
 #define OFFER_BYTES_MAX (64 * 1024)
 #define SENTENCE_BYTES_MAX 2048
 #define OUR_MECHANISMS "LOGIN OAUTHBEARER PLAIN XOAUTH2 "
@@ -150,6 +151,8 @@ static const struct probed_protocol probed_sieve = {"ManageSieve",   &source_man
                                                     sieve_line_ends, sieve_offer_take};
 static const struct probed_protocol probed_lmtp = {"LMTP",     NULL,  "220",          "LHLO localhost",
                                                    "STARTTLS", "220", lmtp_line_ends, lmtp_offer_take};
+static const struct probed_protocol probed_smtp = {"SMTP",     NULL,  "220",          "EHLO localhost",
+                                                   "STARTTLS", "220", lmtp_line_ends, lmtp_offer_take};
 
 /* --- one server --- */
 
@@ -272,15 +275,21 @@ static void lacking_report(const struct probing *p, const char *what, const stru
     }
 }
 
+static struct probing probing_make(const struct source_probe *probe, const struct probed_protocol *protocol,
+                                   const Pb__SourceServer *server, uint64_t silence_ms_max)
+{
+    struct probing p = {probe, protocol, server, server_link_make(protocol->name, RESPONSE_IMAP, 0)};
+    p.link.silence_ms_max = silence_ms_max;
+    buf_init(&p.offer.lacking, SENTENCE_BYTES_MAX);
+    buf_init(&p.offer.mechanisms, SENTENCE_BYTES_MAX);
+    return p;
+}
+
 static void server_probe(const struct source_probe *probe, const struct probed_protocol *protocol,
                          const Pb__SourceServer *server)
 {
     SCOPED_BUF(why, SENTENCE_BYTES_MAX);
-    SCOPED(probing_fini)
-    struct probing p = {probe, protocol, server, server_link_make(protocol->name, RESPONSE_IMAP, 0)};
-    p.link.silence_ms_max = PROBE_SILENCE_MS;
-    buf_init(&p.offer.lacking, SENTENCE_BYTES_MAX);
-    buf_init(&p.offer.mechanisms, SENTENCE_BYTES_MAX);
+    SCOPED(probing_fini) struct probing p = probing_make(probe, protocol, server, PROBE_SILENCE_MS);
     if (server != NULL && probe_talk(&p, &why) != OK) {
         sentence_report(probe, PROBE_FAULT, &why);
     }
@@ -295,4 +304,21 @@ void source_probe_run(const struct source_probe *probe)
     server_probe(probe, &probed_pop3, probe->source->pop3);
     server_probe(probe, &probed_sieve, probe->source->managesieve);
     server_probe(probe, &probed_lmtp, probe->source->lmtp);
+}
+
+enum err source_probe_own(struct sources *sources, enum probe_protocol protocol, const Pb__SourceServer *server,
+                          struct buf *why)
+{
+    static const struct probed_protocol *const protocols[] = {
+        [PROBE_SMTP] = &probed_smtp, [PROBE_IMAP] = &probed_imap, [PROBE_POP3] = &probed_pop3};
+    Pb__Source source = PB__SOURCE__INIT;
+    source.tls = PB__SOURCE__TLS__MAY;
+    const struct source_probe probe = {.sources = sources, .source = &source};
+    SCOPED(probing_fini) struct probing p = probing_make(&probe, protocols[protocol], server, OWN_SILENCE_MS);
+    TRY(probe_talk(&p, why));
+    if (!server->implicit_tls && !p.offer.starttls) {
+        return EXPLAIN(why, ERR_TLS, "%s: the server does not offer STARTTLS; it may lack a certificate",
+                       p.protocol->name);
+    }
+    return OK;
 }

@@ -26,6 +26,13 @@ struct source_probe {
 
 void source_probe_run(const struct source_probe *probe);
 
+enum probe_protocol { PROBE_SMTP, PROBE_IMAP, PROBE_POP3 };
+
+/* The same dialogue for `pillarbox probe`: greeting, capabilities and TLS, with any certificate and without a login. It
+ * waits a minute for each answer. The errors are those of a server_link, and ERR_PROTOCOL. */
+MUST_CHECK enum err source_probe_own(struct sources *sources, enum probe_protocol protocol,
+                                     const Pb__SourceServer *server, struct buf *why);
+
 #ifdef __cplusplus
 }
 #endif
