@@ -120,7 +120,7 @@ await runTests({
   async 'every pod takes the settings, and no selector does'() {
     const [plain, set] = [await rendered(ALL), await rendered({ ...ALL, ...SETTINGS })];
     const fixed = (s) => s.entries.map(({ doc }) => [doc.spec?.selector, doc.spec?.podSelector, doc.spec?.volumeClaimTemplates]);
-    assert.deepEqual(['storage', 'frontend', 'relay', 'api', 'rspamd', 'backup', 'restore', 'tools'].filter((c) => !pods(set).map(role).includes(c)), []);
+    assert.deepEqual(['storage', 'frontend', 'relay', 'api', 'rspamd', 'backup', 'restore', 'tools', 'tests'].filter((c) => !pods(set).map(role).includes(c)), []);
     for (const p of pods(set)) {
       const { metadata, spec } = p;
       const main = spec.containers.findLast((c) => c.name !== 'logs');
@@ -172,6 +172,14 @@ await runTests({
     assert.deepEqual([metadata.namespace, metadata.labels.grafana_dashboard, yaml.parse(data['pillarbox.json'])],
       ['grafana', '1', JSON.parse(read('deploy/integrations/grafana/pillarbox.json'))]);
     assert.ok(named(set, 'ServiceAccount/pillarbox-map') && named(set, 'ServiceAccount/text'));
+  },
+
+  async 'helm test asks ports that the Services have'() {
+    const set = await rendered({ service: { single: true } });
+    const urls = named(set, 'Pod/pillarbox-test-ports').spec.containers[0].args.slice(1).map((url) => new URL(url));
+    const standard = { 'smtp:': 25, 'smtps:': 465, 'imap:': 143, 'imaps:': 993 };
+    assert.deepEqual(urls.filter((url) => !numbers(named(set, `Service/${url.hostname}`)).includes(Number(url.port) || standard[url.protocol])), []);
+    assert.deepEqual([urls.length, ...kind(set, 'Pod').map((d) => d.metadata.annotations['helm.sh/hook'])], [6, 'test', 'test']);
   },
 
   async 'values that cannot work are refused'() {

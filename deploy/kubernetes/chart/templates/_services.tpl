@@ -86,7 +86,7 @@ spec:
 Publish the address of this Service for {{ list $names.mail $names.mx | uniq | join " and " }}:
 
     {{ $get }} {{ $name }}-{{ ternary "balancer" "mail" .Values.proxy.enabled }}
-{{- else if ne .Values.service.type "LoadBalancer" }}
+{{- else if or (ne .Values.service.type "LoadBalancer") (get .Values.frontend.config "public.mx") }}
 {{- else if or (ne $names.mx $names.mail) (and $services.mx.loadBalancerIP (eq $services.mx.loadBalancerIP $services.mail.loadBalancerIP)) }}
 
 Publish the address of {{ $name }}-mx for {{ $names.mx }}, and that of {{ $name }}-mail for {{ $names.mail }}:

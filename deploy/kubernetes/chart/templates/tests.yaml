@@ -1,0 +1,49 @@
+{{/* (list . NAME): a pod of `helm test`, up to its container's arguments. It stays until the next run, for its log. */}}
+{{- define "pillarbox.testPod" -}}
+{{- $ := index . 0 -}}
+apiVersion: v1
+kind: Pod
+metadata:
+  {{- include "pillarbox.metadata" (list $ (print "test-" (index . 1))) | nindent 2 }}
+    app.kubernetes.io/component: tests
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  restartPolicy: Never
+  activeDeadlineSeconds: 280
+  {{- include "pillarbox.pod" $ | nindent 2 }}
+  containers:
+    - name: test
+      {{- include "pillarbox.image" $ | nindent 6 }}
+      resources:
+        {{- ($.Values.tests).resources | default (fromYaml "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}") | toYaml | nindent 8 }}
+      {{- include "pillarbox.containerSecurity" $ | nindent 6 }}
+{{- end }}
+
+{{- define "pillarbox.tests" -}}
+{{- $name := include "pillarbox.name" . -}}
+{{ include "pillarbox.testPod" (list . "ports") }}
+      args:
+        - probe
+        - smtp://{{ $name }}-mx
+        {{- if .Values.service.single }}
+        - smtp://{{ $name }}-mail
+        {{- end }}
+        - smtp://{{ $name }}-mail:587
+        - smtps://{{ $name }}-mail
+        - imap://{{ $name }}-mail
+        - imaps://{{ $name }}-mail
+---
+{{ include "pillarbox.testPod" (list . "health") }}
+      args: [ctl, --node, {{ include "pillarbox.seeds" . | quote }}, cluster, status]
+      env:
+        {{- include "pillarbox.operatorEnv" . | nindent 8 }}
+      volumeMounts:
+        - name: cluster
+          mountPath: /etc/pillarbox/cluster
+          readOnly: true
+  volumes:
+    {{- include "pillarbox.clusterVolume" (list . "operator") | nindent 4 }}
+{{- end }}
+{{- include "pillarbox.withSettings" (list . "tests" (include "pillarbox.tests" .)) }}
