@@ -63,6 +63,7 @@ class OneServer(case.ServerCase):
 
         server.ctl("queue", "stop")
         stopped = health.finds(server, "PillarboxQueueStopped", "outgoing mail of all users waits")
+        self.assertEqual(server.ctl("health", "--ignore-warnings", check=False).returncode, 1)
         r = server.ctl("health", check=False)
         self.assertEqual((r.returncode, r.stderr), (1, ""))
         self.assertRegex(r.stdout, r"^status    critical\n(.+\n)+\ncritical  The queue of 4 shards is stopped.\n(  .*\n){2}  run     pillarbox ctl queue start\n")
@@ -83,6 +84,7 @@ class Waiting(case.ServerCase):
 
     def test_backups(self):
         health.finds(self.server, "PillarboxBackupMissing")
+        self.assertIn("status    warning", self.server.ctl("health", "--ignore-warnings").stdout)
         self.server.ctl("backup", "rotate", os.path.join(self.server.folder, "backups"))
         self.assertAlmostEqual(health.lacks(self.server, "backup_missing")["last_backup"], time.time(), delta=120)
         self.restart(**{"storage.backup_age_max": "1 s"})

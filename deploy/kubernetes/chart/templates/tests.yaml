@@ -36,7 +36,7 @@ spec:
         - imaps://{{ $name }}-mail
 ---
 {{ include "pillarbox.testPod" (list . "health") }}
-      args: [ctl, --node, {{ include "pillarbox.seeds" . | quote }}, cluster, status]
+      args: [ctl, --node, {{ include "pillarbox.seeds" . | quote }}, health, --ignore-warnings]
       env:
         {{- include "pillarbox.operatorEnv" . | nindent 8 }}
       volumeMounts:

@@ -3,6 +3,11 @@
 #include "deploy/program/verbs/verb.h"
 #include "proto/base/minmax.h"
 
+static const struct verb_param params[] = {
+    {"ignore_warnings", PARAM_FLAG, PARAM_OPTION, "warnings are shown, and leave the exit status 0"},
+    {NULL},
+};
+
 static const struct verb_cell finding_cells[] = {
     {"id", CELL_TEXT, "names the check, and never changes"},
     {"severity", CELL_TEXT, "critical, warning or note"},
@@ -150,7 +155,8 @@ static enum err health_run(struct verb *v)
     } else {
         cells_give(v, &s, f);
     }
-    if (findings_worst(f) == HEALTH_NOTE || verb_end_unhealthy(v, ERR_UNAVAILABLE) == OK) {
+    const bool ignored = findings_worst(f) == HEALTH_WARNING && verb_given(v, "ignore_warnings");
+    if (findings_worst(f) == HEALTH_NOTE || ignored || verb_end_unhealthy(v, ERR_UNAVAILABLE) == OK) {
         return OK;
     }
     return verb_fail_as(v, outcome_of(&s, f), ERR_UNAVAILABLE);
@@ -160,6 +166,7 @@ VERB(health) = {
     .name = "health",
     .help = "check the whole service, and say who is affected and what to do (exit status 1: critical, 4: warning, 3: "
             "no node answers)",
+    .params = params,
     .fields = fields,
     .forms = FORM_JSON,
     .run = health_run,
