@@ -254,6 +254,7 @@ static void role_storage_notes(void *user, struct buf *out)
     if (j != NULL) {
         join_notes(j, out);
     }
+    scale_watch_notes(__atomic_load_n(&r->storage.scale_watch, __ATOMIC_ACQUIRE), out);
     if (n != NULL) {
         node_notes(n, out);
     }

@@ -686,6 +686,11 @@ bool node_ready(const struct node *n, struct buf *why)
     return readiness_is_ready(n->readiness, why);
 }
 
+bool node_sees_down(const struct node *n, struct node_id member)
+{
+    return conditions_get(n->cluster.conditions, member).down;
+}
+
 void node_set_scaled_away(struct node *n, bool any)
 {
     readiness_set_scaled_away(n->readiness, any);

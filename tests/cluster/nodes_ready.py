@@ -138,12 +138,23 @@ def two_of_five_are_gone():
             assert e.readyz()[0] == 503
 
 
+def a_hook_needs_no_names(pods, api, pod):
+    """The hook learns that the other pods stay, though their names are gone."""
+    api.status = 403
+    pods.resolve({other: None for other in pods.all})
+    hook = pods.launch("hook", "prestop", {"data_dir": pod.data, "cluster.peer_address": pod.peer}, None)
+    assert hook.process.wait(WAIT_S) == 1 and "serves on" not in hook.log(), hook.log()
+    pods.resolve()
+    api.status = 200
+
+
 def one_of_three_is_scaled_away():
     """A pod that is down closes a disruption budget itself. One that no longer exists does not."""
     with Pods(3, **{"cluster.statefulset": "storage"}) as pods, contextlib.closing(ApiServer(pods.folder, 3)) as api:
         a, b, c = pods.all
         pods.env = api.env
         pods.found()
+        a_hook_needs_no_names(pods, api, c)
         c.stop()
         stays_ready([a, b], 12)
         for api.replicas, status in ((2, 503), (3, 200)):

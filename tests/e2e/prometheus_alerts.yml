@@ -55,6 +55,15 @@ tests:
         exp_samples: [{labels: '{alertname="PillarboxNodeScaledAway"}', value: 1}, {labels: '{alertname="PillarboxPeerDown"}', value: 1}]
         expr: *firing
 
+  - name: pods serve on for a majority, and not for a moment
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_node_stop_delayed{job="pillarbox", instance="a"}', values: 0 1 0x7 1x10}
+      - {series: 'pillarbox_node_stop_delayed{job="pillarbox", instance="b"}', values: 0x9 1x10}
+    promql_expr_test:
+      - {eval_time: 11m, exp_samples: [], expr: *firing}
+      - {eval_time: 12m, exp_samples: [{labels: '{alertname="PillarboxNodeScaledAway"}', value: 1}], expr: *firing}
+
   - name: all storage pods are gone, and not one of them
     interval: 1m
     input_series:

@@ -9,12 +9,14 @@ import json
 import os
 import re
 import shutil
+import signal
 import smtplib
 import subprocess
 import tempfile
 import threading
 import time
 import unittest
+import urllib.error
 import urllib.request
 
 import case
@@ -86,9 +88,19 @@ class Pod:
             found = re.search(rf"^{name} (\d+)$", r.read().decode(), re.M)
         return found and int(found.group(1))
 
+    def readyz(self):
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.admin}/readyz", timeout=10) as r:
+                return r.read().decode()
+        except urllib.error.HTTPError as e:
+            with e:
+                return e.read().decode()
+        except OSError:
+            return ""
+
     def told(self):
-        """What the hook has written into the node's log."""
-        lines = (json.loads(line) for line in self.process.log().splitlines() if '"verb":"prestop"' in line)
+        """What the hook has written into the node's log since its start."""
+        lines = (json.loads(line) for line in self.process.log()[self.process.log_start:].splitlines() if '"verb":"prestop"' in line)
         return "\n".join(line["after"] for line in lines)
 
 
@@ -114,17 +126,19 @@ class Sender(threading.Thread):
 
 
 class StatefulSet(unittest.TestCase):
+    size = 5
+
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="pb-scale-")
         self.addCleanup(shutil.rmtree, self.folder, True)
-        self.api = ApiServer(self.folder, 5)
+        self.api = ApiServer(self.folder, self.size)
         self.addCleanup(self.api.close)
         self.ports = ports.block()
-        self.pods = [Pod(self.folder, i, self.ports, self.api.env) for i in range(5)]
+        self.pods = [Pod(self.folder, i, self.ports, self.api.env) for i in range(self.size)]
         self.addCleanup(self.stop_all)
         for pod in self.pods:
             pod.start()
-        self.wait_members(5)
+        self.wait_members(self.size)
 
     def stop_all(self):
         for pod in self.pods:
@@ -148,7 +162,12 @@ class StatefulSet(unittest.TestCase):
             raise
 
     def ended(self, hook, status):
-        out = hook.communicate(timeout=HOOK_S)[0]
+        try:
+            out = hook.communicate(timeout=HOOK_S)[0]
+        except subprocess.TimeoutExpired:
+            hook.kill()
+            state = "".join(self.pods[0].ctl(*verb).stdout for verb in (["node", "list"], ["shard", "status"], ["balance", "status"]))
+            self.fail(f"the hook does not end: {hook.communicate()[0]}{state}")
         self.assertEqual(hook.returncode, status, out)
         return out
 
@@ -160,6 +179,38 @@ class StatefulSet(unittest.TestCase):
             said += self.ended(hook, status)
             self.assertEqual(pod.process.terminate(), 0)
         return said
+
+    def node_of(self, ordinal):
+        with open(os.path.join(self.pods[ordinal].data, "node.id")) as f:
+            return int(re.search(r"^node (\d+)$", f.read(), re.M).group(1))
+
+    def three_replicas(self):
+        self.assertEqual(self.pods[0].ctl("cluster", "replicas", "3").returncode, 0)
+        self.wait_members(5, voters=3)
+
+    def shard_1_on(self, *ordinals):
+        self.three_replicas()
+        has = {s["node"] for s in json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]["servers"]}
+        wanted = {self.node_of(i) for i in ordinals}
+        for old, new in zip(has - wanted, wanted - has):
+            self.assertEqual(self.pods[0].ctl("shard", "move", "1", str(old), str(new)).returncode, 0)
+
+    def serve_on(self, hooks, why, rounds=2):
+        """Waits until the hooks, which are by ordinal, have said why they serve on, and have then asked some more."""
+        def running():
+            for hook in hooks.values():
+                if hook.poll() is not None:
+                    self.fail("a hook has ended: " + hook.communicate()[0])
+            return True
+        eventually(lambda: running() and all(re.search("serves on, since .*" + why, self.pods[i].told()) for i in hooks), why)
+        asked = self.api.requests
+        eventually(lambda: running() and self.api.requests >= asked + rounds * len(hooks), "further requests")
+
+    def hooks(self, ordinals, *options):
+        hooks = {i: self.pods[i].hook(*options) for i in ordinals}
+        for hook in hooks.values():
+            self.addCleanup(lambda hook=hook: (hook.kill(), hook.wait(), hook.stdout.close()))
+        return hooks
 
     def frontend(self):
         settings = {f"{name}.listen": "" for name in pillarbox.LISTENERS}
@@ -189,7 +240,7 @@ class Usual(StatefulSet):
         self.evictions_and_deletions_drain_nothing()
         self.an_answer_that_cannot_be_trusted_drains_nothing()
         for self.api.replicas in (2, 0):
-            self.assertIn(f"not drained: only {self.api.replicas} pods would stay", self.ended(self.pods[4].hook(), 1))
+            self.assertIn(f"not drained: only {self.api.replicas} pods would stay", self.ended(self.pods[4].hook("--patience", "0"), 1))
         self.assertEqual(self.states(), ["member"] * 5)
 
         self.api.replicas = 3
@@ -206,7 +257,7 @@ class Usual(StatefulSet):
         self.api.status, self.api.replicas = 404, 3
         self.assertEqual(self.ended(self.pods[4].hook(), 0), "")
         self.api.status = 403
-        self.assertIn("may not get statefulsets/scale", self.ended(self.pods[4].hook(), 1))
+        self.assertIn("may not get statefulsets/scale", self.ended(self.pods[4].hook("--patience", "0"), 1))
         self.api.status = 200
 
     def an_answer_that_cannot_be_trusted_drains_nothing(self):
@@ -221,7 +272,7 @@ class Usual(StatefulSet):
         self.assertEqual(other.requests, 0)
         self.assertEqual(self.ended(self.pods[0].hook(**other.env), 0), "")
         os.truncate(os.path.join(other.account, "ca.crt"), 0)
-        self.assertIn("cannot be verified", self.ended(self.pods[4].hook(**other.env), 1))
+        self.assertIn("cannot be verified", self.ended(self.pods[4].hook("--patience", "0", **other.env), 1))
         self.assertEqual(other.requests, 1)
 
 
@@ -289,10 +340,6 @@ class Obstacles(StatefulSet):
         self.wait_members(5)
         self.assertIn(USER, self.pods[4].ctl("user", "list").stdout)
 
-    def node_of(self, ordinal):
-        with open(os.path.join(self.pods[ordinal].data, "node.id")) as f:
-            return int(re.search(r"^node (\d+)$", f.read(), re.M).group(1))
-
     def test_a_silent_api_a_node_that_is_down_and_no_majority_drain_nothing(self):
         self.api.replicas, self.api.silent = 3, True
         self.assertIn("took too long", self.ended(self.pods[4].hook("--patience", "1s"), 1))
@@ -315,11 +362,7 @@ class Obstacles(StatefulSet):
 
     def test_a_drain_without_progress_is_undone(self):
         # Shard 1 needs a new replica on a node that dies after the drain has begun.
-        self.three_replicas()
-        has = {s["node"] for s in json.loads(self.pods[0].ctl("shard", "status", "1", "--json").stdout)[0]["servers"]}
-        wanted = {self.node_of(i) for i in (0, 1, 4)}
-        for old, new in zip(has - wanted, wanted - has):
-            self.assertEqual(self.pods[0].ctl("shard", "move", "1", str(old), str(new)).returncode, 0)
+        self.shard_1_on(0, 1, 4)
         self.pods[2].process.kill()
         eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[:2] + self.pods[3:]), "a node that is down")
         for i in (3, 4):
@@ -330,10 +373,6 @@ class Obstacles(StatefulSet):
         self.assertIn("not drained: the drain makes no progress", self.ended(self.pods[4].hook("--patience", "2s"), 1))
         eventually(lambda: self.states()[4] == "member", "the end of the drain")
         self.assertNotIn("node.leaving", os.listdir(self.pods[4].data))
-
-    def three_replicas(self):
-        self.assertEqual(self.pods[0].ctl("cluster", "replicas", "3").returncode, 0)
-        self.wait_members(5, voters=3)
 
     def test_replicas_are_copied_to_the_nodes_that_stay(self):
         self.three_replicas()
@@ -368,6 +407,104 @@ class Obstacles(StatefulSet):
         self.api.replicas = 3
         self.assertRegex(self.ended(self.pods[4].hook("--patience", "1s"), 1), r"not drained: node \d+ has room for 0 MiB")
         self.assertEqual(self.states(), ["member"] * 5)
+
+
+class Majority(StatefulSet):
+    def test_pods_that_a_shard_needs_serve_on_until_they_can_drain(self):
+        self.shard_1_on(0, 3, 4)
+        self.a_node_that_is_down_outlasts_the_timeout()
+        self.a_reinstall_with_three_pods_names_the_others()
+        self.frontend()
+        sender = Sender(self.ports[8])
+
+        self.api.replicas, self.api.silent = 3, True
+        hooks = self.hooks([3, 4])
+        self.serve_on(hooks, "the scale is not known and shard . would lose its majority: .*took too long", rounds=0)
+        self.api.silent, self.api.status = False, 403
+        self.serve_on(hooks, "")
+        for pod in self.pods[3:]:
+            eventually(lambda: pod.metric("pillarbox_node_stop_delayed") == 1, "the metric")
+            self.assertIn("kubernetes.stop_delayed", pod.process.log())
+            self.assertIn("this pod is being stopped, and serves on", pod.readyz())
+        self.assertEqual(self.pods[0].metric("pillarbox_node_stop_delayed"), 0)
+        health.finds(self.pods[0], "PillarboxNodeScaledAway", "serves on")
+
+        self.api.status = 200
+        eventually(lambda: all("scaled away" in self.pods[i].told() for i in hooks), "the answer")
+        self.api.status = 503
+        for hook in hooks.values():
+            self.assertIn("removed", self.ended(hook, 0))
+        self.wait_members(3)
+        self.must_have(sender)
+
+    def a_node_that_is_down_outlasts_the_timeout(self):
+        self.pods[2].process.kill()
+        eventually(lambda: all("\tdown" in pod.ctl("node", "list").stdout for pod in self.pods[3:]), "a node that is down")
+        self.api.replicas = 3
+        hooks = self.hooks([3, 4], "--patience", "1s")
+        self.serve_on(hooks, "would stay, and is down")
+        for hook in hooks.values():
+            hook.kill()
+
+    def a_reinstall_with_three_pods_names_the_others(self):
+        for pod in self.pods:
+            pod.process.kill()
+        for pod in self.pods[:3]:
+            pod.start()
+        line = r"lacks storage-[34], storage-[34], since the StatefulSet has only 3 pods: set storage.replicas=5 .* storage --replicas=5"
+        eventually(lambda: all(re.search(line, pod.readyz()) for pod in self.pods[:3]), "the line")
+        eventually(lambda: re.search("kubernetes.pods_missing.*" + line, self.pods[0].process.log()), "the log")
+        self.api.replicas = 5
+        for pod in self.pods[3:]:
+            pod.start()
+        self.wait_members(5, voters=3)
+        self.assertNotIn("lacks", self.pods[0].readyz())
+
+
+class Three(StatefulSet):
+    size = 3
+
+    def test_two_pods_end_together_only_if_all_do(self):
+        self.api.replicas = 1
+        hooks = self.hooks([1, 2])
+        self.serve_on(hooks, "only 1 pods would stay")
+        self.a_node_stands_still(hooks)
+        self.scaled_up_again_they_restart_in_turn(hooks)
+        self.beside_a_node_that_is_down_a_pod_needs_an_answer()
+
+        self.api.status = 503
+        self.assertIn("the scale is not known", self.ended(self.pods[2].hook("--patience", "0"), 1))
+        for hook in self.hooks([0, 1, 2]).values():
+            self.ended(hook, 1)
+        self.api.status = 401  # an uninstall, in which pod 0 has got a 404 before the service account went
+        self.pods[0].process.kill()
+        self.terminate([1, 2], 1)
+
+    def a_node_stands_still(self, hooks):
+        os.kill(self.pods[2].process.pid, signal.SIGSTOP)
+        eventually(lambda: "\tdown" in self.pods[1].ctl("node", "list").stdout, "a node that is down")
+        os.kill(self.pods[2].process.pid, signal.SIGCONT)
+        self.serve_on(hooks, "")
+
+    def scaled_up_again_they_restart_in_turn(self, hooks):
+        self.frontend()
+        sender = Sender(self.ports[8])
+        self.api.replicas = 3
+        self.assertIn("stays", self.ended(hooks.pop(2), 0))
+        self.assertEqual(self.pods[2].process.terminate(), 0)
+        self.serve_on(hooks, "one after the other")
+        self.pods[2].start()
+        self.assertIn("stays", self.ended(hooks[1], 0))
+        self.assertEqual(self.pods[1].process.terminate(), 0)
+        self.must_have(sender)
+
+    def beside_a_node_that_is_down_a_pod_needs_an_answer(self):
+        self.api.status = 403
+        hooks = self.hooks([2])
+        self.serve_on(hooks, "HTTP 403", rounds=1)
+        self.api.status = 200
+        self.ended(hooks[2], 0)
+        self.pods[1].start()
 
 
 if __name__ == "__main__":

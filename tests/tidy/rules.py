@@ -8,7 +8,8 @@ from tree import line_of
 # What the folders of storage/node may include besides each other, which makes no circle: mail's state, and what all parts
 # of a node share.
 NODE = ["proto/", "replication/", "storage/apply/", "storage/directory/", "storage/mailbox/", "storage/method/",
-        "storage/node/gossip/gossip.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h"]
+        "storage/node/gossip/gossip.h", "storage/node/node_common.h", "storage/node/node_config.h", "storage/node/node_dir.h",
+        "storage/node/stop_mark.h"]
 
 # Who may include whom (deploy/docs/ARCHITECTURE.md, section 3): the longest prefix of a file's path decides, and lists
 # the prefixes that it may include. Files outside of these (tests, bench) may include everything.

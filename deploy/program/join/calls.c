@@ -9,7 +9,6 @@
 #include "proto/schema/op.pb-c.h"
 #include "storage/directory/nodes.h"
 #include "storage/mailbox/pb.h"
-#include "storage/method/node_info.h"
 
 #define MAP_MS 1000
 #define CALL_MS 2000
@@ -146,8 +145,8 @@ enum err join_remove(struct rpc_client *c, struct node_id node)
 
 /* --- groups --- */
 
-static enum err group_read(struct rpc_client *c, uint32_t shard, struct join_server out[NODE_GROUP_SERVERS_MAX],
-                           size_t *out_n)
+enum err join_group_read(struct rpc_client *c, uint32_t shard, struct join_server out[NODE_GROUP_SERVERS_MAX],
+                         size_t *out_n)
 {
     Pb__ReadShard request = PB__READ_SHARD__INIT;
     ProtobufCMessage *reply;
@@ -172,7 +171,7 @@ enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id
     for (uint32_t shard = 0; shard <= shards; shard++) {
         struct join_server servers[NODE_GROUP_SERVERS_MAX];
         size_t n;
-        TRY(group_read(c, shard, servers, &n));
+        TRY(join_group_read(c, shard, servers, &n));
         TRY(check(servers, n, node));
     }
     return OK;

@@ -8,6 +8,7 @@
 #include "proto/base/arena.h"
 #include "proto/rpc/client.h"
 #include "proto/schema/read.pb-c.h"
+#include "storage/method/node_info.h"
 #include "storage/node/node_dir.h"
 
 #define JOIN_MAP_BYTES ((size_t)4 << 20) /* of an arena for one map */
@@ -28,6 +29,9 @@ MUST_CHECK enum err join_claim(struct rpc_client *c, const struct cluster_addres
 MUST_CHECK enum err join_add(struct rpc_client *c, const struct cluster_addresses *self);
 /* By id, so that a request that comes late cannot remove the node's successor. */
 MUST_CHECK enum err join_remove(struct rpc_client *c, struct node_id node);
+/* As the shard's leader has it. */
+MUST_CHECK enum err join_group_read(struct rpc_client *c, uint32_t shard,
+                                    struct join_server out[NODE_GROUP_SERVERS_MAX], size_t *out_n);
 /* The first error of `check` (plan.h) or of a shard's leader, over the directory and so many shards. */
 MUST_CHECK enum err join_groups_check(struct rpc_client *c, uint32_t shards, struct node_id node,
                                       enum err (*check)(const struct join_server *, size_t, struct node_id));

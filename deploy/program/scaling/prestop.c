@@ -13,16 +13,22 @@
 #include "deploy/program/launch.h"
 #include "deploy/program/scaling/drain_check.h"
 #include "deploy/program/scaling/leaving.h"
+#include "deploy/program/scaling/stop_check.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
+#include "storage/node/stop_mark.h"
 #include "deploy/program/ctl/ctl.h"
 #include "deploy/program/ctl/ctl_words.h"
 
 #define TIMEOUT_MS (10 * 60 * 1000)
 #define API_TIMEOUT_MS 10000 /* short: most pods that end are not scaled away */
+#define TOGETHER_MS 2000     /* until the hooks of pods that are stopped together have begun */
+#define STEADY_MS 3000       /* a change for the better must last so long */
+#define ELECTION_MS 10000    /* a shard that has no leader for longer has no majority */
+#define SILENCE_MS 30000     /* a node that does not answer for longer is part of no majority */
 #define POLL_MS 500
 
 #define TEXT_BYTES_MAX 4096
@@ -32,8 +38,19 @@ const char prestop_more[] =
     "eviction or a rollout, it ends at once. Otherwise it drains the node, waits, and removes it from the cluster. It "
     "deletes no data.\n"
     "It does not drain if fewer than three nodes would stay. It waits while a node that would stay is down or lacks "
-    "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. The node's log "
-    "has each step, as an audit line with the verb prestop.";
+    "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. So it does if the "
+    "scale is not known for 10 s.\n"
+    "But it does not end undrained while that would cost a shard its majority, counting the other pods that are being "
+    "stopped: the node serves on, and the hook keeps trying. The node's log has each step, as an audit line with the "
+    "verb prestop.";
+
+/* Why the pod is stopped, by the API server's last answer. */
+enum cause {
+    CAUSE_UNKNOWN,
+    CAUSE_RESTART, /* another pod will take its place */
+    CAUSE_SCALE,
+    CAUSE_DELETION, /* of the StatefulSet */
+};
 
 struct prestop {
     const struct config *cfg;
@@ -41,14 +58,32 @@ struct prestop {
     uint64_t timeout_ms;
     uint32_t ordinal;
     uint32_t pods; /* the API server's last answer */
+    bool refused;  /* the last request has failed in a way that is no outage */
+    enum cause cause;
+    uint64_t cause_ms; /* since when */
     uint64_t node;
+    bool told; /* the log has a line */
+    /* The drain: */
     bool removed;
     uint32_t held; /* the fewest shards that the node was seen with */
     uint64_t copy_bytes;
     uint64_t marked_ms;
     uint64_t progress_ms;
     bool waiting; /* the log has the reason */
+    /* The end without a drain: */
+    struct stop_mark mark;
+    bool delayed;
+    bool together;       /* pods with higher ordinals were stopped with this one */
+    bool first_stops;    /* pod 0 has last said that it is being stopped */
+    uint64_t stay_ms;    /* when some pod last seemed to stay */
+    uint64_t certain_ms; /* when the cost was last known for all shards */
+    uint64_t needed_ms;  /* when a shard last needed this node; 0: never */
 };
+
+static uint64_t since_ms(uint64_t then_ms)
+{
+    return clock_mono_ms(clock_system()) - then_ms;
+}
 
 /* Nobody sees the output of a hook, so the node writes the line into its log too. */
 static void tell(struct prestop *p, const char *state, struct slice detail)
@@ -59,7 +94,16 @@ static void tell(struct prestop *p, const char *state, struct slice detail)
     snprintf(text, sizeof(text), "%s: %.*s", state, (int)detail.n, (const char *)detail.p);
     printf("%s: %s\n", subject, text);
     fflush(stdout);
+    p->told = true;
     (void)!verb_audit_access(&p->verb, subject, text); /* a node that does not answer has no log to add to */
+}
+
+static enum err tls_open(struct prestop *p, struct buf *why)
+{
+    if (p->verb.tls != NULL) {
+        return OK;
+    }
+    return cluster_tls_open(p->cfg, CLUSTER_SIDE_FRONTEND, &p->verb.tls, why);
 }
 
 /* --- the node's row --- */
@@ -114,7 +158,7 @@ static enum err drain_follow(struct prestop *p, struct buf *why)
     if (held > 0) {
         return OK;
     }
-    if (clock_mono_ms(clock_system()) - p->marked_ms < VERB_DRAIN_HEARD_MS) {
+    if (since_ms(p->marked_ms) < VERB_DRAIN_HEARD_MS) {
         p->progress_ms = clock_mono_ms(clock_system());
         return OK;
     }
@@ -126,6 +170,7 @@ static enum err drain_follow(struct prestop *p, struct buf *why)
 static enum err drain_step(struct prestop *p, struct buf *why)
 {
     const Pb__ReadMapResult *map;
+    TRY(tls_open(p, why));
     if (verb_map(&p->verb, &map) != OK) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the node does not answer");
     }
@@ -156,7 +201,7 @@ static bool copies_progress(struct prestop *p)
     return p->copy_bytes > before;
 }
 
-/* One step, and a pause. ERR_TIMEOUT: the timeout is over. */
+/* One step. ERR_TIMEOUT: the timeout is over. */
 static enum err drain_round(struct prestop *p, struct buf *why)
 {
     enum err e = drain_step(p, why);
@@ -167,7 +212,7 @@ static enum err drain_round(struct prestop *p, struct buf *why)
         tell(p, "waiting", buf_slice(why));
     }
     p->waiting = e != OK;
-    if (clock_mono_ms(clock_system()) - p->progress_ms > p->timeout_ms) {
+    if (since_ms(p->progress_ms) > p->timeout_ms) {
         if (e != OK) {
             return ERR_TIMEOUT;
         }
@@ -176,62 +221,183 @@ static enum err drain_round(struct prestop *p, struct buf *why)
         }
         p->progress_ms = clock_mono_ms(clock_system());
     }
-    (void)poll(NULL, 0, POLL_MS);
     return OK;
 }
 
-/* The scale may change again meanwhile. If the API server falls silent, its last answer holds. */
-static enum err drain_run(struct prestop *p, struct buf *why)
+/* Does what the cause asks for. True: nothing more is to be waited for but the other pods, for the reason in why. */
+static bool cause_round(struct prestop *p, struct buf *why)
 {
-    p->marked_ms = p->progress_ms = clock_mono_ms(clock_system());
-    while (!p->removed && p->ordinal >= p->pods) {
-        arena_reset(&p->verb.arena);
-        buf_reset(why);
-        if (p->pods < DRAIN_STAYING_MIN) {
-            return EXPLAIN(why, ERR_PERM, "only %" PRIu32 " pods would stay", p->pods);
-        }
-        TRY(drain_round(p, why));
-        if (!p->removed && kubernetes_replicas(p->cfg, &p->pods, why) == ERR_NOTFOUND) {
-            return ERR_NOTFOUND;
-        }
+    if (p->cause == CAUSE_UNKNOWN) {
+        return since_ms(p->cause_ms) >= u64_min(p->timeout_ms, p->refused ? TOGETHER_MS : API_TIMEOUT_MS);
     }
-    return OK;
+    buf_reset(why);
+    if (p->cause == CAUSE_RESTART) {
+        (void)!buf_append_str(why, "the pods restart one after the other");
+        return true;
+    }
+    if (p->pods < DRAIN_STAYING_MIN) {
+        (void)!buf_printf(why, "only %" PRIu32 " pods would stay", p->pods);
+        return since_ms(p->cause_ms) >= u64_min(p->timeout_ms, TOGETHER_MS);
+    }
+    return drain_round(p, why) != OK;
 }
 
-static enum err scale_ask(struct prestop *p, struct buf *why)
+/* --- the end without a drain --- */
+
+static void delayed_set(struct prestop *p, bool delayed)
 {
-    const uint64_t until_ms = clock_mono_ms(clock_system()) + u64_min(p->timeout_ms, API_TIMEOUT_MS);
-    for (;;) {
-        enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
-        if (e != ERR_UNAVAILABLE || clock_mono_ms(clock_system()) + POLL_MS > until_ms) {
-            return e;
-        }
-        buf_reset(why);
-        (void)poll(NULL, 0, POLL_MS);
+    p->delayed = delayed;
+    stop_mark_set_delayed(&p->mark, delayed);
+}
+
+static struct stop_check others_check(struct prestop *p)
+{
+    SCOPED_BUF(unused, TEXT_BYTES_MAX);
+    const struct stop_request request = {.cfg = p->cfg, .ordinal = p->ordinal, .in_turn = p->cause == CAUSE_RESTART};
+    (void)!tls_open(p, &unused); /* without it no member answers */
+    struct stop_check check = stop_check_run(&p->verb, &request);
+    p->together = p->together || check.higher_stops;
+    if (p->cause == CAUSE_RESTART && !(p->together && check.higher_gone)) {
+        check.cost = STOP_FREE; /* it is this pod's turn */
     }
+    p->first_stops = check.first_stops || (p->first_stops && !check.first_stays);
+    if (check.cost == STOP_FREE || check.cost == STOP_MAJORITY) {
+        p->certain_ms = clock_mono_ms(clock_system());
+    }
+    if (check.cost == STOP_MAJORITY) {
+        p->needed_ms = clock_mono_ms(clock_system());
+    }
+    return check;
+}
+
+/* Whether the whole StatefulSet is being stopped, so that waiting helps nobody. Scaling down never stops pod 0. But an
+ * uninstall, which deletes the service account too, may have ended that pod before it could be asked. */
+static bool all_pods_stop(struct prestop *p, const struct stop_check *check)
+{
+    if (check->some_stay || (!p->refused && (check->some_silent || !p->first_stops))) {
+        p->stay_ms = clock_mono_ms(clock_system());
+    }
+    return since_ms(p->stay_ms) >= SILENCE_MS || (since_ms(p->stay_ms) >= STEADY_MS && !check->some_silent);
+}
+
+/* A pod that was needed outlasts a longer fault, since its end would make that last. */
+static uint64_t doubt_ms_max(const struct prestop *p, enum stop_cost cost)
+{
+    static const uint64_t usual_ms[] = {[STOP_LEADERLESS] = ELECTION_MS, [STOP_UNKNOWN] = SILENCE_MS};
+    if (p->needed_ms != 0) {
+        return u64_max(usual_ms[cost], p->timeout_ms);
+    }
+    return usual_ms[cost];
+}
+
+static bool end_is_free(struct prestop *p, const struct stop_check *check, struct slice why)
+{
+    if (check->cost == STOP_MAJORITY && !p->delayed) {
+        char state[128];
+        snprintf(state, sizeof(state), "serves on, since %sshard %" PRIu32 " would lose its majority",
+                 p->cause == CAUSE_UNKNOWN ? "the scale is not known and " : "", check->shard);
+        delayed_set(p, true);
+        tell(p, state, why);
+    }
+    if (check->cost == STOP_MAJORITY || (p->needed_ms != 0 && since_ms(p->needed_ms) < STEADY_MS)) {
+        return false;
+    }
+    return check->cost == STOP_FREE || since_ms(p->certain_ms) >= doubt_ms_max(p, check->cost);
 }
 
 /* --- the command --- */
 
-static int prestop_drain(struct prestop *p)
+static void cause_enter(struct prestop *p, enum cause cause)
 {
-    SCOPED_BUF(why, TEXT_BYTES_MAX);
-    tell(p, "scaled away", slice_str(arena_printf(&p->verb.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
-    enum err e = cluster_tls_open(p->cfg, CLUSTER_SIDE_FRONTEND, &p->verb.tls, &why);
-    if (e == OK) {
-        e = drain_run(p, &why);
+    if (cause == p->cause) {
+        return;
     }
+    if (cause == CAUSE_SCALE) {
+        p->together = true;
+        tell(p, "scaled away",
+             slice_str(arena_printf(&p->verb.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
+    } else if (p->cause == CAUSE_SCALE) {
+        drain_undo(p);
+    }
+    p->cause = cause;
+    p->cause_ms = p->marked_ms = p->progress_ms = clock_mono_ms(clock_system());
+    p->held = UINT32_MAX;
+    p->waiting = false;
+    delayed_set(p, false);
+}
+
+/* The scale may change at any time. If the API server fails, its last answer holds. */
+static enum err cause_ask(struct prestop *p, struct buf *why)
+{
+    enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
+    p->refused = e != OK && e != ERR_UNAVAILABLE;
+    if (e == ERR_NOTFOUND) {
+        cause_enter(p, CAUSE_DELETION);
+    } else if (e == OK && p->ordinal < p->pods) {
+        cause_enter(p, CAUSE_RESTART);
+    } else if (e == OK) {
+        cause_enter(p, CAUSE_SCALE);
+    }
+    return e;
+}
+
+/* A pod that restarts waits for its turn only until the timeout, since the one before it may never be back. */
+static bool cause_ends_pod(const struct prestop *p)
+{
+    return (p->cause == CAUSE_SCALE && p->pods == 0) ||
+           (p->cause == CAUSE_RESTART && since_ms(p->cause_ms) > p->timeout_ms);
+}
+
+/* True: the pod may end. answered: the API server has just told the scale. */
+static bool round_run(struct prestop *p, bool answered, struct buf *why)
+{
+    if (p->cause == CAUSE_DELETION) {
+        return true;
+    }
+    const bool due = cause_round(p, why);
+    if (p->removed || cause_ends_pod(p)) {
+        return true;
+    }
+    if (!due) {
+        delayed_set(p, false);
+    }
+    const bool others_stay = answered && p->cause == CAUSE_SCALE;
+    if (others_stay) {
+        p->stay_ms = clock_mono_ms(clock_system());
+    }
+    if (others_stay && !due) {
+        p->certain_ms = p->stay_ms;
+        return false;
+    }
+    const struct stop_check check = others_check(p);
+    return (!others_stay && all_pods_stop(p, &check)) || (due && end_is_free(p, &check, buf_slice(why)));
+}
+
+/* Returns the exit status. */
+static int end_tell(struct prestop *p, struct slice why)
+{
     if (p->removed) {
         tell(p, "removed", slice_str("its data stays in its volume"));
         return 0;
     }
-    drain_undo(p);
-    if (e != OK) {
-        tell(p, "not drained", buf_slice(&why));
+    if (p->cause == CAUSE_UNKNOWN) {
+        tell(p, "not drained, since the scale is not known", why);
         return 1;
     }
-    tell(p, "stays", slice_str("the StatefulSet was scaled up again"));
-    return 0;
+    if (p->cause == CAUSE_RESTART) {
+        if (p->told) {
+            tell(p, "stays", slice_str("the StatefulSet has a pod for it"));
+        }
+        return 0;
+    }
+    if (p->cause == CAUSE_SCALE) {
+        drain_undo(p);
+    }
+    if (!p->told) {
+        return 0;
+    }
+    tell(p, "not drained", why);
+    return 1;
 }
 
 static int prestop_decide(struct prestop *p)
@@ -241,15 +407,19 @@ static int prestop_decide(struct prestop *p)
         tell(p, "not drained", slice_str("cluster.peer_address names no pod of cluster.statefulset"));
         return 1;
     }
-    enum err e = scale_ask(p, &why);
-    if (e == ERR_NOTFOUND || (e == OK && p->ordinal < p->pods)) {
-        return 0;
+    p->cause_ms = clock_mono_ms(clock_system());
+    enum err e = cause_ask(p, &why);
+    if (p->cause == CAUSE_RESTART) {
+        return 0; /* the disruption budget, the rollout or an operator has decided */
     }
-    if (e != OK) {
-        tell(p, "not drained, since the scale is not known", buf_slice(&why));
-        return 1;
+    p->stay_ms = p->certain_ms = clock_mono_ms(clock_system());
+    while (!round_run(p, e == OK, &why)) {
+        (void)poll(NULL, 0, POLL_MS);
+        arena_reset(&p->verb.arena);
+        buf_reset(&why);
+        e = cause_ask(p, &why);
     }
-    return prestop_drain(p);
+    return end_tell(p, buf_slice(&why));
 }
 
 /* A node that has not joined a cluster has nothing to hand over. */
@@ -265,7 +435,7 @@ static int prestop_node(const struct config *c, uint64_t timeout_ms)
     if (e == ERR_NOTFOUND) {
         return 0;
     }
-    struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms, .held = UINT32_MAX};
+    struct prestop p = {.cfg = c, .verb.url = url, .timeout_ms = timeout_ms};
     struct ctl ctl = {.data_dir = c->data_dir};
     int rc = 1;
     snprintf(url, sizeof(url), "ipc://%s/ctl.sock", c->data_dir);
@@ -273,7 +443,9 @@ static int prestop_node(const struct config *c, uint64_t timeout_ms)
     const enum err opened = verb_open(&p.verb, &ctl.caller, "prestop");
     if (verb_fail_why(&p.verb, e, &why) == OK && verb_report(&p.verb, opened, NULL) == OK) {
         p.node = id.node.v;
+        p.mark = stop_mark_open(c->data_dir);
         rc = prestop_decide(&p);
+        stop_mark_close(&p.mark);
     }
     verb_close(&p.verb);
     return rc;

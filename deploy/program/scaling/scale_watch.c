@@ -1,5 +1,6 @@
 #include "deploy/program/scaling/scale_watch.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 
@@ -9,6 +10,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/client.h"
 #include "proto/rpc/method.h"
@@ -17,22 +19,29 @@
 #include "storage/node/cluster/node_table.h"
 #include "storage/node/node.h"
 #include "storage/node/node_dir.h"
+#include "storage/node/stop_mark.h"
 
 #define POLL_MS 5000
 #define UNDO_MS 1000 /* for one try, and until the next */
 #define TEXT_BYTES_MAX 4096
+#define NAMED_MAX 8 /* of the pods that are missing */
 
 METRIC_GAUGE(metric_api, "pillarbox_kubernetes_api_up",
              "1 if the Kubernetes API told the StatefulSet's scale last time");
 METRIC_GAUGE(metric_scaled_away, "pillarbox_nodes_scaled_away",
              "Members whose pods are beyond the StatefulSet's scale");
+METRIC_GAUGE(metric_stop_delayed, "pillarbox_node_stop_delayed",
+             "1 while this pod is being stopped, and serves on since a shard needs it for its majority");
 
 struct scale_watch {
     const struct config *cfg;
     struct node *node;
     struct job job;
+    uint32_t pods; /* atomic: the API server's last answer, or UINT32_MAX */
     /* The thread's own: */
     bool silent;
+    bool delayed;
+    uint32_t missing;
     int64_t scaled_away;
 };
 
@@ -55,6 +64,60 @@ static void members_count(struct scale_watch *w, uint32_t pods)
     w->scaled_away = n;
     node_set_scaled_away(w->node, n > 0);
     metric_set(&metric_scaled_away, n);
+}
+
+/* --- members that have no pod --- */
+
+/* Appends their pods' names and what to do, and returns their number. The text is as much as fits. */
+static uint32_t missing_describe(const struct scale_watch *w, struct buf *out)
+{
+    const char *name = w->cfg->cluster_statefulset;
+    const uint32_t pods = __atomic_load_n(&w->pods, __ATOMIC_RELAXED);
+    uint32_t n = 0;
+    uint32_t needed = 0;
+    for (struct node_table_row r = {.id = {0}}; node_table_next(node_members(w->node), &r);) {
+        uint32_t ordinal;
+        if (!r.claimed || r.removed || !kubernetes_ordinal(w->cfg, r.peer, &ordinal) || ordinal < pods ||
+            !node_sees_down(w->node, r.id)) {
+            continue;
+        }
+        needed = u32_max(needed, ordinal + 1);
+        if (++n == 1) {
+            (void)!buf_printf(out, "the cluster lacks %s-%" PRIu32, name, ordinal);
+        } else if (n <= NAMED_MAX) {
+            (void)!buf_printf(out, ", %s-%" PRIu32, name, ordinal);
+        }
+    }
+    if (n > 0) {
+        (void)!buf_printf(out,
+                          "%s, since the StatefulSet has only %" PRIu32 " pods: set storage.replicas=%" PRIu32
+                          " in Helm, or run kubectl scale statefulset %s --replicas=%" PRIu32,
+                          n > NAMED_MAX ? " and more" : "", pods, needed, name, needed);
+    }
+    return n;
+}
+
+static void missing_log(struct scale_watch *w)
+{
+    SCOPED_BUF(text, TEXT_BYTES_MAX);
+    const uint32_t n = missing_describe(w, &text);
+    if (n > 0 && n != w->missing) {
+        log_warn("kubernetes.pods_missing", "members of the cluster have no pod", LOG_SLICE("why", buf_slice(&text)));
+    }
+    w->missing = n;
+}
+
+void scale_watch_notes(const struct scale_watch *w, struct buf *out)
+{
+    if (w == NULL) {
+        return;
+    }
+    if (missing_describe(w, out) > 0) {
+        (void)!buf_append_str(out, "\n");
+    }
+    if (stop_mark_is_delayed(w->cfg->data_dir)) {
+        (void)!buf_append_str(out, "this pod is being stopped, and serves on: a shard needs it for its majority\n");
+    }
 }
 
 /* --- a pod that has come back --- */
@@ -111,6 +174,17 @@ static bool drain_undo(const struct config *c)
 
 /* --- the thread --- */
 
+static void hook_look(struct scale_watch *w)
+{
+    const bool delayed = stop_mark_is_delayed(w->cfg->data_dir);
+    if (delayed && !w->delayed) {
+        log_warn("kubernetes.stop_delayed", "this pod is being stopped, and serves on: a shard needs it for its "
+                                            "majority. Scale up again before the pod's grace period ends");
+    }
+    w->delayed = delayed;
+    metric_set(&metric_stop_delayed, delayed);
+}
+
 /* Returns how long to wait. */
 static uint64_t scale_look(struct scale_watch *w)
 {
@@ -124,10 +198,13 @@ static uint64_t scale_look(struct scale_watch *w)
     }
     w->silent = silent;
     metric_set(&metric_api, !silent);
+    hook_look(w);
     if (silent) {
         return POLL_MS;
     }
+    __atomic_store_n(&w->pods, pods, __ATOMIC_RELAXED);
     members_count(w, pods);
+    missing_log(w);
     if (leaving_has(c->data_dir, RETURNED_FILE) && !is_scaled_away(w, c->cluster_peer_address, pods) &&
         !drain_undo(c)) {
         return UNDO_MS;
@@ -154,13 +231,15 @@ enum err scale_watch_start(const struct config *c, struct node *n, struct scale_
     }
     w->cfg = c;
     w->node = n;
+    w->pods = UINT32_MAX;
     leaving_return(c->data_dir);
+    stop_mark_reset(c->data_dir);
     metric_register(&metric_scaled_away);
     if (job_start(&w->job, "pb-scale-watch", scale_watch_run, w) != OK) {
         mem_free(w);
         return ERR_NOMEM;
     }
-    *out = w;
+    __atomic_store_n(out, w, __ATOMIC_RELEASE);
     return OK;
 }
 

@@ -6,12 +6,16 @@
 #define DEPLOY_PROGRAM_SCALING_SCALE_WATCH_H
 
 #include "deploy/program/config.h"
+#include "proto/base/buf.h"
 
 struct node;
 struct scale_watch;
 
 /* The node and the configuration outlive it. Without cluster.statefulset *out is NULL. ERR_NOMEM. */
 MUST_CHECK enum err scale_watch_start(const struct config *c, struct node *n, struct scale_watch **out);
+/* Appends a line for /readyz if members have no pod, and one if the hook delays this pod's end. Any thread, which loads
+ * the pointer atomically. Takes NULL. */
+void scale_watch_notes(const struct scale_watch *w, struct buf *out);
 /* Takes NULL. */
 void scale_watch_stop(struct scale_watch *w);
 

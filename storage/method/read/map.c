@@ -120,6 +120,7 @@ static enum err fill_asked(struct read_context *rc, const Pb__ReadMap *req, Pb__
 
 static enum err map_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta, struct buf *attach)
 {
+    const Pb__ReadMap *req = (const Pb__ReadMap *)(const void *)request;
     struct node_facts facts;
     Pb__ReadMapResult answer = PB__READ_MAP_RESULT__INIT;
     (void)attach;
@@ -132,7 +133,8 @@ static enum err map_run(struct read_context *rc, const ProtobufCMessage *request
     answer.level = facts.level;
     answer.wall_ms = facts.wall_ms; /* frontends compute the cluster's time from it and clock_ms */
     answer.cluster_id = pb_bytes(slice_make(facts.cluster_id.b, sizeof(facts.cluster_id.b)));
-    TRY(fill_asked(rc, (const Pb__ReadMap *)(const void *)request, &answer));
+    answer.stopping = req->survey && rc->node->is_stopping != NULL && rc->node->is_stopping(rc->node->ctx);
+    TRY(fill_asked(rc, req, &answer));
     return pb_pack(&answer.base, meta);
 }
 

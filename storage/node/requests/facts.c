@@ -13,6 +13,7 @@
 #include "storage/node/node_dir.h"
 #include "storage/node/requests/damage.h"
 #include "storage/node/requests/log_holds.h"
+#include "storage/node/stop_mark.h"
 #include "storage/node/writer/store_metrics.h"
 
 static void facts_node(void *ctx, struct node_facts *out)
@@ -40,6 +41,12 @@ static uint64_t facts_free_bytes(void *ctx, const struct kv_stat *stat)
 {
     const struct facts *f = ctx;
     return store_free_bytes(stat, node_dir_free_bytes(f->node->data_dir));
+}
+
+static bool facts_is_stopping(void *ctx)
+{
+    const struct facts *f = ctx;
+    return stop_mark_is_set(f->node->data_dir);
 }
 
 static void facts_shard(void *ctx, struct shard_id shard, struct node_shard_info *out)
@@ -149,6 +156,7 @@ struct node_info facts_info(struct facts *f)
     return (struct node_info){.ctx = f,
                               .facts = facts_node,
                               .free_bytes = facts_free_bytes,
+                              .is_stopping = facts_is_stopping,
                               .shard = facts_shard,
                               .leader = facts_leader,
                               .group = facts_group,

@@ -91,13 +91,14 @@ groups:
   - name: pillarbox-kubernetes
     rules:
       # The pods that stay report this. A pod that drains is scaled away too, but its node is not down.
+      # A pod that serves on for a majority reports that itself.
       - alert: PillarboxNodeScaledAway
-        expr: max without (instance) (pillarbox_nodes_scaled_away > 0 and pillarbox_nodes_down > 0)
+        expr: max without (instance) (pillarbox_nodes_scaled_away > 0 and pillarbox_nodes_down > 0) or sum without (instance) (pillarbox_node_stop_delayed > 0)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} storage pods were scaled away and are not drained"
-          description: Their nodes are still members, and nothing was deleted. Scale up again, and look for prestop in their logs.
+          description: Their nodes are still members, and nothing was deleted. Those that a majority needs serve on until their grace period ends. Scale up again, and look for prestop in their logs.
 
       - alert: PillarboxNoStoragePod
         expr: |

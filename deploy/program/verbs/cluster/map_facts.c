@@ -23,6 +23,11 @@ bool verb_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
     return node_state_find(map, row->node)->down;
 }
 
+const char *verb_node_ip(const Pb__ReadMapResult *map, const Pb__NodeRow *row)
+{
+    return node_state_find(map, row->node)->ip;
+}
+
 size_t verb_nodes_down(const Pb__ReadMapResult *map)
 {
     size_t n = 0;

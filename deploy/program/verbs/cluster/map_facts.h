@@ -10,6 +10,8 @@
 /* The node has joined, and was not removed. */
 bool verb_node_is_member(const Pb__NodeRow *row);
 bool verb_node_is_down(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
+/* The address that its link comes from, or "". */
+const char *verb_node_ip(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 /* "member", "draining", "down", "away" (not reached for long), "waiting" (it has not joined yet) or "removed". */
 const char *verb_node_state(const Pb__ReadMapResult *map, const Pb__NodeRow *row);
 /* What keeps the node from leading, or NULL: "full"; "+600.0s", in the arena. */
