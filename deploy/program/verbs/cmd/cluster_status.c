@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/cluster/damage.h"
+#include "deploy/program/verbs/cluster/risk.h"
 #include "proto/base/minmax.h"
 #include "proto/rpc/level.h"
 
@@ -30,6 +31,14 @@ static const struct verb_cell pin_cells[] = {
     {NULL},
 };
 
+static const struct verb_cell risk_cells[] = {
+    {"kind", CELL_TEXT, "zone or host", .before = "loss of ", .title = "loss of"},
+    {"name", CELL_TEXT, "empty for all nodes that have none", .before = " "},
+    {"shards", CELL_NUMBER, "that have a majority, and would lose it",
+     .before = "\twould_stop=", .title = "would stop"},
+    {NULL},
+};
+
 static const struct verb_cell leader_cells[] = {
     {"shard", CELL_NUMBER, "0 is the directory", .before = "shard "},
     {"leader", CELL_NUMBER, "0: none is known", .before = "\tleader="},
@@ -48,6 +57,8 @@ static const struct verb_cell fields[] = {
     {"restoring", CELL_BOOL, "a restore has not ended, so the cluster serves nobody"},
     {"nodes", CELL_LIST, "the node table", .cells = node_cells},
     {"pins", CELL_LIST, "shards that an operator has placed", .cells = pin_cells},
+    {"at_risk", CELL_LIST, "what the loss of each zone and host would stop; absent while that is not known",
+     .cells = risk_cells},
     {"leaders", CELL_LIST, "with `shards`", .cells = leader_cells},
     {NULL},
 };
@@ -143,6 +154,26 @@ static void pins_list(struct verb *v, const Pb__ReadMapResult *map)
     }
 }
 
+static void domains_list(struct verb *v, const char *kind, const struct failure_domains *domains)
+{
+    for (const struct failure_domain *d = domains->at; d < domains->at + domains->n; d++) {
+        VERB_ROW(v, {"kind", .text = kind}, {"name", .text = d->name, .shown = d->name[0] == '\0' ? "(unnamed)" : NULL},
+                 {"shards", .number = d->shards});
+    }
+}
+
+static void risks_list(struct verb *v, const Pb__ReadMapResult *map)
+{
+    struct shards_at_risk risk;
+    if (verb_shards_at_risk(v, map, &risk) == OK) {
+        verb_list(v, "at_risk");
+        domains_list(v, "zone", &risk.zones);
+        domains_list(v, "host", &risk.hosts);
+    } else if (verb_form(v) == FORM_LINES) {
+        verb_say(v, "loss of a zone or host: the directory's leader does not say what it would stop");
+    }
+}
+
 static void leaders_list(struct verb *v, const Pb__ReadMapResult *map)
 {
     verb_list(v, "leaders");
@@ -163,6 +194,7 @@ static enum err cluster_status_run(struct verb *v)
     }
     nodes_list(v, map);
     pins_list(v, map);
+    risks_list(v, map);
     if (verb_given(v, "shards")) {
         leaders_list(v, map);
     }
