@@ -30,11 +30,12 @@ class Node:
         self.settings = {"data_dir": self.data, "storage.listen": self.rpc, "storage.publish": self.events, "storage.shards": "3",
                          "storage.admin": f"127.0.0.1:{self.admin}", "cluster.peer_listen": self.peer, "storage.map_size": "1 GiB",
                          "storage.reserve": "1 MiB"}
+        self.env = {}
         self.process = None
 
     def start(self, **more):
         words = [w for k, v in {**self.settings, **more}.items() for w in ("--set", f"{k}={v}")]
-        self.process = pillarbox.Process(self.name, [pillarbox.binary(), "storage"] + words, self.folder)
+        self.process = pillarbox.Process(self.name, [pillarbox.binary(), "storage"] + words, self.folder, {**os.environ, **self.env})
         return self
 
     def start_waiting(self, seed=None):

@@ -11,6 +11,7 @@ import threading
 import certificates
 
 NAMESPACE = "mail"
+NODES = "/api/v1/nodes/"
 
 
 class ApiServer:
@@ -21,6 +22,8 @@ class ApiServer:
     silent   requests get no answer
 
     `pods` has the answer for each pod's name: (status, document). `pods_asked` lists the names that were asked for.
+    `zones` has the label of each machine's Node by its name, or None for a Node without it. While it is empty, the account may not get nodes.
+    A Node is answered after `delay_s`.
     """
 
     def __init__(self, folder, replicas, name="storage", host="127.0.0.1"):
@@ -29,6 +32,7 @@ class ApiServer:
         self.requests = 0
         self.pods = {}
         self.pods_asked = []
+        self.zones, self.delay_s = {}, 0.0
         self.account = os.path.join(folder, "serviceaccount")
         os.makedirs(self.account)
         authority = certificates.Authority(self.account)
@@ -65,6 +69,8 @@ class ApiServer:
             self.pods_asked.append(os.path.basename(path))
             status, document = self.pods.get(os.path.basename(path), (404, {"kind": "Status", "reason": "NotFound", "code": 404}))
             return status, json.dumps(document).encode()
+        elif status == 200 and self.zones and path.startswith(NODES):
+            return self._node(path[len(NODES):])
         elif path != f"/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{self.name}/scale":
             status = 403
         if status != 200:
@@ -72,6 +78,16 @@ class ApiServer:
         scale = {"kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": {"name": self.name, "namespace": NAMESPACE},
                  "spec": {"replicas": self.replicas} if self.replicas else {}, "status": {"replicas": 99}}
         return status, self.body or json.dumps(scale).encode()
+
+    def _node(self, name):
+        """A Node lists the images on its machine, which makes it some hundred KiB."""
+        self._closed.wait(self.delay_s)
+        if name not in self.zones:
+            return 404, b'{"kind": "Status", "code": 404}'
+        labels = {"kubernetes.io/hostname": name, **({"topology.kubernetes.io/zone": self.zones[name]} if self.zones[name] else {})}
+        images = [{"names": [f"registry.test/image-{i}@sha256:{i:064}"], "sizeBytes": i} for i in range(3000)]
+        node = {"kind": "Node", "apiVersion": "v1", "metadata": {"name": name, "labels": labels}, "status": {"images": images}}
+        return 200, self.body or json.dumps(node).encode()
 
     def close(self):
         self._closed.set()

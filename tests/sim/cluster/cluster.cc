@@ -29,6 +29,9 @@ World::World(uint64_t seed, const Options &o)
 {
     rng_seeded_init(&rng_, seed);
     table_.replicas = o.spread ? o.voters : table_.replicas;
+    if (!o.zones.empty()) {
+        table_.await_zones(o.zones);
+    }
     links_.resize(o.nodes);
     for (auto &row : links_) {
         row.resize(o.nodes);

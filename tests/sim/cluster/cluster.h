@@ -97,6 +97,9 @@ struct Options {
     int table_per_min = 0;  /* changes of the node table, which the leaders follow (instead of change_per_min) */
     uint64_t planner_from_ms = UINT64_MAX; /* with table_per_min: from then on shards lie where the planner says */
     int backup_per_min = 0;                /* backups begun, one at a time, of workloads that can be restored */
+    /* With table_per_min: each node has a host of its own and shards have three replicas. The only changes are that the
+     * nodes get these zones, one after the other; 0: none. */
+    std::vector<uint64_t> zones;
     uint64_t quiet_ms = 15000; /* a replica that has heard no leader for this long asks whether it is still a member */
     int transfer_per_min = 2;
     int loss_percent = 1; /* of the messages */

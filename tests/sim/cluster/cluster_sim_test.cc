@@ -159,6 +159,22 @@ TEST(ClusterSim, ThePlannerComesToRestWithTheNodesEquallyFull)
     }
 }
 
+TEST(ClusterSim, VotersMoveIntoZonesThatAppearLaterAndAreNeverFewer)
+{
+    const std::vector<std::vector<uint64_t>> layouts = {
+        {1, 1, 2, 2, 3}, {1, 1, 1, 2, 2}, {1, 1, 1, 0, 0}, {1, 1, 2, 3}, {1, 1, 1, 1, 2, 3}};
+    for (uint64_t seed = env("PB_SIM_FROM", 1); seed <= (env("PB_SIM_SEEDS", SEEDS) + 3) / 4 && !HasFailure(); seed++) {
+        SCOPED_TRACE("PB_SIM_FROM=" + std::to_string(seed));
+        cluster::Options o = cluster::uneven(seed);
+        o.zones = layouts[(seed - 1) % layouts.size()];
+        o.nodes = static_cast<unsigned>(o.zones.size());
+        o.table_per_min = 12;
+        cluster::Toy w(seed, o);
+        w.run();
+        EXPECT_GT(w.counts.plans, w.options.shards);
+    }
+}
+
 TEST(ClusterSim, DamagedDisksLoseNothingAndAreHealed)
 {
     const uint64_t seeds = env("PB_SIM_SEEDS", SEEDS);

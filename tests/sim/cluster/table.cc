@@ -44,6 +44,54 @@ placement_table Table::view(const std::vector<placement_node> &seen) const
     return {seen.data(), seen.size(), {highest}, replicas, pins.data(), planned ? plans.data() : nullptr, &standbys};
 }
 
+/* --- zones that appear later --- */
+
+void Table::await_zones(const std::vector<uint64_t> &of_rows)
+{
+    zones = of_rows;
+    replicas = 3;
+    for (placement_node &row : rows) {
+        row.host = row.id.v;
+    }
+}
+
+bool Table::zone_appears()
+{
+    if (zones_known == zones.size()) {
+        return false;
+    }
+    rows[zones_known].zone = zones[zones_known];
+    zones_known++;
+    version++;
+    return true;
+}
+
+/* A node without a zone is as good as one in a zone of its own. */
+bool Table::spreads_over_zones(const struct volume_status &st) const
+{
+    const auto zone_of = [&](uint64_t id) { return zones[id - 1] != 0 ? zones[id - 1] : 1000 + id; };
+    std::set<uint64_t> all;
+    std::set<uint64_t> voting;
+    for (const placement_node &row : rows) {
+        all.insert(zone_of(row.id.v));
+    }
+    for (size_t i = 0; i < st.n_servers; i++) {
+        if (st.servers[i].role == RAFT_ROLE_VOTER) {
+            voting.insert(zone_of(st.servers[i].node.v));
+        }
+    }
+    return voting.size() == std::min(all.size(), replicas);
+}
+
+static void expect_votes_kept(const Table &t, uint32_t shard, const placement_step &step)
+{
+    const auto votes = [](const raft_server_info &s) { return s.role == RAFT_ROLE_VOTER; };
+    if (!t.zones.empty() && step.act == PLACEMENT_CHANGE) {
+        const auto left = static_cast<size_t>(std::count_if(step.servers, step.servers + step.n_servers, votes));
+        EXPECT_GE(left, std::min(step.voters, t.replicas)) << "shard " << shard << " gives up a voter too early";
+    }
+}
+
 /* --- what the operator does --- */
 
 void World::pin_something()
@@ -68,6 +116,10 @@ void World::pin_something()
 
 void World::change_table()
 {
+    if (!table_.zones.empty()) {
+        counts.changes += table_.zone_appears();
+        return;
+    }
     placement_node *row = table_.any(below(UINT32_MAX));
     const uint64_t what = below(table_.planned ? 16 : 13);
     if (what < 4) {
@@ -99,6 +151,8 @@ void World::table_calm()
 {
     for (placement_node &row : table_.rows) {
         row.away = row.away && !table_.planned;
+    }
+    while (table_.zone_appears()) {
     }
     table_.stopped = false;
     table_.version++;
@@ -163,6 +217,7 @@ void World::follow_table(Node *n)
         uint64_t term;
         if (volume_leads(n->volume, shard_id{s}, &term) && n->status(s, &st)) {
             placement_decide(&st, n->nid(), shard_id{s}, &t, &step);
+            expect_votes_kept(table_, s, step);
             obey(n, s, step, now_, &f->handed);
         }
     }
@@ -185,6 +240,10 @@ bool World::obeys_table(uint32_t s, std::string *why)
     const placement_table t = table_.view(table_.rows);
     placement_decide(&st, leader->nid(), shard_id{s}, &t, &step);
     if (!step.settled || (s == 0 && table_.planned && !planner_rests(why))) {
+        return false;
+    }
+    if (!table_.zones.empty() && !table_.spreads_over_zones(st)) {
+        *why = "shard " + std::to_string(s) + " has voters in too few zones";
         return false;
     }
     for (Node *n : holders[s]) {

@@ -18,6 +18,12 @@ struct Table {
     placement_node *any(uint64_t draw);
     /* With these rows, which are the table's as some node sees them. */
     placement_table view(const std::vector<placement_node> &seen) const;
+    /* For Options.zones. zone_appears is false when all have. */
+    void await_zones(const std::vector<uint64_t> &of_rows);
+    bool zone_appears();
+    bool spreads_over_zones(const struct volume_status &st) const;
+    std::vector<uint64_t> zones;
+    size_t zones_known = 0;
     std::vector<placement_node> rows;
     std::vector<node_table_pin> pins;
     std::vector<node_table_plan> plans;

@@ -268,6 +268,63 @@ TEST(Planner, TheDirectoryKeepsToSixteenNodesOfAllZonesAndHosts)
     EXPECT_EQ(3u, c.groups[0].members.size());
 }
 
+size_t overlap_of(PlannedCluster *c, const std::vector<uint64_t> &ids)
+{
+    size_t sum = 0;
+    for (size_t i = 0; i < ids.size(); i++) {
+        for (size_t k = 0; k < i; k++) {
+            sum += placement_overlap(&c->node(ids[i]), &c->node(ids[k]));
+        }
+    }
+    return sum;
+}
+
+/* Of all choices of as many nodes as a shard has replicas. */
+size_t least_overlap_of(PlannedCluster *c)
+{
+    size_t least = SIZE_MAX;
+    for (unsigned choice = 0; choice < 1u << c->nodes.size(); choice++) {
+        std::vector<uint64_t> ids;
+        for (size_t i = 0; i < c->nodes.size(); i++) {
+            if (choice >> i & 1) {
+                ids.push_back(c->nodes[i].id.v);
+            }
+        }
+        least = ids.size() == c->replicas ? std::min(least, overlap_of(c, ids)) : least;
+    }
+    return least;
+}
+
+TEST(Planner, ZonesThatAppearLaterAreObeyedAsWellAsTheyCanBe)
+{
+    for (uint64_t seed = 1; seed <= seeds(40) && !HasFailure(); seed++) {
+        SCOPED_TRACE(seed);
+        PlannedCluster c(seed, 0, 12);
+        c.replicas = seed % 3 == 0 ? 5 : 3;
+        std::vector<uint64_t> zones; /* by host, from 1; 0: it has none */
+        while (c.nodes.size() < 5 + seed % 4) {
+            if (zones.empty() || seed % 2 == 0 || c.rng() % 2 == 0) {
+                zones.push_back(c.rng() % 4);
+            }
+            c.add(1024 * GIB, 0, zones.size());
+        }
+        give_mail(&c, seed % 5 == 0 ? 0 : GIB);
+        c.settle();
+        c.stopped = seed % 7 == 0;
+        for (placement_node &n : c.nodes) {
+            n.zone = zones[n.host - 1];
+            c.step(1000, 50);
+        }
+        c.settle(50);
+        const size_t least = least_overlap_of(&c);
+        for (const node_table_plan &p : c.plans) {
+            ASSERT_EQ(c.replicas, p.n);
+            EXPECT_EQ(least, overlap_of(&c, {p.nodes, p.nodes + p.n})) << "shard " << &p - c.plans.data();
+        }
+        must_stay(&c, 4);
+    }
+}
+
 TEST(Planner, LeadersAreExchangedForLoadThatLastsAndStayWhenItIsGone)
 {
     PlannedCluster c(1, 12, 96);
