@@ -6,7 +6,7 @@
 #include "storage/directory/nodes.h"
 
 /* The count for zones, or for hosts. */
-struct tally {
+struct counter {
     const struct shards_at_risk_input *in;
     const char *(*name_of)(const Pb__NodeRow *row);
     struct failure_domains domains;
@@ -30,13 +30,13 @@ static struct failure_domain *domain_enter(struct failure_domains *d, const char
     return &d->at[d->n++];
 }
 
-static void nodes_assign(struct tally *t)
+static void nodes_assign(struct counter *c)
 {
-    for (size_t i = 0; i < t->in->n_nodes; i++) {
-        if (is_member(t->in->nodes[i])) {
-            struct failure_domain *d = domain_enter(&t->domains, t->name_of(t->in->nodes[i]));
+    for (size_t i = 0; i < c->in->n_nodes; i++) {
+        if (is_member(c->in->nodes[i])) {
+            struct failure_domain *d = domain_enter(&c->domains, c->name_of(c->in->nodes[i]));
             d->nodes++;
-            t->of_node[i] = t->in->down != NULL && t->in->down[i] ? NULL : d;
+            c->of_node[i] = c->in->down != NULL && c->in->down[i] ? NULL : d;
         }
     }
 }
@@ -49,42 +49,42 @@ static int row_compare(const void *node, const void *row)
 }
 
 /* NULL: the node cannot vote. */
-static struct failure_domain *domain_of(const struct tally *t, uint64_t node)
+static struct failure_domain *domain_of(const struct counter *c, uint64_t node)
 {
-    Pb__NodeRow *const *row = bsearch(&node, t->in->nodes, t->in->n_nodes, sizeof(Pb__NodeRow *), row_compare);
-    return row == NULL ? NULL : t->of_node[row - t->in->nodes];
+    Pb__NodeRow *const *row = bsearch(&node, c->in->nodes, c->in->n_nodes, sizeof(Pb__NodeRow *), row_compare);
+    return row == NULL ? NULL : c->of_node[row - c->in->nodes];
 }
 
-static void shard_count(struct tally *t, const struct shard_voters *s)
+static void shard_count(struct counter *c, const struct shard_voters *s)
 {
     const size_t majority = s->n / 2 + 1;
     size_t up = 0;
     for (size_t i = 0; i < s->n; i++) {
-        const struct failure_domain *d = domain_of(t, s->nodes[i]);
+        const struct failure_domain *d = domain_of(c, s->nodes[i]);
         if (d != NULL) {
-            t->votes[d - t->domains.at]++;
+            c->votes[d - c->domains.at]++;
             up++;
         }
     }
     for (size_t i = 0; i < s->n; i++) {
-        struct failure_domain *d = domain_of(t, s->nodes[i]);
+        struct failure_domain *d = domain_of(c, s->nodes[i]);
         if (d != NULL) {
-            uint32_t *votes = &t->votes[d - t->domains.at];
+            uint32_t *votes = &c->votes[d - c->domains.at];
             d->shards += up >= majority && up - *votes < majority;
             *votes = 0; /* so that the domain's other voters do not count the shard again */
         }
     }
 }
 
-static bool is_redundant(const struct tally *t)
+static bool is_redundant(const struct counter *c)
 {
     size_t named = 0;
     bool replicated = false;
-    for (size_t i = 0; i < t->domains.n; i++) {
-        named += t->domains.at[i].name[0] != '\0';
+    for (size_t i = 0; i < c->domains.n; i++) {
+        named += c->domains.at[i].name[0] != '\0';
     }
-    for (size_t i = 0; i < t->in->n_shards; i++) {
-        replicated = replicated || t->in->shards[i].n > 1;
+    for (size_t i = 0; i < c->in->n_shards; i++) {
+        replicated = replicated || c->in->shards[i].n > 1;
     }
     return named > 1 && replicated;
 }
@@ -102,23 +102,23 @@ static int domain_compare(const void *a, const void *b)
 static enum err domains_count(const struct shards_at_risk_input *in, const char *(*name_of)(const Pb__NodeRow *row),
                               struct arena *a, struct failure_domains *out)
 {
-    struct tally t = {.in = in, .name_of = name_of};
-    t.domains.at = arena_calloc(a, in->n_nodes + 1, sizeof(*t.domains.at));
-    t.of_node = arena_calloc(a, in->n_nodes + 1, sizeof(struct failure_domain *));
-    t.votes = arena_calloc(a, in->n_nodes + 1, sizeof(*t.votes));
-    if (t.domains.at == NULL || t.of_node == NULL || t.votes == NULL) {
+    struct counter c = {.in = in, .name_of = name_of};
+    c.domains.at = arena_calloc(a, in->n_nodes + 1, sizeof(*c.domains.at));
+    c.of_node = arena_calloc(a, in->n_nodes + 1, sizeof(struct failure_domain *));
+    c.votes = arena_calloc(a, in->n_nodes + 1, sizeof(*c.votes));
+    if (c.domains.at == NULL || c.of_node == NULL || c.votes == NULL) {
         return ERR_NOMEM;
     }
     if (in->n_nodes == 0) {
-        t.domains.at[t.domains.n++] = (struct failure_domain){"", 1, (uint32_t)in->n_shards};
+        c.domains.at[c.domains.n++] = (struct failure_domain){"", 1, (uint32_t)in->n_shards};
     }
-    nodes_assign(&t);
+    nodes_assign(&c);
     for (size_t i = 0; i < in->n_shards && in->n_nodes > 0; i++) {
-        shard_count(&t, &in->shards[i]);
+        shard_count(&c, &in->shards[i]);
     }
-    t.domains.redundant = is_redundant(&t);
-    qsort(t.domains.at, t.domains.n, sizeof(*t.domains.at), domain_compare);
-    *out = t.domains;
+    c.domains.redundant = is_redundant(&c);
+    qsort(c.domains.at, c.domains.n, sizeof(*c.domains.at), domain_compare);
+    *out = c.domains;
     return OK;
 }
 
