@@ -2,14 +2,13 @@
 """`ctl health` finds what the alert rules find. Conditions that another suite causes anyway are looked for there."""
 # Covers: deploy/program/verbs/health deploy/integrations/prometheus
 
-import ctypes
+import itertools
 import os
 import pathlib
 import re
 import signal
 import smtplib
 import socket
-import struct
 import time
 import unittest
 
@@ -22,7 +21,6 @@ import pillarbox
 from kubernetes_api import ApiServer
 from lmdb_pages import Pages
 from members_e2e import NodesCase
-from queue_case import eventually
 from renewal_e2e import BOTH_SIDES, Roles, openssl
 
 USER = "alice@" + pillarbox.DOMAIN
@@ -99,7 +97,7 @@ class Waiting(case.ServerCase):
         health.lacks(self.server, "queue_long")
 
     def test_a_full_store_says_that_mail_is_refused(self):
-        self.restart(**{"storage.map_size": "0", "storage.reserve": "1000000 GiB"})
+        self.restart(**{"storage.map_size": "0", "storage.reserve": "64 TiB"})
         health.finds(self.server, "PillarboxDiskFull", "New mail is refused for all users")
         self.assertRaises(smtplib.SMTPException, self.deliver, "alice", mail.made(1))
         self.restart(**{"storage.map_size": "512 MiB", "storage.reserve": "1 MiB"})
@@ -265,34 +263,27 @@ class Outage(ClusterCase):
 
 class Stores(ClusterCase):
     def test_nodes_on_one_host_fill_up(self):
-        a, _, _ = self.cluster(*({"storage.map_size": f"{size} MiB", "cluster.host": "one"} for size in (84, 64, 64)))
+        a, b, _ = self.cluster(*({"storage.map_size": f"{size} MiB", "cluster.host": "one"} for size in (80, 64, 64)))
         health.finds(a, "PillarboxReplicasOnOneHost", "4 shards")
         frontend = self.frontend()
-        eventually(lambda: not self.accepts(frontend, mail.dense(time.monotonic_ns(), 1_500_000)) and health.named(health.verdict(a), "disk_full"), "a full store")
-        health.finds(a, "PillarboxNodeAiling", "its disk is full")
+        numbers = itertools.count()
+        while not health.named(health.verdict(a), "cluster_filling") and self.accepts(frontend, mail.dense(next(numbers), 2_000_000)):
+            pass
         health.finds(a, "PillarboxClusterFilling")
         health.finds(a, "PillarboxClusterUneven")
-
-    @staticmethod
-    def lose_row(node, nth):
-        """Deletes a row of the user from the store, as a disk that loses a write would."""
-        path = os.path.join(node.data, "volume.mdb")
-        key = sorted(k for k in Pages(path).values() if k[4:6] == b"Sa")[nth]
-        lmdb, env, txn, dbi = ctypes.CDLL("liblmdb.so.0"), ctypes.c_void_p(), ctypes.c_void_p(), ctypes.c_uint()
-        room = ctypes.create_string_buffer(key)
-        no_subdir_no_lock = 0x4000 | 0x400000
-        assert not (lmdb.mdb_env_create(ctypes.byref(env)) or lmdb.mdb_env_open(env, path.encode(), no_subdir_no_lock, 0o600)
-                    or lmdb.mdb_txn_begin(env, None, 0, ctypes.byref(txn)) or lmdb.mdb_dbi_open(txn, None, 0, ctypes.byref(dbi))
-                    or lmdb.mdb_del(txn, dbi, struct.pack("NP", len(key), ctypes.addressof(room)), None) or lmdb.mdb_txn_commit(txn))
-        lmdb.mdb_env_close(env)
+        self.assertEqual(b.process.terminate(), 0)
+        b.start(**{"storage.reserve": "32 MiB"})
+        health.finds(a, "PillarboxNodeAiling", "Node 2 .* its disk is full")
 
     def test_three_replicas_that_differ(self):
         nodes = self.cluster({}, {}, {})
+        self.eventually(lambda: nodes[0].ctl("scrub", "status").stdout.count("checksums=yes") == 3)
         self.settle()
         for node in nodes:
             self.assertEqual(node.process.terminate(), 0)
-        for nth, node in enumerate(nodes):
-            self.lose_row(node, -1 - nth)
+        for node, folder in zip(nodes, (b"Junk", b"Sent", b"Trash")):
+            pages = Pages(os.path.join(node.data, "volume.mdb"))
+            pages.lose(next(key for key in pages.values() if key[4:6] == b"Sa" and key.endswith(folder)))
             node.start()
         self.eventually(lambda: health.verdict(nodes[0])["majority"])
         nodes[0].ctl("scrub", "start", check=False)

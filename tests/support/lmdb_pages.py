@@ -53,6 +53,18 @@ class Pages:
         return {page[at + NODE_HEAD:at + NODE_HEAD + key]: number * PAGE + at + NODE_HEAD + key
                 for number, page in leaves.items() for at, _, flags, key in self.nodes(page) if flags != BIG}
 
+    def lose(self, key):
+        """Takes a small row out of its page, as if the disk had lost its write."""
+        number, at = divmod(self.values()[key] - len(key) - NODE_HEAD, PAGE)
+        with open(self.path, "r+b") as self.file:
+            page = bytearray(self.read(number))
+            offsets = [node[0] for node in self.nodes(page)]
+            upper, size = min(offsets), min([PAGE] + [other for other in offsets if other > at]) - at
+            kept = [other + size * (other < at) for other in offsets if other != at]
+            page[upper + size:at + size] = page[upper:at]
+            struct.pack_into(f"<HH{len(kept)}H", page, 12, HEAD + 2 * len(kept), upper + size, *kept)
+            os.pwrite(self.file.fileno(), page, number * PAGE)
+
     def part(self, number, offset):
         """What a byte is: "structure", "key", "value", or "unused"."""
         kind = self.kinds[number]

@@ -18,18 +18,20 @@ const struct health_check health_checks[CHECKS] = {
                            "Nobody can get, read or send mail. Other mail servers try again later.",
                            "Start a frontend. If one runs, look at its log: it does not reach the storage nodes.",
                            NULL},
-    [CHECK_NODE_DOWN] = {"node_down", "PillarboxPeerDown", HEALTH_CRITICAL, "nodes", NULL,
-                         "Start it, or mend its network, and stop no other node meanwhile. If it is lost for good, see "
-                         "`pillarbox ctl node remove`.",
-                         "pillarbox ctl node list"},
+    [CHECK_NODE_DOWN] =
+        {"node_down", "PillarboxPeerDown", HEALTH_CRITICAL, "nodes", NULL,
+         "Start it, or repair its network, and stop no other node meanwhile. If it is lost for good, see "
+         "`pillarbox ctl node remove`.",
+         "pillarbox ctl node list"},
     [CHECK_NODE_SCALED_AWAY] =
         {"node_scaled_away", "PillarboxNodeScaledAway", HEALTH_CRITICAL, "nodes", NULL,
          "Nothing was deleted. Scale the StatefulSet up again, and look for prestop in the logs of these pods.",
          "pillarbox ctl node list"},
-    [CHECK_PROCESS_DOWN] = {"process_down", "PillarboxTargetDown", HEALTH_CRITICAL, "frontends", NULL,
-                            "Start it, or mend its way to the storage nodes. If it is gone for good, this finding ends "
-                            "an hour after its last report.",
-                            NULL},
+    [CHECK_PROCESS_DOWN] =
+        {"process_down", "PillarboxTargetDown", HEALTH_CRITICAL, "frontends", NULL,
+         "Start it, or repair its way to the storage nodes. If it is gone for good, this finding ends "
+         "an hour after its last report.",
+         NULL},
     [CHECK_STORAGE_UNREACHABLE] = {"storage_unreachable", "PillarboxStorageUnreachable", HEALTH_CRITICAL, "frontends",
                                    "Its clients were told to try again later.",
                                    "Look at its log, and at its way to the storage nodes.", NULL},

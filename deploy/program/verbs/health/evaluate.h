@@ -22,12 +22,6 @@ void evaluate_processes(const struct health_survey *s, struct findings *f);
 void evaluate_certificates(const struct health_survey *s, struct findings *f);
 void evaluate_queue(const struct health_survey *s, struct findings *f);
 
-/* "3 of 16 shards (about 19% of the users)" */
-const char *evaluate_share(const struct health_survey *s, struct findings *f, uint64_t account_shards);
-/* The commands that show the state and the log of a pod, or of a service on the machine where they are run. */
-const char *evaluate_state_command(struct findings *f, bool pod, const char *name);
-const char *evaluate_log_command(struct findings *f, bool pod, const char *name);
-
 #ifdef __cplusplus
 }
 #endif

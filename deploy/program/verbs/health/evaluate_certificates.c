@@ -1,6 +1,7 @@
 /* Certificates that expire. Many processes have the same one, which is one finding. */
 #include <string.h>
 
+#include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 #include "proto/base/calendar.h"
 
@@ -54,7 +55,7 @@ static void endings_add(struct endings *e, const struct health_process *p, struc
         if (x != NULL && (x->processes++ == 0 || figure->value < x->figure->value)) {
             x->figure = figure;
             x->title = p->title;
-            x->log_command = evaluate_log_command(f, p->report->pod, p->name);
+            x->log_command = advice_log_command(f, p->report->pod, p->name);
         }
     }
 }

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "deploy/program/verbs/cluster/map_facts.h"
+#include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 #include "proto/base/minmax.h"
 
@@ -27,7 +28,7 @@ static void shards_evaluate(const struct health_survey *s, struct findings *f)
     struct finding *x = finding_add(f, CHECK_SHARDS_WITHOUT_LEADER, "There is no leader in %zu of %zu shards%s.",
                                     s->leaderless, s->map->n_leaders, directory);
     x->affected = findings_text(f, "Mail stands still for %s. Other mail servers try again later, and nothing is lost.",
-                                evaluate_share(s, f, stopped));
+                                advice_share(s, f, stopped));
 }
 
 /* Whom the nodes that are down affect. */
@@ -61,7 +62,7 @@ static void absent_evaluate(const struct health_survey *s, const struct health_n
     struct finding *x = finding_add(f, CHECK_NODE_DOWN, "%s %s.", n->title, n->down ? "is down" : "does not answer");
     x->affected = loss_affects(s, f);
     if (s->pods) {
-        x->command = evaluate_state_command(f, true, n->name);
+        x->command = advice_state_command(f, true, n->name);
     }
 }
 
@@ -101,7 +102,7 @@ static void node_evaluate(const struct health_survey *s, const struct health_nod
     }
     if (health_figure(self, FIGURE_KUBERNETES_UP) != NULL && health_value(self, FIGURE_KUBERNETES_UP) == 0) {
         finding_add(f, CHECK_KUBERNETES_SILENT, "%s cannot ask Kubernetes for its StatefulSet's scale.", n->title)
-            ->command = evaluate_log_command(f, true, n->name);
+            ->command = advice_log_command(f, true, n->name);
     }
 }
 
@@ -126,7 +127,7 @@ static void risk_evaluate(const struct health_survey *s, const Pb__Process *node
             finding_add(f, CHECK_SHARDS_AT_RISK, "The loss of %s %s would stop %s.", kind, x->label,
                         findings_count(f, (uint64_t)x->value, "shard"))
                 ->affected = findings_text(f, "Nobody yet. Mail would then stand still for %s.",
-                                           evaluate_share(s, f, (uint64_t)x->value));
+                                           advice_share(s, f, (uint64_t)x->value));
         }
     }
 }

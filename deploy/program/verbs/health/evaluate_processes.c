@@ -1,4 +1,5 @@
 /* Frontends, relays and the API: whether they run, and what only they know. */
+#include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 
 #define STARTING_MS 15000
@@ -67,7 +68,7 @@ static void frontends_evaluate(const struct health_survey *s, struct findings *f
         unknown_add(f, "No frontend has reported yet to the storage nodes, which have just started.",
                     "Ask again in 15 seconds.");
     } else if (none) {
-        finding_add(f, CHECK_NO_FRONTEND, "No frontend runs.")->command = evaluate_state_command(f, s->pods, "");
+        finding_add(f, CHECK_NO_FRONTEND, "No frontend runs.")->command = advice_state_command(f, s->pods, "");
     }
 }
 
@@ -78,7 +79,7 @@ static void down_evaluate(const struct health_survey *s, const struct health_pro
     const size_t others = role_count(s, p->report->role, true);
     struct finding *x = finding_add(f, CHECK_PROCESS_DOWN, "%s has not reported for %s.", p->title,
                                     findings_duration(f, p->report->silent_ms / 1000));
-    x->command = evaluate_state_command(f, p->report->pod, p->name);
+    x->command = advice_state_command(f, p->report->pod, p->name);
     if (p->report->role == PB__PROCESS__ROLE__RELAY) {
         x->affected = findings_text(f, "Mail that it had taken leaves late. Other relays that run: %zu.", others);
     } else if (p->report->role == PB__PROCESS__ROLE__API) {
@@ -97,7 +98,7 @@ static struct finding *event_evaluate(const struct health_process *p, struct fin
     }
     struct finding *x = finding_add(f, check, "%s %s, last %s ago.", p->title, what,
                                     findings_duration(f, health_figure(p->report, id)->rises_s[0]));
-    x->command = evaluate_log_command(f, p->report->pod, p->name);
+    x->command = advice_log_command(f, p->report->pod, p->name);
     return x;
 }
 
@@ -116,7 +117,7 @@ static void up_evaluate(const struct health_survey *s, const struct health_proce
         return;
     }
     x = finding_add(f, CHECK_PROCESS_NOT_READY, "%s runs, but is not ready.", p->title);
-    x->command = evaluate_log_command(f, p->report->pod, p->name);
+    x->command = advice_log_command(f, p->report->pod, p->name);
     if (p->report->uptime_ms < STARTING_MS && role_count(s, p->report->role, true) > 1) {
         x->severity = HEALTH_NOTE;
     }

@@ -1,6 +1,7 @@
 /* Mail that waits: in the queue, between shards, and of held accounts. */
 #include <inttypes.h>
 
+#include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 
 #define QUEUE_MESSAGES_MAX 1000
@@ -58,7 +59,7 @@ void evaluate_queue(const struct health_survey *s, struct findings *f)
     }
     if (stopped > 0) {
         finding_add(f, CHECK_QUEUE_STOPPED, "The queue of %s is stopped.", findings_count(f, stopped, "shard"))
-            ->affected = findings_text(f, "The outgoing mail of %s waits: %s so far.", evaluate_share(s, f, stopped),
+            ->affected = findings_text(f, "The outgoing mail of %s waits: %s so far.", advice_share(s, f, stopped),
                                        findings_count(f, messages, "message"));
     }
     if (undeliverable > 0) {

@@ -1,6 +1,7 @@
 /* Each node's disk, and the damage in its store. */
 #include <inttypes.h>
 
+#include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 #include "deploy/program/verbs/wording.h"
 #include "proto/base/minmax.h"
@@ -15,7 +16,7 @@ static const char *full_affects(const struct health_survey *s, const struct heal
         return "Nobody while other nodes lead its shards. A shard refuses mail once most of its replicas are full.";
     }
     return findings_text(f, "New mail is refused for %s, and senders try again later. Users can read and delete mail.",
-                         evaluate_share(s, f, led));
+                         advice_share(s, f, led));
 }
 
 static void disk_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
