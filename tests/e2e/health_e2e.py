@@ -251,14 +251,29 @@ class Outage(ClusterCase):
         verdict = health.wait(b, lambda v: v["majority"] and {f["id"] for f in v["findings"]} <= {"leader_changes", "no_backup"}, "the repair")
         self.assertEqual(running(verdict), ["frontend"] + ["storage"] * 3)
 
-    def test_an_older_frontend_is_not_taken_for_none(self):
-        program, why = older.build()
-        if program is None:
+
+class Upgrade(ClusterCase):
+    def setUp(self):
+        super().setUp()
+        self.older, why = older.build()
+        if self.older is None:
             self.skipTest(why)
+
+    def test_an_older_frontend_is_not_taken_for_none(self):
         a, = self.cluster({})
-        self.frontend(program)
+        self.frontend(self.older)
         health.finds(a, "unknown", "A frontend or relay runs an older version")
         self.assertEqual(health.verdict(a)["status"], "warning")
+
+    def test_an_older_node_is_unknown_and_gets_reports_without_a_word(self):
+        a = self.node("a")
+        a.process = pillarbox.Process("a", [self.older, "storage", *pillarbox.options_for(self.older, a.settings)], self.folder)
+        frontend = self.frontend()
+        health.finds(a, "unknown", "Node 1 .* runs an older version")
+        verdict = health.wait(a, lambda v: v["majority"], "leaders")
+        self.assertEqual((verdict["status"], {f["id"] for f in verdict["findings"]}, running(verdict)), ("warning", {"unknown"}, ["storage"]))
+        self.assertEqual(frontend.processes[0].terminate(), 0)
+        self.assertNotRegex(a.process.log() + frontend.logs(), "process_report|rpc.forbidden|unsupported")
 
 
 class Stores(ClusterCase):

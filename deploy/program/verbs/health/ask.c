@@ -170,7 +170,7 @@ enum err health_ask(struct verb *v, struct health_survey *out)
     } else if (e != OK) {
         return e;
     }
-    v->unanswered = false;
+    v->unanswered = v->unanswered && s.map == NULL;
     *out = s;
     return OK;
 }

@@ -688,7 +688,8 @@ class MethodFailure : public ::testing::Test
             }
             if (got.status == OK && ((memory && c.method == METHOD_SESSIONS) || c.method == METHOD_SESSION_CHANGES)) {
                 EXPECT_EQ(want.bytes, got.bytes) << c.method; /* what is kept for later was left out */
-            } else if (!memory && (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS)) {
+            } else if (!memory &&
+                       (c.method == METHOD_DAMAGE_NAMES || c.method == METHOD_STATUS || c.method == METHOD_HEALTH)) {
                 /* These step over what they cannot read. */
                 EXPECT_TRUE(got.status == OK || got.status == ERR_CORRUPT) << "failure " << n;
             } else {

@@ -91,7 +91,7 @@ TEST_F(ProcessTable, APodReplacesOneThatFellSilentBeforeItStarted)
     ASSERT_EQ(OK, report(4, "young", 1000));
     ASSERT_EQ(OK, report(4, "young", 2000));
     EXPECT_EQ((Runs{2, 3, 4}), listed());
-    ASSERT_EQ(OK, report(1, "a", 20000));
+    ASSERT_EQ(OK, report(1, "a", 30000));
     EXPECT_EQ((Runs{1, 2, 3, 4}), listed()) << "it was only cut off";
 }
 
