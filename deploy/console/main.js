@@ -4,6 +4,7 @@ import { messageOf, toast } from './lib/actions.js';
 import { api, ApiError, events } from './lib/api.js';
 import { fill, text } from './lib/dom.js';
 import { loadMe, me } from './lib/session.js';
+import { showOutage } from './outage.js';
 import { showShell, titleOf } from './shell.js';
 import { showSignIn } from './sign_in.js';
 
@@ -27,7 +28,7 @@ function closeDialogs() {
 function leave(why) {
   showScreen = null;
   closeDialogs();
-  showSignIn(root, signedIn, why);
+  showSignIn(root, () => untilAnswered(signedIn), why);
 }
 
 /** Takes the screen and its dialog out of the page with what was typed, and returns the function that puts them back. */
@@ -47,11 +48,33 @@ function putAside() {
   };
 }
 
+function keepForm() {
+  if (showScreen && document.querySelector('form')) interrupted = { who: who(), resume: putAside() };
+}
+
 /** @param {string} why */
 function sessionEnded(why) {
   if (!showScreen) return;
-  if (document.querySelector('form')) interrupted = { who: who(), resume: putAside() };
+  keepForm();
   leave(why);
+}
+
+/**
+ * Runs a step that finds out who is signed in. An outage does not mean that nobody is, so the step is then repeated.
+ * @param {() => Promise<void>} step @param {string} [why] the form is shown after 401
+ */
+async function untilAnswered(step, why) {
+  const once = () => step().catch((error) => {
+    if (!(error instanceof ApiError) || error.status === 0 || error.status === 429 || error.status >= 500) throw error;
+    if (error.status !== 401) leave(messageOf(error));
+    else if (why || !document.querySelector('.sign-in form')) leave(why);
+  });
+  await once().catch(() => {
+    keepForm();
+    showScreen = null;
+    closeDialogs();
+    showOutage(root, once);
+  });
 }
 
 function signedOut() {
@@ -91,23 +114,21 @@ async function followOtherTab() {
 async function redeem(secret) {
   // The secret must not stay in the address bar or the history.
   history.replaceState(null, '', location.pathname);
-  try {
+  await untilAnswered(async () => {
     await api.post('/login', { link: secret });
-    await signedIn();
-  } catch (error) {
-    leave(error instanceof ApiError && error.status === 401 ? 'This link was used already, or has expired. Get a new one, or sign in here.' : messageOf(error));
-  }
+    await untilAnswered(signedIn);
+  }, 'This link was used already, or has expired. Get a new one, or sign in here.');
 }
 
 async function follow() {
   closeDialogs();
   if (location.hash.startsWith('#link=')) await redeem(location.hash.slice('#link='.length));
   else if (showScreen) await showScreen();
-  else await enter().catch((error) => leave(error.status === 401 ? '' : messageOf(error)));
+  else await untilAnswered(enter);
 }
 
 events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomEvent} */ (event).detail));
-otherTabs.addEventListener('message', () => followOtherTab().catch((error) => error.status === 401 || sessionEnded(messageOf(error))));
+otherTabs.addEventListener('message', () => untilAnswered(followOtherTab));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
 events.addEventListener('warning', (event) => setTimeout(() => toast(text(/** @type {CustomEvent} */ (event).detail), 'warn')));

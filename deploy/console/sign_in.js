@@ -4,6 +4,13 @@ import { addressField, field, form } from './lib/form.js';
 import { muted, notice } from './lib/ui.js';
 import { brand } from './shell.js';
 
+/** The frame of a page without the shell. @param {...import('./lib/dom.js').Child} children */
+export function plainPage(...children) {
+  return h('main', { class: 'sign-in' },
+    h('div', { class: 'sign-in-form' }, brand(), ...children),
+    h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 })));
+}
+
 /** @param {HTMLElement} root @param {() => Promise<void>} signedIn @param {string} [why] the form is shown */
 export function showSignIn(root, signedIn, why) {
   const second = h('div', { class: 'optional' });
@@ -25,15 +32,12 @@ export function showSignIn(root, signedIn, why) {
   }
 
   document.title = 'Sign in · Pillarbox';
-  fill(root, h('main', { class: 'sign-in' },
-    h('div', { class: 'sign-in-form' },
-      brand(),
-      h('div', {}, h('h1', {}, 'Sign in'), muted('Use the address and password of your mailbox.')),
-      why && notice('info', why),
-      form({ submit: 'Sign in', save, reads: true },
-        addressField('address', 'Address', { autocomplete: 'username', oninput: () => fill(second) }),
-        field('password', 'Password', { type: 'password', required: true, autocomplete: 'current-password' }),
-        second)),
-    h('div', { class: 'sign-in-picture' }, h('img', { src: 'pillarbox.svg', alt: '', width: 320, height: 440 }))));
+  fill(root, plainPage(
+    h('div', {}, h('h1', {}, 'Sign in'), muted('Use the address and password of your mailbox.')),
+    why && notice('info', why),
+    form({ submit: 'Sign in', save, reads: true },
+      addressField('address', 'Address', { autocomplete: 'username', oninput: () => fill(second) }),
+      field('password', 'Password', { type: 'password', required: true, autocomplete: 'current-password' }),
+      second)));
   root.querySelector('input')?.focus();
 }

@@ -31,8 +31,8 @@ export function withQuery(base, query) {
   return pairs.length ? `${base}?${pairs.map(([key, value]) => path`${key}=${String(value)}`).join('&')}` : base;
 }
 
-/** @param {string} method @param {string} route @param {unknown} [body] @param {Record<string, string>} [headers] */
-async function send(method, route, body, headers) {
+/** @param {string} method @param {string} route @param {unknown} [body] @param {Record<string, string>} [headers] @param {number} [waitMs] for the answer */
+async function send(method, route, body, headers, waitMs) {
   // The browser would resolve such a name, and send the request to another route.
   if (/\/\.\.?(\/|$)/.test(route.split('?')[0])) throw new ApiError(404, { detail: 'A name of only dots cannot be used here.' });
   const response = await fetch(`/v1${route}`, {
@@ -40,6 +40,7 @@ async function send(method, route, body, headers) {
     headers: { 'X-Pillarbox-Console': '1', ...(body !== undefined && { 'Content-Type': 'application/json' }), ...headers },
     body: JSON.stringify(body),
     cache: 'no-store',
+    signal: waitMs ? AbortSignal.timeout(waitMs) : null,
   }).catch(() => {
     throw new ApiError(0, { detail: 'The server does not answer. Check your connection, and try again.' });
   });
@@ -47,6 +48,10 @@ async function send(method, route, body, headers) {
   if (response.status === 401 && route !== '/login') {
     events.dispatchEvent(new CustomEvent('signed-out', { detail: 'Your session has ended. Sign in again to go on.' }));
     throw new ApiError(401, { detail: 'Your session had ended. Try again.' });
+  }
+  // A proxy's answer has no problem, and the API's own words for an outage are meant for programs.
+  if (response.status > 500 && (!answer?.code || answer.detail?.startsWith('storage does not answer now'))) {
+    throw new ApiError(response.status, { ...answer, detail: 'The service cannot be reached at the moment.' });
   }
   if (!response.ok) throw new ApiError(response.status, answer ?? {});
   if (answer) tags.set(answer, response.headers.get('ETag'));
@@ -95,8 +100,8 @@ export function saver(route, shown) {
 }
 
 export const api = {
-  /** @param {string} route @param {Query} [query] */
-  get: (route, query = {}) => call('GET', withQuery(route, query)),
+  /** @param {string} route @param {Query} [query] @param {number} [waitMs] after which it fails */
+  get: (route, query = {}, waitMs = undefined) => call('GET', withQuery(route, query), undefined, {}, waitMs),
   /** @param {string} route @param {object} [body] */
   post: (route, body = {}) => call('POST', route, body),
   /** A PUT that never replaces what exists. @param {string} route @param {object} body @param {string} field has the name, and gets that error */
@@ -108,12 +113,12 @@ export const api = {
   /** @param {string} route @param {Query} [query] */
   delete: (route, query = {}) => call('DELETE', withQuery(route, query)),
 
-  /** The items of all pages, for lists that are short by nature. @param {string} route @param {Query} [query] @returns {Promise<any[]>} */
-  async all(route, query = {}) {
+  /** The items of all pages, for lists that are short by nature. @param {string} route @param {Query} [query] @param {number} [waitMs] @returns {Promise<any[]>} */
+  async all(route, query = {}, waitMs = undefined) {
     const items = [];
     let after = null;
     do {
-      const page = await api.get(route, { ...query, after });
+      const page = await api.get(route, { ...query, after }, waitMs);
       items.push(...page.items);
       after = page.next;
     } while (after);

@@ -1,19 +1,22 @@
-// The cluster: its health, its nodes, the last hour, what moves, and its certificates.
+// The cluster: its health, its nodes and other processes, the last hour, what moves, and its certificates.
 import { messageOf } from '../lib/actions.js';
 import { api } from '../lib/api.js';
 import { fill, h, text } from '../lib/dom.js';
-import { bytes, count, number, sentence } from '../lib/format.js';
-import { live } from '../lib/live.js';
+import { bytes, count, dateTime, duration, number, sentence } from '../lib/format.js';
+import { failure, live } from '../lib/live.js';
 import { plot } from '../lib/plot.js';
 import { table } from '../lib/table.js';
 import { badge, card, columns, facts, muted, notice, page, stats, when } from '../lib/ui.js';
-import { isUp, readCluster, verdictOf } from './cluster_model.js';
+import { drawFindings, drawProcesses, verdictOf } from './cluster_health.js';
+import { isUp, readCluster, WAIT_MS } from './cluster_model.js';
 import { drawKey, drawNodes, shardName } from './cluster_nodes.js';
 
 /** @typedef {import('./cluster_model.js').Cluster} Cluster */
+/** @typedef {import('./cluster_health.js').Health} Health */
 /** @typedef {Record<string, number>} Sample of /cluster/history */
 
 const REFRESH_S = 10;
+const STALE_MS = 30000;
 const ROWS_MAX = 6;
 const SOON_S = 14 * 86400;
 
@@ -27,15 +30,16 @@ const latency = (ms) => (ms >= 1000 ? `${number(ms / 1000, 1)}\u00a0s` : `${numb
 const more = (all, shown) => all > shown && muted(`And ${number(all - shown)} more.`);
 
 /** @param {Cluster} cluster */
-function summary({ map, nodes, status }) {
+function summary({ map, nodes }) {
+  const versions = [...new Set(nodes.map(({ version }) => version).filter(Boolean))];
   const zones = new Set(nodes.map(({ zone }) => zone).filter(Boolean)).size;
   const copies = Math.min(map.replicas, nodes.length);
   const size = nodes.length === 1 ? 'One server' : `${count(nodes.length, 'node')}${zones > 1 ? ` in ${zones} zones` : ''}`;
-  return [size, copies > 1 && `${copies} copies of each message`, status && `Pillarbox ${status.version}`].filter(Boolean).join(' · ');
+  return [size, copies > 1 && `${copies} copies of each message`, versions.length > 0 && `Pillarbox ${versions.join(' and ')}`].filter(Boolean).join(' · ');
 }
 
-/** @param {Cluster} cluster @param {Sample[]} samples */
-function figures({ map, nodes, unsettled }, samples) {
+/** @param {Cluster} cluster @param {Health} health */
+function figures({ map, nodes, unsettled, samples }, { last_backup: backup }) {
   const up = nodes.filter(isUp).length;
   const whole = nodes.length > 1 ? 'All replicas up' : 'One copy of each';
   const reported = nodes.filter(({ used }) => used !== null);
@@ -47,6 +51,7 @@ function figures({ map, nodes, unsettled }, samples) {
     { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : whole },
     { label: 'Storage used', value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–', note: capacity > 0 && `of ${bytes(capacity)}` },
     { label: 'Mail in the last hour', value: samples.length ? number(sum(samples.map((s) => s.delivered + s.sent))) : '–', note: 'Delivered and sent' },
+    { label: 'Last backup', value: backup ? duration(Math.max(Date.now() / 1000 - backup, 0)) : '–', note: backup ? ['ago, ', dateTime(backup)] : 'None is known' },
   ]);
 }
 
@@ -132,30 +137,57 @@ async function certificates() {
   ];
 }
 
+/** @param {Cluster} cluster @param {Health} health */
+function details(cluster, health) {
+  return [
+    cluster.missing.length > 0 && notice('info', 'Some figures are missing. ', text(messageOf(cluster.missing[0]))),
+    figures(cluster, health),
+    card({ title: 'Nodes', actions: cluster.nodes.length > 1 && health.majority && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
+    drawProcesses(health),
+    cluster.samples.length > 0 && plots(cluster.samples),
+    unsettledCard(cluster),
+    movesCard(cluster),
+  ];
+}
+
 export default async function () {
   const lead = h('span', {}, '\u00a0');
   const state = h('span', { class: 'verdict', role: 'status' });
+  const acme = h('div', {});
+  let answered = 0;
 
-  async function render() {
-    const [cluster, history] = await Promise.all([readCluster(), api.get('/cluster/history').catch((error) => ({ samples: [], error }))]);
-    const { tone, label, problems } = verdictOf(cluster);
-    const [error] = [...cluster.missing, history.error].filter(Boolean);
-    fill(lead, summary(cluster));
+  /** @param {import('../lib/ui.js').Tone} tone @param {string} label */
+  function say(tone, label) {
     if (state.textContent !== label) fill(state, badge(tone, label));
-    return [
-      problems.length > 0 && notice(tone === 'bad' ? 'bad' : 'warn', problems.map((problem) => h('p', {}, problem))),
-      error !== undefined && notice('info', 'Some figures are missing. ', text(messageOf(error))),
-      figures(cluster, history.samples),
-      card({ title: 'Nodes', actions: cluster.nodes.length > 1 && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
-      history.samples.length > 0 && plots(history.samples),
-      unsettledCard(cluster),
-      movesCard(cluster),
-    ];
   }
 
-  const body = live(() => render().catch((error) => {
-    fill(state, badge('plain', 'Unknown'));
-    throw error;
-  }), { every: REFRESH_S });
-  return page({ title: 'Cluster', lead, actions: state }, body, card({ title: 'Certificates' }, live(certificates)));
+  /** @param {Health} health */
+  async function draw(health) {
+    answered = Date.now();
+    say(...verdictOf(health));
+    if (!health.majority) fill(acme);
+    else if (!acme.hasChildNodes()) fill(acme, card({ title: 'Certificates' }, live(certificates)));
+    const rest = await readCluster(health).then((cluster) => {
+      fill(lead, summary(cluster));
+      return details(cluster, health);
+    }, (error) => [failure(error, body.reload), drawProcesses(health)]);
+    return [...drawFindings(health), ...rest];
+  }
+
+  /** @param {unknown} error */
+  function unanswered(error) {
+    answered = 0;
+    say('bad', 'No answer');
+    fill(acme);
+    return failure(`${messageOf(error)} Nothing is known of the cluster's health.`, body.reload);
+  }
+
+  /** @type {import('../lib/live.js').Live} */
+  const body = live(() => api.get('/health', {}, WAIT_MS).then(draw).catch(unanswered), { every: REFRESH_S });
+  // The page is not refreshed while it is hidden or in use, and an old verdict must not pass for the present one.
+  const watch = setInterval(() => {
+    if (!body.isConnected) clearInterval(watch);
+    else if (answered > 0 && Date.now() - answered > STALE_MS) say('plain', 'Not up to date');
+  }, 500);
+  return page({ title: 'Cluster', lead, actions: state }, body, acme);
 }

@@ -1,6 +1,5 @@
 // Reads what the API knows of the cluster, and puts it together for each node and each shard.
 import { api } from '../lib/api.js';
-import { count } from '../lib/format.js';
 
 /** @typedef {import('../lib/ui.js').Tone} Tone */
 /** @typedef {{shard: number, what: 'leader' | 'replica', from: number | null, to: number | null, bytes: number, state: string, why: string}} Move */
@@ -9,7 +8,10 @@ import { count } from '../lib/format.js';
  * @typedef {object} ClusterNode
  * @property {number} id
  * @property {string} zone may be empty
- * @property {string} host or its address; may be empty
+ * @property {string} name its host name, which in Kubernetes is its pod's; or else its address. May be empty
+ * @property {string} host the machine; empty if that is its name
+ * @property {string} version may be empty
+ * @property {boolean} full
  * @property {string} state as `node list` has it
  * @property {[Tone, string][]} flags what is not as usual, the worst first
  * @property {number | null} used null if it has not reported
@@ -22,7 +24,8 @@ import { count } from '../lib/format.js';
  */
 /** @typedef {Awaited<ReturnType<typeof readCluster>>} Cluster */
 
-const NEARLY_FULL = 0.85;
+export const WAIT_MS = 20000;
+const OPTIONAL_WAIT_MS = 8000;
 const ABSENT = ['down', 'away', 'removed'];
 /** @type {Record<string, [Tone, string]>} */
 const FLAGS = {
@@ -30,28 +33,32 @@ const FLAGS = {
   damaged: ['bad', 'Damaged'], disputed: ['bad', 'Disputed'], rebuilding: ['warn', 'Rebuilding'], repairing: ['warn', 'Repairing'],
 };
 
-/** @param {any} row of /cluster @param {number} part of its capacity that it uses @returns {[Tone, string][]} */
-function flagsOf(row, part) {
+/** @param {any} row of /cluster @returns {[Tone, string][]} */
+function flagsOf(row) {
   /** @type {([Tone, string] | false | undefined)[]} */
   const flags = [
     FLAGS[row.state], FLAGS[row.damage],
-    row.disk ? ['bad', 'Full'] : part >= NEARLY_FULL && ['warn', 'Nearly full'],
+    Boolean(row.disk) && ['bad', 'Full'],
     Boolean(row.clock) && ['warn', `Clock ${row.clock}`],
   ];
   const order = ['bad', 'warn', 'info'];
   return flags.flatMap((flag) => (flag ? [flag] : [])).sort(([a], [b]) => order.indexOf(a) - order.indexOf(b));
 }
 
-/** @param {any} row of /cluster @param {any} place of /nodes @param {any} load of /balance @param {Shard[]} shards @param {Move[]} moves @returns {ClusterNode} */
-function nodeOf(row, place, load, shards, moves) {
+/** @param {any} row of /cluster @param {any} process of /health @param {any} load of /balance @param {Shard[]} shards @param {Move[]} moves @returns {ClusterNode} */
+function nodeOf(row, process, load, shards, moves) {
   const id = row.node;
   const own = shards.filter(({ planned }) => planned.includes(id));
+  const name = process?.name || (row.rpc || row.peer || '').replace(/^.*\/\//, '');
   return {
     id,
-    zone: place?.zone ?? '',
-    host: place?.host || (row.rpc || row.peer || '').replace(/^.*\/\//, ''),
+    zone: process?.zone ?? '',
+    name,
+    host: process?.host && process.host !== name ? process.host : '',
+    version: process?.version ?? '',
+    full: Boolean(row.disk),
     state: row.state,
-    flags: flagsOf(row, load?.capacity_bytes ? load.used_bytes / load.capacity_bytes : 0),
+    flags: flagsOf(row),
     used: load?.used_bytes ?? null,
     capacity: load?.capacity_bytes ?? 0,
     leads: row.leads,
@@ -70,19 +77,26 @@ function unsettledOf(shards, rows) {
     .sort((a, b) => Number(b.leader === 0) - Number(a.leader === 0) || b.absent.length - a.absent.length);
 }
 
-/** Only /cluster must answer. During an outage the rest may not, and `missing` has its errors. */
-export async function readCluster() {
+/**
+ * Only /cluster must answer, and without a majority nothing else is asked. `missing` has the errors of the rest.
+ * @param {import('./cluster_health.js').Health} health
+ */
+export async function readCluster({ majority, processes }) {
   /** @type {unknown[]} */
   const missing = [];
-  /** @param {Promise<any>} request */
-  const optional = (request) => request.catch((error) => {
+  /** @param {(route: string, query: {}, waitMs: number) => Promise<any>} read @param {string} route */
+  const optional = (read, route, query = {}) => (majority ? read(route, query, OPTIONAL_WAIT_MS).catch((error) => {
     missing.push(error);
     return null;
-  });
-  const [map, status] = await Promise.all([api.get('/cluster', { shards: true }), optional(api.get('/status'))]);
+  }) : null);
+  const map = await api.get('/cluster', { shards: true }, WAIT_MS);
   const single = map.nodes.length === 0;
-  const [places, balance, plans] = single ? [] : await Promise.all(
-    [api.all('/nodes', { limit: 1000 }), api.get('/balance'), api.all('/shards', { limit: 1000 })].map(optional));
+  const [history, status, balance, plans] = await Promise.all([
+    optional(api.get, '/cluster/history'),
+    single ? optional(api.get, '/status') : null,
+    single ? null : optional(api.get, '/balance'),
+    single ? null : optional(api.all, '/shards', { limit: 1000 }),
+  ]);
 
   /** @type {Map<number, number[]>} */
   const planned = new Map(plans?.map((/** @type {any} */ plan) => [plan.shard, plan.planned]));
@@ -95,23 +109,10 @@ export async function readCluster() {
   const loads = single ? status && [{ node: map.node, used_bytes: status.used_bytes, capacity_bytes: status.map_bytes }] : balance?.nodes;
   /** @param {any[] | undefined} list @param {number} id */
   const find = (list, id) => list?.find(({ node }) => node === id);
-  const nodes = rows.filter(({ state }) => state !== 'removed').map((row) => nodeOf(row, find(places, row.node), find(loads, row.node), shards, moves));
-  return { map, status, balance, nodes, shards, moves, unsettled: unsettledOf(shards, rows), missing };
-}
-
-/** The state in two words, and a sentence for each thing that is wrong. @param {Cluster} cluster @returns {{tone: Tone, label: string, problems: string[]}} */
-export function verdictOf({ map, nodes, balance }) {
-  const leaderless = map.shards - map.led;
-  const troubled = nodes.filter(({ flags }) => flags.some(([tone]) => tone !== 'info'));
-  const problems = [
-    map.restoring && 'A restore has not ended, so the cluster serves nobody.',
-    leaderless > 0 && `${count(leaderless, 'shard has', 'shards have')} no leader, so some users cannot reach their mail.`,
-    troubled.length > 0 && `${count(troubled.length, 'node needs', 'nodes need')} attention: ${troubled.slice(0, 4)
-      .map(({ id, flags }) => `node ${id} (${flags[0][1].toLowerCase()})`).join(', ')}${troubled.length > 4 ? ' and others' : ''}.`,
-  ].filter((problem) => problem !== false);
-  if (map.restoring || leaderless > 0) return { tone: 'bad', label: 'Outage', problems };
-  if (troubled.length > 0) return { tone: 'warn', label: 'Needs attention', problems };
-  return balance?.pending > 0 ? { tone: 'info', label: 'Healthy, balancing', problems } : { tone: 'ok', label: 'Healthy', problems };
+  const nodes = rows.filter(({ state }) => state !== 'removed').map((row) => nodeOf(row, find(processes, row.node), find(loads, row.node), shards, moves));
+  /** @type {Record<string, number>[]} */
+  const samples = history?.samples ?? [];
+  return { map, balance, nodes, shards, moves, samples, unsettled: unsettledOf(shards, rows), missing };
 }
 
 /** @param {ClusterNode} node */

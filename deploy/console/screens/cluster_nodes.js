@@ -10,6 +10,7 @@ import { isUp } from './cluster_model.js';
 
 const LARGE_NODES_MAX = 9;
 const SQUARES_MAX = 160;
+const FULL = 'It refuses mail: only its reserve is left.';
 const BODY = 'M5 15h30v41h-30z';
 const FRAME = 'M4.5 9C7 3.5 13 1 20 1s13 2.5 15.5 8H36a2.25 2.25 0 0 1 0 4.5H4A2.25 2.25 0 0 1 4 9zM4 57.5h32a2 2 0 0 1 2 2V62H2v-2.5a2 2 0 0 1 2-2z';
 
@@ -62,7 +63,7 @@ function movesInWords(node) {
 }
 
 /** @param {ClusterNode} node */
-const useInWords = ({ used, capacity }) => (used === null ? 'Has not reported' : `${bytes(used)} of ${bytes(capacity)}`);
+const useInWords = ({ used, capacity }) => (used === null ? 'Size not known' : `${bytes(used)} of ${bytes(capacity)}`);
 
 /** @param {ClusterNode} node */
 const badges = ({ flags }) => flags.map(([tone, label]) => badge(tone, label));
@@ -73,9 +74,11 @@ function largeNode(node) {
     pillar(node),
     h('div', { class: 'node-words' },
       h('p', { class: 'node-name' }, h('strong', {}, `Node ${node.id}`), badges(node)),
-      node.host && h('p', { class: 'muted node-host' }, text(node.host)),
-      h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted' }, useInWords(node)))),
-    h('div', { class: 'node-shards' },
+      node.name && h('p', { class: 'node-host' }, text(node.name)),
+      node.host && h('p', { class: 'muted node-host' }, 'on ', text(node.host)),
+      h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted' }, useInWords(node))),
+      node.full && h('p', { class: 'node-full bad' }, FULL)),
+    node.replicas > 0 && h('div', { class: 'node-shards' },
       squares(node),
       h('p', { class: 'muted' }, [`Leads ${number(node.leads)} of ${count(node.replicas, 'shard')}`, movesInWords(node)].filter(Boolean).join(' · '))));
 }
@@ -85,9 +88,11 @@ function showNode(node) {
   dialog(`Node ${node.id}`, (close) => [
     facts([
       ['State', node.flags.length ? row(badges(node)) : badge('ok', 'Up')],
-      node.host !== '' && ['Host', text(node.host)],
+      node.name !== '' && ['Name', text(node.name)],
+      node.host !== '' && ['Machine', text(node.host)],
       node.zone !== '' && ['Zone', text(node.zone)],
-      ['Storage', useInWords(node)],
+      node.version !== '' && ['Version', text(node.version)],
+      ['Storage', [useInWords(node), node.full && `. ${FULL}`]],
       ['Leads', `${number(node.leads)} of ${count(node.replicas, 'shard')}`],
       node.requests !== null && ['Requests', `${number(node.requests)} a minute`],
       node.moves.length > 0 && ['Moves', movesInWords(node)],
@@ -101,11 +106,11 @@ function showNode(node) {
 function smallNode(node) {
   const { arriving, leaving } = movesOf(node);
   const [flag] = node.flags;
-  return h('li', {}, h('button', { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, name: `node-${node.id}`, onclick: () => showNode(node) },
+  return h('li', {}, h('button', { type: 'button', class: `node-small ${flag?.[0] ?? ''}`, name: `node-${node.id}`, title: node.name, onclick: () => showNode(node) },
     pillar(node),
     h('strong', {}, h('span', { class: 'hidden' }, 'Node '), node.id),
     h('span', { class: 'node-notes' },
-      h('span', {}, flag && flag[1] !== 'Nearly full' ? flag[1].replace(/ [+-].*/, '') : percent(node)),
+      h('span', {}, flag ? flag[1].replace(/ [+-].*/, '') : percent(node)),
       h('span', {}, h('i', { class: 'leader' }), h('span', { class: 'hidden' }, 'leads '), number(node.leads)),
       node.moves.length > 0 && h('span', { class: 'node-moves', title: movesInWords(node) },
         h('span', { 'aria-hidden': 'true' }, arriving >= leaving ? '↓' : '↑'), h('span', { class: 'hidden' }, movesInWords(node))))));
