@@ -27,7 +27,7 @@ pb_library(pb_migration DIRS deploy/program/migration LINK pb_count pb_verbs pb_
 
 file(GLOB api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/*.c)
 list(FILTER api_sources EXCLUDE REGEX "/api_console\\.c$")
-pb_library(pb_api SOURCES ${api_sources} LINK pb_console pb_verbs pb_auth pb_http)
+pb_library(pb_api SOURCES ${api_sources} LINK pb_console pb_verbs pb_auth pb_admin pb_http)
 
 pb_library(pb_ctl_words SOURCES ctl/ctl_words.c LINK pb_message)
 

@@ -76,10 +76,16 @@ static enum err api_role_server_config(const void *user, struct config *out, str
     return server_config_load(r->service->options, r->config->data_dir, out, why);
 }
 
+static bool api_role_ready_without_majority(void *user)
+{
+    const struct api_role *r = user;
+    return gateways_answer(r->gateways) && (r->certificates == NULL || certificates_ready(r->certificates));
+}
+
 static bool api_role_ready(void *user)
 {
     const struct api_role *r = user;
-    return backend_ready(r->backend) && (r->certificates == NULL || certificates_ready(r->certificates));
+    return backend_ready(r->backend) && api_role_ready_without_majority(user);
 }
 
 static bool api_role_ready_why(void *user, struct buf *why)
@@ -193,9 +199,11 @@ static enum err api_role_start(struct api_role *r, struct buf *why)
                                    .server_config = api_role_server_config,
                                    .server_is_remote = storage_is_remote(c),
                                    .ready = api_role_ready,
+                                   .ready_without_majority = api_role_ready_without_majority,
                                    .user = r};
     TRY(api_open(&cfg, &r->api, why));
-    r->admin = (struct admin_config){.ready = api_role_ready_why, .user = r};
+    r->admin = (struct admin_config){
+        .ready = api_role_ready_why, .ready_without_majority = api_role_ready_without_majority, .user = r};
     TRY(api_server_start(r, why));
     r->reporter = (struct process_reporter){.role = PB__PROCESS__ROLE__API,
                                             .listen = r->listeners[0].address,

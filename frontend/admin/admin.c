@@ -16,6 +16,11 @@ static enum err admin_metrics(struct http_exchange *x)
     return http_respond(x, 200, "text/plain; version=0.0.4; charset=utf-8", buf_slice(&out));
 }
 
+bool admin_excludes_majority(const struct http_exchange *x)
+{
+    return slice_eq_str(x->request.query, "exclude=majority");
+}
+
 static enum err admin_readyz(struct http_exchange *x)
 {
     const struct admin_config *cfg = conn_user(x->conn);
@@ -24,7 +29,10 @@ static enum err admin_readyz(struct http_exchange *x)
     }
     SCOPED_BUF(why, NOTES_BYTES_MAX);
     SCOPED_BUF(text, 2 * NOTES_BYTES_MAX);
-    const bool ready = cfg->ready(cfg->user, &why);
+    bool ready = cfg->ready(cfg->user, &why);
+    if (cfg->ready_without_majority != NULL && admin_excludes_majority(x)) {
+        ready = cfg->ready_without_majority(cfg->user);
+    }
     TRY(buf_append_str(&text, ready ? "ready\n" : "not ready\n"));
     TRY(buf_append_slice(&text, buf_slice(&why)));
     if (cfg->notes != NULL) {

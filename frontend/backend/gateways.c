@@ -30,16 +30,18 @@ struct gateways {
     /* Atomic; the job writes them. */
     size_t chosen;
     uint64_t outage_since_ms; /* 0: there is none */
+    bool answer;
     uint8_t level;
     int64_t clock_ahead_ms;
 };
 
 /* --- choosing a node --- */
 
+/* ERR_NOT_LEADER: the node answers, but knows no leader of the directory. */
 static enum err map_take(struct gateways *g, const Pb__ReadMapResult *map)
 {
     if (map->n_leaders == 0 || map->leaders[0] == 0) {
-        return ERR_UNAVAILABLE;
+        return ERR_NOT_LEADER;
     }
     if (map->cluster != NULL) {
         __atomic_store_n(&g->level, (uint8_t)u32_min(map->cluster->level, UINT8_MAX), __ATOMIC_RELAXED);
@@ -72,17 +74,25 @@ static enum err gateway_probe(struct gateways *g, struct rpc_client *client)
     return map_take(g, (const Pb__ReadMapResult *)(const void *)reply.message);
 }
 
-/* Returns the pause before the next round. */
+/* Returns the pause before the next round. If no node knows a leader, it chooses the first that answers. */
 static uint64_t gateway_choose(struct gateways *g)
 {
+    const size_t first = g->chosen;
+    bool answer = false;
     for (size_t i = 0; i < g->n && !job_stopping(&g->job); i++) {
-        const size_t next = (g->chosen + i) % g->n;
-        if (gateway_probe(g, g->clients[next]) == OK) {
+        const size_t next = (first + i) % g->n;
+        const enum err e = gateway_probe(g, g->clients[next]);
+        if (e == OK || (e == ERR_NOT_LEADER && !answer)) {
+            answer = true;
             __atomic_store_n(&g->chosen, next, __ATOMIC_RELAXED);
+            __atomic_store_n(&g->answer, true, __ATOMIC_RELAXED);
+        }
+        if (e == OK) {
             __atomic_store_n(&g->outage_since_ms, 0, __ATOMIC_RELAXED);
             return ROUND_MS;
         }
     }
+    __atomic_store_n(&g->answer, answer, __ATOMIC_RELAXED);
     if (g->outage_since_ms == 0) {
         __atomic_store_n(&g->outage_since_ms, clock_mono_ms(clock_system()), __ATOMIC_RELAXED);
     }
@@ -143,6 +153,11 @@ uint64_t gateways_outage_ms(const struct gateways *g)
         return 0;
     }
     return u64_minus(clock_mono_ms(clock_system()), since_ms) + 1;
+}
+
+bool gateways_answer(const struct gateways *g)
+{
+    return __atomic_load_n(&g->answer, __ATOMIC_RELAXED);
 }
 
 uint8_t gateways_level(const struct gateways *g)

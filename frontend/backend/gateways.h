@@ -1,6 +1,6 @@
 /* Connections to gateways (gateway.h) that outlast the backends which use them, for a process that runs many verbs.
  * Calls go to one node for as long as it answers and knows who leads the directory. Then they go to the next, also
- * those that are under way. Any thread. */
+ * those that are under way. While none knows a leader, they go to one that answers. Any thread. */
 #ifndef FRONTEND_BACKEND_GATEWAYS_H
 #define FRONTEND_BACKEND_GATEWAYS_H
 
@@ -25,6 +25,8 @@ void gateways_close(struct gateways *g);
 
 /* For how long no node has been usable, or since the start; 0: one is. */
 uint64_t gateways_outage_ms(const struct gateways *g);
+/* Whether some node answers, with or without a leader. */
+bool gateways_answer(const struct gateways *g);
 /* As backend_level and backend_clock_ahead_ms. They are up to a second old. */
 uint8_t gateways_level(const struct gateways *g);
 int64_t gateways_clock_ahead_ms(const struct gateways *g);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The process `pillarbox api`: its start and its end, TLS, proxies, and the loss of a storage node."""
-# Covers: deploy/program/api frontend/http
+"""The process `pillarbox api`: its start and its end, TLS, proxies, and the loss of storage nodes."""
+# Covers: deploy/program/api frontend/http deploy/program/verbs/tokens
 
 import json
 import os
@@ -8,6 +8,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import tempfile
 import time
 import types
 import unittest
@@ -116,6 +117,139 @@ class Nodes(members_e2e.Members):
             node.start()
         a.wait_ready()
         self.assertEqual(len(provider.items("/tenants")), 3)
+
+
+class WithoutMajority(members_e2e.NodesCase):
+    PASSWORD = "three blue letters"
+    ROUTES = ("/me", "/cluster", "/health")
+
+    def cluster(self, size):
+        first = self.founder()
+        for name in "bcde"[:size - 1]:
+            self.joined(first, name)
+        self.eventually(lambda: len(shards := self.shards()) == 4 and len(shards[0]["servers"]) == size and all(
+            s["settled"] and sum(replica["voter"] for replica in s["servers"]) >= 3 for s in shards), "the cluster has settled")
+        first.ctl("domain", "add", "example.test")
+
+    def shards(self):
+        asked = next(n for n in self.nodes if n.process.alive())
+        return json.loads(asked.ctl("shard", "status", "--json", check=False).stdout or "[]")
+
+    def api_of(self, nodes):
+        folder = tempfile.mkdtemp(dir=self.folder)
+        a = api.Api(types.SimpleNamespace(program=pillarbox.binary(), folder=folder, processes=[], environment={}, ctl=self.nodes[0].ctl,
+                                          settings={"frontend.storage": ", ".join(n.rpc for n in nodes)})).launch()
+        self.addCleanup(a.stop)
+        eventually(lambda: ports.listens(a.port) and self.probe(a) == 200, "a node answers the API")
+        return a
+
+    def probe(self, a, query="?exclude=majority"):
+        return a.client().call("GET", "//readyz" + query).status
+
+    def session(self, a, body):
+        return {"Cookie": a.client().call("POST", "/login", body).headers["Set-Cookie"].split(";")[0], "X-Pillarbox-Console": "1"}
+
+    def administrator(self, a, operator, name):
+        operator.put(f"/users/{name}@example.test", {"password": self.PASSWORD})
+        operator.put(f"/administrators/{name}@example.test", {"role": "operator"})
+        return self.session(a, {"address": f"{name}@example.test", "password": self.PASSWORD})
+
+    def spread(self, operator, *users):
+        """A replica hears with the next write that the one before is committed."""
+        operator.post("/login-links", {"role": "operator"})
+        for user in users:
+            operator.patch(f"/users/{user}@example.test", {"quota_bytes": 1 << 30})
+        self.eventually(lambda: len(shards := self.shards()) == 4 and all(r["behind"] == 0 or r["down"] for s in shards for r in s["servers"]))
+
+    def test_only_an_operator_sees_the_state_and_nothing_else(self):
+        self.cluster(3)
+        a = self.api_of(self.nodes).wait_ready()
+        operator = a.token("operator")
+
+        def token(**members):
+            return {"Authorization": "Bearer " + operator.post("/tokens", {"name": "t", "role": "operator", **members})["token"]}
+
+        def link(role):
+            return operator.post("/login-links", {"role": role})["link"]
+        admitted = {"token": operator.headers, "read-only": token(read_only=True), "link": self.session(a, {"link": link("operator")}),
+                    "password": self.administrator(a, operator, "ann")}
+        secret = operator.token
+        refused = {"nobody": {}, "provider": token(role="provider"), "provider's session": self.session(a, {"link": link("provider")}),
+                   "elsewhere": token(networks=["192.0.2.0/24"]), "unused link": {"Cookie": "pillarbox-session=" + link("operator")},
+                   "token as cookie": {"Cookie": "pillarbox-session=" + secret},
+                   "wrong secret": {"Authorization": "Bearer " + secret[:-2] + "ab"[secret[-2] == "a"] + secret[-1]},
+                   "removed": token(name="removed"), "signed out": self.session(a, {"link": link("operator")}),
+                   **{name: self.administrator(a, operator, name) for name in ("reset", "disabled", "demoted")}}
+        operator.delete("/tokens/" + next(t["id"] for t in operator.items("/tokens") if t["name"] == "removed"))
+        a.client(None, refused["signed out"]).post("/logout")
+        operator.patch("/users/reset@example.test", {"password": "another " + self.PASSWORD})
+        operator.patch("/users/disabled@example.test", {"disabled": True})
+        operator.delete("/administrators/demoted@example.test")
+        refused["user"] = self.session(a, {"address": "demoted@example.test", "password": self.PASSWORD})
+        refused["expired"] = token(expires="6s")
+        expires = a.client(None, refused["expired"]).get("/me")["expires"]
+        self.spread(operator, "ann", "reset", "disabled")
+
+        # One node hangs and one is gone. The API has been calling the one that hangs.
+        hung, gone, survivor = self.nodes
+        hung.process.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(hung.process.process.send_signal, signal.SIGCONT)
+        gone.process.kill()
+        eventually(lambda: "backend.gateways_lost" in a.log() and time.time() > expires + 1, "the outage has lasted")
+        self.assertEqual([self.probe(a, ""), self.probe(a)], [503, 200])
+        with urllib.request.urlopen(f"http://127.0.0.1:{a.admin_port}/readyz?exclude=majority") as r:
+            self.assertEqual(r.status, 200)
+        for who, headers in admitted.items():
+            self.assertEqual(a.client(None, headers).get("/me")["role"], "operator", who)
+        self.assertEqual([n["state"] for n in operator.get("/cluster")["nodes"]], ["down", "down", "member"])
+        health = operator.get("/health")
+        self.assertEqual((health["status"], health["majority"]), ("critical", False))
+        for who, headers in refused.items():
+            for route in self.ROUTES:
+                self.assertEqual(a.client(None, headers).call("GET", route).status, 503, f"{who} {route}")
+        for method, route in ("GET", "/users"), ("GET", "/tokens"), ("GET", "/nodes"), ("POST", "/logout"), ("PUT", "/tenants/a"):
+            self.assertEqual(a.client(None, admitted["link"]).call(method, route).status, 503, route)
+
+        started = self.api_of([gone, survivor])
+        self.assertEqual(started.client(None, admitted["password"]).get("/me")["mailbox"], "ann@example.test")
+        survivor.process.kill()
+        eventually(lambda: self.probe(started) == 503, "no node answers")
+        self.assertEqual(started.client(None, admitted["token"]).call("GET", "/health").status, 503)
+
+        hung.process.process.send_signal(signal.SIGCONT)
+        survivor.start()
+        a.wait_ready()
+        self.assertIs(a.client(None, admitted["password"]).get("/me")["totp"], False)
+        self.assertEqual(a.client(None, refused["removed"]).call("GET", "/health").status, 401)
+
+    def test_the_latest_replica_decides_and_a_mailbox_needs_no_majority_either(self):
+        self.cluster(5)
+        a = self.api_of(self.nodes).wait_ready()
+        operator = a.token("operator")
+        ann = self.administrator(a, operator, "ann")
+        removed = a.token("operator", name="removed")
+        self.spread(operator, "ann")
+        by_id = {int(n.identity()["node"]): n for n in self.nodes}
+        directory, *others = self.shards()
+        own = others[operator.get("/users/ann@example.test")["shard"] - 1]
+        voters = [by_id[r["node"]] for r in directory["servers"] if r["voter"]]
+        lost = sorted((by_id[r["node"]] for r in own["servers"]), key=lambda n: n in voters)[:2]
+        for node in lost:
+            node.process.kill()
+        self.eventually(lambda: a.client(None, ann).call("GET", "/cluster").status == 200, "ann is known without her shard's majority")
+        self.assertIsNone(a.client(None, ann).get("/me")["totp"])
+
+        operator.delete("/tokens/" + next(t["id"] for t in operator.items("/tokens") if t["name"] == "removed"))
+        added = a.client(operator.post("/tokens", {"name": "added", "role": "operator"})["token"])
+        leader = by_id[operator.get("/cluster?shards=true")["leaders"][0]["leader"]]
+        for node in self.nodes:
+            if node is not leader and node.process.alive():
+                node.process.kill()
+        self.eventually(lambda: leader.status()["leaders"][0]["leader"] == 0, "the leader has given up")
+        behind = lost[0].start()
+        b = self.api_of([behind])
+        self.eventually(lambda: b.client(added.token).call("GET", "/cluster").status == 200, "the later token counts")
+        self.assertEqual((b.is_ready(), b.client(removed.token).call("GET", "/cluster").status), (False, 503))
 
 
 class Acme(acme_e2e.AcmeCase):

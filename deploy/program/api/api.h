@@ -18,7 +18,8 @@ struct api_config {
     /* For verbs, as `config` and `config_is_remote` of struct verb_caller. Any thread. */
     enum err (*server_config)(const void *user, struct config *out, struct buf *why);
     bool server_is_remote;
-    bool (*ready)(void *user); /* for /readyz */
+    bool (*ready)(void *user);                  /* for /readyz */
+    bool (*ready_without_majority)(void *user); /* for /readyz?exclude=majority */
     void *user;
 };
 

@@ -4,12 +4,16 @@
 
 #include "deploy/program/api/api_passwords.h"
 #include "deploy/program/verbs/tokens/console_url.h"
-#include "deploy/program/verbs/tokens/token.h"
+#include "deploy/program/verbs/tokens/leaderless.h"
 #include "frontend/backend/backend_node.h"
+#include "frontend/backend/gateway.h"
+#include "frontend/backend/gateways.h"
 #include "proto/base/mem.h"
 #include "proto/base/piece.h"
+#include "proto/base/scope.h"
 
 #define ARENA_BYTES (64 * 1024)
+#define WHY_BYTES_MAX 1024
 
 struct api_auth {
     struct api_passwords *passwords;
@@ -133,6 +137,33 @@ enum err api_identity_take(struct api_identity *id, const Pb__TokenState *given)
     return OK;
 }
 
+/* The leaders get the time of an election to answer, unless the directory has had none for so long already. */
+static enum err secret_verify_or_fall_back(struct verb *v, Pb__TokenKind kind, struct slice secret,
+                                           struct api_identity *id, const Pb__TokenState **out)
+{
+    const struct backend_gateway_config brief = {.shared = v->gateways, .timeout_ms = API_ELECTION_MS};
+    SCOPED_BUF(why, WHY_BYTES_MAX);
+    TRY(backend_open_gateway(&brief, &v->backend, &why));
+    if (gateways_outage_ms(v->gateways) <= API_ELECTION_MS) {
+        const enum err e = verb_token_verify(v, kind, secret, id->bearer.client, out);
+        if (e != ERR_UNAVAILABLE && e != ERR_NOT_LEADER && e != ERR_TIMEOUT && e != ERR_CLOSED) {
+            return e;
+        }
+    }
+    TRY(verb_token_verify_leaderless(v, kind, secret, id->bearer.client, out));
+    id->leaderless = true;
+    return OK;
+}
+
+static enum err secret_verify(struct verb *v, const struct api_auth_request *r, Pb__TokenKind kind, struct slice secret,
+                              struct api_identity *id, const Pb__TokenState **out)
+{
+    if (r->without_majority) {
+        return secret_verify_or_fall_back(v, kind, secret, id, out);
+    }
+    return verb_token_verify(v, kind, secret, r->client_address, out);
+}
+
 enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_auth_request *r,
                            struct api_identity *out)
 {
@@ -145,11 +176,10 @@ enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_
     arena_init(&out->arena, ARENA_BYTES);
     snprintf(out->bearer.client, sizeof(out->bearer.client), "%s", r->client_address);
     if (r->authorization.n > 0) {
-        TRY(verb_token_verify(v, PB__TOKEN_KIND__TOKEN_BEARER, bearer_secret(r->authorization), r->client_address,
-                              &state));
+        TRY(secret_verify(v, r, PB__TOKEN_KIND__TOKEN_BEARER, bearer_secret(r->authorization), out, &state));
         return api_identity_take(out, state);
     }
-    TRY(verb_token_verify(v, PB__TOKEN_KIND__TOKEN_SESSION, cookie_secret(r->cookie), r->client_address, &state));
+    TRY(secret_verify(v, r, PB__TOKEN_KIND__TOKEN_SESSION, cookie_secret(r->cookie), out, &state));
     if (r->changes && !r->has_console_field) {
         return ERR_PERM;
     }

@@ -12,6 +12,7 @@ extern "C" {
 #define API_AUTH_COOKIE "pillarbox-session"
 #define API_AUTH_CONSOLE_FIELD "X-Pillarbox-Console" /* with any value; a change by cookie needs it */
 #define API_AUTH_SET_COOKIE_BYTES 256
+#define API_ELECTION_MS 5000 /* a request waits so long for a leader */
 
 struct api_auth;
 
@@ -28,6 +29,7 @@ struct api_auth_request {
     struct slice origin;
     bool has_console_field;
     bool changes;               /* its method is neither GET nor HEAD */
+    bool without_majority;      /* its route has VERB_WITHOUT_MAJORITY */
     const char *client_address; /* "192.0.2.1" */
 };
 
@@ -41,13 +43,13 @@ struct api_identity {
 
     struct api_auth *auth;
     bool plain_origin; /* the page came by http from the browser's own machine */
+    bool leaderless;   /* a replica has verified the token, since no leader could */
     struct arena arena;
 };
 
-/* Asks storage through v, and blocks. *out always needs api_identity_fini. After a failure it is a
- * stranger (ROLE_ANYONE), with which a route of that role runs all the same.
- * ERR_AUTH: there is no valid token (401). ERR_PERM: a change by cookie lacks API_AUTH_CONSOLE_FIELD (403). Others are
- * those of storage. */
+/* Asks storage through v, which has made no call yet, and blocks. *out always needs api_identity_fini. After a failure
+ * it is a stranger (ROLE_ANYONE), with which a route of that role runs all the same. ERR_AUTH: there is no valid token
+ * (401). ERR_PERM: a change by cookie lacks API_AUTH_CONSOLE_FIELD (403). Others are those of storage. */
 MUST_CHECK enum err api_auth_identify(struct api_auth *a, struct verb *v, const struct api_auth_request *r,
                                       struct api_identity *out);
 void api_identity_fini(struct api_identity *id);

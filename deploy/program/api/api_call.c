@@ -142,13 +142,14 @@ static enum err sender_identify(struct api_call *call, const struct http_request
 {
     struct slice fields = r->fields;
     struct slice value;
-    const struct api_auth_request request = {.authorization = http_request_field(r, "Authorization"),
-                                             .cookie = http_request_field(r, "Cookie"),
-                                             .origin = http_request_field(r, "Origin"),
-                                             .has_console_field =
-                                                 http_field_next(&fields, API_AUTH_CONSOLE_FIELD, &value),
-                                             .changes = !api_route_is(call->request.route, "GET"),
-                                             .client_address = call->client};
+    const struct api_auth_request request = {
+        .authorization = http_request_field(r, "Authorization"),
+        .cookie = http_request_field(r, "Cookie"),
+        .origin = http_request_field(r, "Origin"),
+        .has_console_field = http_field_next(&fields, API_AUTH_CONSOLE_FIELD, &value),
+        .changes = !api_route_is(call->request.route, "GET"),
+        .without_majority = (call->request.route->def->traits & VERB_WITHOUT_MAJORITY) != 0,
+        .client_address = call->client};
     SCOPED(verb_close) struct verb v = {.gateways = call->api->cfg.gateways};
     TRY(verb_open(&v, &call->caller, ""));
     return api_auth_identify(call->api->auth, &v, &request, &call->identity);

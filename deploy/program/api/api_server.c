@@ -4,6 +4,7 @@
 #include "deploy/program/api/api_console.h"
 #include "deploy/program/api/api_jobs.h"
 #include "deploy/program/api/api_queue.h"
+#include "frontend/admin/admin.h"
 #include "frontend/backend/gateways.h"
 #include "frontend/http/http_field.h"
 #include "frontend/net/fiber.h"
@@ -16,7 +17,6 @@
 
 #define BODY_BYTES_MAX (2 * 1024 * 1024)
 #define IDLE_MS 75000        /* longer than proxies keep a connection, which is mostly a minute */
-#define OUTAGE_MS_MAX 5000   /* an election is waited for */
 #define REFUSAL_PAUSE_MS 250 /* a client that ignores Retry-After still costs little */
 #define ALLOW_BYTES_MAX 64
 #define FORWARDED_LOGGED_BYTES_MAX 100
@@ -179,13 +179,20 @@ static enum err stranger_admit(struct visit *t, uint64_t credentials)
     return ERR_AUTH;
 }
 
+static bool outage_refuses(const struct visit *t)
+{
+    const struct gateways *g = t->api->cfg.gateways;
+    return gateways_outage_ms(g) > API_ELECTION_MS &&
+           !((t->route->def->traits & VERB_WITHOUT_MAJORITY) != 0 && gateways_answer(g));
+}
+
 static enum err visit_identify(struct visit *t)
 {
     const uint64_t credentials = credentials_of(&t->x->request);
     t->client = api_client_of_address(&t->address);
     const bool known = api_clients_recall(t->api->clients, credentials, &t->client);
     TRY(rate_take(t));
-    if (gateways_outage_ms(t->api->cfg.gateways) > OUTAGE_MS_MAX) {
+    if (outage_refuses(t)) {
         return ERR_UNAVAILABLE;
     }
     TRY(api_call_new(t->api, t->route, &t->x->request, &t->address, &t->call));
@@ -327,7 +334,8 @@ static enum err outside_serve(struct http_exchange *x)
     if (!slice_eq_str(x->request.path, "/readyz")) {
         return api_console_serve(x);
     }
-    if (conn_draining(x->conn) || !a->cfg.ready(a->cfg.user)) {
+    bool (*ready)(void *user) = admin_excludes_majority(x) ? a->cfg.ready_without_majority : a->cfg.ready;
+    if (conn_draining(x->conn) || !ready(a->cfg.user)) {
         return http_respond_text(x, 503, "not ready\n");
     }
     return http_respond_text(x, 200, "ready\n");

@@ -35,7 +35,7 @@ static const struct verb_cell me_cells[] = {
     {"read_only", CELL_BOOL, "it can change nothing"},
     {"domain_moves", CELL_BOOL, VERB_DOMAIN_MOVES_HELP},
     {"suspended", CELL_BOOL, "its tenant is suspended"},
-    {"totp", CELL_BOOL, "signing in to the mailbox needs a code"},
+    {"totp", CELL_BOOL, "signing in to the mailbox needs a code; null without a majority"},
     {"by_link", CELL_BOOL, "a link has given the session"},
     {"expires", CELL_TIME, "when the token or the session ends, if ever"},
     {"version", CELL_TEXT, "of Pillarbox"},
@@ -60,14 +60,14 @@ static enum err me_run(struct verb *v)
     const Pb__Token *t = id->bearer.token;
     const char *mailbox = own_mailbox(t);
     bool totp = false;
-    if (mailbox[0] != '\0') {
+    if (mailbox[0] != '\0' && !id->leaderless) {
         TRY(verb_totp_is_on(v, mailbox, &totp));
     }
     VERB_FIELDS(v, {"role", .text = verb_role_name(id->principal.role)}, verb_text_value("scope", t->scope),
                 verb_text_value("tenant", id->principal.tenant), verb_text_value("mailbox", mailbox),
                 {"login", .text = id->login}, {"read_only", .flag = t->read_only},
                 {"domain_moves", .flag = !t->no_domain_moves}, {"suspended", .flag = id->principal.suspended},
-                {"totp", .flag = totp}, {"by_link", .flag = t->by_link},
+                {"totp", .flag = totp, .none = id->leaderless}, {"by_link", .flag = t->by_link},
                 {"expires", .seconds = t->expires_s, .none = t->expires_s == 0}, {"version", .text = PB_VERSION});
     return OK;
 }
@@ -79,6 +79,7 @@ static const struct verb_def me = {
     .run = me_run,
     .route = "GET /v1/me",
     .role = ROLE_USER,
+    .traits = VERB_WITHOUT_MAJORITY,
 };
 
 /* --- POST /v1/login --- */

@@ -7,6 +7,7 @@
 #include "proto/schema/history.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "proto/schema/read.pb-c.h"
+#include "proto/schema/replica.pb-c.h"
 #include "storage/mailbox/pb.h"
 #include "storage/node/cluster/forward.h"
 
@@ -38,6 +39,9 @@ static uint64_t node_named(const struct rpc_request *r)
     if (r->head.method == METHOD_SCRUB) {
         return ((const Pb__ReadScrub *)(const void *)m)->node;
     }
+    if (r->head.method == METHOD_REPLICA) {
+        return ((const Pb__ReadReplica *)(const void *)m)->node;
+    }
     return ((const Pb__ReadIndexBuild *)(const void *)m)->node;
 }
 
@@ -45,7 +49,7 @@ bool node_calls_pass_on(const struct cluster *c, struct rpc_request *r)
 {
     if (r->head.method != METHOD_INDEX_STATUS && r->head.method != METHOD_INDEX_BUILD &&
         r->head.method != METHOD_BACKUP_HOLD && r->head.method != METHOD_SCRUB && r->head.method != METHOD_HISTORY &&
-        r->head.method != METHOD_HEALTH && r->head.method != METHOD_QUEUE_RELAYS) {
+        r->head.method != METHOD_HEALTH && r->head.method != METHOD_QUEUE_RELAYS && r->head.method != METHOD_REPLICA) {
         return false;
     }
     struct node_id to = {node_named(r)};

@@ -107,6 +107,7 @@ static enum err read_answer(struct reader_thread *rd, struct rpc_request *r, str
         .txn = t,
         .shard = r->head.shard,
         .term = term,
+        .applied = volume_applied(n->volume, r->head.shard),
         .now_ms = clock_mono_ms(n->clock),
         .deadline_ms = r->deadline_ms,
         .wall_ms = clock_wall_ms(n->clock),

@@ -214,4 +214,5 @@ VERB(cluster_status) = {
     .forms = FORMS_ALL,
     .run = cluster_status_run,
     .route = "GET /v1/cluster",
+    .traits = VERB_WITHOUT_MAJORITY,
 };

@@ -171,4 +171,5 @@ VERB(health) = {
     .forms = FORM_JSON,
     .run = health_run,
     .route = "GET /v1/health",
+    .traits = VERB_WITHOUT_MAJORITY,
 };

@@ -90,6 +90,17 @@ bool verb_token_allows_client(const Pb__Token *t, const char *client)
             network_address_parse(slice_str(client), &address) == OK && networks_have(&allowed, &address));
 }
 
+bool verb_token_matches(const Pb__Token *t, Pb__TokenKind kind, struct slice secret, const char *client)
+{
+    return t->kind == kind && token_secret_matches(secret, pb_slice(t->digest)) && verb_token_allows_client(t, client);
+}
+
+bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version)
+{
+    const Pb__Credentials *c = user->credentials;
+    return !user->disabled && c != NULL && (version == 0 || version >= u64_max(c->since, c->password_since));
+}
+
 static enum err token_user_check(struct verb *v, const Pb__TokenAccount *user, uint64_t version)
 {
     const Pb__ReadAccountResult *row;
@@ -98,8 +109,7 @@ static enum err token_user_check(struct verb *v, const Pb__TokenAccount *user, u
         return ERR_AUTH;
     }
     TRY(e);
-    const Pb__Credentials *c = row->credentials;
-    if (row->disabled || c == NULL || (version != 0 && version < u64_max(c->since, c->password_since))) {
+    if (!verb_token_user_counts(row, version)) {
         return ERR_AUTH;
     }
     return OK;
@@ -128,8 +138,7 @@ enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secr
         return ERR_AUTH;
     }
     TRY(e);
-    if (!token_secret_matches(secret, pb_slice(state->token->digest)) ||
-        !verb_token_allows_client(state->token, client)) {
+    if (!verb_token_matches(state->token, kind, secret, client)) {
         return ERR_AUTH;
     }
     TRY(verb_token_users_check(v, state));

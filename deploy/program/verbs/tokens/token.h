@@ -18,6 +18,10 @@ const char *verb_token_login(struct arena *a, const Pb__Token *t);
 bool verb_token_covered(const struct verb *v, const Pb__TokenState *state);
 /* Whether its networks have this IP address. */
 bool verb_token_allows_client(const Pb__Token *t, const char *client);
+/* Whether it is of this kind, has the secret, and counts from this client's address. */
+bool verb_token_matches(const Pb__Token *t, Pb__TokenKind kind, struct slice secret, const char *client);
+/* Whether the user is enabled, and has had no new password since the version that a token names. */
+bool verb_token_user_counts(const Pb__ReadAccountResult *user, uint64_t version);
 
 /* The token of this kind that has the secret, and counts from this client's address. ERR_AUTH. */
 MUST_CHECK enum err verb_token_verify(struct verb *v, Pb__TokenKind kind, struct slice secret, const char *client,

@@ -1,6 +1,7 @@
 #include "storage/directory/tokens.h"
 
 #include "proto/rpc/level.h"
+#include "proto/schema/replica.pb-c.h"
 #include "tests/unit/storage/apply/shard.h"
 #include "tests/unit/storage/directory/token_op.hh"
 
@@ -102,6 +103,29 @@ TEST_F(Tokens, AreChecked)
     EXPECT_EQ(ERR_NOTFOUND, add(of_an_earlier_ann));
     ASSERT_EQ(OK, add({1, kBearer, kOperator}));
     EXPECT_EQ(ERR_EXISTS, add({1, kBearer, kOperator}));
+}
+
+TEST_F(Tokens, AReplicaGivesOnlyOperatorsTokensThatCount)
+{
+    auto known = [this](uint64_t id) {
+        Pb__ReadReplica q = PB__READ_REPLICA__INIT;
+        q.token = id;
+        Result r = s.read(METHOD_REPLICA, &q.base);
+        EXPECT_EQ(OK, r.status);
+        return UNPACK(Pb__ReadReplicaResult, pb__read_replica_result, r)->token != nullptr;
+    };
+    const TokenOp brief(3, kBearer, kOperator, "", "", static_cast<int64_t>(s.now_ms / 1000) + 60);
+    ASSERT_EQ(OK, add({1, kBearer, kOperator}));
+    ASSERT_EQ(OK, add({2, kBearer, kDomain, "a.test"}));
+    ASSERT_EQ(OK, add(brief));
+    EXPECT_TRUE(known(1));
+    EXPECT_FALSE(known(2));
+    EXPECT_TRUE(known(3));
+    EXPECT_FALSE(known(4));
+    ASSERT_EQ(OK, remove(1));
+    s.now_ms += 60000;
+    EXPECT_FALSE(known(1));
+    EXPECT_FALSE(known(3));
 }
 
 TEST_F(Tokens, TheMakerMustStillCoverWhatItMakesOrReplaces)

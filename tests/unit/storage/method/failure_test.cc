@@ -8,6 +8,7 @@
 #include "proto/rpc/sort_row.h"
 #include "proto/schema/handoff_receipt.pb-c.h"
 #include "proto/schema/proxy.pb-c.h"
+#include "proto/schema/replica.pb-c.h"
 #include "proto/schema/cross_copy.pb-c.h"
 #include "proto/schema/outcome.pb-c.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -592,6 +593,11 @@ class MethodFailure : public ::testing::Test
         add(METHOD_TOKENS, ask(&directory, METHOD_TOKENS, tokens));
         tokens.id = 1;
         add(METHOD_TOKENS, ask(&directory, METHOD_TOKENS, tokens));
+        Pb__ReadReplica replica = PB__READ_REPLICA__INIT;
+        replica.token = 1;
+        replica.account = kAlice;
+        add(METHOD_REPLICA, ask(&directory, METHOD_REPLICA, replica));
+        add(METHOD_REPLICA, ask(&s, METHOD_REPLICA, replica));
         Pb__ReadSendCounts counts = PB__READ_SEND_COUNTS__INIT;
         counts.domain = const_cast<char *>("example.test");
         add(METHOD_SEND_COUNTS, ask(&directory, METHOD_SEND_COUNTS, counts));

@@ -1,0 +1,46 @@
+/* ReadReplica: an operator's token, or an account, as this node's replica has it. */
+#include "proto/schema/replica.pb-c.h"
+#include "storage/apply/restoring.h"
+#include "storage/directory/token_state.h"
+#include "storage/method/account_answer.h"
+
+static enum err operator_token_get(struct read_context *rc, uint64_t id, Pb__TokenState **out)
+{
+    const struct store s = method_store(rc);
+    Pb__TokenState *state;
+    TRY(dir_token_state_by_id(&s, id, (int64_t)(rc->wall_ms / 1000), rc->arena, &state));
+    if (state->token->role != PB__TOKEN_ROLE__TOKEN_OPERATOR) {
+        return ERR_NOTFOUND;
+    }
+    *out = state;
+    return OK;
+}
+
+static enum err replica_run(struct read_context *rc, const ProtobufCMessage *request, struct buf *meta,
+                            struct buf *attach)
+{
+    const Pb__ReadReplica *req = (const Pb__ReadReplica *)request;
+    const struct store s = method_store(rc);
+    Pb__ReadReplicaResult answer = PB__READ_REPLICA_RESULT__INIT;
+    Pb__ReadAccountResult account;
+    enum err e;
+    (void)attach;
+    TRY(restoring_gate(&s, METHOD_REPLICA));
+    if (rc->shard.v == 0) {
+        e = operator_token_get(rc, req->token, &answer.token);
+    } else {
+        e = account_answer(rc, (struct account_id){req->account}, 0, &account);
+        answer.account = e == OK ? &account : NULL;
+    }
+    if (e != ERR_MOVED) {
+        TRY(store_optional(e));
+    }
+    answer.applied = rc->applied;
+    return pb_pack(&answer.base, meta);
+}
+
+STORAGE_METHOD(replica) = {
+    .method = METHOD_REPLICA,
+    .local = true,
+    .run = replica_run,
+};
