@@ -2,7 +2,10 @@
 
 import contextlib
 import imaplib
+import json
+import os
 import smtplib
+import socket
 from email.message import EmailMessage
 from email.utils import make_msgid
 
@@ -90,24 +93,40 @@ class World:
     # --- another cluster, of three nodes ---
 
     def three_nodes(self) -> dict:
-        """Its API's URL, and the end of an address that signs in there."""
+        """Its API's URL, the ends of two addresses that sign in there, and its host name. It has one frontend."""
         def addresses():
-            return dict(zip(("storage.listen", "storage.publish", "cluster.peer_listen"), (f"tcp://127.0.0.1:{port}" for port in ports.block())))
-        first = pillarbox.Server({**addresses(), "storage.shards": "3"}).start()
+            return dict(zip(("cluster.peer_listen", "storage.listen", "storage.publish"), (f"tcp://127.0.0.1:{port}" for port in ports.block())))
+        first = pillarbox.Server({"cluster.peer_listen": addresses()["cluster.peer_listen"], "cluster.host": "machine-1", "cluster.zone": "north",
+                                  "storage.shards": "3"}, split=True).start()
         self.stack.callback(first.abandon)
-        self.nodes = []
-        for zone in "east", "west":
+        self.first, self.parts, self.commands = first, {p.name: p for p in first.processes}, {}
+        for number, zone in (2, "east"), (3, "west"):
             settings = {**addresses(), "data_dir": zone, "storage.admin": "", "storage.map_size": "1 GiB", "storage.reserve": "1 MiB",
-                        "cluster.start": "wait", "cluster.seeds": first.settings["storage.listen"]}
-            self.nodes.append(pillarbox.Process(zone, [first.program, "storage", *pillarbox.options_for(first.program, settings)], first.folder))
-            self.stack.callback(self.nodes[-1].kill)
+                        "cluster.start": "wait", "cluster.seeds": first.rpc, "cluster.host": f"machine-{number}"}
+            self.commands[zone] = [first.program, "storage", *pillarbox.options_for(first.program, settings)]
+            self.start_part(zone)
             eventually(lambda: first.ctl("node", "add", settings["cluster.peer_listen"], "--zone", zone, check=False).returncode == 0, "a node to be added")
         eventually(lambda: (shards := first.ctl("shard", "status", check=False)).returncode == 0 and shards.stdout.count("=voter") == 12, "all replicas")
         other = api.Api(first).start()
-        return {"url": other.url, "link": "#link=" + other.token("operator").post("/login-links", {"role": "operator"})["link"]}
+        self.parts["api"] = other.process
+        operator = other.token("operator")
+        links = {role: "#link=" + operator.post("/login-links", {"role": role, "valid": "1h"})["link"] for role in ("operator", "provider")}
+        return {"url": other.url, "name": socket.gethostname(), **links}
 
-    def kill_node(self) -> None:
-        self.nodes[-1].kill()
+    def start_part(self, name: str, *more: str) -> None:
+        """The node of this zone, with further options."""
+        self.parts[name] = pillarbox.Process(name, [*self.commands[name], *more], self.first.folder)
+        self.stack.callback(self.parts[name].kill)
+
+    def kill_part(self, name: str) -> None:
+        """A node by its zone, "frontend" or "api"."""
+        self.parts[name].kill()
+
+    def cluster_findings(self) -> list[dict]:
+        return json.loads(self.first.ctl("health", "--json", check=False).stdout)["findings"]
+
+    def cluster_backup(self) -> None:
+        self.first.ctl("backup", os.path.join(self.first.folder, "backup"))
 
     # --- mail programs ---
 

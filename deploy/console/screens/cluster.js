@@ -140,9 +140,11 @@ async function certificates() {
 /** @param {Cluster} cluster @param {Health} health */
 function details(cluster, health) {
   return [
+    !cluster.directoryLed && notice('info', 'Without a majority this page shows only what the nodes that answer know, and your session counts as they last knew it. ',
+      'The other screens and signing in do not work until the majority is back.'),
     cluster.missing.length > 0 && notice('info', 'Some figures are missing. ', text(messageOf(cluster.missing[0]))),
     figures(cluster, health),
-    card({ title: 'Nodes', actions: cluster.nodes.length > 1 && health.majority && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
+    card({ title: 'Nodes', actions: cluster.nodes.length > 1 && cluster.directoryLed && drawKey(cluster.nodes) }, drawNodes(cluster.nodes)),
     drawProcesses(health),
     cluster.samples.length > 0 && plots(cluster.samples),
     unsettledCard(cluster),
@@ -165,13 +167,13 @@ export default async function () {
   async function draw(health) {
     answered = Date.now();
     say(...verdictOf(health));
-    if (!health.majority) fill(acme);
-    else if (!acme.hasChildNodes()) fill(acme, card({ title: 'Certificates' }, live(certificates)));
     const rest = await readCluster(health).then((cluster) => {
       fill(lead, summary(cluster));
+      if (!cluster.directoryLed) fill(acme);
+      else if (!acme.hasChildNodes()) fill(acme, card({ title: 'Certificates' }, live(certificates)));
       return details(cluster, health);
     }, (error) => [failure(error, body.reload), drawProcesses(health)]);
-    return [...drawFindings(health), ...rest];
+    return [drawFindings(health), ...rest];
   }
 
   /** @param {unknown} error */

@@ -3,12 +3,12 @@ import { copyable } from '../lib/actions.js';
 import { h, text } from '../lib/dom.js';
 import { number, sentence } from '../lib/format.js';
 import { table } from '../lib/table.js';
-import { badge, card, muted, notice } from '../lib/ui.js';
+import { badge, card, muted } from '../lib/ui.js';
 
 /** @typedef {import('../lib/ui.js').Tone} Tone */
 /** @typedef {{id: string, severity: string, summary: string, affected: string | null, action: string | null, command: string | null}} Finding */
 /** @typedef {{role: string, name: string | null, node: number | null, host: string | null, zone: string | null, version: string | null, up: boolean}} Process */
-/** @typedef {{status: string, majority: boolean, findings: Finding[], processes: Process[], last_backup: number | null}} Health */
+/** @typedef {{status: string, findings: Finding[], processes: Process[], last_backup: number | null}} Health */
 
 const PROCESSES_MAX = 50;
 /** @type {Record<string, [Tone, string]>} */
@@ -35,13 +35,9 @@ function drawFinding({ severity, summary, affected, action, command }) {
 }
 
 /** @param {Health} health */
-export function drawFindings({ majority, findings }) {
-  return [
-    findings.length > 0 && card({ title: 'Findings', lead: ['The worst first, as ', h('code', {}, 'pillarbox ctl health'), ' shows them'] },
-      h('ul', { class: 'findings' }, findings.map(drawFinding))),
-    !majority && notice('info', 'Without a majority this page shows only what the nodes that answer know. The other screens and signing in wait for the majority. ',
-      'Your session counts as those nodes last knew it.'),
-  ];
+export function drawFindings({ findings }) {
+  return findings.length > 0 && card({ title: 'Findings', lead: ['The worst first, as ', h('code', {}, 'pillarbox ctl health'), ' shows them'] },
+    h('ul', { class: 'findings' }, findings.map(drawFinding)));
 }
 
 /** Those that are down come first. @param {Health} health */

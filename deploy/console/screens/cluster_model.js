@@ -78,18 +78,19 @@ function unsettledOf(shards, rows) {
 }
 
 /**
- * Only /cluster must answer, and without a majority nothing else is asked. `missing` has the errors of the rest.
+ * Only /cluster must answer, and nothing else is asked while the directory has no leader. `missing` has the errors of the rest.
  * @param {import('./cluster_health.js').Health} health
  */
-export async function readCluster({ majority, processes }) {
+export async function readCluster({ processes }) {
+  const map = await api.get('/cluster', { shards: true }, WAIT_MS);
+  const directoryLed = map.leaders[0].leader !== 0;
   /** @type {unknown[]} */
   const missing = [];
   /** @param {(route: string, query: {}, waitMs: number) => Promise<any>} read @param {string} route */
-  const optional = (read, route, query = {}) => (majority ? read(route, query, OPTIONAL_WAIT_MS).catch((error) => {
+  const optional = (read, route, query = {}) => (directoryLed ? read(route, query, OPTIONAL_WAIT_MS).catch((error) => {
     missing.push(error);
     return null;
   }) : null);
-  const map = await api.get('/cluster', { shards: true }, WAIT_MS);
   const single = map.nodes.length === 0;
   const [history, status, balance, plans] = await Promise.all([
     optional(api.get, '/cluster/history'),
@@ -112,7 +113,7 @@ export async function readCluster({ majority, processes }) {
   const nodes = rows.filter(({ state }) => state !== 'removed').map((row) => nodeOf(row, find(processes, row.node), find(loads, row.node), shards, moves));
   /** @type {Record<string, number>[]} */
   const samples = history?.samples ?? [];
-  return { map, balance, nodes, shards, moves, samples, unsettled: unsettledOf(shards, rows), missing };
+  return { map, directoryLed, balance, nodes, shards, moves, samples, unsettled: unsettledOf(shards, rows), missing };
 }
 
 /** @param {ClusterNode} node */
