@@ -56,10 +56,12 @@ function probes(set) {
     for (const c of ours(doc)) {
       for (const probe of ['startupProbe', 'readinessProbe', 'livenessProbe']) {
         const get = c[probe]?.httpGet;
-        want(lines, get && known.includes(get.path), `${name(doc)}: ${probe}: a path of the program (${known.join(' ')})`);
+        want(lines, get && known.includes(get.path.split('?')[0]), `${name(doc)}: ${probe}: a path of the program (${known.join(' ')})`);
         want(lines, get && c.ports.some((p) => p.name === get.port), `${name(doc)}: ${probe}: a port of the container`);
       }
-      want(lines, c.readinessProbe?.httpGet?.path === '/readyz', `${name(doc)}: readiness asks /readyz`);
+      // The console must be reached without a majority.
+      const ready = c.args[0] === 'api' ? '/readyz?exclude=majority' : '/readyz';
+      want(lines, c.readinessProbe?.httpGet?.path === ready, `${name(doc)}: readiness asks ${ready}`);
       // /readyz needs a quorum: a partition must not restart pods.
       want(lines, c.livenessProbe?.httpGet?.path === '/healthz', `${name(doc)}: liveness asks /healthz, not for a quorum`);
     }

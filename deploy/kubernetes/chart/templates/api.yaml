@@ -55,7 +55,8 @@ spec:
                 seconds: 5
           resources:
             {{- toYaml .Values.api.resources | nindent 12 }}
-          {{- include "pillarbox.frontendContainer" . | nindent 10 }}
+          {{- /* Without a majority the pods stay in their Service, so that an operator sees the Cluster page. */}}
+          {{- include "pillarbox.frontendContainer" . | replace "path: /readyz" "path: /readyz?exclude=majority" | replace " and knows the leaders" "" | nindent 10 }}
       volumes:
         {{- with include "pillarbox.ldapVolume" . }}{{ nindent 8 . }}{{ end }}
         {{- include "pillarbox.frontendVolumes" (list . (ternary "frontend" "api" .Values.kustomize) (ternary "operator" "api" .Values.api.operatorRights)) | nindent 8 }}

@@ -126,10 +126,10 @@ spec:
               port: admin
             periodSeconds: 1
             failureThreshold: 60
-          # A storage node answers and knows the leaders. Fails while the process drains.
+          # A storage node answers. Fails while the process drains.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?exclude=majority
               port: admin
             periodSeconds: 2
             timeoutSeconds: 2
