@@ -126,7 +126,7 @@ class World:
         return json.loads(self.first.ctl("health", "--json", check=False).stdout)["findings"]
 
     def cluster_backup(self) -> None:
-        self.first.ctl("backup", os.path.join(self.first.folder, "backup"))
+        self.first.ctl("backup", "rotate", os.path.join(self.first.folder, "backup"))
 
     # --- mail programs ---
 

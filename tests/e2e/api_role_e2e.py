@@ -125,10 +125,11 @@ class WithoutMajority(members_e2e.NodesCase):
 
     def cluster(self, size):
         first = self.founder()
+        first.ctl("cluster", "replicas", "3")
         for name in "bcde"[:size - 1]:
             self.joined(first, name)
         self.eventually(lambda: len(shards := self.shards()) == 4 and len(shards[0]["servers"]) == size and all(
-            s["settled"] and sum(replica["voter"] for replica in s["servers"]) >= 3 for s in shards), "the cluster has settled")
+            s["settled"] and sum(replica["voter"] for replica in s["servers"]) == 3 for s in shards), "the cluster has settled")
         first.ctl("domain", "add", "example.test")
 
     def shards(self):
@@ -230,14 +231,17 @@ class WithoutMajority(members_e2e.NodesCase):
         removed = a.token("operator", name="removed")
         self.spread(operator, "ann")
         by_id = {int(n.identity()["node"]): n for n in self.nodes}
-        directory, *others = self.shards()
-        own = others[operator.get("/users/ann@example.test")["shard"] - 1]
-        voters = [by_id[r["node"]] for r in directory["servers"] if r["voter"]]
-        lost = sorted((by_id[r["node"]] for r in own["servers"]), key=lambda n: n in voters)[:2]
+        shard = operator.get("/users/ann@example.test")["shard"]
+
+        def voters(of):
+            return {r["node"] for r in self.shards()[of]["servers"] if r["voter"]}
+        standbys = set(by_id) - voters(0)
+        for node in standbys - voters(shard):
+            by_id[1].ctl("shard", "move", str(shard), str(min(voters(shard) - standbys)), str(node))
+        lost = [by_id[node] for node in standbys]
         for node in lost:
             node.process.kill()
-        self.eventually(lambda: a.client(None, ann).call("GET", "/cluster").status == 200, "ann is known without her shard's majority")
-        self.assertIsNone(a.client(None, ann).get("/me")["totp"])
+        self.eventually(lambda: a.client(None, ann).call("GET", "/me").json.get("totp", "refused") is None, "a replica has verified ann")
 
         operator.delete("/tokens/" + next(t["id"] for t in operator.items("/tokens") if t["name"] == "removed"))
         added = a.client(operator.post("/tokens", {"name": "added", "role": "operator"})["token"])

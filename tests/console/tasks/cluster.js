@@ -139,7 +139,7 @@ export const long = {
     await tab.check('cluster-real-no-frontend');
 
     await world.kill_part('east');
-    await sameFindings(tab, world, (f) => /majority/.test(f.summary));
+    await sameFindings(tab, world, (f) => /the directory among them/.test(f.summary));
     await verdict(tab, VERDICTS.critical);
     await tab.sees('Without a majority this page shows');
     assert.equal(await tab.page.locator('.node', { hasText: 'Down' }).count(), 2);
