@@ -101,7 +101,7 @@ class World:
         self.stack.callback(first.abandon)
         self.first, self.parts, self.commands = first, {p.name: p for p in first.processes}, {}
         for number, zone in (2, "east"), (3, "west"):
-            settings = {**addresses(), "data_dir": zone, "storage.admin": "", "storage.map_size": "1 GiB", "storage.reserve": "1 MiB",
+            settings = {**addresses(), "data_dir": zone, "storage.admin": "", "storage.map_size": "4 GiB", "storage.reserve": "1 MiB",
                         "cluster.start": "wait", "cluster.seeds": first.rpc, "cluster.host": f"machine-{number}"}
             self.commands[zone] = [first.program, "storage", *pillarbox.options_for(first.program, settings)]
             self.start_part(zone)

@@ -38,6 +38,12 @@ function summary({ map, nodes }) {
   return [size, copies > 1 && `${copies} copies of each message`, versions.length > 0 && `Pillarbox ${versions.join(' and ')}`].filter(Boolean).join(' · ');
 }
 
+/** @param {number} time */
+function ago(time) {
+  const [n, unit] = duration(Math.max(Date.now() / 1000 - time, 0)).split(' ');
+  return [n, h('span', { class: 'muted' }, ` ${unit} ago`)];
+}
+
 /** @param {Cluster} cluster @param {Health} health */
 function figures({ map, nodes, unsettled, samples }, { last_backup: backup }) {
   const up = nodes.filter(isUp).length;
@@ -51,7 +57,7 @@ function figures({ map, nodes, unsettled, samples }, { last_backup: backup }) {
     { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : whole },
     { label: 'Storage used', value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–', note: capacity > 0 && `of ${bytes(capacity)}` },
     { label: 'Mail in the last hour', value: samples.length ? number(sum(samples.map((s) => s.delivered + s.sent))) : '–', note: 'Delivered and sent' },
-    { label: 'Last backup', value: backup ? duration(Math.max(Date.now() / 1000 - backup, 0)) : '–', note: backup ? ['ago, ', dateTime(backup)] : 'None is known' },
+    { label: 'Last backup', value: backup ? ago(backup) : '–', note: backup ? dateTime(backup) : 'None is known' },
   ]);
 }
 

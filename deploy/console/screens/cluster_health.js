@@ -21,16 +21,19 @@ const ROLES = { frontend: 'Frontend', relay: 'Relay', api: 'API' };
 /** @param {Health} health @returns {[Tone, string]} */
 export const verdictOf = ({ status }) => VERDICTS[status] ?? ['plain', 'Unknown'];
 
+/** Commands stand in backticks. @param {string} words */
+const prose = (words) => h('span', {}, sentence(words).split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', {}, text(part)) : text(part))));
+
 /** @param {Finding} finding */
 function drawFinding({ severity, summary, affected, action, command }) {
   const [tone, label] = SEVERITIES[severity] ?? ['plain', severity];
   /** @param {string} name @param {import('../lib/dom.js').Child} value */
   const line = (name, value) => h('div', {}, h('dt', {}, name), h('dd', {}, value));
   return h('li', { class: `finding ${tone}` },
-    h('h3', {}, badge(tone, label), text(sentence(summary))),
+    h('h3', {}, badge(tone, label), prose(summary)),
     h('dl', {},
-      affected && line('Affected', text(sentence(affected))),
-      action && line('What to do', text(sentence(action))),
+      affected && line('Affected', prose(affected)),
+      action && line('What to do', prose(action)),
       command && line('Command', copyable(command, command))));
 }
 

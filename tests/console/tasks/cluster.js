@@ -121,23 +121,31 @@ export const long = {
     await tab.sees(/^Leads \d of 4 shards/);
     await tab.page.locator('.zone', { hasText: 'west' }).getByText('on machine-3').waitFor();
     await tab.page.locator('.zone', { hasText: 'west' }).getByText(name, { exact: true }).waitFor();
-    await tab.sees(/^ago, /);
+    await tab.sees(/seconds? ago$/);
+    await verdict(tab, VERDICTS.ok);
     await tab.check('cluster-real');
 
     await world.kill_part('west');
-    const { command } = await sameFindings(tab, world, (f) => f.area === 'nodes' && f.command);
-    await verdict(tab, VERDICTS.warning);
+    const { command } = await sameFindings(tab, world, (f) => f.id === 'node_down');
+    await verdict(tab, VERDICTS.critical);
     await tab.page.getByRole('button', { name: `Copy ${command}`, exact: true }).first().press('Enter');
     await tab.sees('Copied.');
     assert.equal(await tab.clipboard(), command);
     await tab.page.getByText('Degraded').nth(3).waitFor();
     await tab.check('cluster-real-down');
 
+    await world.start_part('west', '--set', 'storage.reserve=4 GiB', '--set', 'storage.backup_age_max=1 s');
+    await sameFindings(tab, world, (f) => f.id === 'disk_full');
+    await tab.sees('The last backup is');
+    await tab.page.locator('.zone', { hasText: 'west' }).getByText('It refuses mail').waitFor();
+    await tab.check('cluster-real-full');
+
     await world.kill_part('frontend');
-    await verdict(tab, VERDICTS.critical);
+    await tab.sees('No frontend runs.');
     await tab.page.getByRole('row', { name: /Frontend Down/ }).waitFor();
     await tab.check('cluster-real-no-frontend');
 
+    await world.kill_part('west');
     await world.kill_part('east');
     await sameFindings(tab, world, (f) => /the directory among them/.test(f.summary));
     await verdict(tab, VERDICTS.critical);
