@@ -13,7 +13,7 @@ export function showOutage(root, again) {
   let timer = 0;
 
   function later() {
-    fill(tried, `This page last tried at ${clock(Date.now() / 1000)}, and goes on by itself.`);
+    fill(tried, `This page tries again by itself. The last try was at ${clock(Date.now() / 1000)}.`);
     clearTimeout(timer);
     timer = setTimeout(retry, RETRY_MS);
   }
@@ -25,7 +25,7 @@ export function showOutage(root, again) {
 
   document.title = 'Not reachable · Pillarbox';
   fill(root, plainPage(
-    h('div', { role: 'alert' }, h('h1', {}, 'The service cannot be reached'), muted('The server has an outage, or your connection has. This signs nobody out.')),
+    h('div', { role: 'alert' }, h('h1', {}, 'The service cannot be reached'), muted('The server or your connection is down. This does not sign you out.')),
     tried,
     h('div', {}, button('Try again', retry, { reads: true }))));
   later();

@@ -5,6 +5,7 @@ import { fill, h, text } from '../lib/dom.js';
 import { bytes, count, dateTime, duration, number, sentence } from '../lib/format.js';
 import { failure, live } from '../lib/live.js';
 import { plot } from '../lib/plot.js';
+import { me } from '../lib/session.js';
 import { table } from '../lib/table.js';
 import { badge, card, columns, facts, muted, notice, page, stats, when } from '../lib/ui.js';
 import { drawFindings, drawProcesses, verdictOf } from './cluster_health.js';
@@ -35,7 +36,7 @@ function summary({ map, nodes }) {
   const zones = new Set(nodes.map(({ zone }) => zone).filter(Boolean)).size;
   const copies = Math.min(map.replicas, nodes.length);
   const size = nodes.length === 1 ? 'One server' : `${count(nodes.length, 'node')}${zones > 1 ? ` in ${zones} zones` : ''}`;
-  return [size, copies > 1 && `${copies} copies of each message`, versions.length > 0 && `Pillarbox ${versions.join(' and ')}`].filter(Boolean).join(' · ');
+  return [size, copies > 1 && `${copies} copies of each message`, versions.some((version) => version !== me.version) && `Storage runs ${versions.join(' and ')}`].filter(Boolean).join(' · ');
 }
 
 /** @param {number} time */
@@ -45,7 +46,7 @@ function ago(time) {
 }
 
 /** @param {Cluster} cluster @param {Health} health */
-function figures({ map, nodes, unsettled, samples }, { last_backup: backup }) {
+function figures({ map, nodes, unsettled }, { last_backup: backup }) {
   const up = nodes.filter(isUp).length;
   const whole = nodes.length > 1 ? 'All replicas up' : 'One copy of each';
   const reported = nodes.filter(({ used }) => used !== null);
@@ -56,7 +57,6 @@ function figures({ map, nodes, unsettled, samples }, { last_backup: backup }) {
     { label: 'Nodes up', value: of(up, nodes.length), note: up === nodes.length ? 'All answer' : `${number(nodes.length - up)} missing` },
     { label: 'Shards serving', value: of(map.led, map.shards), note: unsettled.length ? `${number(unsettled.length)} unsettled` : whole },
     { label: 'Storage used', value: reported.length ? bytes(sum(reported.map(({ used }) => used ?? 0))) : '–', note: capacity > 0 && `of ${bytes(capacity)}` },
-    { label: 'Mail in the last hour', value: samples.length ? number(sum(samples.map((s) => s.delivered + s.sent))) : '–', note: 'Delivered and sent' },
     { label: 'Last backup', value: backup ? ago(backup) : '–', note: backup ? dateTime(backup) : 'None is known' },
   ]);
 }
@@ -84,12 +84,16 @@ function plots(samples) {
 
 /** @param {Cluster} cluster */
 function unsettledCard({ unsettled }) {
+  /** @type {import('../lib/table.js').Column<Cluster['unsettled'][0]>[]} */
+  const replicas = [
+    { title: 'Replicas up', cell: (s) => s.planned.length > 0 && `${s.planned.length - s.absent.length} of ${s.planned.length}` },
+    { title: 'Missing', cell: (s) => s.absent.map((node) => `Node ${node}`).join(', ') },
+  ];
   return unsettled.length > 0 && card({ title: 'Unsettled shards', lead: 'They lack a leader, or some of their replicas.' },
     table([
       { title: 'Shard', cell: (s) => shardName(s.shard) },
       { title: 'State', cell: (s) => (s.leader === 0 ? badge('bad', 'No leader') : badge('warn', 'Degraded')) },
-      { title: 'Replicas up', cell: (s) => s.planned.length > 0 && `${s.planned.length - s.absent.length} of ${s.planned.length}` },
-      { title: 'Missing', cell: (s) => s.absent.map((node) => `Node ${node}`).join(', ') },
+      ...(unsettled.some(({ planned }) => planned.length > 0) ? replicas : []),
     ], unsettled.slice(0, ROWS_MAX)),
     more(unsettled.length, ROWS_MAX));
 }
@@ -187,7 +191,7 @@ export default async function () {
     answered = 0;
     say('bad', 'No answer');
     fill(acme);
-    return failure(`${messageOf(error)} Nothing is known of the cluster's health.`, body.reload);
+    return failure(`Nothing is known of the cluster's health. ${messageOf(error)}`, body.reload);
   }
 
   /** @type {import('../lib/live.js').Live} */

@@ -56,7 +56,7 @@ function nodeOf(row, process, load, shards, moves) {
     name,
     host: process?.host && process.host !== name ? process.host : '',
     version: process?.version ?? '',
-    full: Boolean(row.disk),
+    full: Boolean(row.disk) && !ABSENT.includes(row.state),
     state: row.state,
     flags: flagsOf(row),
     used: load?.used_bytes ?? null,

@@ -76,7 +76,7 @@ function largeNode(node) {
       h('p', { class: 'node-name' }, h('strong', {}, `Node ${node.id}`), badges(node)),
       node.name && h('p', { class: 'node-host' }, text(node.name)),
       node.host && h('p', { class: 'muted node-host' }, 'on ', text(node.host)),
-      h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted' }, useInWords(node))),
+      h('p', {}, partOf(node) !== null && h('strong', { class: 'node-percent' }, percent(node), ' '), h('span', { class: 'muted node-use' }, useInWords(node))),
       node.full && h('p', { class: 'node-full bad' }, FULL)),
     node.replicas > 0 && h('div', { class: 'node-shards' },
       squares(node),

@@ -132,9 +132,9 @@ export const long = {
     await tab.sees('Copied.');
     assert.equal(await tab.clipboard(), command);
     await tab.page.getByText('Degraded').nth(3).waitFor();
-    await tab.check('cluster-real-down');
+    await tab.picture('cluster-real-down');
 
-    await world.start_part('west', '--set', 'storage.reserve=4 GiB', '--set', 'storage.backup_age_max=1 s');
+    await world.start_part('west', '--set', 'storage.map_size=0', '--set', 'storage.reserve=64 TiB', '--set', 'storage.backup_age_max=1 s');
     await sameFindings(tab, world, (f) => f.id === 'disk_full');
     await tab.sees('The last backup is');
     await tab.page.locator('.zone', { hasText: 'west' }).getByText('It refuses mail').waitFor();
@@ -143,7 +143,7 @@ export const long = {
     await world.kill_part('frontend');
     await tab.sees('No frontend runs.');
     await tab.page.getByRole('row', { name: /Frontend Down/ }).waitFor();
-    await tab.check('cluster-real-no-frontend');
+    await tab.picture('cluster-real-no-frontend');
 
     await world.kill_part('west');
     await world.kill_part('east');
@@ -161,7 +161,7 @@ export const long = {
     await world.kill_part('api');
     await verdict(tab, 'No answer');
     assert.equal(await tab.page.locator('.badge.ok').count(), 0);
-    await tab.check('cluster-real-no-api');
+    await tab.picture('cluster-real-no-api');
     assert.deepEqual(customer.faults, []);
     await customer.page.context().close();
   },
