@@ -36,7 +36,8 @@ function summary({ map, nodes }) {
   const zones = new Set(nodes.map(({ zone }) => zone).filter(Boolean)).size;
   const copies = Math.min(map.replicas, nodes.length);
   const size = nodes.length === 1 ? 'One server' : `${count(nodes.length, 'node')}${zones > 1 ? ` in ${zones} zones` : ''}`;
-  return [size, copies > 1 && `${copies} copies of each message`, versions.some((version) => version !== me.version) && `Storage runs ${versions.join(' and ')}`].filter(Boolean).join(' · ');
+  const upgrade = versions.some((version) => version !== me.version) && `Storage runs ${versions.join(' and ')}`;
+  return [size, copies > 1 && `${copies} copies of each message`, upgrade].filter(Boolean).join(' · ');
 }
 
 /** @param {number} time */
