@@ -20,6 +20,7 @@ LOADS = [(re.compile(name), halves, seconds) for name, halves, seconds in (
     ("e2e_health_", 1, 100),
     ("e2e_scale_down_", 1, 90),
     ("e2e_share_(rename|ctl)", 1, 60),
+    ("e2e_api_without_majority", 1, 60),
     ("e2e_api_load", 5, 80),  # it measures how long others wait
     ("e2e_ldap_silent", 4, 55),  # logins must be answered within five seconds
     ("e2e_hostile_", 4, 20),  # they measure how long others wait

@@ -1,4 +1,4 @@
-// Shows what /health says: the verdict, the findings, and the processes beside the storage nodes. It judges nothing itself.
+// Shows what /health says: the verdict, the findings, and the processes beside the storage nodes. It evaluates nothing itself.
 import { copyable } from '../lib/actions.js';
 import { h, text } from '../lib/dom.js';
 import { number, sentence } from '../lib/format.js';
