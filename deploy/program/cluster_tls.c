@@ -14,8 +14,7 @@ static enum err incomplete(struct buf *why, const char *set, const char *missing
     return ERR_INVAL;
 }
 
-/* If some keys of TLS are set, the others must be too: such a configuration must not run in plain text. */
-static enum err keys_check(const struct config *c, struct buf *why)
+enum err cluster_tls_keys_check(const struct config *c, struct buf *why)
 {
     const struct {
         const char *key, *value;
@@ -71,7 +70,7 @@ static struct rpc_tls_config side_config(const struct config *c, enum cluster_si
 enum err cluster_tls_open(const struct config *c, enum cluster_side side, struct rpc_tls **out, struct buf *why)
 {
     struct ca_files cas;
-    enum err e = keys_check(c, why);
+    enum err e = cluster_tls_keys_check(c, why);
     if (e != OK || !is_set(c->cluster_certificate)) {
         *out = NULL;
         return e;

@@ -17,6 +17,8 @@ enum cluster_side {
     CLUSTER_SIDE_FRONTEND, /* a frontend, or ctl, to storage nodes */
 };
 
+/* If some keys of TLS are set, the others must be too: such a configuration must not run in plain text. ERR_INVAL. */
+MUST_CHECK enum err cluster_tls_keys_check(const struct config *c, struct buf *why);
 /* NULL when no certificate is configured: plain tcp. The caller's, by rpc_tls_close. ERR_INVAL: some of the keys are
  * set, and others that belong to them are not; and the errors of rpc_tls_open. */
 MUST_CHECK enum err cluster_tls_open(const struct config *c, enum cluster_side side, struct rpc_tls **out,

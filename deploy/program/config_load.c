@@ -43,9 +43,12 @@ static bool is_of_a_service(struct slice name)
 static bool env_known(struct slice variable)
 {
     char name[128];
-    if (slice_eq_str(variable, "PILLARBOX_FAULT") || slice_eq_str(variable, "PILLARBOX_ETC") ||
-        is_of_a_service(variable)) {
-        return true;
+    static const char *const keyless[] = {"PILLARBOX_FAULT", "PILLARBOX_ETC", "PILLARBOX_QUIET",
+                                          "PILLARBOX_FALLBACK_DIR", "PILLARBOX_FALLBACK_REASON"};
+    for (size_t i = 0; i < sizeof(keyless) / sizeof(keyless[0]); i++) {
+        if (slice_eq_str(variable, keyless[i])) {
+            return true;
+        }
     }
     for (size_t i = 0; i < config_keys_n; i++) {
         config_env_name(config_keys[i].key, name, sizeof(name));
@@ -53,7 +56,7 @@ static bool env_known(struct slice variable)
             return true;
         }
     }
-    return false;
+    return is_of_a_service(variable);
 }
 
 /* A misspelt variable would be ignored silently. It is only a warning, since the environment may have variables of

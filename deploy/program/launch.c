@@ -9,6 +9,7 @@
 #include "deploy/program/ctl/ctl_words.h"
 #include "deploy/program/installed.h"
 #include "deploy/program/roles.h"
+#include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "proto/base/log.h"
 #include "proto/base/piece.h"
@@ -66,6 +67,7 @@ static int role_load_and_run(const struct command *self, struct service *s)
     SCOPED_BUF(why, REPORT_BYTES_MAX);
     if (!launch_load(o->file, o, &c, &why)) {
         notify_status("the configuration was refused", buf_slice(&why));
+        fallback_failed(buf_slice(&why));
         return 2;
     }
     server_config_warn(buf_slice(&why));
@@ -86,6 +88,9 @@ int launch_role(const struct command *self, int argc, char **argv)
     }
     struct service s = {.name = self->name, .options = &o};
     int rc = 1;
+    if (self->role == role_storage) {
+        o.file = fallback_begin(o.file);
+    }
     enum err e = service_begin();
     if (e == OK) {
         rc = role_load_and_run(self, &s);
@@ -93,7 +98,8 @@ int launch_role(const struct command *self, int argc, char **argv)
         log_error("service.start", "the watchdog's thread could not be made", LOG_ERR(e));
     }
     service_end();
-    if (s.restart && !signals_stop_wait(0)) {
+    fallback_end();
+    if ((s.restart || fallback_is_due()) && !signals_stop_wait(0)) {
         execvp(argv[-2], argv - 2); /* the whole command line */
         log_error("service.restart", "the program could not be started again", LOG_STR("why", strerror(errno)));
         return 1;
@@ -107,6 +113,9 @@ int launch_config_load(const struct command *self, int argc, char **argv, struct
     SCOPED_BUF(why, REPORT_BYTES_MAX);
     if (!options_parse(self, argc, argv, &o)) {
         return COMMAND_USAGE;
+    }
+    if (self->run != launch_config) {
+        o.file = fallback_file_of_node(o.file);
     }
     if (!launch_load(o.file, &o, out, &why)) {
         return 2;

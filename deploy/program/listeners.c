@@ -50,13 +50,18 @@ static enum err places_add(struct places *p, const char *key, const char *list, 
     return OK;
 }
 
-enum err listeners_balancers(const struct config *c, struct networks *out, struct buf *why)
+static enum err networks_of_key(const char *key, const char *list, struct networks *out, struct buf *why)
 {
     SCOPED_BUF(reason, REASON_BYTES_MAX);
-    if (networks_parse(c->proxy_networks, out, &reason) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "proxy.networks: %.*s\n", (int)reason.len, (const char *)buf_slice(&reason).p);
+    if (networks_parse(list, out, &reason) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "%s: %.*s\n", key, (int)reason.len, (const char *)buf_slice(&reason).p);
     }
     return OK;
+}
+
+enum err listeners_balancers(const struct config *c, struct networks *out, struct buf *why)
+{
+    return networks_of_key("proxy.networks", c->proxy_networks, out, why);
 }
 
 bool listeners_is_balancer(const void *balancers, const struct sockaddr_storage *peer)
@@ -121,6 +126,19 @@ enum err listeners_check(const struct config *c, struct buf *why)
     }
     TRY(places_of_config(&required, &p, why));
     return balancers_check(c, &p, why);
+}
+
+/* Other processes than the frontend have these, so they may have its ports. */
+enum err listeners_others_check(const struct config *c, struct buf *why)
+{
+    struct places storage = {.n = 0};
+    struct places api = {.n = 0};
+    struct networks proxies;
+    TRY(places_add(&storage, "storage.admin", c->storage_admin, why));
+    TRY(server_places_check(storage.list, storage.n, why));
+    TRY(places_add(&api, "api.admin_listen", c->api_admin_listen, why));
+    TRY(server_places_check(api.list, api.n, why));
+    return networks_of_key("api.trusted_proxies", c->api_trusted_proxies, &proxies, why);
 }
 
 size_t storage_urls_split(const char *list, char *copy, size_t copy_n, const char *out[STORAGE_URLS_MAX])

@@ -11,9 +11,9 @@
 #include "deploy/program/relay_pods.h"
 #include "deploy/program/roles.h"
 #include "deploy/program/scaling/scale_watch.h"
+#include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/zone_watch.h"
-#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
@@ -24,7 +24,6 @@
 #include "storage/node/node.h"
 
 #define FULL_POLL_MS 1000
-#define MAP_BYTES_MIN ((uint64_t)64 << 20)
 #define READERS_A_CPU 4
 #define READERS_MIN 16
 #define READERS_MAX 64 /* a container may have few of its machine's CPUs, and little memory */
@@ -35,30 +34,6 @@
 
 METRIC_GAUGE(metric_backup_age_max, "pillarbox_backup_age_max_seconds",
              "storage.backup_age_max; 0: no backups are expected");
-
-/* A watermark close to the map's size would refuse mail from the first day on. */
-static enum err room_check(const struct config *c, struct buf *why)
-{
-    if (c->storage_map_bytes != 0 && c->storage_map_bytes < MAP_BYTES_MIN) {
-        return EXPLAIN(why, ERR_INVAL, "storage.map_size must be 0 or at least 64 MiB");
-    }
-    if (c->storage_map_bytes == 0 || c->storage_reserve_bytes <= c->storage_map_bytes / 2) {
-        return OK;
-    }
-    enum err e =
-        buf_append_str(why, "storage.reserve is more than half of storage.map_size: hardly any mail would fit");
-    (void)e; /* the error is enough */
-    return ERR_INVAL;
-}
-
-static enum err location_check(const char *key, const char *name, struct buf *why)
-{
-    if (dir_node_address_check(name) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "%s must be at most %d characters of printable ASCII, without spaces", key,
-                       DIR_NODE_ADDRESS_BYTES_MAX);
-    }
-    return OK;
-}
 
 /* cluster.host, or else this machine's name. Nodes that listen on loopback all share one machine, and need no name. */
 static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_BYTES_MAX + 1])
@@ -74,6 +49,7 @@ static const char *host_find(const struct config *c, char room[DIR_NODE_ADDRESS_
 
 enum err storage_tls(const struct config *c, struct storage *s, struct buf *why)
 {
+    TRY(storage_config_check(c, why));
     TRY(open_ports_storage(c, cluster_is_new(c), why));
     TRY(cluster_certificates_open(&s->certificates, c, true, why));
     s->rpc_tls = s->certificates.to_callers;
@@ -116,9 +92,6 @@ static enum err storage_node_start(const struct config *c, const struct node_con
                                    struct buf *why)
 {
     struct node *n;
-    TRY(room_check(c, why));
-    TRY(location_check("cluster.zone", c->cluster_zone, why));
-    TRY(location_check("cluster.host", c->cluster_host, why));
     (void)files_limit_raise(); /* a node of a large cluster has some connections with each of hundreds */
     TRY(node_start_when_space(cfg, &n, why));
     server_config_note(c);
@@ -243,7 +216,7 @@ static bool role_storage_ready(void *user, struct buf *why)
         (void)!buf_append_str(why, "this node opens its store, or waits to join a cluster\n"); /* a courtesy */
         return false;
     }
-    return node_ready(n, why) && (r->join == NULL || join_belongs(r->join));
+    return !fallback_explain(why) && node_ready(n, why) && (r->join == NULL || join_belongs(r->join));
 }
 
 static void role_storage_notes(void *user, struct buf *out)
@@ -351,7 +324,9 @@ int role_storage(struct service *s)
         log_error(
             "storage.config", "storage.listen or storage.publish is empty: no frontend could use this node",
             LOG_STR("remedy", "--set storage.listen=tcp://127.0.0.1:2100 --set storage.publish=tcp://127.0.0.1:2101"));
-        notify_status("could not start", slice_str("storage.listen or storage.publish is empty"));
+        const struct slice why = slice_str("storage.listen or storage.publish is empty");
+        notify_status("could not start", why);
+        fallback_failed(why);
         return 1;
     }
     enum err e = role_run(s);

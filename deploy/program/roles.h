@@ -68,6 +68,10 @@ uint32_t sending_connections_max(const struct config *c);
 
 /* What `pillarbox config` and a reload check beyond single values. ERR_INVAL with the reasons. */
 MUST_CHECK enum err role_config_check(const struct config *c, struct buf *why);
+/* The same for a storage node's own keys. */
+MUST_CHECK enum err storage_config_check(const struct config *c, struct buf *why);
+/* The addresses of storage.admin and api.admin_listen, and api.trusted_proxies. ERR_INVAL with the reason. */
+MUST_CHECK enum err listeners_others_check(const struct config *c, struct buf *why);
 /* Checks the protocols' listeners: each address is valid, no two keys have the same, and those for balancers have
  * proxy.networks. ERR_INVAL with the reasons, a line each. */
 MUST_CHECK enum err listeners_check(const struct config *c, struct buf *why);

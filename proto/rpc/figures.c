@@ -65,6 +65,7 @@ static const struct source {
     [FIGURE_ZONES_REDUNDANT] = {"pillarbox_cluster_redundant", OF_NODES, "over=\"zones\""},
     [FIGURE_HOSTS_REDUNDANT] = {"pillarbox_cluster_redundant", OF_NODES, "over=\"hosts\""},
     [FIGURE_STOP_DELAYED] = {"pillarbox_node_stop_delayed", OF_NODES, NULL},
+    [FIGURE_CONFIG_FALLBACK] = {"pillarbox_config_fallback", OF_NODES, NULL},
 };
 
 /* --- events --- */

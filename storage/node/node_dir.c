@@ -174,6 +174,11 @@ static enum err file_put(const char *path, const char *name, const char *text, b
     return dir_sync(path);
 }
 
+enum err node_dir_text_put(const char *path, const char *name, const char *text)
+{
+    return file_put(path, name, text, true);
+}
+
 static enum err identity_put(const char *path, const struct node_identity *id, bool replace)
 {
     char hex[33];

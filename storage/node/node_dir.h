@@ -76,6 +76,8 @@ MUST_CHECK enum err node_dir_relays_put(const char *path, struct slice bytes);
  * ignored. */
 bool node_dir_hold_get(const char *path);
 void node_dir_hold_put(const char *path, bool held);
+/* Replaces the file of that name, which is whole or as it was after a crash. ERR_IO, ERR_LIMIT. */
+MUST_CHECK enum err node_dir_text_put(const char *path, const char *name, const char *text);
 /* Whether it has a store, or a restore has begun to make one. */
 bool node_dir_is_filled(const char *path);
 /* Whether `pillarbox prestop` has begun to take the node out of its cluster. */

@@ -114,6 +114,15 @@ tests:
       - {eval_time: 4m, exp_samples: [], expr: *firing}
       - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxNodeAiling", instance="a"}', value: 1}], expr: *firing}
 
+  - name: a node has fallen back on its former configuration
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_config_fallback{job="pillarbox", instance="a"}', values: 1x10}
+      - {series: 'pillarbox_config_fallback{job="pillarbox", instance="b"}', values: 0x10}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxConfigRefused", instance="a"}', value: 1}], expr: *firing}
+
   - name: replicas share a host, whichever node leads their shards
     interval: 1m
     input_series:

@@ -43,6 +43,14 @@ groups:
           summary: "{{ $labels.instance }} leaves its shards to other nodes"
           description: Its disk is full or its clock is off. Look for node.ailing in its log.
 
+      - alert: PillarboxConfigRefused
+        expr: pillarbox_config_fallback == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} serves with its former configuration"
+          description: The given one does not work, and a rollout halts here. Look for config.fallback in its log.
+
       - alert: PillarboxReplicasOnOneHost
         expr: sum without (instance) (pillarbox_shards_sharing_host) > 0
         for: 15m

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "deploy/program/roles.h"
+#include "deploy/program/service/fallback.h"
 #include "deploy/program/service/notify.h"
 #include "deploy/program/service/reload.h"
 #include "deploy/program/service/watchdog.h"
@@ -46,6 +47,7 @@ void service_failed(const struct config *c, unsigned ports, struct buf *why, enu
     }
     port_holders_explain(c, ports, why);
     notify_status("could not start", buf_slice(why));
+    fallback_failed(buf_slice(why));
 }
 
 /* A single node elects itself within moments. A node of a cluster may need others that are started after it, so the
@@ -138,6 +140,11 @@ static void trim_if_due(struct serving *v)
     }
 }
 
+static bool restart_is_due(const struct service *s)
+{
+    return fallback_is_due() || (s->must_restart != NULL && s->must_restart(s->user));
+}
+
 static void serving_run(struct serving *v)
 {
     const char *said = status_now(v->service);
@@ -145,9 +152,10 @@ static void serving_run(struct serving *v)
     watchdog_serving();
     notify_send("READY=1\nSTATUS=%s", said);
     while (!v->stop) {
+        fallback_watch(v->service->ready(v->service->user));
         serving_wait(v, signals);
         trim_if_due(v);
-        if (!v->stop && v->service->must_restart != NULL && v->service->must_restart(v->service->user)) {
+        if (!v->stop && restart_is_due(v->service)) {
             v->service->restart = v->stop = true;
         }
         const char *status = status_now(v->service);

@@ -1,0 +1,25 @@
+/* A storage node keeps the configuration file that it last served with, in the folder that PILLARBOX_FALLBACK_DIR
+ * names, and starts again with that one if another does not work. Kubernetes gives a pod that is made anew the newest
+ * revision, also while a rollout halts at a bad one. Without the variable nothing here has an effect.
+ * Only the main thread calls these, but for fallback_explain. */
+#ifndef DEPLOY_PROGRAM_SERVICE_FALLBACK_H
+#define DEPLOY_PROGRAM_SERVICE_FALLBACK_H
+
+#include "proto/base/buf.h"
+
+/* At the start of the node, with --config. Returns the file to load. */
+const char *fallback_begin(const char *file);
+void fallback_end(void);
+/* The configuration was refused, or the node could not start. */
+void fallback_failed(struct slice why);
+/* Every second while the node runs. */
+void fallback_watch(bool serves);
+/* Whether the process is to start again, with the other file. */
+bool fallback_is_due(void);
+
+/* True, with a line appended, while the node runs with the kept file. */
+bool fallback_explain(struct buf *why);
+/* For a command beside a running node: the file that the node runs with. */
+const char *fallback_file_of_node(const char *file);
+
+#endif /* DEPLOY_PROGRAM_SERVICE_FALLBACK_H */
