@@ -4,13 +4,18 @@
 #
 #   live.sh --image REPOSITORY:TAG [OPTION...] [STEP...]
 #
-# Steps, by default all: evict scale volume-0 volume-1 machine renew restore upgrade
+# Steps, by default all: evict scale volume-0 volume-1 machine renew api-away bad-value placement zones relay addresses
+# reinstall restore upgrade
 #
 #   --image REPOSITORY:TAG      this version; the cluster's nodes must have it or be able to pull it
 #   --old-image REPOSITORY:TAG  for `upgrade`: the version that tests/data/upgrade_from names
-#   --lose-machine COMMAND      for `machine`: cuts the node off whose name it is given
+#   --lose-machine COMMAND      for `machine`, `zones` and `relay`: cuts the node off whose name it is given
 #   --return-machine COMMAND    brings that node back
 #   --machine NODE              which node that is; by default the one with the last storage pod
+#   --lose-api COMMAND          for `api-away`: cuts the pods off from the API server
+#   --return-api COMMAND        undoes that
+#   --give-address COMMAND      for `addresses`, if nothing gives balancers an address: is given the namespace and the Service
+#   --client-address ADDRESS    for `relay`: where the pods reach the client's machine, whose port 587 must be free
 #   --kubectl, --helm COMMAND   programs that reach the cluster, words and all
 #   --client COMMAND            what python3 is put behind to reach addresses of Services (e.g. ssh NODE); else this machine must
 #   --resolver ADDRESS          a name server that the relays ask in place of the root servers
@@ -18,24 +23,26 @@
 #   --namespace NAME            pillarbox-live; it is made, and deleted at the end
 #   --keep                      leaves the namespace behind. A later run goes on with the release in it
 #
-# The cluster needs three nodes and a default storage class. Needs git and openssl here.
+# The cluster needs three nodes and a default storage class. `placement` and `zones` need five nodes without zones, and label
+# them for a while. Needs git and openssl here.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 image='' old_image='' lose_machine='' return_machine='' machine='' kubectl=kubectl helm=helm client='' resolver=''
-values=/dev/null namespace=pillarbox-live keep=false steps=()
-all_steps=(evict scale volume-0 volume-1 machine renew restore upgrade)
+lose_api='' return_api='' give_address='' client_address='' values=/dev/null namespace=pillarbox-live keep=false steps=()
+all_steps=(evict scale volume-0 volume-1 machine renew api-away bad-value placement zones relay addresses reinstall restore upgrade)
 wait_max_s=5
 
-usage() { sed -n '2,21s/^# \{0,1\}//p' "$0"; exit "$1"; }
+usage() { sed -n '2,27s/^# \{0,1\}//p' "$0"; exit "$1"; }
 say() { printf '==> %s %s\n' "$(date +%T)" "$*"; }
 die() { printf 'live: %s\n' "$*" >&2; exit 1; }
 has_step() { [[ " ${steps[*]} " == *" $1 "* ]]; }
 
 while [ $# -gt 0 ]; do
   case $1 in
-    --image | --old-image | --lose-machine | --return-machine | --machine | --kubectl | --helm | --client | --resolver | --values | --namespace)
+    --image | --old-image | --lose-machine | --return-machine | --machine | --kubectl | --helm | --client | --resolver | --values | --namespace | \
+      --lose-api | --return-api | --give-address | --client-address)
       [ $# -ge 2 ] || die "$1 needs a value"
       option=${1#--}
       printf -v "${option//-/_}" %s "$2"
@@ -49,10 +56,14 @@ done
 [ ${#steps[@]} -gt 0 ] || steps=("${all_steps[@]}")
 [ -n "$image" ] || usage 2 >&2
 if has_step upgrade && [ -z "$old_image" ]; then die "the step upgrade needs --old-image"; fi
-if has_step machine && [ -z "$lose_machine" ]; then die "the step machine needs --lose-machine"; fi
+for step in machine zones relay; do
+  if has_step $step && [ -z "$lose_machine" ]; then die "the step $step needs --lose-machine"; fi
+done
+if has_step api-away && [[ -z $lose_api || -z $return_api ]]; then die "the step api-away needs --lose-api and --return-api"; fi
+if has_step relay && [ -z "$client_address" ]; then die "the step relay needs --client-address"; fi
 
 work=$(mktemp -d)
-sender='' watcher='' lost_node='' ours=false failed=false
+sender='' watcher='' lost_nodes='' labelled='' api_lost=false ours=false failed=false
 # shellcheck disable=SC2086 # commands are words
 k() { $kubectl -n "$namespace" "$@"; }
 # shellcheck disable=SC2086
@@ -61,11 +72,15 @@ ctl() { k exec -i pillarbox-storage-0 -- /usr/bin/pillarbox ctl "$@"; }
 field() { k get "$1" -o "jsonpath={$2}"; }
 is() { [ "$("${@:2}")" = "$1" ]; } # is TEXT COMMAND...
 is_not() { local now; now=$("${@:2}") && [ "$now" != "$1" ]; }
+# shellcheck source=tests/kubernetes/live_mistakes.sh
+. "$here/live_mistakes.sh"
 
 finish() {
   for process in $sender $watcher; do kill "$process" 2>/dev/null || true; done
   machine_return
-  if [ "$keep" = false ] && [ "$ours" = true ]; then k delete namespace "$namespace" --wait=false >/dev/null || true; fi
+  api_return
+  zones_remove
+  if [ "$keep" = false ] && [ "$ours" = true ]; then namespace_delete --wait=false >/dev/null || true; fi
   cat "$work/results" 2>/dev/null || true
   rm -rf "$work"
 }
@@ -101,16 +116,25 @@ namespace_make() {
   : >"$work/accepted"
 }
 
+namespace_delete() {
+  k delete clusterrole,clusterrolebinding "$namespace.pillarbox-zones" --ignore-not-found
+  k delete namespace "$namespace" "$@"
+}
+
 users_add() {
   ctl domain add example.test </dev/null
   echo live-test-pw | ctl user add-many example.test 8
 }
 
-release() { # release HELM-OPTION...: installs or upgrades the chart
-  # shellcheck disable=SC2086
-  $helm upgrade --install pillarbox "$root/deploy/kubernetes/chart" -n "$namespace" --reset-then-reuse-values \
-    -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1 || { cat "$work/helm"; die "helm failed"; }
+# shellcheck disable=SC2086
+helm_run() { $helm -n "$namespace" "$@"; }
+revision() { helm_run status pillarbox | awk '$1 == "REVISION:" {print $2}'; }
+
+release_try() { # release_try HELM-OPTION...: installs or upgrades the chart
+  helm_run upgrade --install pillarbox "$root/deploy/kubernetes/chart" --reset-then-reuse-values -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1
 }
+
+release() { release_try "$@" || { cat "$work/helm"; die "helm failed"; }; }
 
 install() {
   # Five pods have to fit on three small machines.
@@ -118,6 +142,7 @@ install() {
 image: {repository: "${image%:*}", tag: "${image##*:}"}
 storage: {spreadByHost: preferred, size: 1Gi, resources: {requests: {cpu: 100m}}}
 frontend: {resources: {requests: {cpu: 100m}}, autoscaling: {maxReplicas: 2}}
+rbac: {readNodes: true, readPods: true}
 backup: {size: 1Gi, resources: {requests: {cpu: 50m}}}
 relay: {resources: {requests: {cpu: 50m}}${resolver:+, resolver: {forwarders: [\"$resolver\"], validate: false\}}}
 EOF
@@ -166,7 +191,7 @@ verify_mail() { # verify_mail STEP WAIT-MAX: everything that was ever accepted i
   longest=$(awk '($1 == "smtp" || $1 == "imap") && $2 > max {max = $2} END {print max + 0}' "$work/load")
   awk '$1 == "retry" || $1 == "refused" {n = $0; sub(/ [0-9:]+/, "", n); if (!seen[n]++) print; next} $2 > 2' "$work/load" | sed -n 1,20p
   if [ $((lost + twice + refused)) -gt 0 ] || awk "BEGIN {exit !($longest > $2)}"; then verdict=FAILED failed=true; fi
-  printf '%-9s %-6s accepted %s, lost %s, twice %s, refused %s, tried again %s, longest wait %s s\n' \
+  printf '%-11s %-6s accepted %s, lost %s, twice %s, refused %s, tried again %s, longest wait %s s\n' \
     "$1" "$verdict" "$(succeeded smtp)" "$lost" "$twice" "$refused" "$(succeeded retry)" "$longest" | tee -a "$work/results"
 }
 
@@ -217,22 +242,27 @@ lose_volume() { # lose_volume N
   await_whole 3
 }
 
+machine_lose() {
+  lost_nodes+=" $1"
+  $lose_machine "$1"
+}
+
 machine_return() {
-  [ -n "$lost_node" ] || return 0
-  if [ -n "$return_machine" ]; then
-    $return_machine "$lost_node"
-    k taint node "$lost_node" node.kubernetes.io/out-of-service- || true
-  fi
-  lost_node=''
+  local node
+  for node in ${return_machine:+$lost_nodes}; do
+    $return_machine "$node"
+    k taint node "$node" node.kubernetes.io/out-of-service- 2>/dev/null || true
+  done
+  lost_nodes=''
 }
 
 lose_machine() { # as KUBERNETES.md says
-  local pod uid
+  local lost_node pod uid
   lost_node=${machine:-$(field pod/pillarbox-storage-2 .spec.nodeName)}
   pod=$(k get pods -l app.kubernetes.io/component=storage --field-selector "spec.nodeName=$lost_node" -o name)
   is 1 wc -w <<<"$pod" || die "$lost_node does not have exactly one storage pod"
   uid=$(field "$pod" .metadata.uid)
-  $lose_machine "$lost_node"
+  machine_lose "$lost_node"
   await 300 "Kubernetes misses $lost_node" is Unknown field "node/$lost_node" '.status.conditions[?(@.type=="Ready")].status'
   k taint node "$lost_node" node.kubernetes.io/out-of-service=lost:NoExecute
   await 300 "$pod is made anew" is_not "$uid" field "$pod" .metadata.uid
@@ -381,11 +411,15 @@ for step in "${steps[@]}"; do
     volume-*) under_load "$step" lose_volume "${step#*-}" ;;
     machine) under_load "$step" lose_machine ;;
     renew) under_load "$step" renew ;;
-    restore) restore ;;
+    api-away) under_load "$step" scale_without_api ;;
+    bad-value) under_load "$step" bad_value ;;
+    placement | zones | addresses) under_load "$step" "$step" ;;
+    relay) under_load "$step" relay_lost ;;
+    reinstall | restore) "$step" ;;
   esac
 done
 if has_step upgrade; then # last, since it needs the namespace empty
-  if [ "$ours" = true ]; then k delete namespace "$namespace"; fi
+  if [ "$ours" = true ]; then namespace_delete; fi
   old_install
   under_load upgrade upgrade
 fi

@@ -3,6 +3,9 @@
     load.py send MX MAIL RUN     delivers three messages a second and keeps an IMAP session, until it is ended
     load.py list MAIL            prints the subject of every message of the users
     load.py certificate MAIL     prints the fingerprint of the certificate for users
+    load.py greeting HOST PORT   fails unless the server of that port greets
+    load.py submit MAIL ADDRESS  a user sends one message
+    load.py remote ADDRESS       is another mail server, on port 587. It never answers the first client that connects
 
 `send` prints a line for each command that succeeded, "smtp|imap SECONDS SUBJECT". The seconds count from the first attempt, so
 temporary refusals and lost connections count as waiting. It prints those as "retry", and a permanent refusal as "refused".
@@ -16,6 +19,7 @@ import poplib
 import re
 import smtplib
 import socket
+import socketserver
 import ssl
 import sys
 import threading
@@ -146,5 +150,38 @@ def certificate(mail: str) -> None:
         say(hashlib.sha256(s.getpeercert(binary_form=True) or b"").hexdigest())
 
 
+def greeting(host: str, port: str) -> None:
+    plain = connect(host, int(port))
+    with TLS.wrap_socket(plain) if port in ("465", "993", "995") else plain as s:
+        assert re.match(rb'220 |\* OK |\+OK |"IMPLEMENTATION" ', s.recv(1024))
+
+
+def submit(mail: str, to: str) -> None:
+    with smtplib.SMTP_SSL(mail, 465, "client.remote.test", timeout=TIMEOUT_S, context=TLS) as s:
+        s.login(USERS[0], PASSWORD)
+        s.sendmail(USERS[0], [to], f"From: {USERS[0]}\r\nTo: {to}\r\nSubject: outbound\r\n\r\nHello.\r\n")
+
+
+class Remote(socketserver.StreamRequestHandler):
+    clients = itertools.count()
+
+    def handle(self) -> None:
+        if next(self.clients) == 0:
+            say("holding", self.client_address[0])
+            self.rfile.read()
+            return
+        self.wfile.write(b"220 mx.remote.test\r\n")
+        for line in self.rfile:
+            if line.upper().startswith(b"DATA"):
+                self.wfile.write(b"354 go on\r\n")
+                say("taken", sum(map(len, itertools.takewhile(b".\r\n".__ne__, self.rfile))))
+            self.wfile.write(b"250 ok\r\n")
+
+
+def remote(address: str) -> None:
+    socketserver.ThreadingTCPServer.allow_reuse_address = True
+    socketserver.ThreadingTCPServer((address, 587), Remote).serve_forever()
+
+
 if __name__ == "__main__":
-    {"send": send, "list": subjects, "certificate": certificate}[sys.argv[1]](*sys.argv[2:])
+    {"send": send, "list": subjects, "certificate": certificate, "greeting": greeting, "submit": submit, "remote": remote}[sys.argv[1]](*sys.argv[2:])
