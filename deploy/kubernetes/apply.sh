@@ -28,6 +28,9 @@ k create --dry-run=client --validate=false -f "$work/manifests.yaml" -o "$worklo
 printf 'resources: [manifests.yaml]\npatches:\n' >"$work/kustomization.yaml"
 while read -r kind namespace name wanted; do
   live=$(k get "$kind" "$name" --namespace "$namespace" --ignore-not-found -o 'jsonpath={.spec.replicas}' </dev/null)
+  if [ -z "$live" ] && [ "$kind" = StatefulSet ]; then # a reinstall: a shard's majority may lie in any of the claims
+    live=$(k get pvc --namespace "$namespace" -o name </dev/null | awk -F "/data-$name-" '$2 ~ /^[0-9]+$/ && $2 >= n {n = $2 + 1} END {print n}')
+  fi
   if [ "${live:-0}" -gt "$wanted" ]; then
     echo "apply.sh: $kind/$name keeps its $live pods"
     # To kustomize an object without a namespace is in "default".

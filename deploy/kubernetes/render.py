@@ -41,9 +41,10 @@ def rendered() -> dict[Path, str]:
             files[HERE / "base/config" / name.replace("-config", "")] = textwrap.dedent(text.partition("pillarbox.yaml: |\n")[2])
         else:
             files[HERE / "base" / name] = HEADER + text
-    switched = templates("backup.enabled=true", "restore.enabled=true", "api.enabled=true")
+    switched = templates("backup.enabled=true", "restore.enabled=true", "api.enabled=true", "rbac.readNodes=true")
     for name in ("api", "backup", "restore"):
         files[HERE / "components" / name / f"{name}.yaml"] = HEADER + switched[f"{name}.yaml"]
+    files[HERE / "components/rbac/zones.yaml"] = HEADER + switched["zones.yaml"]
     return files
 
 

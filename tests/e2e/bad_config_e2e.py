@@ -65,8 +65,8 @@ class Node:
 class NodeCase(unittest.TestCase):
     def nodes(self, n):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="pb-config-"))
-        self.numbers = ports.block()
-        nodes = [Node(folder, f"node-{i}", self.numbers[4 * i:4 * i + 4]) for i in range(n)]
+        numbers = ports.block()
+        nodes = [Node(folder, f"node-{i}", numbers[4 * i:4 * i + 4]) for i in range(n)]
         for node in nodes:
             node.keys["cluster.seeds"] = ",".join(seed.keys["storage.listen"] for seed in nodes)
             self.addCleanup(node.stop)
@@ -110,9 +110,10 @@ class Usual(NodeCase):
 class CutOff(NodeCase):
     def test_a_node_that_its_file_cuts_off_returns_to_the_former_one(self):
         nodes = self.nodes(3)
-        for node in nodes:
-            node.keys["cluster.peer_address"] = node.keys["cluster.peer_listen"]
-        nodes[2].start({"cluster.peer_listen": f"tcp://127.0.0.1:{self.numbers[12]}"})
+        certs = os.path.join(nodes[2].folder, "certs")
+        subprocess.run([os.path.join(pillarbox.ROOT, "deploy/scripts/make_certs.sh"), certs, "--nodes", "1", "--frontends", "1"],
+                       check=True, capture_output=True, timeout=60)
+        nodes[2].start({"cluster.certificate": f"{certs}/node-1.pem", "cluster.key": f"{certs}/node-1.key", "cluster.node_ca": f"{certs}/node-ca.pem"})
         time.sleep(SERVE_S_MAX - 5)
         eventually(lambda: "former configuration" in nodes[2].get("/readyz"), "the node falls back")
         nodes[0].stop()

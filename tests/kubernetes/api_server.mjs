@@ -3,7 +3,7 @@
 import fs from 'node:fs';
 import http from 'node:http';
 
-const KINDS = { v1: ['ConfigMap', 'Node', 'PersistentVolumeClaim', 'Secret', 'Service', 'ServiceAccount'], 'apps/v1': ['Deployment', 'StatefulSet'],
+const KINDS = { v1: ['ConfigMap', 'Node', 'PersistentVolumeClaim', 'Pod', 'Secret', 'Service', 'ServiceAccount'], 'apps/v1': ['Deployment', 'StatefulSet'],
   'autoscaling/v2': ['HorizontalPodAutoscaler'], 'networking.k8s.io/v1': ['NetworkPolicy'], 'policy/v1': ['PodDisruptionBudget'],
   'rbac.authorization.k8s.io/v1': ['Role', 'RoleBinding'], 'batch/v1': ['CronJob', 'Job'], 'storage.k8s.io/v1': ['StorageClass'] };
 const plural = (kind) => `${kind.toLowerCase()}${kind.endsWith('s') ? 'es' : 's'}`;

@@ -106,11 +106,11 @@ function apiIsAdmitted(set) {
   assert.deepEqual(['api.plain', 'frontend.storage'].map((key) => setting(set, api, key)), ['true', frontend(set, 'frontend.storage')]);
 }
 
-async function overlay(kustomization) {
+async function overlay(kustomization, but) {
   const file = path.join(fs.mkdtempSync(path.join(scratch, 'overlay-')), 'kustomization.yaml');
   const near = (list) => list?.map((f) => path.relative(path.dirname(file), path.join(folder, f)));
   written({ ...kustomization, images: [{ name: 'pillarbox', newTag: '1.0' }], resources: near(kustomization.resources), components: near(kustomization.components) }, file);
-  return checked(printedSet('overlay', await run('kustomize', 'build', path.dirname(file))));
+  return checked(printedSet('overlay', await run('kustomize', 'build', path.dirname(file))), but);
 }
 
 const tests = {
@@ -207,6 +207,9 @@ const tests = {
     apiIsAdmitted(more);
     assert.equal(frontend(more, 'acme.listen'), '*:2880');
     assert.ok(component(more, 'backup') && setting(more, component(more, 'storage'), 'storage.backup_age_max'));
+    const rights = await overlay({ resources: ['base'], components: ['components/rbac'], namespace: 'mail', namePrefix: 'x-' }, [rules.scaling]);
+    assert.deepEqual(kind(rights, 'ClusterRoleBinding')[0].subjects, [{ kind: 'ServiceAccount', name: 'x-pillarbox-storage-scale', namespace: 'mail' }]);
+    assert.equal(setting(rights, component(rights, 'storage'), 'cluster.zone_from_node'), 'true');
     return assert.ok(component(await overlay({ resources: ['base'], components: ['components/backup', 'components/restore'] }), 'restore'));
   },
 

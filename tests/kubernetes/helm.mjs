@@ -21,7 +21,7 @@ if (!has('helm')) skip('helm is not installed; tests/run.sh rest installs it whe
 
 export const cluster = await apiServer(process.env.KUBECONFIG);
 export const run = async (program, ...args) => (await promisify(execFile)(program, args, { maxBuffer: 1 << 24 })).stdout;
-export const named = (set, wanted) => set.entries.map((e) => e.doc).find((d) => name(d) === wanted);
+export const named = (set, wanted) => set.entries.map((e) => e.doc).find((d) => [name(d), name(d).replace(/-[0-9a-f]{10}$/, '')].includes(wanted));
 export const frontend = (set, key) => setting(set, component(set, 'frontend'), key);
 export const volume = (doc, wanted) => pod(doc).volumes.find((v) => v.name === wanted);
 export const printed = new Map(); // every document that was seen, for one run of the compiler

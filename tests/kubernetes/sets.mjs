@@ -49,7 +49,7 @@ function programFacts() {
     spool: { folder: defaults['smtp.spool_dir'], gib: Number(defaults['smtp.spool_size'].match(/^(\d+) GiB$/)[1]) },
     resolver: read('deploy/container/unbound.conf').match(/^ +interface: (\S+)/m)[1].replace('@', ':'),
     adminPaths: [...read('frontend/admin/admin.c').matchAll(/slice_eq_str\(path, "([^"]+)"\)/g)].map((m) => m[1]),
-    environment: Object.keys(defaults).map((k) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
+    environment: [...Object.keys(defaults), 'fallback_dir'].map((k) => `PILLARBOX_${k.toUpperCase().replaceAll('.', '_')}`),
     retention: keysOf(read('deploy/package/pillarbox.yaml'))['storage.undelete_retention'],
   };
 }
@@ -66,11 +66,13 @@ export function baseSet(file = (f) => read(path.join(base, f))) {
   return { entries: all.filter((e) => !local.includes(e)), local, kustomization, configs, tags, program };
 }
 
-// What helm or kustomize has printed.
+// What helm or kustomize has printed. `check` is the Job that runs before an upgrade, and is no object of the release.
 export function printedSet(what, text) {
-  const entries = documents(what, text);
+  const all = documents(what, text);
+  const check = all.find((e) => e.doc.metadata.annotations?.['helm.sh/hook']?.includes('pre-upgrade'))?.doc;
+  const entries = all.filter((e) => e.doc !== check);
   const maps = entries.map((e) => e.doc).filter((d) => d.kind === 'ConfigMap' && d.data['pillarbox.yaml']);
-  return { entries, configs: Object.fromEntries(maps.map((d) => [d.metadata.name, keysOf(d.data['pillarbox.yaml'])])), tags: {}, program };
+  return { entries, check, configs: Object.fromEntries(maps.map((d) => [d.metadata.name, keysOf(d.data['pillarbox.yaml'])])), tags: {}, program };
 }
 
 const accepted = new Set();

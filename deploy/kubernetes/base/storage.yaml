@@ -12,6 +12,9 @@ spec:
   podManagementPolicy: Parallel
   # Before the next one is stopped, the last has taken its shards back (ten seconds).
   minReadySeconds: 15
+  # Without `rollingUpdate`, the pods that a halted rollout has not reached are made anew as they were, but for the last of them.
+  updateStrategy:
+    type: RollingUpdate
   selector:
     matchLabels:
       app.kubernetes.io/component: storage
@@ -96,6 +99,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            # A pod that is made anew during a rollout gets the new revision, so the node keeps the file that it last served with.
+            - name: PILLARBOX_FALLBACK_DIR
+              value: /var/lib/pillarbox
           ports:
             - name: rpc
               containerPort: 2100

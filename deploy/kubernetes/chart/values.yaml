@@ -79,14 +79,15 @@ networkPolicy:
   extraIngress: []
 
 storage:
-  # An upgrade keeps what `kubectl scale` has set, unless it changes this value.
+  # An upgrade keeps what `kubectl scale` has set, unless it changes this value. An install over more claims starts a pod for each.
   replicas: 3
   # The size and class of each pod's volume. An upgrade that changes them is refused, and prints the steps.
   size: 100Gi
   storageClass: ""
   # required: no two storage pods share a host. preferred: they do when there is no other.
   spreadByHost: required
-  # required, preferred, or auto: required unless no node has a zone label. auto needs the right to list nodes.
+  # required, preferred, or auto: required if a machine has a zone at the first install, for as long as the pods' volumes allow it.
+  # auto needs the right to list machines.
   spreadByZone: auto
   # How long a pod that is scaled away may take to drain.
   terminationGracePeriodSeconds: 21600
@@ -168,6 +169,17 @@ api:
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []
+
+# What the storage pods' account may read besides the number of its pods. Whoever installs the chart needs these rights too.
+rbac:
+  # Machines, by a ClusterRole. Nodes learn their zone from it; without it only from Kubernetes 1.35 on.
+  readNodes: false
+  # Pods of the namespace. Mail that a dead relay pod had taken leaves within a minute; without it after five.
+  readPods: false
+
+# Before an upgrade changes anything, a Job checks the new configuration with the new image.
+configCheck:
+  enabled: true
 
 # The frontends serve the settings for mail programs, and the MTA-STS policy, on port 443 of the Service for users.
 autoconfig:

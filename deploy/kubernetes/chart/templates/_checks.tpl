@@ -77,6 +77,23 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{/* A pod that listens elsewhere than its Service leads may become Ready all the same. A protocol may be turned off. */}}
+{{- define "pillarbox.checkListeners" -}}
+{{- $ports := dict "storage" (dict "storage.listen" 2100 "storage.publish" 2101 "cluster.peer_listen" 2102) "frontend" (dict "lmtp.listen" 2424) "api" (dict "api.listen" 2088) -}}
+{{- range include "pillarbox.publicPorts" . | fromYamlArray -}}
+  {{- $_ := set $ports.frontend (print .name ".listen") .plain -}}
+  {{- if $.Values.proxy.enabled }}{{ $_ := set $ports.frontend (print .name ".proxy_listen") .proxied }}{{ end -}}
+{{- end -}}
+{{- range $component, $keys := $ports -}}
+  {{- range $key, $port := $keys -}}
+    {{- $value := get (get $.Values $component).config $key -}}
+    {{- if and $value (not (regexMatch (printf `:%v\b` $port) (toString $value))) -}}
+      {{- fail (printf "%s.config: with %s at %v no Service would reach the pods. It has to include *:%v." $component $key $value $port) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
 {{- define "pillarbox.checkServices" -}}
 {{- $name := include "pillarbox.name" . -}}
 {{- $nodePorts := list -}}

@@ -119,3 +119,12 @@ forward-zone:
 {{- end -}}
 {{- end -}}
 {{- end }}
+
+{{/* Rspamd's files, by name. */}}
+{{- define "pillarbox.rspamdConfig" -}}
+{{- merge (deepCopy .Values.rspamd.files) (dict
+  "greylist.conf" "enabled = false;\n"
+  "http_headers.conf" "enabled = true;\n"
+  "logging.inc" "type = \"console\";\n"
+  "worker-normal.inc" "bind_socket = \"*:11333\";\n") | toYaml -}}
+{{- end }}

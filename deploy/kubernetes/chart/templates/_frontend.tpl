@@ -65,7 +65,7 @@ volumeMounts:
 {{- define "pillarbox.frontendVolumes" -}}
 - name: config
   configMap:
-    name: {{ include "pillarbox.name" (index . 0) }}-{{ index . 1 }}
+    name: {{ include "pillarbox.revisionName" . }}
 {{ include "pillarbox.clusterVolume" (list (index . 0) (index . 2)) }}
 {{- range $i, $name := (index . 0).Values.frontend.secrets }}
 - name: secret-{{ $i }}

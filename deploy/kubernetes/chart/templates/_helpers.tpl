@@ -69,25 +69,26 @@ labels:
 {{- if eq (dig "metadata" "annotations" "pillarbox/replicas" "" $live) $value }}{{ $live.spec.replicas }}{{ else }}{{ $value }}{{ end -}}
 {{- end }}
 
-{{/* (list . SUFFIX VALUE): a workload's metadata, which records that value. */}}
+{{/* (list . SUFFIX VALUE): a workload's metadata, which records that value, and the ConfigMaps of the pods that it replaces. */}}
 {{- define "pillarbox.workloadMetadata" -}}
 {{- include "pillarbox.metadata" . }}
 {{- if not (index . 0).Values.kustomize }}
 annotations:
   pillarbox/replicas: {{ index . 2 | quote }}
+  {{- with include "pillarbox.liveRevisions" (list (index . 0) (eq (index . 1) "storage" | ternary "StatefulSet" "Deployment") (index . 1)) }}
+  pillarbox/earlier-configs: {{ . | quote }}
+  {{- end }}
 {{- end }}
 {{- end }}
 
-{{/* (list . COMPONENT ANNOTATIONS CONFIGURATION): a pod's metadata. A changed configuration restarts the pods. */}}
+{{/* (list . COMPONENT ANNOTATIONS): a pod's metadata. */}}
 {{- define "pillarbox.podMetadata" -}}
-{{- $annotations := deepCopy (index . 2) -}}
-{{- if not (index . 0).Values.kustomize }}{{ $_ := set $annotations "pillarbox/config" (index . 3 | sha256sum) }}{{ end -}}
 labels:
   {{- include "pillarbox.podLabels" . | nindent 2 }}
   {{- if (index . 0).Values.kustomize }}
   pillarbox/storage: {{ include "pillarbox.name" (index . 0) }}-storage
   {{- end }}
-{{- with $annotations }}
+{{- with index . 2 }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -142,19 +143,12 @@ affinity:
     {{- end }}
 {{- end }}
 
-{{/* (list . COMPONENT required|preferred|auto). Where zones are required, a node without one takes no pod. */}}
+{{/* (list . COMPONENT required|preferred). Where zones are required, a node without one takes no pod. */}}
 {{- define "pillarbox.spreadByZone" -}}
-{{- $required := ne (index . 2) "preferred" -}}
-{{- if eq (index . 2) "auto" -}}
-  {{- with (lookup "v1" "Node" "" "").items -}}
-    {{- $required = false -}}
-    {{- range . }}{{ if dig "metadata" "labels" "topology.kubernetes.io/zone" "" . }}{{ $required = true }}{{ end }}{{ end -}}
-  {{- end -}}
-{{- end -}}
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: topology.kubernetes.io/zone
-    {{- if $required }}
+    {{- if eq (index . 2) "required" }}
     whenUnsatisfiable: DoNotSchedule
     # A zone whose nodes are all out of service does not count.
     nodeTaintsPolicy: Honor

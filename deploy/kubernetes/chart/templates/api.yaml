@@ -7,7 +7,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pillarbox.metadata" (list . "api") | nindent 2 }}
+  {{- include "pillarbox.revisionMetadata" (list . "api") | nindent 2 }}
 data:
   pillarbox.yaml: |
     {{- $config | nindent 4 }}
@@ -28,7 +28,7 @@ spec:
       {{- include "pillarbox.podLabels" (list . "api") | nindent 6 }}
   template:
     metadata:
-      {{- include "pillarbox.podMetadata" (list . "api" .Values.api.podAnnotations $config) | nindent 6 }}
+      {{- include "pillarbox.podMetadata" (list . "api" .Values.api.podAnnotations) | nindent 6 }}
     spec:
       # 5 s below, frontend.drain_timeout (25 s), and some.
       terminationGracePeriodSeconds: 45

@@ -1,5 +1,6 @@
 {{- /* Makes no object: see _checks.tpl. */ -}}
 {{- include "pillarbox.checkServices" . -}}
+{{- include "pillarbox.checkListeners" . -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print (include "pillarbox.name" .) "-storage") -}}
   {{- include "pillarbox.checkVolumes" (list $ .) -}}
   {{- include "pillarbox.checkIssuer" (list $ .) -}}

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pillarbox.metadata" (list . "frontend") | nindent 2 }}
+  {{- include "pillarbox.revisionMetadata" (list . "frontend") | nindent 2 }}
 data:
   pillarbox.yaml: |
     {{- include "pillarbox.frontendConfig" . | nindent 4 }}

@@ -22,7 +22,7 @@ spec:
       {{- include "pillarbox.podLabels" (list . "frontend") | nindent 6 }}
   template:
     metadata:
-      {{- include "pillarbox.podMetadata" (list . "frontend" .Values.frontend.podAnnotations (include "pillarbox.frontendConfig" .)) | nindent 6 }}
+      {{- include "pillarbox.podMetadata" (list . "frontend" .Values.frontend.podAnnotations) | nindent 6 }}
     spec:
       # 5 s below, frontend.drain_timeout (25 s), and some.
       terminationGracePeriodSeconds: 45

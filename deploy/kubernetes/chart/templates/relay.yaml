@@ -17,7 +17,7 @@ spec:
       {{- include "pillarbox.podLabels" (list . "relay") | nindent 6 }}
   template:
     metadata:
-      {{- include "pillarbox.podMetadata" (list . "relay" $annotations (print (include "pillarbox.frontendConfig" .) $resolver)) | nindent 6 }}
+      {{- include "pillarbox.podMetadata" (list . "relay" $annotations) | nindent 6 }}
     spec:
       # frontend.drain_timeout (25 s), and some.
       terminationGracePeriodSeconds: 45
@@ -84,12 +84,12 @@ spec:
         {{- if $resolver }}
         - name: resolver
           configMap:
-            name: {{ include "pillarbox.name" . }}-resolver
+            name: {{ include "pillarbox.revisionName" (list . "resolver") }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pillarbox.metadata" (list . "resolver") | nindent 2 }}
+  {{- include "pillarbox.revisionMetadata" (list . "resolver") | nindent 2 }}
 data:
   unbound.conf: |
     {{- $resolver | nindent 4 }}

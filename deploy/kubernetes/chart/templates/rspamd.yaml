@@ -1,14 +1,10 @@
 {{- define "pillarbox.rspamd" -}}
 {{- if and .Values.rspamd.enabled (not .Values.rspamd.url) -}}
-{{- $files := merge (deepCopy .Values.rspamd.files) (dict
-  "greylist.conf" "enabled = false;\n"
-  "http_headers.conf" "enabled = true;\n"
-  "logging.inc" "type = \"console\";\n"
-  "worker-normal.inc" "bind_socket = \"*:11333\";\n") -}}
+{{- $files := include "pillarbox.rspamdConfig" . | fromYaml -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pillarbox.metadata" (list . "rspamd") | nindent 2 }}
+  {{- include "pillarbox.revisionMetadata" (list . "rspamd") | nindent 2 }}
 data:
   {{- toYaml $files | nindent 2 }}
 ---
@@ -27,7 +23,7 @@ spec:
       {{- include "pillarbox.podLabels" (list . "rspamd") | nindent 6 }}
   template:
     metadata:
-      {{- include "pillarbox.podMetadata" (list . "rspamd" dict (toYaml $files)) | nindent 6 }}
+      {{- include "pillarbox.podMetadata" (list . "rspamd" dict) | nindent 6 }}
     spec:
       terminationGracePeriodSeconds: 45
       {{- include "pillarbox.pod" . | nindent 6 }}
@@ -60,7 +56,7 @@ spec:
       volumes:
         - name: files
           configMap:
-            name: {{ include "pillarbox.name" . }}-rspamd
+            name: {{ include "pillarbox.revisionName" (list . "rspamd") }}
         - name: scratch
           emptyDir:
             sizeLimit: 1Gi

@@ -18,6 +18,12 @@ rules:
     resourceNames: [{{ $name }}-storage]
     {{- end }}
     verbs: [get]
+  {{- if (.Values.rbac).readPods }}
+  # Whether a silent relay's pod is dead.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "pillarbox.metadata" (list . "storage") | nindent 2 }}
+  {{- include "pillarbox.revisionMetadata" (list . "storage") | nindent 2 }}
 data:
   pillarbox.yaml: |
     {{- include "pillarbox.storageConfig" . | nindent 4 }}

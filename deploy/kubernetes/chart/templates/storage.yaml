@@ -6,26 +6,29 @@ kind: StatefulSet
 metadata:
   {{- include "pillarbox.workloadMetadata" (list . "storage" .Values.storage.replicas) | nindent 2 }}
 spec:
-  replicas: {{ include "pillarbox.replicas" (list . "StatefulSet" "storage" .Values.storage.replicas) }}
+  replicas: {{ include "pillarbox.storageReplicas" . }}
   serviceName: {{ $name }}-storage
   # No node is ready before a majority runs. So Kubernetes must not wait for one before it starts the next.
   podManagementPolicy: Parallel
   # Before the next one is stopped, the last has taken its shards back (ten seconds).
   minReadySeconds: 15
+  # Without `rollingUpdate`, the pods that a halted rollout has not reached are made anew as they were, but for the last of them.
+  updateStrategy:
+    type: RollingUpdate
   selector:
     matchLabels:
       {{- include "pillarbox.podLabels" (list . "storage") | nindent 6 }}
   template:
     metadata:
-      {{- include "pillarbox.podMetadata" (list . "storage" .Values.storage.podAnnotations (include "pillarbox.storageConfig" .)) | nindent 6 }}
+      {{- include "pillarbox.podMetadata" (list . "storage" .Values.storage.podAnnotations) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}-storage-scale
       # A pod that is scaled away drains first. Any other stops within seconds.
       terminationGracePeriodSeconds: {{ .Values.storage.terminationGracePeriodSeconds | int }}
       {{- include "pillarbox.pod" . | nindent 6 }}
       {{- with include "pillarbox.nodes" .Values.storage }}{{ nindent 6 . }}{{ end }}
-      {{- include "pillarbox.spreadByHost" (list . "storage" .Values.storage.spreadByHost) | nindent 6 }}
-      {{- include "pillarbox.spreadByZone" (list . "storage" .Values.storage.spreadByZone) | nindent 6 }}
+      {{- include "pillarbox.spreadByHost" (list . "storage" (include "pillarbox.storageByHost" .)) | nindent 6 }}
+      {{- include "pillarbox.spreadByZone" (list . "storage" (include "pillarbox.storageByZone" .)) | nindent 6 }}
       containers:
         - name: storage
           {{- include "pillarbox.image" . | nindent 10 }}
@@ -68,6 +71,17 @@ spec:
             {{- if .Values.backup.enabled }}
             - name: PILLARBOX_STORAGE_BACKUP_AGE_MAX
               value: {{ .Values.backup.alertAfter | quote }}
+            {{- end }}
+            # A pod that is made anew during a rollout gets the new revision, so the node keeps the file that it last served with.
+            - name: PILLARBOX_FALLBACK_DIR
+              value: /var/lib/pillarbox
+            {{- if (.Values.rbac).readNodes }}
+            - name: PILLARBOX_CLUSTER_ZONE_FROM_NODE
+              value: "true"
+            {{- end }}
+            {{- if (.Values.rbac).readPods }}
+            - name: PILLARBOX_CLUSTER_WATCH_PODS
+              value: "true"
             {{- end }}
           ports:
             - name: rpc
@@ -126,7 +140,7 @@ spec:
       volumes:
         - name: config
           configMap:
-            name: {{ $name }}-storage
+            name: {{ include "pillarbox.revisionName" (list . "storage") }}
         {{- include "pillarbox.clusterVolume" (list . "node") | nindent 8 }}
         # Only the node gets the token, and no container that is added to the pod.
         - name: service-account

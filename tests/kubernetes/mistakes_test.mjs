@@ -1,0 +1,118 @@
+// What the chart does about an operator's mistakes: bad keys, a reinstall, zones that come later. An argument chooses the tests
+// that have it in their name.
+// Covers: deploy/kubernetes/chart/**
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import fs from 'node:fs';
+import path from 'node:path';
+import { component, kind, lasting, pod, setting, template } from './documents.mjs';
+import { cluster, ONLINE, rendered, runTests, volume } from './helm.mjs';
+import { rules } from './rules.mjs';
+import { modules, scratch } from './sets.mjs';
+import { typedErrors } from './typed.mjs';
+
+const ZONE = 'topology.kubernetes.io/zone';
+const upgraded = (values) => rendered(values, 'pillarbox', ...ONLINE);
+const refused = (rendering, why) => assert.rejects(rendering, (e) => why.test(e.stderr) || assert.fail(`${why}: ${e.stderr}`), String(why));
+const object = (what, name, more) => ({ apiVersion: 'v1', kind: what, metadata: { name, namespace: 'mail' }, ...more });
+const claims = (...ordinals) => ordinals.map((i) => object('PersistentVolumeClaim', `data-pillarbox-storage-${i}`));
+const machines = (...zones) => zones.map((zone, i) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name: `m${i}`, labels: zone ? { [ZONE]: zone } : {} } }));
+const storage = (set) => component(set, 'storage');
+const podsOn = (set, ...hosts) => hosts.map((host, i) => object('Pod', `pillarbox-storage-${i}`, { spec: { ...pod(storage(set)), nodeName: `m${host}` } }));
+const docs = (set) => set.entries.map((e) => e.doc);
+const byZone = (set) => pod(storage(set)).topologySpreadConstraints[0].whenUnsatisfiable;
+const maps = (set) => Object.fromEntries(kind(set, 'ConfigMap').map((d) => [d.metadata.name, d.data]));
+
+// Runs the Job's containers here, and returns what those that fail have printed.
+function checkErrors(set) {
+  return pod(set.check).containers.flatMap((c) => {
+    const item = volume(set.check, 'values').downwardAPI.items.find((i) => c.args.at(-1) === `${c.volumeMounts[0].mountPath}/${i.path}`);
+    const file = path.join(scratch, item.path);
+    fs.writeFileSync(file, template(set.check).metadata.annotations[item.fieldRef.fieldPath.split("'")[1]]);
+    const env = { ...process.env, ...Object.fromEntries(c.env.map((e) => [e.name, e.value])) };
+    const done = spawnSync(process.env.PB_BIN, [...c.args.slice(0, -1), file], { env, encoding: 'utf8' });
+    assert.equal(done.stdout, '');
+    return done.status === 0 ? [] : [`${c.name}: ${done.stderr}`];
+  }).join('');
+}
+
+await runTests({
+  async 'a Job checks each configuration before an upgrade, and names the key'() {
+    const good = await rendered({ storage: { nodeSelector: { disk: 'ssd' } }, extraVolumes: [{ name: 'later', secret: { secretName: 'later' } }] });
+    assert.match(good.check.metadata.annotations['helm.sh/hook'], /pre-upgrade/);
+    assert.deepEqual([checkErrors(good), pod(good.check).nodeSelector, pod(good.check).volumes.length], ['', { disk: 'ssd' }, 1]);
+    const alone = [{ file: 'chart', doc: good.check }];
+    assert.deepEqual([...rules.security({ entries: alone }), ...typedErrors(modules, alone)], []);
+    const errors = checkErrors(await rendered({ storage: { config: { 'storage.scrub_rat': '1MiB' } }, api: { config: { 'api.threads': 'many' } },
+      frontend: { extraEnv: [{ name: 'PILLARBOX_IMAP_IDLE_TIMEOUT', value: 'long' }] } }));
+    for (const key of ['storage.scrub_rat', 'api.threads', 'imap.idle_timeout']) assert.ok(errors.includes(key), errors);
+    assert.equal((await rendered({ configCheck: { enabled: false } })).check, undefined);
+  },
+
+  async 'a listener that no Service would reach is refused'() {
+    await refused(rendered({ frontend: { config: { 'smtp.listen': '*:25' } } }), /smtp.listen .* \*:2525/);
+    await refused(rendered({ storage: { config: { 'cluster.peer_listen': 'tcp://*:21020' } } }), /cluster.peer_listen/);
+    await rendered({ frontend: { config: { 'pop3.listen': '' } }, storage: { config: { 'storage.listen': 'tcp://[::]:2100' } } });
+  },
+
+  async 'pods keep their configuration until they are replaced'() {
+    const values = (n) => ({ rspamd: { enabled: true, files: { 'a.conf': `${n}` } }, relay: { resolver: { forwarders: [`192.0.2.${n}`] } },
+      storage: { config: { 'storage.readers': n } }, frontend: { config: { 'frontend.threads': n } } });
+    const upgradeOver = (set, updatedReplicas, n) => {
+      for (const doc of lasting(set)) doc.status = { replicas: 3, updatedReplicas };
+      cluster.docs = docs(set);
+      return upgraded(values(n));
+    };
+    const [one, two, three] = await Promise.all([1, 2, 3].map((n) => rendered(values(n))));
+    assert.equal(Object.keys({ ...maps(one), ...maps(two) }).length, 10);
+    const second = await upgradeOver(one, 3, 2);
+    assert.deepEqual(maps(second), { ...maps(one), ...maps(two) });
+    assert.deepEqual(maps(await upgradeOver(second, 1, 3)), { ...maps(one), ...maps(two), ...maps(three) });
+    assert.deepEqual(maps(await upgradeOver(second, 3, 2)), maps(two));
+    assert.deepEqual(['storage', 'frontend'].map((role) => setting(second, component(second, role), role === 'storage' ? 'storage.readers' : 'frontend.threads')), ['2', '2']);
+  },
+
+  async 'a reinstall starts a pod for each claim'() {
+    const count = async (live) => {
+      cluster.docs = live;
+      return storage(await upgraded({})).spec.replicas;
+    };
+    const three = await rendered({});
+    assert.equal(await count([...claims(0, 1, 2, 4), object('PersistentVolumeClaim', 'data-other-storage-9')]), 5);
+    assert.equal(await count(claims(0)), 3);
+    assert.equal(await count([...claims(0, 1, 2, 3, 4), ...docs(three)]), 3);
+    assert.equal(await count([...claims(0, 1, 2, 3, 4, 5), ...podsOn(three, 0, 1, 2, 3)]), 4);
+  },
+
+  async 'placement gets no stricter than the volumes allow'() {
+    const loose = await rendered({ storage: { spreadByZone: 'preferred', spreadByHost: 'preferred' } });
+    const strict = await rendered({});
+    const zoneOver = async (live, values) => {
+      cluster.docs = live;
+      return byZone(await upgraded({ storage: { spreadByHost: 'preferred', ...values } }));
+    };
+    const uneven = machines('b', 'b', 'a', 'c');
+    assert.equal(await zoneOver([...docs(loose), ...uneven, ...podsOn(loose, 0, 2, 3)]), 'ScheduleAnyway');
+    assert.equal(await zoneOver([...claims(0, 1, 2), ...uneven]), 'ScheduleAnyway');
+    assert.equal(await zoneOver([...docs(strict), ...uneven, ...podsOn(strict, 0, 2, 3)]), 'DoNotSchedule');
+    assert.equal(await zoneOver([...docs(strict), ...uneven, ...podsOn(strict, 0, 1, 2)]), 'ScheduleAnyway');
+    const required = { spreadByZone: 'required' };
+    assert.equal(await zoneOver([...docs(loose), ...uneven, ...podsOn(loose, 0, 2, 3)], required), 'DoNotSchedule');
+    await refused(zoneOver([...docs(loose), ...uneven, ...podsOn(loose, 0, 1, 2)], required), /zone b has 2 storage pods, and zone c has 0/);
+    await refused(zoneOver([...docs(loose), ...machines('a', 'b', ''), ...podsOn(loose, 0, 1, 2)], required), /m2, which has no zone/);
+    await refused(zoneOver([...docs(loose), ...podsOn(loose, 0, 1, 1)], { spreadByHost: 'required' }), /are both on m1/);
+  },
+
+  async 'rights come only with their values'() {
+    const rights = (set) => kind(set, 'Role', 'ClusterRole').flatMap((d) => d.rules.map((r) => `${d.kind} ${r.verbs} ${r.resources}`)).sort();
+    const keys = (set) => ['cluster.zone_from_node', 'cluster.watch_pods'].map((key) => setting(set, storage(set), key));
+    const [plain, all] = [await rendered({}), await rendered({ rbac: { readNodes: true, readPods: true } })];
+    assert.deepEqual([rights(plain), keys(plain)], [['Role get statefulsets/scale'], [undefined, undefined]]);
+    assert.deepEqual([rights(all), keys(all)], [['ClusterRole get nodes', 'Role get pods', 'Role get statefulsets/scale'], ['true', 'true']]);
+    const [{ roleRef, subjects }] = kind(all, 'ClusterRoleBinding');
+    assert.deepEqual([roleRef.name, subjects], [kind(all, 'ClusterRole')[0].metadata.name,
+      [{ kind: 'ServiceAccount', name: pod(storage(all)).serviceAccountName, namespace: 'mail' }]]);
+    assert.deepEqual(rules.environment(all), []);
+  },
+});
