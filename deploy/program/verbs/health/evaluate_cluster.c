@@ -103,7 +103,7 @@ static void node_evaluate(const struct health_survey *s, const struct health_nod
     if (health_value(self, FIGURE_CONFIG_FALLBACK) > 0) {
         finding_add(f, CHECK_CONFIG_REFUSED, "%s serves with its former configuration: the given one does not work.",
                     n->title)
-            ->command = evaluate_log_command(f, self->pod, n->name);
+            ->command = advice_log_command(f, self->pod, n->name);
     }
     if (health_figure(self, FIGURE_KUBERNETES_UP) != NULL && health_value(self, FIGURE_KUBERNETES_UP) == 0) {
         finding_add(f, CHECK_KUBERNETES_SILENT, "%s cannot ask Kubernetes for its StatefulSet's scale.", n->title)
