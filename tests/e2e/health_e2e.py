@@ -242,11 +242,12 @@ class Outage(ClusterCase):
         second.processes[0].kill()
         health.finds(a, "PillarboxTargetDown", f"{second.ports['smtp']}.*Other frontends that run: 1")
         self.assertEqual(first.processes[0].terminate(), 0)
-        health.finds(a, "no_frontend")
+        health.finds(a, "unknown", "No frontend reports")
         health.finds(a, "PillarboxLeaderChanges", wait_s=120)
 
         b.start()
         c.start()
+        health.finds(a, "no_frontend")
         self.launch(second)
         verdict = health.wait(b, lambda v: v["majority"] and {f["id"] for f in v["findings"]} <= {"leader_changes", "no_backup"}, "the repair")
         self.assertEqual(running(verdict), ["frontend"] + ["storage"] * 3)

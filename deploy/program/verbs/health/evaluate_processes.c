@@ -62,8 +62,9 @@ static void frontends_evaluate(const struct health_survey *s, struct findings *f
     } else if (none && k.older) {
         unknown_add(f, "Whether a frontend runs is not known, since older nodes get no reports.",
                     "Complete the upgrade.");
-    } else if (none && s->directory_leaderless && s->n_nodes > PROCESS_REPORT_NODES) {
-        unknown_add(f, "Whether a frontend runs is not known: they may report to other nodes.", "Ask another node.");
+    } else if (none && s->directory_leaderless) {
+        unknown_add(f, "No frontend reports. One that has started without a majority does so only when it is back.",
+                    "Bring the majority back, and ask again.");
     } else if (none && !k.listened && role_count(s, PB__PROCESS__ROLE__FRONTEND, false) == 0) {
         unknown_add(f, "No frontend has reported yet to the storage nodes, which have just started.",
                     "Ask again in 15 seconds.");
