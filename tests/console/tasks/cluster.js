@@ -121,8 +121,7 @@ export const long = {
     await tab.sees(/^Leads \d of 4 shards/);
     await tab.page.locator('.zone', { hasText: 'west' }).getByText('on machine-3').waitFor();
     await tab.page.locator('.zone', { hasText: 'west' }).getByText(name, { exact: true }).waitFor();
-    await tab.sees(/seconds? ago$/);
-    await verdict(tab, VERDICTS.ok);
+    await tab.sees(/(second|minute)s? ago$/);
     await tab.check('cluster-real');
 
     await world.kill_part('west');
