@@ -54,15 +54,19 @@ replace_pod() { # as when its machine is lost: no budget is asked
 
 bad_value() {
   local storage='storage.config.storage\.scrub_rat=1MiB' frontend='frontend.config.imap\.idle_timeot=5min' good pod
+  good=$(revision)
   refused storage.scrub_rat --set "$storage"
   refused imap.idle_timeot --set "$frontend"
   say "the same without the check"
-  good=$(revision)
   release --no-hooks --set "$storage" --set "$frontend"
   await 180 "the status says that a node has refused it" has_finding config_refused
   k logs pillarbox-storage-2 | grep config.fallback | grep storage.scrub_rat || die "the log does not name the key"
-  replace_pod pod/pillarbox-storage-0
-  await 120 "pod 0 serves" ctl cluster status
+  for pod in 0 1; do
+    await 120 "all nodes are up" lacks_finding node_down
+    await 120 "all replicas have caught up" ctl shard status
+    replace_pod "pod/pillarbox-storage-$pod"
+    await 120 "pod $pod serves" k exec "pillarbox-storage-$pod" -- /usr/bin/pillarbox ctl cluster status
+  done
   pod=$(k get pods -l app.kubernetes.io/component=frontend --sort-by .metadata.creationTimestamp -o name | sed -n 1p)
   k delete "$pod"
   await 120 "a frontend takes the place of $pod" is 2 field deployment/pillarbox-frontend .status.readyReplicas
