@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A bad value stops no storage node: `pillarbox config` refuses what a start would, and a node falls back on the file that it served with."""
-# Covers: deploy/program/role_config.c deploy/program/service/fallback.c
+# Covers: deploy/program deploy/program/service
 
 import os
 import subprocess
