@@ -92,6 +92,7 @@ bool relay_shard_fails(const struct relay_shard *s)
 bool relay_commit_await_dot(struct relay_parcel *p, struct relay_session *session)
 {
     p->lease.at_dot_in_pod = relay_is_in_pod(p->relay);
+    relay_commit_tick(p); /* the dot may need a renewal. Only once: each receipt ends the wait below, also LATER */
     while (!session->cancelled) {
         uint64_t now_ms = clock_mono_ms(clock_system()); /* the process may have stood still since the round began */
         if (queue_lease_allows_dot(&p->lease, now_ms) && shard_allows_dot(p->shard, now_ms)) {
@@ -101,7 +102,6 @@ bool relay_commit_await_dot(struct relay_parcel *p, struct relay_session *sessio
             relay_session_cancel(session);
             break;
         }
-        relay_commit_tick(p); /* the dot may need a renewal */
         relay_wait(&p->shard->dot_waiters, relay_tick_ms(p->relay));
     }
     return false;
