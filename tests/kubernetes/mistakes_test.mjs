@@ -1,13 +1,13 @@
 // What the chart does about an operator's mistakes: bad keys, a reinstall, zones that come later. An argument chooses the tests
 // that have it in their name.
-// Covers: deploy/kubernetes/chart/**
+// Covers: deploy/kubernetes/chart/** deploy/kubernetes/apply.sh
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { component, kind, lasting, pod, setting, template } from './documents.mjs';
-import { cluster, ONLINE, rendered, runTests, volume } from './helm.mjs';
+import { cluster, folder, ONLINE, rendered, runTests, volume } from './helm.mjs';
 import { rules } from './rules.mjs';
 import { modules, scratch } from './sets.mjs';
 import { typedErrors } from './typed.mjs';
@@ -48,6 +48,13 @@ await runTests({
       frontend: { extraEnv: [{ name: 'PILLARBOX_IMAP_IDLE_TIMEOUT', value: 'long' }] } }));
     for (const key of ['storage.scrub_rat', 'api.threads', 'imap.idle_timeout']) assert.ok(errors.includes(key), errors);
     assert.equal((await rendered({ configCheck: { enabled: false } })).check, undefined);
+  },
+
+  async 'the Job has each variable once, and those of the relays too'() {
+    const idle = (value) => [{ name: 'PILLARBOX_IMAP_IDLE_TIMEOUT', value }];
+    const set = await rendered({ extraEnv: idle('1 h'), frontend: { extraEnv: idle('2 h') }, relay: { extraEnv: [{ name: 'PILLARBOX_RELAY_LEASE', value: 'long' }] } });
+    assert.deepEqual(pod(set.check).containers.find((c) => c.name === 'frontend').env.slice(1), idle('2 h'));
+    assert.match(checkErrors(set), /^relay: .*relay.lease/s);
   },
 
   async 'a listener that no Service would reach is refused'() {
@@ -102,6 +109,45 @@ await runTests({
     await refused(zoneOver([...docs(loose), ...uneven, ...podsOn(loose, 0, 1, 2)], required), /zone b has 2 storage pods, and zone c has 0/);
     await refused(zoneOver([...docs(loose), ...machines('a', 'b', ''), ...podsOn(loose, 0, 1, 2)], required), /m2, which has no zone/);
     await refused(zoneOver([...docs(loose), ...podsOn(loose, 0, 1, 1)], { spreadByHost: 'required' }), /are both on m1/);
+  },
+
+  async 'placement gets no stricter while a volume has no pod on a machine'() {
+    const loose = await rendered({ storage: { spreadByZone: 'preferred', spreadByHost: 'preferred' } });
+    const over = (pods, storageValues) => {
+      cluster.docs = [...docs(loose), ...machines('a', 'b', 'c'), ...claims(0, 1, 2, 3), ...pods];
+      return upgraded({ storage: storageValues });
+    };
+    await refused(over(podsOn(loose, 0, 1), { spreadByZone: 'required', spreadByHost: 'preferred' }), /spreadByZone.*pillarbox-storage-2 is on no machine/);
+    await refused(over([], { spreadByZone: 'preferred' }), /spreadByHost.*pillarbox-storage-0 is on no machine/);
+    await over(podsOn(loose, 0, 1, 2), { spreadByZone: 'required' });
+  },
+
+  async 'placement counts the zones that the settings for all pods allow'() {
+    const [a, b, c] = machines('a', 'b', 'c');
+    for (const machine of [a, b]) machine.metadata.labels.pool = 'mail';
+    const strict = await rendered({});
+    const zoneOver = async (third, values) => {
+      cluster.docs = [...docs(strict), a, b, third, ...podsOn(strict, 0, 0, 1)];
+      return byZone(await upgraded(values));
+    };
+    const tainted = { ...c, spec: { taints: [{ key: 'mail', effect: 'NoSchedule' }] } };
+    assert.equal(await zoneOver(c, { nodeSelector: { pool: 'mail' } }), 'DoNotSchedule');
+    assert.equal(await zoneOver(tainted, {}), 'DoNotSchedule');
+    assert.equal(await zoneOver(tainted, { tolerations: [{ key: 'mail', operator: 'Exists' }] }), 'ScheduleAnyway');
+  },
+
+  async 'apply.sh starts a pod for each claim of a reinstall'() {
+    const kubectl = path.join(scratch, 'kubectl');
+    fs.writeFileSync(kubectl, `case "$1 $2" in
+      create*) echo StatefulSet mail pillarbox-storage 3; echo Deployment mail pillarbox-relay 2 ;;
+      "get StatefulSet") printf %s "$LIVE" ;;
+      "get pvc") for claim in $CLAIMS; do echo "persistentvolumeclaim/data-$claim"; done ;;
+      apply*) cat "$3/kustomization.yaml" ;;
+    esac`);
+    const patched = (CLAIMS, LIVE = '') => execFileSync(path.join(folder, 'apply.sh'), [scratch],
+      { env: { ...process.env, KUBECTL: `sh ${kubectl}`, CLAIMS, LIVE }, encoding: 'utf8' }).match(/(?<=value: )\d+/g);
+    const eleven = 'pillarbox-storage-0 pillarbox-storage-10 pillarbox-storage-9 other-storage-20 pillarbox-storage-30-copy pillarbox-relay-7';
+    assert.deepEqual([patched(eleven), patched(eleven, '4'), patched('pillarbox-storage-2'), patched('')], [['11'], ['4'], null, null]);
   },
 
   async 'rights come only with their values'() {

@@ -50,18 +50,34 @@ lie in any of them.
 {{- end -}}
 {{- end }}
 
+{{/* (list . KEY): a rule may get stricter only while the pods show where their volumes are. */}}
+{{- define "pillarbox.checkPlaced" -}}
+{{- $ := index . 0 -}}
+{{- $key := index . 1 -}}
+{{- $placed := list -}}
+{{- range (include "pillarbox.liveStoragePods" $ | fromJson).pods }}{{ if .spec.nodeName }}{{ $placed = append $placed .metadata.name }}{{ end }}{{ end -}}
+{{- range until (max (include "pillarbox.storageReplicas" $) $.Values.storage.replicas | int) -}}
+  {{- $pod := printf "%s-storage-%d" (include "pillarbox.name" $) . -}}
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" $pod) -}}
+  {{- if and $claim (ne (dig "status" "phase" "" $claim) "Pending") (not (has $pod $placed)) -}}
+    {{- fail (printf "storage.%s=required might keep a storage pod from its volume: %s is on no machine. Leave it preferred until all pods run." $key $pod) -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* Why a storage pod could not return to its volume if zones were required. Empty: each could. */}}
 {{- define "pillarbox.zoneObstacle" -}}
 {{- $zoneOf := dict -}}
 {{- $counts := dict -}}
+{{- $selector := merge (dict) (.Values.storage.nodeSelector | default dict) (.Values.nodeSelector | default dict) -}}
 {{- range $node := (lookup "v1" "Node" "" "").items -}}
   {{- $labels := dig "metadata" "labels" dict $node -}}
   {{- $zone := get $labels "topology.kubernetes.io/zone" -}}
   {{- $_ := set $zoneOf $node.metadata.name $zone -}}
   {{- $eligible := ne $zone "" -}}
-  {{- range $key, $value := $.Values.storage.nodeSelector }}{{ $eligible = and $eligible (eq (get $labels $key) $value) }}{{ end -}}
+  {{- range $key, $value := $selector }}{{ $eligible = and $eligible (eq (get $labels $key) $value) }}{{ end -}}
   {{- range dig "spec" "taints" list $node -}}
-    {{- $eligible = and $eligible (or (eq .effect "PreferNoSchedule") $.Values.storage.tolerations) -}}
+    {{- $eligible = and $eligible (or (eq .effect "PreferNoSchedule") $.Values.storage.tolerations $.Values.tolerations) -}}
   {{- end -}}
   {{- if $eligible }}{{ $_ := set $counts $zone 0 }}{{ end -}}
 {{- end -}}
@@ -91,6 +107,7 @@ lie in any of them.
   {{- if and (eq .topologyKey "topology.kubernetes.io/zone") (eq .whenUnsatisfiable "DoNotSchedule") }}{{ $was = "required" }}{{ end -}}
 {{- end -}}
 {{- if and $live (eq $wanted "required") (ne $was "required") -}}
+  {{- include "pillarbox.checkPlaced" (list . "spreadByZone") -}}
   {{- with include "pillarbox.zoneObstacle" . -}}
     {{- fail (printf "storage.spreadByZone=required would keep a storage pod from its volume: %s. Leave it preferred, or first move that pod as one whose volume is lost." .) -}}
   {{- end -}}
@@ -113,6 +130,7 @@ lie in any of them.
 {{- define "pillarbox.storageByHost" -}}
 {{- $live := include "pillarbox.liveStorageSpec" . | default "{}" | fromJson -}}
 {{- if and $live (eq .Values.storage.spreadByHost "required") (not (dig "affinity" "podAntiAffinity" "requiredDuringSchedulingIgnoredDuringExecution" "" $live)) -}}
+  {{- include "pillarbox.checkPlaced" (list . "spreadByHost") -}}
   {{- $podOn := dict -}}
   {{- range $pod := (include "pillarbox.liveStoragePods" . | fromJson).pods -}}
     {{- with $pod.spec.nodeName -}}

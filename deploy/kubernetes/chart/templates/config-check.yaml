@@ -1,6 +1,7 @@
 {{- define "pillarbox.configCheck" -}}
 {{- $configs := dict "storage" (include "pillarbox.storageConfig" .) "frontend" (include "pillarbox.frontendConfig" .) -}}
 {{- if .Values.api.enabled }}{{ $_ := set $configs "api" (include "pillarbox.apiConfig" .) }}{{ end -}}
+{{- if .Values.relay.extraEnv }}{{ $_ := set $configs "relay" $configs.frontend }}{{ end -}}
 # The new image checks the new configuration, on a machine that the storage pods may use, before Helm changes anything.
 apiVersion: batch/v1
 kind: Job
@@ -37,7 +38,9 @@ spec:
           env:
             - name: PILLARBOX_QUIET
               value: "1"
-            {{- range concat ($.Values.extraEnv | default list) ((get $.Values $role).extraEnv | default list) }}
+            {{- $all := dict }}
+            {{- include "pillarbox.putEntries" (list $all "env" (concat ($.Values.extraEnv | default list) ((get $.Values $role).extraEnv | default list)) "name") }}
+            {{- range $all.env }}
             {{- if and (hasPrefix "PILLARBOX_" .name) (hasKey . "value") (not (contains "$(" (toString .value))) }}
             - {{ toJson . }}
             {{- end }}
