@@ -21,6 +21,7 @@
 #include "proto/base/version.h"
 #include "proto/rpc/socket.h"
 #include "storage/directory/nodes.h"
+#include "storage/node/cluster/node_table.h"
 #include "storage/node/node.h"
 
 #define FULL_POLL_MS 1000
@@ -202,10 +203,30 @@ static bool role_storage_serves(void *user)
     return n != NULL && node_serves(n) && (r->join == NULL || join_belongs(r->join));
 }
 
+/* Shards may lack leaders for reasons that no file mends, and restarts would harm the others. */
+static enum fallback_state role_storage_state(struct storage_role *r)
+{
+    struct node *n = r->storage.node;
+    uint32_t members = 0;
+    uint32_t down = 0;
+    if (role_storage_serves(r)) {
+        return FALLBACK_SERVES;
+    }
+    for (struct node_table_row row = {.id = {0}}; node_table_next(node_members(n), &row);) {
+        members += row.claimed && !row.removed;
+        down += row.claimed && !row.removed && node_sees_down(n, row.id);
+    }
+    if ((down > 0 && 2 * down >= members) || (r->join != NULL && !join_belongs(r->join))) {
+        return FALLBACK_CUT_OFF;
+    }
+    return FALLBACK_WAITS;
+}
+
 static bool role_storage_must_restart(void *user)
 {
-    const struct storage_role *r = user;
-    return r->join != NULL && join_must_restart(r->join);
+    struct storage_role *r = user;
+    fallback_watch(role_storage_state(r));
+    return fallback_is_due() || (r->join != NULL && join_must_restart(r->join));
 }
 
 static bool role_storage_ready(void *user, struct buf *why)

@@ -2,7 +2,10 @@
 """A bad value stops no storage node: `pillarbox config` refuses what a start would, and a node falls back on the file that it served with."""
 # Covers: deploy/program deploy/program/service
 
+import json
 import os
+import pathlib
+import re
 import subprocess
 import tempfile
 import time
@@ -63,12 +66,12 @@ class Node:
 
 
 class NodeCase(unittest.TestCase):
-    def nodes(self, n):
+    def nodes(self, n, more=None):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="pb-config-"))
-        numbers = ports.block()
-        nodes = [Node(folder, f"node-{i}", numbers[4 * i:4 * i + 4]) for i in range(n)]
+        nodes = [Node(folder, f"node-{i}", ports.block()) for i in range(n)]
         for node in nodes:
-            node.keys["cluster.seeds"] = ",".join(seed.keys["storage.listen"] for seed in nodes)
+            node.keys["cluster.seeds"] = ",".join(seed.keys["storage.listen"] for seed in nodes[:3])
+            node.keys.update(more or {})
             self.addCleanup(node.stop)
             node.start()
         eventually(lambda: all(node.has_kept() and node.get("/readyz").startswith("200") for node in nodes), "the nodes are ready")
@@ -108,7 +111,25 @@ class Usual(NodeCase):
 
 
 class CutOff(NodeCase):
-    def test_a_node_that_its_file_cuts_off_returns_to_the_former_one(self):
+    def node_beside_a_lost_shard(self):
+        """Starts one of five nodes with another good file, while the two other replicas of a shard are down."""
+        nodes = self.nodes(5, {"cluster.first_replicas": 3})
+        by_id = {int(re.search(r"(?m)^node (\d+)$", pathlib.Path(n.data, "node.id").read_text())[1]): n for n in nodes}
+
+        def voters():
+            servers = json.loads(nodes[0].ctl("shard", "status", "1", "--json").stdout or '[{"servers": []}]')[0]["servers"]
+            return [s["voter"] for s in servers] == [True] * 3 and [by_id[s["node"]] for s in servers]
+        nodes[0].ctl("balance", "stop", check=True)
+        node, *lost = eventually(voters, "three replicas")
+        for other in lost:
+            other.process.kill()
+        eventually(lambda: all("\npillarbox_nodes_down 2\n" in n.get("/metrics") for n in nodes if n not in lost), "two nodes that are down")
+        node.start({"storage.scrub_rate": "1MiB"})
+        eventually(lambda: node.process.log().count("storage.ready") == 2, "the node starts")
+        return node
+
+    def test_only_a_node_that_its_file_cuts_off_returns_to_the_former_one(self):
+        linked = self.node_beside_a_lost_shard()
         nodes = self.nodes(3)
         certs = os.path.join(nodes[2].folder, "certs")
         subprocess.run([os.path.join(pillarbox.ROOT, "deploy/scripts/make_certs.sh"), certs, "--nodes", "1", "--frontends", "1"],
@@ -118,6 +139,7 @@ class CutOff(NodeCase):
         eventually(lambda: "former configuration" in nodes[2].get("/readyz"), "the node falls back")
         nodes[0].stop()
         eventually(lambda: nodes[1].ctl("domain", "add", "example.test").returncode == 0, "the node is part of a majority")
+        self.assertEqual((linked.has_kept(), linked.process.log().count("storage.ready")), (False, 2))
 
 
 if __name__ == "__main__":

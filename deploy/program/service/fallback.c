@@ -114,8 +114,9 @@ static void given_keep(void)
 }
 
 /* If the kept file does no better, the cause lies elsewhere, and the given one may be its remedy. */
-void fallback_watch(bool serves)
+void fallback_watch(enum fallback_state node)
 {
+    const bool serves = node == FALLBACK_SERVES;
     const uint64_t now_ms = clock_mono_ms(clock_system());
     const bool has_given = state.reason[0] == '\0';
     if (state.folder == NULL || state.served) {
@@ -127,8 +128,9 @@ void fallback_watch(bool serves)
     state.served = serves;
     if (serves && has_given) {
         given_keep();
-    } else if (!serves && now_ms >= state.end_ms) {
-        fallback_failed(slice_str("the node found no leaders within a minute"));
+    } else if (node == FALLBACK_CUT_OFF && now_ms >= state.end_ms) {
+        fallback_failed(
+            slice_str("the node reached no majority within a minute; if the others were stopped, restart it"));
         state.due = state.due || (!has_given && unsetenv(REASON_VARIABLE) == 0);
     }
 }

@@ -12,8 +12,13 @@ const char *fallback_begin(const char *file);
 void fallback_end(void);
 /* The configuration was refused, or the node could not start. */
 void fallback_failed(struct slice why);
+enum fallback_state {
+    FALLBACK_SERVES,
+    FALLBACK_WAITS,   /* for leaders, and reaches most of its cluster */
+    FALLBACK_CUT_OFF, /* it lacks leaders, and does not */
+};
 /* Every second while the node runs. */
-void fallback_watch(bool serves);
+void fallback_watch(enum fallback_state node);
 /* Whether the process is to start again, with the other file. */
 bool fallback_is_due(void);
 

@@ -140,11 +140,6 @@ static void trim_if_due(struct serving *v)
     }
 }
 
-static bool restart_is_due(const struct service *s)
-{
-    return fallback_is_due() || (s->must_restart != NULL && s->must_restart(s->user));
-}
-
 static void serving_run(struct serving *v)
 {
     const char *said = status_now(v->service);
@@ -152,10 +147,9 @@ static void serving_run(struct serving *v)
     watchdog_serving();
     notify_send("READY=1\nSTATUS=%s", said);
     while (!v->stop) {
-        fallback_watch(v->service->ready(v->service->user));
         serving_wait(v, signals);
         trim_if_due(v);
-        if (!v->stop && restart_is_due(v->service)) {
+        if (!v->stop && v->service->must_restart != NULL && v->service->must_restart(v->service->user)) {
             v->service->restart = v->stop = true;
         }
         const char *status = status_now(v->service);
