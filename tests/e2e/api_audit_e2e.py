@@ -199,6 +199,7 @@ class Trace(Tenants):
         self.assertEqual([len(c.get("/queue/status")["held_accounts"]) for c in (self.a, self.b)], [0, 1])
         for change in "release", "hold", "bounce":
             self.a.post("/queue/" + change, {"all": True}, want=403)
+        self.a.post("/queue/reclaim", {"host": "unknown"}, want=403)
         self.a.post("/queue/drop", {"id": other}, want=404)
         self.assertEqual([c.post("/queue/drop", {"all": True})["recipients"] for c in (self.a, self.b)], [2, 0])
         self.b.post("/queue/retry", {"all": True})
@@ -294,6 +295,7 @@ class ApiCa(unittest.TestCase):
             filled = path.format_map({"address": "v@t.test", "domain": "t.test", "tenant": "t", **{n: "x" for n in self.others(path)}})
             if "get" in methods and path.startswith("/v1/"):
                 operator.call("GET", filled[3:])
+        operator.post("/queue/reclaim", {"host": "unknown"}, want=404)
         self.assertNotIn("rpc.forbidden", server.logs())
         self.assertEqual(eventually(lambda: operator.items("/audit?subject=v@t.test"), "the line")[0]["peer"], "CN=api-1")
         for words in (["cluster", "replicas", "3"], ["shard", "add"], ["node", "add", "tcp://127.0.0.1:9"], ["scrub", "start"],

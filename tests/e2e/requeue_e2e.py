@@ -15,6 +15,7 @@ import case
 import kubernetes_api
 import pillarbox
 import ports
+from api import Api
 from queue_case import QueueCase, eventually, send
 from remote import DROP, STALL, Rule, Stall
 
@@ -279,8 +280,13 @@ class Pods(RelaysCase):
         self.remote.release()
         self.remote.wait_messages(1, "heard@far.test")
         eventually(lambda: its_connection.closed, "the pod that was cut off to give up")
+        service = Api(self.server).start()
+        self.addCleanup(service.stop)
+        provider = service.token("provider")
+        provider.post("/queue/reclaim", {"host": "heard"}, want=409)
+        provider.post("/queue/reclaim", {"host": ""}, want=422)
         for name in unknown:
-            self.server.ctl("queue", "reclaim", name)
+            self.assertEqual(provider.post("/queue/reclaim", {"host": name}), {"dead": 1, "heard": 0})
         self.must_leave_soon(*(f"{name}@far.test" for name in unknown + dead + ["cut-off", "heard"]))
 
 

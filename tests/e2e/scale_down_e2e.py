@@ -7,6 +7,7 @@ this process and its children see."""
 
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -479,6 +480,29 @@ class Three(StatefulSet):
         self.api.status = 401  # an uninstall, in which pod 0 has got a 404 before the service account went
         self.pods[0].process.kill()
         self.terminate([1, 2], 1)
+
+    def test_a_pod_serves_on_only_while_that_helps(self):
+        self.without_names_pods_are_asked_at_their_addresses()
+        self.api.replicas = 1
+        hooks = self.hooks([1], "--patience", "1s")
+        self.serve_on(hooks, "only 1 pods would stay")  # the hook of pod 2 has ended, and its node is about to
+        self.assertEqual(self.pods[2].process.terminate(), 0)
+        self.api.replicas = 3
+        self.assertIn("stays", self.ended(hooks[1], 0))  # although pod 2 is not back
+
+        for cause, value in ("replicas", 0), ("status", 404):
+            self.api.replicas = 1
+            hooks = self.hooks([1])
+            self.serve_on(hooks, "", rounds=8)
+            setattr(self.api, cause, value)
+            self.ended(hooks[1], 1)
+
+    def without_names_pods_are_asked_at_their_addresses(self):
+        hosts = pathlib.Path(SHARED.name, "hosts")
+        self.addCleanup(hosts.write_text, hosts.read_text())
+        hosts.write_text("")
+        self.api.replicas = 2
+        self.assertNotIn("serves on", self.ended(self.pods[2].hook(), 1))
 
     def a_node_stands_still(self, hooks):
         os.kill(self.pods[2].process.pid, signal.SIGSTOP)
