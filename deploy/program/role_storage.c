@@ -203,7 +203,7 @@ static bool role_storage_serves(void *user)
     return n != NULL && node_serves(n) && (r->join == NULL || join_belongs(r->join));
 }
 
-/* Shards may lack leaders for reasons that no file mends, and restarts would harm the others. */
+/* Shards may lack leaders for reasons that no file repairs, and restarts would harm the others. */
 static enum fallback_state role_storage_state(struct storage_role *r)
 {
     struct node *n = r->storage.node;

@@ -518,6 +518,7 @@ class Three(StatefulSet):
         self.assertEqual(self.pods[2].process.terminate(), 0)
         self.serve_on(hooks, "one after the other")
         self.pods[2].start()
+        eventually(lambda: os.path.getmtime(os.path.join(self.pods[2].data, "node.stopping")) == 0, "the node forgets the former pod's hook")
         self.assertIn("stays", self.ended(hooks[1], 0))
         self.assertEqual(self.pods[1].process.terminate(), 0)
         self.must_have(sender)

@@ -1,6 +1,6 @@
 // What the chart does about an operator's mistakes: bad keys, a reinstall, zones that come later. An argument chooses the tests
 // that have it in their name.
-// Covers: deploy/kubernetes/chart/** deploy/kubernetes/apply.sh
+// Covers: deploy/kubernetes/chart/**
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -50,6 +50,12 @@ await runTests({
     assert.equal((await rendered({ configCheck: { enabled: false } })).check, undefined);
   },
 
+  async 'the Job goes where storage pods may, and not before its pull Secret'() {
+    const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions: [{ key: 'mail', operator: 'Exists' }] }] } };
+    const { check } = await rendered({ affinity: { nodeAffinity }, image: { pullSecrets: ['later'] } });
+    assert.deepEqual([pod(check).affinity, check.metadata.annotations['helm.sh/hook']], [{ nodeAffinity }, 'pre-upgrade']);
+  },
+
   async 'the Job has each variable once, and those of the relays too'() {
     const idle = (value) => [{ name: 'PILLARBOX_IMAP_IDLE_TIMEOUT', value }];
     const set = await rendered({ extraEnv: idle('1 h'), frontend: { extraEnv: idle('2 h') }, relay: { extraEnv: [{ name: 'PILLARBOX_RELAY_LEASE', value: 'long' }] } });
@@ -77,6 +83,8 @@ await runTests({
     assert.deepEqual(maps(second), { ...maps(one), ...maps(two) });
     assert.deepEqual(maps(await upgradeOver(second, 1, 3)), { ...maps(one), ...maps(two), ...maps(three) });
     assert.deepEqual(maps(await upgradeOver(second, 3, 2)), maps(two));
+    for (const doc of lasting(second)) doc.metadata.generation = 2; // which no controller has seen
+    assert.deepEqual(maps(await upgradeOver(second, 3, 2)), { ...maps(one), ...maps(two) });
     assert.deepEqual(['storage', 'frontend'].map((role) => setting(second, component(second, role), role === 'storage' ? 'storage.readers' : 'frontend.threads')), ['2', '2']);
   },
 
@@ -90,6 +98,8 @@ await runTests({
     assert.equal(await count(claims(0)), 3);
     assert.equal(await count([...claims(0, 1, 2, 3, 4), ...docs(three)]), 3);
     assert.equal(await count([...claims(0, 1, 2, 3, 4, 5), ...podsOn(three, 0, 1, 2, 3)]), 4);
+    const deleted = (objects) => objects.map((o) => ({ ...o, metadata: { ...o.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } }));
+    assert.equal(await count([...claims(0, 1, 2, 3), ...deleted([...claims(4), ...podsOn(three, 0)])]), 4);
   },
 
   async 'placement gets no stricter than the volumes allow'() {
