@@ -119,6 +119,8 @@ class Programs(api.ApiCase):
         self.assertEqual(output(pillarbox.binary() + "-ldap", "--version"), "pillarbox-ldap " + full)
         self.assertIn(f'pillarbox_build_info{{version="{full}"}} 1\n', self.server.get("/metrics")[1])
         self.assertEqual(json.loads(self.server.ctl("status", "--json").stdout)["version"], full)
+        health = json.loads(self.server.ctl("health", "--json", check=False).stdout)
+        self.assertEqual({process["version"] for process in health["processes"]}, {full})
         self.assertEqual(self.operator.get("/me")["version"], full)
         self.assertEqual([event["version"] for name in ("all.ready", "api.ready") for event in events(self.server, name)], [full, full])
 
