@@ -7,6 +7,7 @@ import os
 import platform
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -22,6 +23,11 @@ BUILD = unpacked.folder("arm64")
 INSTALL_DEPS = ROOT + "/deploy/scripts/install_deps.sh"
 FIRST_MAIL = "first_mail"
 TEST_S = 3600
+# Unit tests that need what qemu-user lacks, and what that is.
+ROBUST = "robust mutexes: a child that has died keeps LMDB's lock"
+LEFT_OUT = {"Liveness.AThreadThatWaitsInTheKernelIsSeen": "a vfork that makes its parent wait in the kernel",
+            "Fallible.AnInputOutputErrorStopsTheProcess": ROBUST,
+            "Fallible.AFailureOnAFullDiskStopsTheProcessToo": ROBUST}
 
 
 def libraries() -> list[str]:
@@ -57,6 +63,7 @@ def make_sysroot() -> None:
         subprocess.run(["rm", "-rf", "etc", "var", "bin", "sbin", "usr/bin", "usr/sbin"], cwd=root, check=True)
         if not os.path.exists(root + "/lib"):  # Debian 13
             os.symlink("usr/lib", root + "/lib")
+        shutil.copy("/etc/os-release", root + "/usr/lib")  # it tells CMake whether raft is linked in
         make_links_relative(root)
         os.rename(root, SYSROOT)
 
@@ -72,23 +79,23 @@ def unit_tests() -> list[str]:
     return sorted("unit_" + folder.replace("/", "_") for folder in folders)
 
 
-def emulated(program: str, page_bytes: int) -> str:
+def emulated(program: str) -> str:
     """A script that runs the program under qemu."""
     path = f"{BUILD}/{os.path.basename(program)}.sh"
     with open(path, "w") as f:
-        f.write(f'#!/bin/sh\nexec {shlex.join(["qemu-aarch64", "-L", SYSROOT, "-p", str(page_bytes), program])} "$@"\n')
+        f.write(f'#!/bin/sh\nexec {shlex.join(["qemu-aarch64", "-L", SYSROOT, program])} "$@"\n')
     os.chmod(path, 0o755)
     return path
 
 
-def passes(test: str, jobs: int, page_bytes: int) -> bool:
+def passes(test: str, jobs: int) -> bool:
     target = "pillarbox" if test == FIRST_MAIL else test
     environment = dict(os.environ, PYTHONPATH=SUPPORT)
     if test == FIRST_MAIL:
-        environment["PB_BIN"] = emulated(BUILD + "/program/pillarbox", page_bytes)
+        environment["PB_BIN"] = emulated(BUILD + "/program/pillarbox")
         command = [sys.executable, HERE + "/first_mail.py"]
     else:
-        command = [emulated(f"{BUILD}/tests/{test}", page_bytes), "--gtest_brief=1"]
+        command = [emulated(f"{BUILD}/tests/{test}"), "--gtest_brief=1", "--gtest_filter=-" + ":".join(LEFT_OUT)]
     with open(f"{BUILD}/{test}.log", "w") as log:
         steps = (["ninja", "-C", BUILD, f"-j{jobs}", target], ["timeout", str(TEST_S), *command])
         passed = all(subprocess.run(step, cwd=ROOT, env=environment, stdout=log, stderr=log).returncode == 0 for step in steps)
@@ -99,14 +106,13 @@ def passes(test: str, jobs: int, page_bytes: int) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="of the build")
-    parser.add_argument("--page-bytes", type=int, choices=(4096, 16384, 65536), default=4096, help="the page size that the programs are told")
     parser.add_argument("tests", nargs="*", default=[FIRST_MAIL, *unit_tests()], help="first_mail, or unit_FOLDER; by default all of proto and storage")
     options = parser.parse_args()
     subprocess.run([INSTALL_DEPS, "arm64"], check=True)
     if not os.path.isdir(SYSROOT):
         make_sysroot()
     configure()
-    results = [passes(test, options.jobs, options.page_bytes) for test in options.tests]
+    results = [passes(test, options.jobs) for test in options.tests]
     print(f"{results.count(True)} passed, {results.count(False)} failed")
     return 0 if all(results) else 1
 

@@ -11,7 +11,9 @@ namespace
 {
 
 constexpr uint64_t PAGE = PageFile::PAGE;
-constexpr const char *STOPPED = "^[^\n]*\"event\":\"kv.damaged\"[^\n]*node add --replace[^\n]*backup[^\n]*\n$";
+/* qemu-user adds a line about the signal. */
+constexpr const char *STOPPED =
+    "^[^\n]*\"event\":\"kv.damaged\"[^\n]*node add --replace[^\n]*backup[^\n]*\n(qemu: [^\n]*\n)?$";
 
 class Damage : public testing::Test
 {
@@ -258,7 +260,7 @@ TEST_F(DamageDeathTest, ACallersFaultInTheMapNamesTheRemedyAndAnotherFaultDoesNo
     ASSERT_EQ(kv_get(t, str(first), &v), OK);
     const volatile uint8_t *behind_the_file = v.p + (32 << 20);
     EXPECT_EXIT((void)*behind_the_file, testing::KilledBySignal(SIGABRT), STOPPED);
-    EXPECT_DEATH(*reinterpret_cast<volatile int *>(8) = 1, "^$|Sanitizer");
+    EXPECT_DEATH(*reinterpret_cast<volatile int *>(8) = 1, "^$|Sanitizer|^qemu: ");
     kv_abort(t);
 }
 
