@@ -17,6 +17,16 @@ static size_t role_count(const struct health_survey *s, Pb__Process__Role role, 
     return n;
 }
 
+static bool is_any_ready(const struct health_survey *s, Pb__Process__Role role)
+{
+    for (const struct health_process *p = s->processes; p < s->processes + s->n_processes; p++) {
+        if (p->report->role == role && p->up && p->report->ready) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- whether any frontend runs --- */
 
 /* What the nodes that have answered can know of frontends. */
@@ -103,6 +113,19 @@ static struct finding *event_evaluate(const struct health_process *p, struct fin
     return x;
 }
 
+static void unready_evaluate(const struct health_survey *s, const struct health_process *p, struct findings *f)
+{
+    const struct knowledge k = knowledge_of(s);
+    struct finding *x = finding_add(f, CHECK_PROCESS_NOT_READY, "%s runs, but is not ready.", p->title);
+    x->command = advice_log_command(f, p->report->pod, p->name);
+    if (is_any_ready(s, p->report->role)) {
+        x->severity = p->report->uptime_ms < STARTING_MS ? HEALTH_NOTE : x->severity;
+    } else if (p->report->role == PB__PROCESS__ROLE__FRONTEND && !k.unreported && !k.older) {
+        x->severity = HEALTH_CRITICAL;
+        x->affected = "All users and all other mail servers, since no frontend is ready.";
+    }
+}
+
 static void up_evaluate(const struct health_survey *s, const struct health_process *p, struct findings *f)
 {
     struct finding *x = event_evaluate(p, f, CHECK_STORAGE_UNREACHABLE, FIGURE_STORAGE_UNAVAILABLE, UNAVAILABLE_S,
@@ -114,13 +137,8 @@ static void up_evaluate(const struct health_survey *s, const struct health_proce
                    "could not have a login checked by a login URL or an OAuth issuer");
     event_evaluate(p, f, CHECK_LDAP_SERVER_DOWN, FIGURE_LOGINS_DEGRADED, LOGINS_DEGRADED_S,
                    "was told by pillarbox-ldap that an LDAP server does not answer");
-    if (p->report->ready || s->directory_leaderless) { /* without that leader none is ready */
-        return;
-    }
-    x = finding_add(f, CHECK_PROCESS_NOT_READY, "%s runs, but is not ready.", p->title);
-    x->command = advice_log_command(f, p->report->pod, p->name);
-    if (p->report->uptime_ms < STARTING_MS && role_count(s, p->report->role, true) > 1) {
-        x->severity = HEALTH_NOTE;
+    if (!p->report->ready && !s->directory_leaderless) { /* without that leader none is ready */
+        unready_evaluate(s, p, f);
     }
 }
 

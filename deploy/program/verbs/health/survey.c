@@ -135,16 +135,13 @@ static enum err node_complete(struct health_node *n, struct arena *arena)
 
 /* --- processes --- */
 
-/* The reports of one run stand together: one that says its end first, then the latest. */
+/* The reports of one run stand together: the latest first. */
 static int by_run(const void *a, const void *b)
 {
     const Pb__Process *x = ((const struct health_process *)a)->report;
     const Pb__Process *y = ((const struct health_process *)b)->report;
     if (x->run != y->run) {
         return (x->run > y->run) - (x->run < y->run);
-    }
-    if (!x->ended != !y->ended) {
-        return !x->ended - !y->ended;
     }
     return (x->silent_ms > y->silent_ms) - (x->silent_ms < y->silent_ms);
 }
@@ -194,6 +191,22 @@ static size_t reports_list(const struct health_survey *s, struct health_process 
     return n;
 }
 
+/* Of n reports, those of the first one's run count. A node takes a process that cannot reach it for replaced, so an end
+ * counts only if the process has not gone on reporting to another node. */
+static bool has_ended(const struct health_process *sorted, size_t n)
+{
+    const Pb__Process *latest = sorted[0].report;
+    for (size_t i = 0; i < n && sorted[i].report->run == latest->run; i++) {
+        const Pb__Process *report = sorted[i].report;
+        const bool outlived =
+            latest->silent_ms < PROCESS_SILENT_MS && report->silent_ms - latest->silent_ms >= PROCESS_SILENT_MS;
+        if (report->ended && !outlived) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* In place: an entry is written only after it has been read. */
 static enum err processes_merge(struct health_survey *s, struct arena *arena)
 {
@@ -207,7 +220,7 @@ static enum err processes_merge(struct health_survey *s, struct arena *arena)
     qsort(s->processes, reports_list(s, s->processes), sizeof(*s->processes), by_run);
     for (size_t i = 0; i < n; i++) {
         const Pb__Process *report = s->processes[i].report;
-        if ((before == NULL || before->run != report->run) && !report->ended) {
+        if ((before == NULL || before->run != report->run) && !has_ended(&s->processes[i], n - i)) {
             TRY(process_add(s, report, arena));
         }
         before = report;

@@ -95,6 +95,34 @@ TEST_F(Health, TheLatestReportCountsAndAnEndThatOneNodeHasHeard)
     EXPECT_EQ(Ids{}, evaluated());
 }
 
+TEST_F(Health, AProcessThatOneNodeHearsIsNotEndedByANodeThatItCannotReach)
+{
+    frontend(0, 1, 60000).ended = true;
+    frontend(1, 1, 100);
+    EXPECT_EQ(Ids{}, evaluated());
+    reports[0].silent_ms = PROCESS_REPORT_MS;
+    EXPECT_EQ(Ids{"no_frontend"}, evaluated()) << "the other node has only missed its end";
+}
+
+TEST_F(Health, ItIsCriticalThatNoFrontendIsReady)
+{
+    Pb__Process &first = frontend(0, 1, 0);
+    Pb__Process &second = frontend(0, 2, 0);
+    first.ready = false;
+    EXPECT_EQ(Ids{"process_not_ready"}, evaluated());
+    EXPECT_EQ(HEALTH_NOTE, worst) << "it starts beside one that serves";
+    first.uptime_ms = 60000;
+    EXPECT_EQ(Ids{"process_not_ready"}, evaluated());
+    EXPECT_EQ(HEALTH_WARNING, worst);
+    first.uptime_ms = 0;
+    second.ready = false;
+    EXPECT_EQ(Ids(2, "process_not_ready"), evaluated());
+    EXPECT_EQ(HEALTH_CRITICAL, worst);
+    answers[0].unreported = true;
+    EXPECT_EQ((Ids{"unknown", "process_not_ready", "process_not_ready"}), evaluated());
+    EXPECT_EQ(HEALTH_WARNING, worst) << "an older frontend may serve";
+}
+
 TEST_F(Health, NoFrontendIsClaimedOnlyByNodesThatWouldKnow)
 {
     EXPECT_EQ(Ids{"no_frontend"}, evaluated());
@@ -105,6 +133,23 @@ TEST_F(Health, NoFrontendIsClaimedOnlyByNodesThatWouldKnow)
     nodes[1].older = true;
     EXPECT_EQ((Ids{"unknown", "unknown"}), evaluated());
     EXPECT_EQ(HEALTH_WARNING, worst);
+}
+
+TEST_F(Health, AFullTableIsNotAllWell)
+{
+    frontend(0, 1, 0);
+    answers[1].table_full = true;
+    EXPECT_EQ(Ids{"unknown"}, evaluated());
+}
+
+TEST_F(Health, ARestoreThatHasNotEndedIsCritical)
+{
+    Pb__ClusterRow cluster = PB__CLUSTER_ROW__INIT;
+    frontend(0, 1, 0);
+    cluster.restoring = true;
+    map.cluster = &cluster;
+    EXPECT_EQ(Ids{"restoring"}, evaluated());
+    EXPECT_EQ(HEALTH_CRITICAL, worst);
 }
 
 TEST_F(Health, TheMapsLeaderCountsOnlyIfItIsAnOlderNode)
