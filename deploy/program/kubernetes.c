@@ -269,6 +269,37 @@ enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *wh
     return OK;
 }
 
+enum err kubernetes_node_parse(struct slice text, char *out_zone, size_t out_bytes, struct buf *why)
+{
+    SCOPED_JSON(node) = http_json_parse(text, 0);
+    const json_t *labels = json_object_get(json_object_get(node, "metadata"), "labels");
+    const char *zone = http_json_text(labels, KUBERNETES_ZONE_LABEL);
+    if (strcmp(http_json_text(node, "kind"), "Node") != 0) {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Node");
+    }
+    if (strlen(zone) >= out_bytes) {
+        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is too long");
+    }
+    snprintf(out_zone, out_bytes, "%s", zone);
+    return OK;
+}
+
+enum err kubernetes_pod_parse(struct slice text, const char *uid, const char **out_end, struct buf *why)
+{
+    SCOPED_JSON(pod) = http_json_parse(text, 0);
+    const char *found = http_json_text(json_object_get(pod, "metadata"), "uid");
+    const char *phase = http_json_text(json_object_get(pod, "status"), "phase");
+    if (strcmp(http_json_text(pod, "kind"), "Pod") != 0 || found[0] == '\0') {
+        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Pod");
+    }
+    if (strcmp(found, uid) != 0) {
+        *out_end = "another pod has its name";
+    } else if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0) {
+        *out_end = "its containers have ended";
+    }
+    return OK;
+}
+
 enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out, struct buf *why)
 {
     const struct kubernetes_object scale = {.kind = "StatefulSet",

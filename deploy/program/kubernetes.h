@@ -10,6 +10,7 @@ extern "C" {
 #endif
 
 #define KUBERNETES_TIMEOUT_MS 3000
+#define KUBERNETES_ZONE_LABEL "topology.kubernetes.io/zone"
 
 struct kubernetes_object {
     const char *kind;        /* "StatefulSet" */
@@ -39,6 +40,12 @@ MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool
                                               struct buf *why);
 /* The number of pods in the body of that answer. ERR_UNAVAILABLE: it is no Scale. */
 MUST_CHECK enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *why);
+/* The zone of a Node, which is empty without the label. ERR_UNAVAILABLE: it is no Node. ERR_INVAL: it does not fit. */
+MUST_CHECK enum err kubernetes_node_parse(struct slice text, char *out_zone, size_t out_bytes, struct buf *why);
+/* *out_end says how the Pod with this uid has ended, and stays as it is while it may run. A pod that is being deleted
+ * runs until its kubelet says otherwise, and so does one whose machine does not answer. ERR_UNAVAILABLE: it is no Pod.
+ */
+MUST_CHECK enum err kubernetes_pod_parse(struct slice text, const char *uid, const char **out_end, struct buf *why);
 
 /* The ordinal of the pod that an address names: 3 for "tcp://NAME-3.service:2102". False: it names no pod of the
  * StatefulSet. */

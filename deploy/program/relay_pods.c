@@ -11,24 +11,6 @@
 #define POD_BYTES_MAX (2 * 1024 * 1024) /* more than Kubernetes stores of an object */
 #define WHY_BYTES_MAX 1024
 
-/* *out_end says how the pod has ended, and stays as it is while the pod may run. A pod that is being deleted runs until
- * its kubelet says otherwise, and so does one whose machine does not answer. */
-static enum err pod_check(struct slice text, const char *uid, const char **out_end, struct buf *why)
-{
-    SCOPED_JSON(pod) = http_json_parse(text, 0);
-    const char *found = http_json_text(json_object_get(pod, "metadata"), "uid");
-    const char *phase = http_json_text(json_object_get(pod, "status"), "phase");
-    if (strcmp(http_json_text(pod, "kind"), "Pod") != 0 || found[0] == '\0') {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Pod");
-    }
-    if (strcmp(found, uid) != 0) {
-        *out_end = "another pod has its name";
-    } else if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0) {
-        *out_end = "its containers have ended";
-    }
-    return OK;
-}
-
 /* A proxy in front of the API server can answer 404 too. */
 static bool is_status(struct slice text)
 {
@@ -42,7 +24,7 @@ static enum err pod_ask(const struct config *c, const struct kubernetes_object *
     SCOPED_BUF(body, POD_BYTES_MAX);
     const enum err e = kubernetes_get(c, pod, stopped, &body, why);
     if (e == OK) {
-        return pod_check(buf_slice(&body), uid, out_end, why);
+        return kubernetes_pod_parse(buf_slice(&body), uid, out_end, why);
     }
     if (e != ERR_NOTFOUND) {
         return e;

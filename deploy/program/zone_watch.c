@@ -1,19 +1,19 @@
 #include "deploy/program/zone_watch.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "deploy/program/kubernetes.h"
-#include "frontend/http/http_json.h"
 #include "proto/base/explain.h"
 #include "proto/base/job.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
+#include "proto/base/scope.h"
 #include "storage/directory/nodes.h"
 #include "storage/node/node.h"
 
-#define ZONE_LABEL "topology.kubernetes.io/zone"
 #define RETRY_MS 5000                    /* until the Node has been read once */
 #define NODE_BYTES_MAX (4 * 1024 * 1024) /* it lists the machine's images. etcd takes objects of 1.5 MiB */
 #define TEXT_BYTES_MAX 4096
@@ -31,21 +31,6 @@ struct zone_watch {
     char zone[DIR_NODE_ADDRESS_BYTES_MAX + 1];
 };
 
-/* A Node without the label is in no zone. */
-static enum err zone_parse(struct slice text, char out[DIR_NODE_ADDRESS_BYTES_MAX + 1], struct buf *why)
-{
-    SCOPED_JSON(node) = http_json_parse(text, 0);
-    const char *zone = http_json_text(json_object_get(json_object_get(node, "metadata"), "labels"), ZONE_LABEL);
-    if (strcmp(http_json_text(node, "kind"), "Node") != 0) {
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Node");
-    }
-    if (dir_node_address_check(zone) != OK) {
-        return EXPLAIN(why, ERR_INVAL, "the label " ZONE_LABEL " is no name of a zone");
-    }
-    snprintf(out, DIR_NODE_ADDRESS_BYTES_MAX + 1, "%s", zone);
-    return OK;
-}
-
 static enum err zone_read(struct zone_watch *w, char out[DIR_NODE_ADDRESS_BYTES_MAX + 1], struct buf *why)
 {
     const struct kubernetes_object node = {.kind = "Node",
@@ -56,7 +41,11 @@ static enum err zone_read(struct zone_watch *w, char out[DIR_NODE_ADDRESS_BYTES_
                                            .named_by = "cluster.host"};
     SCOPED_BUF(body, NODE_BYTES_MAX);
     TRY(kubernetes_get(w->cfg, &node, &w->job.stopping, &body, why));
-    return zone_parse(buf_slice(&body), out, why);
+    TRY(kubernetes_node_parse(buf_slice(&body), out, DIR_NODE_ADDRESS_BYTES_MAX + 1, why));
+    if (dir_node_address_check(out) != OK) {
+        return EXPLAIN(why, ERR_INVAL, "the label " KUBERNETES_ZONE_LABEL " is no name of a zone");
+    }
+    return OK;
 }
 
 static void zone_take(struct zone_watch *w, const char *zone)

@@ -1,5 +1,6 @@
 /* The configuration file: any bytes are loaded or refused with a reason, and what was loaded is printed as a file that
- * loads to the same. The same bytes are also the API server's Scale, and the address of a pod. */
+ * loads to the same. The same bytes are also the API server's Scale, Node and Pod, the address of a pod, and
+ * the HOST:PORT of a URL. */
 #include <cstdlib>
 #include <string>
 #include <sys/mman.h>
@@ -7,6 +8,7 @@
 
 #include "deploy/program/config.h"
 #include "deploy/program/kubernetes.h"
+#include "frontend/dns/endpoint.h"
 #include "proto/base/scope.h"
 
 namespace
@@ -71,6 +73,22 @@ void use_as_scale(slice text)
     }
 }
 
+void use_as_node_and_pod(slice text)
+{
+    SCOPED_BUF(why, 1024);
+    char zone[16] = "";
+    const char *end = nullptr;
+    must(kubernetes_node_parse(text, zone, sizeof(zone), &why) == OK ? why.len == 0 : zone[0] == '\0' && why.len > 0);
+    buf_reset(&why);
+    must(kubernetes_pod_parse(text, "1", &end, &why) == OK ? why.len == 0 : end == nullptr && why.len > 0);
+}
+
+void use_as_endpoint(slice text)
+{
+    endpoint e;
+    must(endpoint_parse(text, 25, &e) != OK || (e.host.n > 0 && e.host.n <= text.n && e.port != 0));
+}
+
 /* An address that names a pod leads to those of the other pods. */
 void use_as_address(const std::string &address)
 {
@@ -100,6 +118,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buf_fini(&first);
     buf_fini(&second);
     use_as_scale(slice_make(data, size));
+    use_as_node_and_pod(slice_make(data, size));
+    use_as_endpoint(slice_make(data, size));
     use_as_address(std::string(data, data + size));
     return 0;
 }
