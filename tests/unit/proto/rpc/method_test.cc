@@ -75,8 +75,9 @@ TEST(Method, FrontendsNeedNoneThatAdministers)
     for (unsigned n : {METHOD_DELIVER, METHOD_SEARCH, METHOD_MAP}) {
         EXPECT_TRUE(method_for_frontends(n)) << n;
     }
-    for (unsigned n : {METHOD_DOMAIN_SET, METHOD_ACCOUNT_REMOVE, METHOD_ACCOUNT_DISABLE, METHOD_NODE_SET,
-                       METHOD_UNDELETE, METHOD_DIRECTORY_LIST, METHOD_BACKUP_ROWS, METHOD_SESSION_KICK}) {
+    for (unsigned n :
+         {METHOD_DOMAIN_SET, METHOD_ACCOUNT_REMOVE, METHOD_ACCOUNT_DISABLE, METHOD_NODE_SET, METHOD_UNDELETE,
+          METHOD_DIRECTORY_LIST, METHOD_BACKUP_ROWS, METHOD_SESSION_KICK, METHOD_REPLICA, METHOD_HEALTH}) {
         EXPECT_FALSE(method_for_frontends(n)) << n;
     }
     EXPECT_FALSE(method_for_frontends(0));

@@ -95,6 +95,18 @@ TEST_F(ProcessTable, APodReplacesOneThatFellSilentBeforeItStarted)
     EXPECT_EQ((Runs{1, 2, 3, 4}), listed()) << "it was only cut off";
 }
 
+TEST_F(ProcessTable, APodReplacesNoneOfAnotherRoleAndNoneThatIsOnlySlow)
+{
+    pod = true;
+    ASSERT_EQ(OK, report(1, "a"));
+    now_ms += uint64_t{2} * PROCESS_REPORT_MS;
+    ASSERT_EQ(OK, report(2, "b"));
+    now_ms += 60000;
+    role = PB__PROCESS__ROLE__RELAY;
+    ASSERT_EQ(OK, report(3, "c"));
+    EXPECT_EQ((Runs{1, 2, 3}), listed());
+}
+
 TEST_F(ProcessTable, AFullTableForgetsNoProcessThatRuns)
 {
     for (uint64_t run = 1; run <= PROCESS_TABLE_MAX; run++) {
