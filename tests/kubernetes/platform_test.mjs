@@ -79,7 +79,7 @@ await runTests({
       ...lasting(set).map((d) => [d.spec.selector, d.spec.volumeClaimTemplates, pod(d).securityContext])];
     fs.cpSync(chart, reusing, { recursive: true });
     fs.copyFileSync(path.join(released, 'values.yaml'), path.join(reusing, 'values.yaml'));
-    for (const values of [{}, { service: { type: 'NodePort' }, api: { enabled: false }, rspamd: { enabled: true }, serviceMonitor: { enabled: true } },
+    for (const values of [{}, { service: { type: 'NodePort' }, api: { enabled: false, config: { 'api.listen': '*:8080' } }, rspamd: { enabled: true }, serviceMonitor: { enabled: true } },
       { service: { ...BALANCED, annotations: { pool: 'a' } }, acme: ACME, autoconfig: { enabled: true }, proxy: { enabled: true, networks: ['10.0.5.0/24'], annotations: { proxy: 'v2' } } }]) {
       const was = fixed(await from(released, values));
       for (const folder of [chart, reusing]) assert.deepEqual(fixed(await from(folder, values)), was);
@@ -154,6 +154,25 @@ await runTests({
     }
   },
 
+  async 'the rarer settings reach pods, Services and the relays\' policy'() {
+    const fields = { runtimeClassName: 'gvisor', schedulerName: 'own', dnsConfig: { searches: ['example.test'] }, hostAliases: [{ ip: '192.0.2.1', hostnames: ['old'] }] };
+    const [extraEnvFrom, affinity] = [[{ secretRef: { name: 'more' } }], { podAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] } }];
+    const addresses = { externalIPs: ['192.0.2.7'], ipFamilyPolicy: 'PreferDualStack', ipFamilies: ['IPv6', 'IPv4'] };
+    const set = await rendered({ ...fields, extraEnvFrom, affinity: POOL, api: { affinity, securityContext: { readOnlyRootFilesystem: null } }, service: addresses,
+      frontend: { config: { 'relay.port': 2626 } } });
+    const api = pod(component(set, 'api'));
+    assert.deepEqual(api, { ...api, ...fields });
+    assert.deepEqual([api.containers[0].envFrom, Object.keys(api.affinity)], [extraEnvFrom, ['podAffinity', 'podAntiAffinity']]);
+    assert.ok(!('readOnlyRootFilesystem' in api.containers[0].securityContext));
+    assert.deepEqual(service(set, 'mx').spec, { ...service(set, 'mx').spec, ...addresses });
+    assert.deepEqual(named(set, 'NetworkPolicy/pillarbox-relay').spec.egress[1].ports.at(-1), { port: 2626 });
+  },
+
+  async 'a Secret for LDAP without its file is refused'() {
+    cluster.docs = [{ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'pillarbox-ldap', namespace: 'mail' }, data: { 'ldap.yml': '' } }];
+    await refused(upgraded({ ldap: { enabled: true } }), /lacks the key ldap.yaml/);
+  },
+
   async 'NetworkPolicies are off, or open further ports'() {
     const rule = { ports: [{ port: 9100 }] };
     const set = await rendered({ networkPolicy: { egressPorts: [24, 25], extraIngress: [rule], extraEgress: [rule] }, relay: { resolver: { forwarders: ['192.0.2.53@5300'] } },
@@ -180,6 +199,8 @@ await runTests({
     const standard = { 'smtp:': 25, 'smtps:': 465, 'imap:': 143, 'imaps:': 993 };
     assert.deepEqual(urls.filter((url) => !numbers(named(set, `Service/${url.hostname}`)).includes(Number(url.port) || standard[url.protocol])), []);
     assert.deepEqual([urls.length, ...kind(set, 'Pod').map((d) => d.metadata.annotations['helm.sh/hook'])], [6, 'test', 'test']);
+    const fewer = await rendered({ frontend: { config: { 'imap.listen': '', 'submission.listen': '' } } });
+    assert.deepEqual(named(fewer, 'Pod/pillarbox-test-ports').spec.containers[0].args, ['probe', 'smtp://pillarbox-mx', 'smtps://pillarbox-mail', 'imaps://pillarbox-mail']);
   },
 
   async 'values that cannot work are refused'() {

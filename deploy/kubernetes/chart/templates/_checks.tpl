@@ -79,7 +79,8 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 
 {{/* A pod that listens elsewhere than its Service leads may become Ready all the same. A protocol may be turned off. */}}
 {{- define "pillarbox.checkListeners" -}}
-{{- $ports := dict "storage" (dict "storage.listen" 2100 "storage.publish" 2101 "cluster.peer_listen" 2102) "frontend" (dict "lmtp.listen" 2424) "api" (dict "api.listen" 2088) -}}
+{{- $ports := dict "storage" (dict "storage.listen" 2100 "storage.publish" 2101 "cluster.peer_listen" 2102) "frontend" (dict "lmtp.listen" 2424) -}}
+{{- if .Values.api.enabled }}{{ $_ := set $ports "api" (dict "api.listen" 2088) }}{{ end -}}
 {{- range include "pillarbox.publicPorts" . | fromYamlArray -}}
   {{- $_ := set $ports.frontend (print .name ".listen") .plain -}}
   {{- if $.Values.proxy.enabled }}{{ $_ := set $ports.frontend (print .name ".proxy_listen") .proxied }}{{ end -}}

@@ -23,17 +23,18 @@ spec:
 
 {{- define "pillarbox.tests" -}}
 {{- $name := include "pillarbox.name" . -}}
+{{- /* Each URL with its listener, which the values may turn off. */ -}}
+{{- $urls := list (list "smtp" "smtp://%s-mx") -}}
+{{- if .Values.service.single }}{{ $urls = append $urls (list "smtp" "smtp://%s-mail") }}{{ end -}}
+{{- $urls = concat $urls (list (list "submission" "smtp://%s-mail:587") (list "submissions" "smtps://%s-mail") (list "imap" "imap://%s-mail") (list "imaps" "imaps://%s-mail")) -}}
 {{ include "pillarbox.testPod" (list . "ports") }}
       args:
         - probe
-        - smtp://{{ $name }}-mx
-        {{- if .Values.service.single }}
-        - smtp://{{ $name }}-mail
+        {{- range $urls }}
+        {{- if dig (print (first .) ".listen") "on" $.Values.frontend.config }}
+        - {{ printf (last .) $name }}
         {{- end }}
-        - smtp://{{ $name }}-mail:587
-        - smtps://{{ $name }}-mail
-        - imap://{{ $name }}-mail
-        - imaps://{{ $name }}-mail
+        {{- end }}
 ---
 {{ include "pillarbox.testPod" (list . "health") }}
       args: [ctl, --node, {{ include "pillarbox.seeds" . | quote }}, health, --ignore-warnings]
