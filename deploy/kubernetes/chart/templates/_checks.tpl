@@ -169,7 +169,9 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
+{{/* A forbidden `lookup` fails. So the class is read only if other values need rights beyond the namespace too. */}}
 {{- define "pillarbox.checkBackupClaim" -}}
+{{- $readsClass := or (.Values.rbac).readNodes (eq .Values.storage.spreadByZone "auto") -}}
 {{- $name := include "pillarbox.backupClaim" . -}}
 {{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name -}}
   {{- $size := .spec.resources.requests.storage -}}
@@ -178,7 +180,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
   {{- $other := printf "Keep backup.size=%s and backup.storageClass=%q, or make another claim and name it in backup.existingClaim. %s stays, with its backups." $size $class $name -}}
   {{- if or (eq $change "less") (include "pillarbox.changes" (list . "storageClassName" $.Values.backup.storageClass)) -}}
     {{- fail (printf "The claim %s can neither shrink nor change its class. %s" $name $other) -}}
-  {{- else if and $change (not (and $class (eq ((.status).phase | default "") "Bound") (lookup "storage.k8s.io/v1" "StorageClass" "" $class).allowVolumeExpansion)) -}}
+  {{- else if and $change (not (and $class (eq ((.status).phase | default "") "Bound") (or (not $readsClass) (lookup "storage.k8s.io/v1" "StorageClass" "" $class).allowVolumeExpansion))) -}}
     {{- fail (printf "The claim %s can grow only when it is bound, and its class allows that. %s" $name $other) -}}
   {{- end -}}
 {{- end -}}
