@@ -116,11 +116,12 @@ static struct finding *event_evaluate(const struct health_process *p, struct fin
 static void unready_evaluate(const struct health_survey *s, const struct health_process *p, struct findings *f)
 {
     const struct knowledge k = knowledge_of(s);
+    const bool served = is_any_ready(s, p->report->role);
     struct finding *x = finding_add(f, CHECK_PROCESS_NOT_READY, "%s runs, but is not ready.", p->title);
     x->command = advice_log_command(f, p->report->pod, p->name);
-    if (is_any_ready(s, p->report->role)) {
-        x->severity = p->report->uptime_ms < STARTING_MS ? HEALTH_NOTE : x->severity;
-    } else if (p->report->role == PB__PROCESS__ROLE__FRONTEND && !k.unreported && !k.older) {
+    if (served && p->report->uptime_ms < STARTING_MS) {
+        x->severity = HEALTH_NOTE;
+    } else if (!served && p->report->role == PB__PROCESS__ROLE__FRONTEND && !k.unreported && !k.older) {
         x->severity = HEALTH_CRITICAL;
         x->affected = "All users and all other mail servers, since no frontend is ready.";
     }
