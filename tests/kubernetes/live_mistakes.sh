@@ -185,7 +185,7 @@ relay_lost() {
   # shellcheck disable=SC2086
   $client python3 - remote "$client_address" <"$here/load.py" >"$work/remote" &
   watcher=$!
-  ctl route add live --to remote.test --smarthost "$client_address:587" --tls none </dev/null
+  ctl route add live --to remote.test --smarthost "$client_address:587" --tls off </dev/null
   load submit "$mail" bob@remote.test
   await 60 "a relay has taken the message" has_line holding
   pod=$(k get pods -l app.kubernetes.io/component=relay --field-selector "status.podIP=$(awk '$1 == "holding" {print $2}' "$work/remote")" -o name)
