@@ -226,9 +226,16 @@ static enum err object_fetch(const struct config *c, const struct kubernetes_obj
 
 /* --- the answer --- */
 
-static enum err status_check(const struct kubernetes_object *o, uint64_t status, struct buf *why)
+/* A proxy in front of the API server can answer 404 too. */
+static bool is_status(struct slice text)
 {
-    if (status == 404) {
+    SCOPED_JSON(status) = http_json_parse(text, 0);
+    return strcmp(http_json_text(status, "kind"), "Status") == 0;
+}
+
+static enum err status_check(const struct kubernetes_object *o, uint64_t status, struct slice body, struct buf *why)
+{
+    if (status == 404 && is_status(body)) {
         return EXPLAIN(why, ERR_NOTFOUND, "there is no %s %s", o->kind, o->name);
     }
     if (status == 401 || status == 403) {
@@ -252,7 +259,7 @@ enum err kubernetes_get(const struct config *c, const struct kubernetes_object *
     if (e != OK) {
         return ERR_UNAVAILABLE;
     }
-    return status_check(o, response.status, why);
+    return status_check(o, response.status, buf_slice(body), why);
 }
 
 /* A Scale of 0 leaves spec.replicas out, so its kind has to tell it from any other document. */

@@ -3,20 +3,11 @@
 #include <string.h>
 
 #include "deploy/program/kubernetes.h"
-#include "frontend/http/http_json.h"
-#include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/scope.h"
 
 #define POD_BYTES_MAX (2 * 1024 * 1024) /* more than Kubernetes stores of an object */
 #define WHY_BYTES_MAX 1024
-
-/* A proxy in front of the API server can answer 404 too. */
-static bool is_status(struct slice text)
-{
-    SCOPED_JSON(status) = http_json_parse(text, 0);
-    return strcmp(http_json_text(status, "kind"), "Status") == 0;
-}
 
 static enum err pod_ask(const struct config *c, const struct kubernetes_object *pod, const char *uid,
                         const bool *stopped, const char **out_end, struct buf *why)
@@ -28,10 +19,6 @@ static enum err pod_ask(const struct config *c, const struct kubernetes_object *
     }
     if (e != ERR_NOTFOUND) {
         return e;
-    }
-    if (!is_status(buf_slice(&body))) {
-        buf_reset(why);
-        return EXPLAIN(why, ERR_UNAVAILABLE, "the answer HTTP 404 is not the API server's");
     }
     *out_end = "it is deleted";
     return OK;
