@@ -245,7 +245,7 @@ class Pods(RelaysCase):
         stalled = self.remote.stalled
         relay = self.relay(self.state(name), PILLARBOX_RELAY_POD_NAME=name, PILLARBOX_RELAY_POD_UID=f"uid-{name}",
                            PILLARBOX_RELAY_POD_NAMESPACE="other" if name == "forbidden" else kubernetes_api.NAMESPACE)
-        self.remote.rules = [Rule("RCPT", STALL, nth=1)]
+        self.remote.rules = [Rule("RCPT", STALL, nth=1, match=f"{name}@")]
         send(self.sender(name), f"{name}@far.test")
         self.remote.wait(lambda: self.remote.stalled > stalled, "a stall at RCPT")
         saved = pathlib.Path(self.server.data, "node.relays")
