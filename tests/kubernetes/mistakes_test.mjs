@@ -66,7 +66,7 @@ await runTests({
   async 'a listener that no Service would reach is refused'() {
     await refused(rendered({ frontend: { config: { 'smtp.listen': '*:25' } } }), /smtp.listen .* \*:2525/);
     await refused(rendered({ storage: { config: { 'cluster.peer_listen': 'tcp://*:21020' } } }), /cluster.peer_listen/);
-    await rendered({ frontend: { config: { 'pop3.listen': '' } }, storage: { config: { 'storage.listen': 'tcp://[::]:2100' } } });
+    await rendered({ frontend: { config: { 'pop3.listen': '', 'pop3s.listen': '127.0.0.1:995' } }, storage: { config: { 'storage.listen': 'tcp://[::]:2100' } } });
   },
 
   async 'pods keep their configuration until they are replaced'() {

@@ -77,7 +77,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- end -}}
 {{- end }}
 
-{{/* A pod that listens elsewhere than its Service leads may become Ready all the same. A protocol may be turned off. */}}
+{{/* A pod that listens elsewhere than its Service leads may become Ready all the same. A protocol may be turned off, or kept on loopback. */}}
 {{- define "pillarbox.checkListeners" -}}
 {{- $ports := dict "storage" (dict "storage.listen" 2100 "storage.publish" 2101 "cluster.peer_listen" 2102) "frontend" (dict "lmtp.listen" 2424) -}}
 {{- if .Values.api.enabled }}{{ $_ := set $ports "api" (dict "api.listen" 2088) }}{{ end -}}
@@ -88,7 +88,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
 {{- range $component, $keys := $ports -}}
   {{- range $key, $port := $keys -}}
     {{- $value := get (get $.Values $component).config $key -}}
-    {{- if and $value (not (regexMatch (printf `:%v\b` $port) (toString $value))) -}}
+    {{- if and $value (not (regexMatch (printf `:%v\b|^(127\.|\[::1\]|localhost)` $port) (toString $value))) -}}
       {{- fail (printf "%s.config: with %s at %v no Service would reach the pods. It has to include *:%v." $component $key $value $port) -}}
     {{- end -}}
   {{- end -}}
