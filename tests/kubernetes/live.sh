@@ -128,7 +128,6 @@ users_add() {
 
 # shellcheck disable=SC2086
 helm_run() { $helm -n "$namespace" "$@"; }
-revision() { helm_run status pillarbox | awk '$1 == "REVISION:" {print $2}'; }
 
 release_try() { # release_try HELM-OPTION...: installs or upgrades the chart
   helm_run upgrade --install pillarbox "$root/deploy/kubernetes/chart" --reset-then-reuse-values -f "$work/values.yaml" -f "$values" "$@" >"$work/helm" 2>&1

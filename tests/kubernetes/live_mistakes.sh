@@ -53,8 +53,7 @@ replace_pod() { # as when its machine is lost: no budget is asked
 }
 
 bad_value() {
-  local storage='storage.config.storage\.scrub_rat=1MiB' frontend='frontend.config.imap\.idle_timeot=5min' good pod
-  good=$(revision)
+  local storage='storage.config.storage\.scrub_rat=1MiB' frontend='frontend.config.imap\.idle_timeot=5min' pod
   refused storage.scrub_rat --set "$storage"
   refused imap.idle_timeot --set "$frontend"
   say "the same without the check"
@@ -71,7 +70,7 @@ bad_value() {
   k delete "$pod"
   await 120 "a frontend takes the place of $pod" is 2 field deployment/pillarbox-frontend .status.readyReplicas
   await_mail
-  helm_run rollback pillarbox "$good"
+  release --set "${storage%=*}=null" --set "${frontend%=*}=null"
   await_whole 3
 }
 

@@ -63,6 +63,11 @@ await runTests({
     assert.match(checkErrors(set), /^relay: .*relay.lease/s);
   },
 
+  async 'null takes a key back'() {
+    const nulls = ['storage.config.storage\\.scrub_rat', 'frontend.config.smtp\\.listen', 'api.config.api\\.plain'].map((key) => `--set=${key}=null`);
+    assert.deepEqual(maps(await rendered({}, 'pillarbox', ...nulls)), maps(await rendered({})));
+  },
+
   async 'a listener that no Service would reach is refused'() {
     await refused(rendered({ frontend: { config: { 'smtp.listen': '*:25' } } }), /smtp.listen .* \*:2525/);
     await refused(rendered({ storage: { config: { 'cluster.peer_listen': 'tcp://*:21020' } } }), /cluster.peer_listen/);

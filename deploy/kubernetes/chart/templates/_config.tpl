@@ -1,8 +1,10 @@
-{{/* (list TEXT KEYS): a configuration file, in which the keys of the values replace the chart's. */}}
+{{/* (list TEXT KEYS): a configuration file, in which the keys of the values replace the chart's. null takes such a key back. */}}
 {{- define "pillarbox.withKeys" -}}
-{{- if index . 1 -}}
+{{- $given := dict -}}
+{{- range $key, $value := index . 1 }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $given $key $value }}{{ end }}{{ end -}}
+{{- if $given -}}
 {{- $keys := fromYaml (index . 0) -}}
-{{- range $key, $value := index . 1 }}{{ $_ := set $keys $key $value }}{{ end -}}
+{{- range $key, $value := $given }}{{ $_ := set $keys $key $value }}{{ end -}}
 {{- toYaml $keys -}}
 {{- else -}}
 {{- index . 0 -}}
@@ -25,7 +27,8 @@
 {{- define "pillarbox.apiConfig" -}}
 {{- $own := dict "api.listen" "*:2088" "api.plain" "true" "api.admin_listen" "*:2080" "api.url" (include "pillarbox.apiUrl" .) -}}
 {{- $_ := set $own "api.trusted_proxies" (join ", " .Values.api.trustedProxies) -}}
-{{- include "pillarbox.withKeys" (list (include "pillarbox.frontendConfig" .) (mergeOverwrite $own .Values.api.config)) -}}
+{{- $base := include "pillarbox.withKeys" (list (include "pillarbox.frontendConfig" .) $own) -}}
+{{- include "pillarbox.withKeys" (list $base .Values.api.config) -}}
 {{- end }}
 
 {{- define "pillarbox.storageKeys" -}}

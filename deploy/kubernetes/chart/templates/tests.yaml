@@ -31,7 +31,7 @@ spec:
       args:
         - probe
         {{- range $urls }}
-        {{- if dig (print (first .) ".listen") "on" $.Values.frontend.config }}
+        {{- if dig (print (first .) ".listen") "on" $.Values.frontend.config | toString }}
         - {{ printf (last .) $name }}
         {{- end }}
         {{- end }}
