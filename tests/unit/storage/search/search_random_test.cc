@@ -455,7 +455,10 @@ TEST_F(SearchRandom, cached_fields_give_what_the_reference_finds)
     use_cache(1 << 20);
     for (int i = 0; i < 400; i++) {
         static const char *const kNames[] = {"from", "to", "cc", "subject", "message-id"};
-        Key k = named(pick(2) == 0 ? OP(HEADER) : OP(ADDRESS), kNames[pick(5)], needle().substr(0, 3));
+        /* One draw a statement: the order of arguments differs between processors. */
+        const std::string begin = needle().substr(0, 3);
+        const char *name = kNames[pick(5)];
+        Key k = named(pick(2) == 0 ? OP(HEADER) : OP(ADDRESS), name, begin);
         if (std::any_of(k.text.begin(), k.text.end(), [](char c) { return (c & 0x80) != 0; })) {
             continue;
         }
