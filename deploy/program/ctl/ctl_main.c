@@ -12,6 +12,7 @@
 #include "deploy/program/ctl/ctl_words.h"
 
 #define EXIT_USAGE 2
+#define PROBE_MS 3000 /* for a node that has another one behind it in --node */
 
 extern const struct verb_def *const ctl_table[];
 
@@ -219,9 +220,11 @@ static bool tls_open(const struct config *config, struct verb *verb)
 
 static bool node_answers(const struct ctl *c, const char *url, struct rpc_tls *tls)
 {
-    const Pb__ReadMapResult *map;
+    Pb__ReadMap map = PB__READ_MAP__INIT;
+    const struct verb_exchange x = {.method = METHOD_MAP, .message = &map.base, .timeout_ms = PROBE_MS};
     struct verb probe = {.url = url, .tls = tls};
-    bool answers = verb_open(&probe, &c->caller, "") == OK && verb_map(&probe, &map) == OK;
+    map.no_tables = true;
+    bool answers = verb_open(&probe, &c->caller, "") == OK && verb_exchange(&probe, &x) == OK;
     probe.tls = NULL; /* the caller's */
     verb_close(&probe);
     return answers;
