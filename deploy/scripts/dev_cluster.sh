@@ -18,6 +18,7 @@
 #
 # kill is SIGKILL, pause SIGSTOP. cut drops every packet from and to the node (in: only to it, out: only from it) with nft, as root.
 # start-node of a node whose data directory was emptied makes it join as a new one.
+# PB_BIN names the program to run, in place of build/release/program/pillarbox.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
