@@ -18,6 +18,10 @@ METRIC_TOP(metric_expiry, "pillarbox_tls_certificate_expiry_timestamp_seconds",
 METRIC_GAUGE(metric_in_use, "pillarbox_tls_certificates", "Certificates in use for clients");
 METRIC_TOP(metric_cluster_expiry, "pillarbox_cluster_certificate_expiry_timestamp_seconds",
            "When the first certificate of each file for TLS between processes expires, in Unix time", "key");
+METRIC_TOP(metric_start, "pillarbox_tls_certificate_start_timestamp_seconds",
+           "When the certificates in use that are not valid yet become so, in Unix time", "name");
+METRIC_TOP(metric_cluster_start, "pillarbox_cluster_certificate_start_timestamp_seconds",
+           "When the files for TLS between processes that are not valid yet become so, in Unix time", "key");
 
 /* The certificates that expire first, in this order. */
 struct soonest {
@@ -32,6 +36,8 @@ struct soonest {
 struct review {
     int64_t now_s;
     struct soonest all, near;
+    struct soonest early; /* not valid yet, by their start */
+    struct certificate_counts counts;
 };
 
 static bool ends_before(const char *name, int64_t at_s, const struct ending *other)
@@ -61,6 +67,9 @@ static void review_add(struct review *r, const char *name, int64_t from_s, int64
 {
     int64_t left_s = until_s - r->now_s;
     soonest_offer(&r->all, name, until_s);
+    if (from_s > r->now_s) {
+        soonest_offer(&r->early, name, from_s);
+    }
     if (left_s < WARN_AHEAD_S_MAX && left_s < (until_s - from_s) / 4) {
         soonest_offer(&r->near, name, until_s);
     }
@@ -125,16 +134,21 @@ static void warn_of_near(const struct review *r, struct expiry_warnings *w)
 
 static void review_identity(void *user, const char *name, const struct tls_facts *facts)
 {
-    review_add(user, name, facts->not_before_s, facts->not_after_s);
+    struct review *r = user;
+    review_add(r, name, facts->chain_from_s, facts->chain_until_s);
+    r->counts.in_use++;
+    r->counts.self_signed += facts->self_signed;
 }
 
-void expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w)
+struct certificate_counts expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w)
 {
     struct review r = {.now_s = clock_wall_s(clock_system())};
     tls_context_each(tls, review_identity, &r);
     export_soonest(&metric_expiry, &r.all);
-    metric_set(&metric_in_use, (int64_t)r.all.n_offered);
+    export_soonest(&metric_start, &r.early);
+    metric_set(&metric_in_use, (int64_t)r.counts.in_use);
     warn_of_near(&r, w);
+    return r.counts;
 }
 
 void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
@@ -152,5 +166,6 @@ void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w)
         }
     }
     export_soonest(&metric_cluster_expiry, &r.all);
+    export_soonest(&metric_cluster_start, &r.early);
     warn_of_near(&r, w);
 }

@@ -1,5 +1,5 @@
 /* Tells operators when the certificates in use expire: by a metric for those that expire first, and by a warning each
- * day for those whose end is near. */
+ * day for those whose end is near. Another metric has those that are not valid yet. */
 #ifndef DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H
 #define DEPLOY_PROGRAM_CERTIFICATE_EXPIRY_H
 
@@ -12,8 +12,13 @@ struct expiry_warnings {
     uint64_t at_ms;
 };
 
+struct certificate_counts {
+    size_t in_use;
+    size_t self_signed; /* of these */
+};
+
 /* Of those that clients get. */
-void expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w);
+struct certificate_counts expiry_review_clients(struct tls_context *tls, struct expiry_warnings *w);
 /* Of the certificate and the CAs between processes. */
 void expiry_review_cluster(const struct rpc_tls *tls, struct expiry_warnings *w);
 

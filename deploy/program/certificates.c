@@ -1,18 +1,25 @@
 #include "deploy/program/certificates.h"
 
 #include "deploy/program/certificate_files.h"
+#include "deploy/program/open_ports.h"
 #include "deploy/program/public_site.h"
 #include "deploy/program/routing.h"
 #include "frontend/autoconfig/autoconfig.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/metrics_top.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
 
 #define REASONS_BYTES_MAX (16 * 1024 * 1024)
 
+METRIC_TOP(metric_missing, "pillarbox_tls_certificate_missing", "1 while clients need a certificate, and get none",
+           "reason");
+
 struct certificates {
+    bool by_acme;            /* ACME is configured */
+    bool for_logins;         /* atomic: logins from other machines need one */
     struct tls_context *tls; /* NULL: there is no TLS */
     struct certificate_watch *watch;
     bool has_default;  /* tls.certificate has been read; the watch's */
@@ -63,10 +70,24 @@ static enum err files_read(void *user, const struct config *c, struct buf *why)
     return OK;
 }
 
+/* Only a process with ACME has the last two series. */
+static void missing_export(const struct certificates *all, struct certificate_counts n)
+{
+    const bool for_logins = __atomic_load_n(&all->for_logins, __ATOMIC_RELAXED);
+    const struct metric_top_value reasons[] = {{"unconfigured", !all->by_acme && for_logins && n.in_use == 0},
+                                               {"acme", n.in_use == 0},
+                                               {"self_signed", n.in_use > 0 && n.in_use == n.self_signed}};
+    size_t n_reasons = 1;
+    if (all->by_acme) {
+        n_reasons = sizeof(reasons) / sizeof(reasons[0]);
+    }
+    metric_top_set(&metric_missing, reasons, n_reasons);
+}
+
 static void expiry_review(void *user, struct expiry_warnings *warnings)
 {
     const struct certificates *all = user;
-    expiry_review_clients(all->tls, warnings);
+    missing_export(all, expiry_review_clients(all->tls, warnings));
 }
 
 static enum err certificates_init(struct certificates *all, const struct config *c, struct buf *why)
@@ -75,6 +96,7 @@ static enum err certificates_init(struct certificates *all, const struct config 
     if (!files_configured(c) && !acme_configured(c)) {
         return OK;
     }
+    all->by_acme = acme_configured(c);
     TRY(tls_context_new(&all->tls));
     TRY(certificate_watch_start(&source, all, c, &all->watch, why));
     buf_reset(why);
@@ -94,6 +116,19 @@ enum err certificates_open(const struct config *c, struct certificates **out, st
     }
     *out = all;
     return OK;
+}
+
+void certificates_serve_logins(struct certificates *all, const struct config *c)
+{
+    if (!open_ports_logins_need_tls(c)) {
+        return;
+    }
+    __atomic_store_n(&all->for_logins, true, __ATOMIC_RELAXED);
+    if (all->watch != NULL) {
+        certificate_watch_wake(all->watch);
+    } else {
+        missing_export(all, (struct certificate_counts){0, 0});
+    }
 }
 
 struct tls_context *certificates_tls(const struct certificates *all)

@@ -11,6 +11,8 @@ struct certificates;
 
 /* Copies c. ERR_INVAL, ERR_TLS, ERR_IO with the reason in why. */
 MUST_CHECK enum err certificates_open(const struct config *c, struct certificates **out, struct buf *why);
+/* The process serves the ports with logins. If those need a certificate, a metric tells while there is none. */
+void certificates_serve_logins(struct certificates *all, const struct config *c);
 /* For listeners; NULL: there is no TLS. */
 struct tls_context *certificates_tls(const struct certificates *all);
 /* Uses the files that c names from now on, and logs how that went. Copies c. why gets a line for each file

@@ -505,6 +505,7 @@ static enum err components_start(struct frontend *f, const char *rpc_urls, const
     TRY(imap_hidden_check(f->config->imap_hidden, why));
     TRY(share_prefix_check(f->config->imap_shared_prefix, why));
     TRY(certificates_open(f->config, &f->certificates, why));
+    certificates_serve_logins(f->certificates, f->config);
     TRY(backend_start(f, rpc_urls, pub_url, why));
     TRY(recipient_delimiter_start(&f->delimiter, f->config, f->backend, why));
     TRY(abuse_open(f->config, f->backend, &f->abuse, why));

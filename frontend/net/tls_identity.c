@@ -12,6 +12,7 @@
 #include "proto/tls/tls_pem.h"
 
 #define NAMES_MAX 4096
+#define ISSUERS_MAX 16 /* of a chain, whose times are looked at */
 
 /* The chain is kept in DER, which takes a fraction of the memory of parsed certificates. */
 struct tls_identity {
@@ -84,12 +85,17 @@ struct pem {
 struct reading {
     struct tls_identity *id;
     X509 *leaf;
+    X509 *issuers[ISSUERS_MAX];
+    size_t n_issuers;
 };
 
 static void reading_fini(struct reading *r)
 {
     tls_identity_unref(r->id);
     X509_free(r->leaf);
+    for (size_t i = 0; i < r->n_issuers; i++) {
+        X509_free(r->issuers[i]);
+    }
     ERR_clear_error();
 }
 
@@ -127,8 +133,53 @@ static bool chain_take(void *user, X509 *x, size_t index)
     if (index == 0) {
         X509_up_ref(x);
         r->leaf = x;
+    } else if (r->n_issuers < ISSUERS_MAX) {
+        X509_up_ref(x);
+        r->issuers[r->n_issuers++] = x;
     }
     return chain[index] != NULL;
+}
+
+static bool is_self_signed(const X509 *x)
+{
+    return X509_NAME_cmp(X509_get_subject_name(x), X509_get_issuer_name(x)) == 0;
+}
+
+struct issuer {
+    const X509 *x; /* NULL: the chain has none, or only a root, of which clients use their own copy */
+    int64_t from_s, until_s;
+};
+
+/* Of several with the issuer's name, a client can take the one that lasts longest. */
+static struct issuer issuer_find(const struct reading *r, const X509 *of)
+{
+    struct issuer best = {NULL, 0, INT64_MIN};
+    for (size_t i = 0; i < r->n_issuers && !is_self_signed(of); i++) {
+        struct issuer next = {r->issuers[i], 0, 0};
+        if (X509_NAME_cmp(X509_get_subject_name(next.x), X509_get_issuer_name(of)) == 0 && !is_self_signed(next.x) &&
+            tls_unix_time(X509_get0_notBefore(next.x), &next.from_s) &&
+            tls_unix_time(X509_get0_notAfter(next.x), &next.until_s) && next.until_s > best.until_s) {
+            best = next;
+        }
+    }
+    return best;
+}
+
+/* The last of several issuers may be a cross-signed root. Clients that know this root stop before it, so it is left
+ * out. */
+static void chain_period_find(const struct reading *r, struct tls_facts *f)
+{
+    struct issuer at = issuer_find(r, r->leaf);
+    f->chain_from_s = f->not_before_s;
+    f->chain_until_s = f->not_after_s;
+    for (size_t depth = 0; at.x != NULL && depth < r->n_issuers; depth++) {
+        const struct issuer above = issuer_find(r, at.x);
+        if (depth == 0 || above.x != NULL) {
+            f->chain_from_s = at.from_s > f->chain_from_s ? at.from_s : f->chain_from_s;
+            f->chain_until_s = at.until_s < f->chain_until_s ? at.until_s : f->chain_until_s;
+        }
+        at = above;
+    }
 }
 
 /* BoringSSL refuses some leaves, such as those whose key may not sign. That must not wait for a handshake. */
@@ -156,7 +207,8 @@ static enum err identity_read(struct pem chain, struct pem key, struct tls_ident
         return EXPLAIN(why, ERR_TLS, "%s: a TLS server cannot use this certificate", chain.path);
     }
     TRY(collect_names(facts, r.leaf));
-    facts->self_signed = X509_NAME_cmp(X509_get_subject_name(r.leaf), X509_get_issuer_name(r.leaf)) == 0;
+    facts->self_signed = is_self_signed(r.leaf);
+    chain_period_find(&r, facts);
     *out = tls_identity_ref(r.id);
     return OK;
 }

@@ -15,7 +15,8 @@ struct tls_identity;
 struct tls_facts {
     char **names; /* in lower case; "*.example.org" matches one label */
     size_t n_names;
-    int64_t not_before_s, not_after_s; /* Unix time */
+    int64_t not_before_s, not_after_s;   /* Unix time */
+    int64_t chain_from_s, chain_until_s; /* in which it and the intermediates that every client needs are all valid */
     bool self_signed;
 };
 

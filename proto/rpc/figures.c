@@ -26,7 +26,7 @@ static const struct source {
     unsigned traits;
     const char *labels;
 } sources[FIGURES_END] = {
-    [FIGURE_ELECTIONS] = {"pillarbox_elections", OF_NODES | EVENTS, NULL},
+    [FIGURE_LEADER_LOSSES] = {"pillarbox_leader_losses_total", OF_NODES | EVENTS, NULL},
     [FIGURE_NODES_DOWN] = {"pillarbox_nodes_down", OF_NODES, NULL},
     [FIGURE_AILING] = {"pillarbox_node_ailing", OF_NODES, NULL},
     [FIGURE_SHARING_HOST] = {"pillarbox_shards_sharing_host", OF_NODES, NULL},
@@ -57,6 +57,10 @@ static const struct source {
     [FIGURE_CLUSTER_CERTIFICATE_S] = {"pillarbox_cluster_certificate_expiry_timestamp_seconds",
                                       OF_NODES | OF_CLIENTS | TOP, NULL},
     [FIGURE_CERTIFICATE_S] = {"pillarbox_tls_certificate_expiry_timestamp_seconds", OF_CLIENTS | TOP, NULL},
+    [FIGURE_CERTIFICATE_MISSING] = {"pillarbox_tls_certificate_missing", OF_CLIENTS | TOP, NULL},
+    [FIGURE_CERTIFICATE_START_S] = {"pillarbox_tls_certificate_start_timestamp_seconds", OF_CLIENTS | TOP, NULL},
+    [FIGURE_CLUSTER_CERTIFICATE_START_S] = {"pillarbox_cluster_certificate_start_timestamp_seconds",
+                                            OF_NODES | OF_CLIENTS | TOP, NULL},
     [FIGURE_STORAGE_UNAVAILABLE] = {"pillarbox_backend_unavailable_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_LOGINS_FAILED] = {"pillarbox_auth_external_failures_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_LOGINS_DEGRADED] = {"pillarbox_auth_external_degraded_total", OF_CLIENTS | EVENTS, NULL},

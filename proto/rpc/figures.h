@@ -19,7 +19,7 @@ extern "C" {
 
 /* The numbers are on the wire. Add at the end. */
 enum figure_id {
-    FIGURE_ELECTIONS = 1,
+    FIGURE_LEADER_LOSSES = 1,
     FIGURE_NODES_DOWN,
     FIGURE_AILING,
     FIGURE_SHARING_HOST,
@@ -58,6 +58,9 @@ enum figure_id {
     FIGURE_HOSTS_REDUNDANT,
     FIGURE_STOP_DELAYED,
     FIGURE_CONFIG_FALLBACK,
+    FIGURE_CERTIFICATE_MISSING,
+    FIGURE_CERTIFICATE_START_S,
+    FIGURE_CLUSTER_CERTIFICATE_START_S,
     FIGURES_END,
 };
 

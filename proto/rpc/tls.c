@@ -119,17 +119,26 @@ struct rpc_tls_period rpc_tls_own_period(const struct rpc_tls *tls)
     return p;
 }
 
-bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struct rpc_tls_period *out)
+static bool cas_period(const struct rpc_tls *tls, enum rpc_caller caller, int64_t begun_by_s,
+                       struct rpc_tls_period *out)
 {
     bool found = false;
     *out = (struct rpc_tls_period){0, INT64_MAX};
     for (const struct rpc_ca *ca = tls->cas.first; ca != NULL; ca = ca->next) {
-        if (ca->listed && ca->caller == caller) {
+        struct rpc_tls_period own = {0, INT64_MAX};
+        period_narrow(&own, ca->certificate);
+        if (ca->listed && ca->caller == caller && own.from_s <= begun_by_s) {
             period_narrow(out, ca->certificate);
             found = true;
         }
     }
     return found;
+}
+
+/* A CA that is listed ahead of its time counts only if there is no other. */
+bool rpc_tls_cas_period(const struct rpc_tls *tls, enum rpc_caller caller, struct rpc_tls_period *out)
+{
+    return cas_period(tls, caller, clock_wall_s(clock_system()), out) || cas_period(tls, caller, INT64_MAX, out);
 }
 
 /* --- whether a new certificate may replace the old one --- */

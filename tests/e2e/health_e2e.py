@@ -9,8 +9,11 @@ import re
 import signal
 import smtplib
 import socket
+import subprocess
 import time
+import types
 import unittest
+import urllib.request
 
 import api
 import case
@@ -18,6 +21,8 @@ import health
 import mail
 import older
 import pillarbox
+import ports
+from acme_lab import metrics, new_request, sign
 from kubernetes_api import ApiServer
 from lmdb_pages import Pages
 from members_e2e import NodesCase
@@ -46,6 +51,17 @@ class Rules(unittest.TestCase):
         suites = "".join(path.read_text() for path in pathlib.Path(pillarbox.ROOT, "tests/e2e").glob("*_e2e.py"))
         self.assertEqual(set(health.rules()) - set(re.findall(r'health\.finds\([^,]+, "(\w+)"', suites)), set())
 
+    def test_ctl_understands_each_command_that_an_action_quotes(self):
+        sources = "".join(path.read_text() for path in pathlib.Path(pillarbox.ROOT, "deploy/program/verbs/health").glob("*.c"))
+        commands = set(re.findall(r"`pillarbox ctl ([^`]+)`", re.sub(r'"\s+"', "", sources)))
+        self.assertGreater(len(commands), 10)
+        nowhere = os.path.join(pillarbox.STATE_HOME.name, "no-node")
+        operands = {"FOLDER": nowhere, "ADDRESS": USER, "SHARD": "1", "NODE": "1"}
+        for command in commands:
+            argv = [pillarbox.binary(), "ctl", "--data", nowhere, *(operands.get(word, word) for word in command.split())]
+            r = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=pillarbox.CTL_S)
+            self.assertIn(r.returncode, (0, 1), (command, r.stderr))
+
 
 class OneServer(case.ServerCase):
     users = ()
@@ -58,6 +74,7 @@ class OneServer(case.ServerCase):
         version = server.ctl("status", "--json").stdout
         self.assertEqual([(p["role"], p["name"], p["up"], p["version"] in version) for p in verdict["processes"]],
                          [("storage", name, True, True), ("frontend", name, True, True)])
+        self.assertEqual(verdict["processes"][1]["address"], f"127.0.0.1:{server.ports['smtp']}")
 
         server.ctl("queue", "stop")
         stopped = health.finds(server, "PillarboxQueueStopped", "outgoing mail of all users waits")
@@ -116,6 +133,68 @@ class Waiting(case.ServerCase):
         health.lacks(self.server, "kubernetes_silent")
         self.server.environment = {}
         self.restart()
+
+
+class Certificates(unittest.TestCase):
+    def started(self, **settings):
+        server = pillarbox.Server(settings)
+        self.addCleanup(server.abandon)
+        return server.start()
+
+    def test_none_is_a_finding_only_where_logins_need_one(self):
+        # The listener with TLS is left out for want of a certificate, so nothing listens beyond loopback.
+        none = {"tls.certificate": "", "tls.key": "", "auth.insecure": "false"}
+        public = {"imaps.listen": f"*:{ports.block()[0]}"}
+        server = self.started(**none, **public)
+        health.finds(server, "PillarboxCertificateMissing", "cannot log in")
+        for settings in (none, {**none, **public, "auth.insecure": "true"}):
+            self.assertEqual(health.named(health.well(self.started(**settings)), "certificate_missing"), [])
+
+    def test_acme_has_obtained_none(self):
+        server = pillarbox.Server({"acme.directory": f"https://127.0.0.1:{ports.block()[0]}/dir", "acme.contact": USER})
+        self.addCleanup(server.abandon)
+        issued = pathlib.Path(server.certificate).read_bytes()
+        os.remove(server.certificate)
+        server.start()
+        self.assertEqual(health.finds(server, "certificate_missing", "has no certificate: ACME", severity="note")["command"], "pillarbox ctl certificate list")
+        openssl(f"req -x509 -key {server.key} -days 30 -subj /CN=localhost -out {server.certificate}")
+        health.finds(server, "certificate_missing", "only a self-signed", severity="note")
+        pathlib.Path(server.certificate).write_bytes(issued)
+        health.lacks(server, "certificate_missing")
+
+    def test_the_times_of_the_whole_chain_count(self):
+        server = self.started()
+        day = 86400
+
+        def issuer(name, by, days):
+            ca = types.SimpleNamespace(ca=os.path.join(server.folder, name + ".pem"), key=os.path.join(server.folder, name + ".key"))
+            request = pathlib.Path(server.folder, name + ".csr")
+            request.write_bytes(new_request(ca.key))
+            openssl(f"x509 -req -inform DER -in {request} -CA {by.ca} -CAkey {by.key} -set_serial 7 -days {days} -subj /CN={name} -out {ca.ca}")
+            return ca
+
+        def serve(from_s, days, *issuers):
+            leaf = sign(issuers[0], openssl(f"req -new -key {server.key} -subj /CN=x -outform DER"), "localhost", from_s, days * day)
+            pathlib.Path(server.certificate).write_bytes(leaf + b"".join(pathlib.Path(ca.ca).read_bytes() for ca in issuers))
+
+        expired = issuer("expired", server.authority, -1)
+        below = issuer("below", expired, 60)
+        serve(-day, 90, expired)
+        self.assertNotIn("certificate list", str(health.finds(server, "PillarboxCertificateExpires", "localhost expired")))
+        serve(-day, 90, below, expired, server.authority)  # as a cross-signed root
+        health.well(server)
+        self.assertAlmostEqual(*metrics(server, "pillarbox_tls_certificate_expiry_timestamp_seconds").values(), time.time() + 60 * day, delta=3600)
+        serve(3 * day + 3600, 90, below)
+        health.finds(server, "PillarboxCertificateNotYetValid", "localhost is not valid for another 3 days")
+
+    def test_one_between_processes_is_not_valid_yet(self):
+        server = pillarbox.Server(split=False)
+        self.addCleanup(server.abandon)
+        certificate, key = pathlib.Path(server.folder, "node.pem"), os.path.join(server.folder, "node.key")
+        certificate.write_bytes(sign(server.authority, new_request(key), "node", 3 * 3600, 90 * 86400))
+        server.settings.update({"cluster.certificate": str(certificate), "cluster.key": key, "cluster.node_ca": server.ca})
+        server.start()
+        health.finds(server, "PillarboxCertificateNotYetValid", "in cluster.certificate is not valid for another 2 hours")
 
 
 class WithTls(unittest.TestCase):
@@ -226,12 +305,16 @@ class Outage(ClusterCase):
         os.kill(c.process.pid, signal.SIGSTOP)
         self.addCleanup(c.process.kill)
         self.assertTrue(health.named(self.promptly(a), "node_down"))
+        begun = time.monotonic()
+        self.assertIn("Node 3", a.ctl("--node", f"{c.rpc},{a.rpc}", "health", check=False).stdout)
+        self.assertLess(time.monotonic() - begun, 15)
         health.finds(c, "PillarboxNoStoragePod")
         self.assertEqual(c.ctl("health", check=False).returncode, 3)
         c.process.kill()
         health.finds(a, "PillarboxPeerDown", r"Node 3 \(host-c\) is down. Nobody yet, but the loss of one more node can stop 4 shards")
         health.finds(a, "PillarboxShardsAtRisk", "zone a would stop 4 shards")
 
+        before = self.counter(a, "pillarbox_leader_losses_total")
         b.process.kill()
         health.finds(a, "PillarboxShardsWithoutLeader", "4 of 4 shards.* all users")
         verdict = self.promptly(a)
@@ -243,14 +326,36 @@ class Outage(ClusterCase):
         health.finds(a, "PillarboxTargetDown", f"{second.ports['smtp']}.*Other frontends that run: 1")
         self.assertEqual(first.processes[0].terminate(), 0)
         health.finds(a, "unknown", "No frontend reports")
-        health.finds(a, "PillarboxLeaderChanges", wait_s=120)
 
         b.start()
         c.start()
         health.finds(a, "no_frontend")
         self.launch(second)
-        verdict = health.wait(b, lambda v: v["majority"] and {f["id"] for f in v["findings"]} <= {"leader_changes", "no_backup"}, "the repair")
+        verdict = health.wait(b, lambda v: v["majority"] and {f["id"] for f in v["findings"]} <= {"no_backup"}, "the repair")
         self.assertEqual(running(verdict), ["frontend"] + ["storage"] * 3)
+        self.assertLessEqual(self.counter(a, "pillarbox_leader_losses_total") - before, 3)
+
+        deadline = time.monotonic() + 120
+        while not health.named(health.verdict(a), "leader_changes") and time.monotonic() < deadline:
+            self.interrupt(a, b, c)
+        health.finds(a, "PillarboxLeaderChanges")
+
+    def interrupt(self, node, *others):
+        """The node misses its leaders once."""
+        elections, losses = self.counter(node, "pillarbox_elections"), self.counter(node, "pillarbox_leader_losses_total")
+        try:
+            for other in others:
+                os.kill(other.process.pid, signal.SIGSTOP)
+            self.eventually(lambda: self.counter(node, "pillarbox_elections") > elections, "an election")
+        finally:
+            for other in others:
+                os.kill(other.process.pid, signal.SIGCONT)
+        self.eventually(lambda: self.counter(node, "pillarbox_leader_losses_total") > losses, "leaders")
+
+    @staticmethod
+    def counter(node, name):
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.admin}/metrics", timeout=30) as r:
+            return int(re.search(rf"(?m)^{name} (\d+)$", r.read().decode())[1])
 
 
 class Upgrade(ClusterCase):
@@ -278,9 +383,19 @@ class Upgrade(ClusterCase):
 
 
 class Stores(ClusterCase):
+    def test_two_nodes_have_one_voter(self):
+        a = self.node("a").start()
+        health.finds(a, "no_backup")
+        self.assertEqual(health.named(health.verdict(a), "no_redundancy"), [])
+        b = self.node("b")
+        a.ctl("node", "add", b.peer)
+        b.start_waiting(a)
+        self.assertEqual(health.finds(a, "no_redundancy", "single voter")["severity"], "note")
+
     def test_nodes_on_one_host_fill_up(self):
         a, b, _ = self.cluster(*({"storage.map_size": f"{size} MiB", "cluster.host": "one"} for size in (80, 64, 64)))
         health.finds(a, "PillarboxReplicasOnOneHost", "4 shards")
+        self.assertEqual(health.named(health.verdict(a), "no_redundancy"), [])
         frontend = self.frontend()
         numbers = itertools.count()
         while not health.named(health.verdict(a), "cluster_filling") and self.accepts(frontend, mail.dense(next(numbers), 2_000_000)):

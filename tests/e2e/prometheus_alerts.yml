@@ -37,12 +37,12 @@ tests:
   - name: leaders change again and again, and not when one node dies
     interval: 1m
     input_series:
-      - {series: 'pillarbox_elections{job="pillarbox", instance="a"}', values: 0+1x10 10x40}
-      - {series: 'pillarbox_elections{job="pillarbox", instance="b"}', values: 0 22x49}
+      - {series: 'pillarbox_leader_losses_total{job="pillarbox", instance="a"}', values: 0+1x10 10x40}
+      - {series: 'pillarbox_leader_losses_total{job="pillarbox", instance="b"}', values: 0 1x49}
     promql_expr_test:
       - {eval_time: 4m, exp_samples: [], expr: *firing}
       - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxLeaderChanges", instance="a"}', value: 1}], expr: *firing}
-      - {eval_time: 45m, exp_samples: [], expr: *firing}
+      - {eval_time: 21m, exp_samples: [], expr: *firing}
 
   - name: a pod was scaled away undrained, and not while one drains
     interval: 1m
@@ -267,6 +267,28 @@ tests:
       - {eval_time: 135m, exp_samples: [{labels: '{alertname="PillarboxCertificateExpiresSoon"}', value: 1}], expr: *firing}
       - {eval_time: 146m, exp_samples: [{labels: '{alertname="PillarboxCertificateExpires"}', value: 1}], expr: *firing}
       - {eval_time: 151m, exp_samples: [], expr: *firing}
+
+  - name: ACME obtains a certificate at once on one frontend, and late on another
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_tls_certificate_missing{job="pillarbox", instance="a", reason="acme"}', values: 1x9 0x9}
+      - {series: 'pillarbox_tls_certificate_missing{job="pillarbox", instance="b", reason="acme"}', values: 1 0x18}
+    promql_expr_test:
+      - {eval_time: 6m, exp_samples: [{labels: '{alertname="PillarboxCertificateMissing", instance="a"}', value: 1}], expr: *firing}
+      - {eval_time: 11m, exp_samples: [], expr: *firing}
+
+  - name: certificates become valid after ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_tls_certificate_start_timestamp_seconds{job="pillarbox", instance="a", name="mail.example.test"}', values: 600x19}
+      - {series: 'pillarbox_cluster_certificate_start_timestamp_seconds{job="pillarbox", instance="b", key="cluster.certificate"}', values: 600x19}
+    promql_expr_test:
+      - eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="PillarboxCertificateNotYetValid", instance="a"}', value: 1}
+          - {labels: '{alertname="PillarboxCertificateNotYetValid", instance="b"}', value: 1}
+        expr: *firing
+      - {eval_time: 11m, exp_samples: [], expr: *firing}
 
   - name: a CA between processes has 15 days left, then 13, then one on the node that has not got the new one
     interval: 1m

@@ -58,13 +58,13 @@ def check_command(command: str) -> None:
         assert r.returncode != 2 and "no node runs" in r.stderr, (command, r.stderr)
 
 
-def finds(node: Asked, name: str, words: str = "", wait_s: float = WAIT_S) -> dict[str, Any]:
+def finds(node: Asked, name: str, words: str = "", wait_s: float = WAIT_S, severity: str = "") -> dict[str, Any]:
     """Waits for the finding with this id or alert whose summary and `affected` match the words, and checks it."""
     def matching(found: Verdict) -> list[dict[str, Any]]:
         return [f for f in named(found, name) if re.search(words, f"{f['summary']} {f['affected']}")]
     finding = matching(wait(node, matching, f"{name} {words}", wait_s))[0]
     assert finding["summary"] and finding["affected"] and finding["action"], finding
-    assert finding["alert"] is None or finding["severity"] == rules()[finding["alert"]], finding
+    assert finding["alert"] is None or finding["severity"] == (severity or rules()[finding["alert"]]), finding
     check_command(finding["command"] or "")
     return finding
 

@@ -7,7 +7,10 @@ import { badge, card, muted } from '../lib/ui.js';
 
 /** @typedef {import('../lib/ui.js').Tone} Tone */
 /** @typedef {{id: string, severity: string, summary: string, affected: string | null, action: string | null, command: string | null}} Finding */
-/** @typedef {{role: string, name: string | null, node: number | null, host: string | null, zone: string | null, version: string | null, up: boolean}} Process */
+/**
+ * @typedef {{role: string, name: string | null, node: number | null, host: string | null, zone: string | null, version: string | null,
+ *   up: boolean, address?: string | null}} Process
+ */
 /** @typedef {{status: string, findings: Finding[], processes: Process[], last_backup: number | null}} Health */
 
 const PROCESSES_MAX = 50;
@@ -54,6 +57,7 @@ export function drawProcesses({ processes }) {
       { title: 'Role', cell: (p) => ROLES[p.role] ?? text(p.role) },
       { title: 'State', cell: (p) => (p.up ? badge('ok', 'Up') : badge('bad', 'Down')) },
       { title: 'Version', cell: (p) => p.version && text(p.version) },
+      { title: 'Address', cell: (p) => p.address && text(p.address) },
     ], shown.slice(0, PROCESSES_MAX)),
     shown.length > PROCESSES_MAX && muted(`And ${number(shown.length - PROCESSES_MAX)} more.`));
 }

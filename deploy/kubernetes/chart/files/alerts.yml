@@ -28,13 +28,13 @@ groups:
           summary: "{{ $value }} shards have no leader among the nodes that Prometheus reaches"
           description: Their users can neither get nor read mail. Bring a majority of the storage nodes back.
 
-      # A node that dies causes many elections at one moment, so this counts the moments. Planned handovers are no elections.
+      # An outage counts once, however many elections it takes. Planned handovers do not count.
       - alert: PillarboxLeaderChanges
-        expr: changes(pillarbox_elections[30m]) >= 5
+        expr: changes(pillarbox_leader_losses_total[30m]) >= 5 and changes(pillarbox_leader_losses_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has missed a leader {{ $value }} times in half an hour"
-          description: Look for a slow disk, an overloaded machine or lost packets between the nodes.
+          description: Look for a node that restarts, a slow disk, an overloaded machine or lost packets between the nodes.
 
       - alert: PillarboxNodeAiling
         expr: pillarbox_node_ailing == 1
@@ -227,7 +227,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: Renew it. Frontends notice the new files by themselves.
+          description: Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves.
 
       - alert: PillarboxCertificateExpires
         expr: min without (instance) (pillarbox_tls_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
@@ -235,7 +235,23 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The certificate for {{ $labels.name }} expires within two days, or has expired"
-          description: Renew it. Frontends notice the new files by themselves.
+          description: Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves.
+
+      - alert: PillarboxCertificateNotYetValid
+        expr: pillarbox_tls_certificate_start_timestamp_seconds > time() or pillarbox_cluster_certificate_start_timestamp_seconds > time()
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate {{ $labels.name }}{{ $labels.key }} of {{ $labels.instance }} is not valid yet"
+          description: Check the machine's clock. If that is right, use a certificate and a chain that are valid today.
+
+      - alert: PillarboxCertificateMissing
+        expr: max without (reason) (pillarbox_tls_certificate_missing) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks the certificate that its clients need"
+          description: "Set tls.certificate and tls.key. With ACME, `pillarbox ctl certificate list` says why it has obtained none."
 
       - alert: PillarboxClusterCertificateExpiresSoon
         expr: pillarbox_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400 >= 2 * 86400

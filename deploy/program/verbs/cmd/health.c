@@ -29,6 +29,7 @@ static const struct verb_cell process_cells[] = {
     {"zone", CELL_TEXT, "the same"},
     {"version", CELL_TEXT, "of its program, if it has told it"},
     {"up", CELL_BOOL, "it has answered, or has reported within the last 15 seconds"},
+    {"address", CELL_TEXT, "one at which it listens, which tells it from others of that name"},
     {NULL},
 };
 
@@ -57,7 +58,7 @@ static void node_give(struct verb *v, const struct health_node *n)
     VERB_ROW(v, {"role", .text = health_role_name(PB__PROCESS__ROLE__STORAGE)}, {"name", .text = text_or_none(n->name)},
              {"node", .number = n->id}, {"host", .text = text_or_none(n->host)},
              {"zone", .text = text_or_none(n->zone)}, {"version", .text = text_or_none(n->said->self->version)},
-             {"up", .flag = n->answer != NULL || n->older});
+             {"up", .flag = n->answer != NULL || n->older}, {"address", .text = text_or_none(n->row->rpc)});
 }
 
 static void cells_give(struct verb *v, const struct health_survey *s, const struct findings *f)
@@ -81,7 +82,8 @@ static void cells_give(struct verb *v, const struct health_survey *s, const stru
         const struct health_process *p = &s->processes[i];
         VERB_ROW(v, {"role", .text = health_role_name(p->report->role)}, {"name", .text = text_or_none(p->name)},
                  {"node", .none = true}, {"host", .text = NULL}, {"zone", .text = NULL},
-                 {"version", .text = p->report->version}, {"up", .flag = p->up});
+                 {"version", .text = p->report->version}, {"up", .flag = p->up},
+                 {"address", .text = text_or_none(p->report->listen)});
     }
 }
 

@@ -3,17 +3,19 @@
 #include <stddef.h>
 
 const struct health_check health_checks[CHECKS] = {
-    [CHECK_NO_STORAGE] =
-        {"no_storage", "PillarboxNoStoragePod", HEALTH_CRITICAL, "nodes",
-         "Unknown. If no storage node runs, nobody can get, read or send mail.",
-         "Ask another node, if there is one. Otherwise start the server, or scale the storage pods up again.", NULL},
+    [CHECK_NO_STORAGE] = {"no_storage", "PillarboxNoStoragePod", HEALTH_CRITICAL, "nodes",
+                          "Unknown. If no storage node runs, nobody can get, read or send mail.",
+                          "Ask another node, if there is one. If the server runs, look at its log: its disk may hang, "
+                          "or it may refuse your certificate. Otherwise start it, or scale the storage pods up again.",
+                          NULL},
     [CHECK_RESTORING] = {"restoring", NULL, HEALTH_CRITICAL, "shards", "Nobody can get, read or send mail.",
                          "Wait for the restore, or run it again if it was interrupted.",
                          "pillarbox ctl cluster status"},
-    [CHECK_SHARDS_WITHOUT_LEADER] =
-        {"shards_without_leader", "PillarboxShardsWithoutLeader", HEALTH_CRITICAL, "shards", NULL,
-         "Bring a majority of the storage nodes back. If they are lost for good, see `pillarbox ctl cluster recover`.",
-         "pillarbox ctl cluster status --shards"},
+    [CHECK_SHARDS_WITHOUT_LEADER] = {"shards_without_leader", "PillarboxShardsWithoutLeader", HEALTH_CRITICAL, "shards",
+                                     NULL,
+                                     "Bring a majority of the storage nodes back. If they are lost for good, see "
+                                     "`pillarbox ctl help cluster recover`.",
+                                     "pillarbox ctl cluster status --shards"},
     [CHECK_NO_FRONTEND] = {"no_frontend", NULL, HEALTH_CRITICAL, "frontends",
                            "Nobody can get, read or send mail. Other mail servers try again later.",
                            "Start a frontend. If one runs, look at its log: it does not reach the storage nodes.",
@@ -21,7 +23,7 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_NODE_DOWN] =
         {"node_down", "PillarboxPeerDown", HEALTH_CRITICAL, "nodes", NULL,
          "Start it, or repair its network, and stop no other node meanwhile. If it is lost for good, see "
-         "`pillarbox ctl node remove`.",
+         "`pillarbox ctl help node remove`.",
          "pillarbox ctl node list"},
     [CHECK_NODE_SCALED_AWAY] =
         {"node_scaled_away", "PillarboxNodeScaledAway", HEALTH_CRITICAL, "nodes", NULL,
@@ -30,7 +32,7 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_PROCESS_DOWN] =
         {"process_down", "PillarboxTargetDown", HEALTH_CRITICAL, "frontends", NULL,
          "Start it, or repair its way to the storage nodes. If it is gone for good, this finding ends "
-         "an hour after its last report.",
+         "an hour after its last report at the latest.",
          NULL},
     [CHECK_STORAGE_UNREACHABLE] = {"storage_unreachable", "PillarboxStorageUnreachable", HEALTH_CRITICAL, "frontends",
                                    "Its clients were told to try again later.",
@@ -42,12 +44,13 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_DAMAGE_UNREPAIRED] =
         {"damage_unrepaired", "PillarboxDamageUnrepaired", HEALTH_CRITICAL, "damage",
          "The users whose messages or folders are damaged cannot read them. The command names them.",
-         "Start the nodes that are down, or bring the mail back from a backup with `pillarbox ctl restore`.",
+         "Start the nodes that are down, or bring the mail back from a backup with `pillarbox ctl restore --from "
+         "FOLDER --damaged`.",
          "pillarbox ctl scrub status"},
     [CHECK_REPLICAS_DISPUTED] =
         {"replicas_disputed", "PillarboxReplicasDisputed", HEALTH_CRITICAL, "damage",
          "New mail for the users of these shards is deferred.",
-         "Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair`.",
+         "Start the nodes that are down, or choose a replica with `pillarbox ctl shard repair SHARD --from NODE`.",
          "pillarbox ctl scrub status"},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES] =
         {"cluster_certificate_expires", "PillarboxClusterCertificateExpires", HEALTH_CRITICAL, "certificates",
@@ -56,8 +59,16 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_CERTIFICATE_EXPIRES] =
         {"certificate_expires", "PillarboxCertificateExpires", HEALTH_CRITICAL, "certificates",
          "Once it has expired, mail programs refuse to connect to this name.",
-         "Renew it. Frontends notice the new files by themselves. The command says why ACME has not renewed it.",
-         "pillarbox ctl certificate list"},
+         "Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves.",
+         NULL},
+    [CHECK_CERTIFICATE_NOT_YET_VALID] =
+        {"certificate_not_yet_valid", "PillarboxCertificateNotYetValid", HEALTH_CRITICAL, "certificates",
+         "Mail programs refuse to connect to this name.",
+         "Check the machine's clock. If that is right, use a certificate and a chain that are valid today.", NULL},
+    [CHECK_CERTIFICATE_MISSING] = {"certificate_missing", "PillarboxCertificateMissing", HEALTH_CRITICAL,
+                                   "certificates", "Its users cannot connect with TLS, which logins need.",
+                                   "The command says why ACME has obtained none, and so does the frontends' log.",
+                                   "pillarbox ctl certificate list"},
     [CHECK_MAIL_GIVEN_UP] = {"mail_given_up", "PillarboxMailGivenUp", HEALTH_CRITICAL, "queue",
                              "The recipients of that mail. The log event handoff.refused names them, and the reason.",
                              "See who was told, and have the mail sent again.", "pillarbox ctl trace --since 1h"},
@@ -82,10 +93,10 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_CONFIG_REFUSED] = {"config_refused", "PillarboxConfigRefused", HEALTH_WARNING, "nodes",
                               "Nobody. The change is not in force, and a rollout halts at this node.",
                               "The log event config.fallback names the key. Correct it, and upgrade again.", NULL},
-    [CHECK_LEADER_CHANGES] = {"leader_changes", "PillarboxLeaderChanges", HEALTH_WARNING, "shards",
-                              "The users of its shards have waited some seconds each time.",
-                              "Look for a slow disk, an overloaded machine or lost packets between the nodes.",
-                              "pillarbox ctl cluster history"},
+    [CHECK_LEADER_CHANGES] =
+        {"leader_changes", "PillarboxLeaderChanges", HEALTH_WARNING, "shards",
+         "The users of its shards have waited some seconds each time.",
+         "Look for a node that restarts, a slow disk, an overloaded machine or lost packets between the nodes.", NULL},
     [CHECK_SHARDS_AT_RISK] = {"shards_at_risk", "PillarboxShardsAtRisk", HEALTH_WARNING, "zones", NULL,
                               "Start the nodes that are down, or add a node in a third zone or on a third host. "
                               "`pillarbox ctl balance status` shows moves that wait.",
@@ -117,11 +128,11 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_BACKUP_OLD] =
         {"backup_old", "PillarboxBackupOld", HEALTH_WARNING, "backup",
          "All users: a restore would lose the mail that has come since.",
-         "Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.", NULL},
+         "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
     [CHECK_BACKUP_MISSING] =
         {"backup_missing", "PillarboxBackupMissing", HEALTH_WARNING, "backup",
          "All users: there is nothing to restore their mail from.",
-         "Look at the output of `pillarbox ctl backup rotate`; in Kubernetes, at the CronJob's last pod.", NULL},
+         "Look at the output of `pillarbox ctl backup rotate FOLDER`; in Kubernetes, at the CronJob's last pod.", NULL},
     [CHECK_CLUSTER_CERTIFICATE_EXPIRES_SOON] =
         {"cluster_certificate_expires_soon", "PillarboxClusterCertificateExpiresSoon", HEALTH_WARNING, "certificates",
          "Nobody yet. Once it has expired, mail stops for everybody.",
@@ -129,8 +140,8 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_CERTIFICATE_EXPIRES_SOON] =
         {"certificate_expires_soon", "PillarboxCertificateExpiresSoon", HEALTH_WARNING, "certificates",
          "Nobody yet. Once it has expired, mail programs refuse to connect to this name.",
-         "Renew it. Frontends notice the new files by themselves. The command says why ACME has not renewed it.",
-         "pillarbox ctl certificate list"},
+         "Renew it, or the intermediate in its chain if that ends first. Frontends notice the new files by themselves.",
+         NULL},
     [CHECK_QUEUE_LONG] = {"queue_long", "PillarboxQueueLong", HEALTH_WARNING, "queue",
                           "Their recipients get them late.", "The command shows for whom they wait, and why.",
                           "pillarbox ctl queue list"},
@@ -139,8 +150,8 @@ const struct health_check health_checks[CHECKS] = {
                                   "Look at it, and release or drop it.",
                                   "pillarbox ctl queue list --site \"undeliverable mail\""},
     [CHECK_ACCOUNT_HELD] = {"account_held", "PillarboxAccountHeld", HEALTH_WARNING, "accounts", NULL,
-                            "Its password may be stolen. The command says why it is held. See `pillarbox ctl user "
-                            "secure`, and then `pillarbox ctl queue release`.",
+                            "Its password may be stolen. The command says why it is held. Run `pillarbox ctl user "
+                            "secure ADDRESS`, and then `pillarbox ctl queue release --from ADDRESS`.",
                             "pillarbox ctl queue status"},
     [CHECK_EXTERNAL_LOGINS_FAILING] = {"external_logins_failing", "PillarboxExternalLoginsFailing", HEALTH_WARNING,
                                        "logins", "The users whose logins it checks are told to try again later.",
@@ -148,8 +159,14 @@ const struct health_check health_checks[CHECKS] = {
     [CHECK_LDAP_SERVER_DOWN] = {"ldap_server_down", "PillarboxLdapServerDown", HEALTH_WARNING, "logins",
                                 "Nobody, while another LDAP server answers.",
                                 "The log event ldap.server_down of pillarbox-ldap names the server.", NULL},
-    [CHECK_NO_BACKUP] =
-        {"no_backup", NULL, HEALTH_NOTE, "backup", "All users, if the stores are lost and you have no other backup.",
-         "Run `pillarbox ctl backup rotate` every day, and set storage.backup_age_max to be warned when it fails.",
-         NULL},
+    [CHECK_NO_REDUNDANCY] =
+        {"no_redundancy", NULL, HEALTH_NOTE, "shards",
+         "Nobody yet. Mail stands still for the users of a shard while its voter is down.",
+         "Have three nodes or more, run `pillarbox ctl cluster replicas 3`, and pin no shard to fewer nodes.",
+         "pillarbox ctl shard status"},
+    [CHECK_NO_BACKUP] = {"no_backup", NULL, HEALTH_NOTE, "backup",
+                         "All users, if the stores are lost and you have no other backup.",
+                         "Run `pillarbox ctl backup rotate FOLDER` every day, and set storage.backup_age_max to be "
+                         "warned when it fails.",
+                         NULL},
 };

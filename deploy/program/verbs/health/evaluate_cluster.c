@@ -1,15 +1,42 @@
 /* Nodes, shards, zones and backups. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "deploy/program/verbs/cluster/map_facts.h"
 #include "deploy/program/verbs/health/advice.h"
 #include "deploy/program/verbs/health/evaluate.h"
 #include "proto/base/minmax.h"
 
-#define ELECTIONS_S 1800
-#define ELECTIONS 5
+#define LOSSES_S 1800
+#define LOSSES 5
+#define LOSSES_OVER_S 600 /* without a further one, after which it is a note */
+#define VOTERS_REDUNDANT 3
 
 /* --- shards --- */
+
+/* Its peers hear it, so it may go on leading. */
+static bool is_silent(const struct health_node *n)
+{
+    return n->answer == NULL && !n->older && !n->down;
+}
+
+static const char *leaderless_action(const struct health_survey *s, const char *otherwise)
+{
+    size_t up = 0;
+    bool silent = false;
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        up += n->answer != NULL || n->older;
+        silent = silent || is_silent(n);
+    }
+    if (up <= s->n_nodes / 2) {
+        return otherwise;
+    }
+    if (silent) {
+        return "A node that does not answer may lead them. Repair the way to it, or stop it so that others take over.";
+    }
+    return "Most nodes run, so an election may be under way. If this lasts, start the nodes that are down: they have "
+           "the voters of these shards.";
+}
 
 static void shards_evaluate(const struct health_survey *s, struct findings *f)
 {
@@ -29,6 +56,29 @@ static void shards_evaluate(const struct health_survey *s, struct findings *f)
                                     s->leaderless, s->map->n_leaders, directory);
     x->affected = findings_text(f, "Mail stands still for %s. Other mail servers try again later, and nothing is lost.",
                                 advice_share(s, f, stopped));
+    x->action = leaderless_action(s, x->action);
+}
+
+/* Of two replicas only one votes. */
+static void redundancy_evaluate(const struct health_survey *s, struct findings *f)
+{
+    size_t staying = 0;
+    size_t pinned = 0;
+    if (verb_members(s->map) < 2) {
+        return;
+    }
+    for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+        staying += strcmp(verb_node_state(s->map, n->row), "draining") != 0;
+    }
+    for (size_t i = 0; i < s->map->n_pins; i++) {
+        pinned += s->map->pins[i]->n_nodes > 0 && s->map->pins[i]->n_nodes < VOTERS_REDUNDANT;
+    }
+    if (staying < VOTERS_REDUNDANT || verb_replicas(s->map) < VOTERS_REDUNDANT) {
+        finding_add(f, CHECK_NO_REDUNDANCY, "Shards have a single voter, so the loss of one node stops users.");
+    } else if (pinned > 0) {
+        finding_add(f, CHECK_NO_REDUNDANCY, "A pin leaves too few voters to survive the loss of a node in %s.",
+                    findings_count(f, pinned, "shard"));
+    }
 }
 
 /* Whom the nodes that are down affect. */
@@ -61,6 +111,12 @@ static void absent_evaluate(const struct health_survey *s, const struct health_n
     }
     struct finding *x = finding_add(f, CHECK_NODE_DOWN, "%s %s.", n->title, n->down ? "is down" : "does not answer");
     x->affected = loss_affects(s, f);
+    if (is_silent(n)) {
+        x->action = findings_text(f,
+                                  "If it runs, look at its disk, and at the way to its RPC address %s. Otherwise start "
+                                  "it. Stop no other node meanwhile.",
+                                  n->row->rpc);
+    }
     if (s->pods) {
         x->command = advice_state_command(f, true, n->name);
     }
@@ -80,6 +136,21 @@ static void ailing_evaluate(const struct health_survey *s, const struct health_n
     }
 }
 
+static void leader_losses_evaluate(const struct health_node *n, struct findings *f)
+{
+    const Pb__Process *self = n->answer->self;
+    if (health_rises(self, FIGURE_LEADER_LOSSES, LOSSES_S) < LOSSES) {
+        return;
+    }
+    struct finding *x =
+        finding_add(f, CHECK_LEADER_CHANGES, "%s has missed a leader %d times or more in half an hour, last %s ago.",
+                    n->title, LOSSES, findings_duration(f, health_figure(self, FIGURE_LEADER_LOSSES)->rises_s[0]));
+    x->command = advice_log_command(f, self->pod, n->name);
+    if (health_rises(self, FIGURE_LEADER_LOSSES, LOSSES_OVER_S) == 0) {
+        x->severity = HEALTH_NOTE;
+    }
+}
+
 static void node_evaluate(const struct health_survey *s, const struct health_node *n, struct findings *f)
 {
     const Pb__Process *self = n->answer->self;
@@ -96,10 +167,7 @@ static void node_evaluate(const struct health_survey *s, const struct health_nod
     if (health_value(self, FIGURE_AILING) > 0) {
         ailing_evaluate(s, n, f);
     }
-    if (health_rises(self, FIGURE_ELECTIONS, ELECTIONS_S) >= ELECTIONS) {
-        finding_add(f, CHECK_LEADER_CHANGES, "%s has missed a leader %d times or more in half an hour.", n->title,
-                    ELECTIONS);
-    }
+    leader_losses_evaluate(n, f);
     if (health_value(self, FIGURE_CONFIG_FALLBACK) > 0) {
         finding_add(f, CHECK_CONFIG_REFUSED, "%s serves with its former configuration: the given one does not work.",
                     n->title)
@@ -199,6 +267,7 @@ static void backup_evaluate(const struct health_survey *s, struct findings *f)
 void evaluate_cluster(const struct health_survey *s, struct findings *f)
 {
     shards_evaluate(s, f);
+    redundancy_evaluate(s, f);
     for (const struct health_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
         if (n->answer == NULL) {
             absent_evaluate(s, n, f);

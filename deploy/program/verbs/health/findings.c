@@ -8,6 +8,7 @@
 
 #include "deploy/program/verbs/text.h"
 #include "proto/base/calendar.h"
+#include "proto/base/minmax.h"
 
 #define TEXT_BYTES 2048
 
@@ -49,7 +50,7 @@ const char *findings_duration(struct findings *f, uint64_t seconds)
     if (seconds >= UINT64_C(2) * 60) {
         return findings_count(f, seconds / 60, "minute");
     }
-    return findings_count(f, seconds, "second");
+    return findings_count(f, u64_max(seconds, 1), "second");
 }
 
 struct finding *finding_add(struct findings *f, enum health_check_id check, const char *summary, ...)

@@ -44,7 +44,7 @@ enum health_severity findings_worst(const struct findings *f);
 __attribute__((format(printf, 2, 3))) const char *findings_text(struct findings *f, const char *format, ...);
 /* "1 shard", "3 shards" */
 const char *findings_count(struct findings *f, uint64_t n, const char *noun);
-/* "40 seconds", "3 hours" */
+/* "40 seconds", "3 hours"; at least "1 second" */
 const char *findings_duration(struct findings *f, uint64_t seconds);
 
 #ifdef __cplusplus

@@ -59,7 +59,7 @@ class Health : public ::testing::Test
         Ids ids;
         survey.map = &map;
         survey.nodes = nodes;
-        survey.n_nodes = 2;
+        survey.n_nodes = n_nodes;
         found->arena = &arena;
         EXPECT_EQ(OK, health_survey_complete(&survey, &arena));
         EXPECT_EQ(OK, health_evaluate(&survey, found.get()));
@@ -79,7 +79,8 @@ class Health : public ::testing::Test
     Pb__ReadMapResult map = PB__READ_MAP_RESULT__INIT;
     Pb__ReadHealthResult answers[2];
     Pb__Process selves[2];
-    struct health_node nodes[2] = {};
+    struct health_node nodes[3] = {};
+    size_t n_nodes = 2;
     std::deque<Pb__Process> reports;
     std::vector<Pb__Process *> lists[2];
     std::string text;
@@ -188,6 +189,60 @@ TEST_F(Health, AFailedCallBecomesANoteAndThenEnds)
     EXPECT_EQ(HEALTH_NOTE, worst);
     ago_s = 120;
     EXPECT_EQ(Ids{}, evaluated());
+}
+
+TEST_F(Health, AcmeHasTwoMinutesForItsFirstCertificate)
+{
+    char reason[] = "acme";
+    Pb__Figure figure = PB__FIGURE__INIT;
+    Pb__Figure *figures[] = {&figure};
+    Pb__Process &p = frontend(0, 1, 0);
+    figure.id = FIGURE_CERTIFICATE_MISSING;
+    figure.label = reason;
+    figure.value = 1;
+    p.figures = figures;
+    p.n_figures = 1;
+    p.uptime_ms = 119999;
+    EXPECT_EQ(Ids{"certificate_missing"}, evaluated());
+    EXPECT_EQ(HEALTH_NOTE, worst);
+    p.uptime_ms = 120000;
+    EXPECT_EQ(Ids{"certificate_missing"}, evaluated());
+    EXPECT_EQ(HEALTH_CRITICAL, worst);
+    figure.value = 0;
+    EXPECT_EQ(Ids{}, evaluated());
+}
+
+TEST_F(Health, LeaderChangesThatHaveStoppedAreANote)
+{
+    uint32_t ago_s[] = {0, 700, 800, 900, 1000};
+    Pb__Figure figure = PB__FIGURE__INIT;
+    Pb__Figure *figures[] = {&figure};
+    frontend(0, 1, 0);
+    figure.id = FIGURE_LEADER_LOSSES;
+    figure.rises_s = ago_s;
+    figure.n_rises_s = 5;
+    selves[0].figures = figures;
+    selves[0].n_figures = 1;
+    EXPECT_EQ(Ids{"leader_changes"}, evaluated());
+    EXPECT_EQ(HEALTH_WARNING, worst);
+    EXPECT_NE(std::string::npos, text.find("last 1 second ago")) << text;
+    ago_s[0] = 600;
+    EXPECT_EQ(Ids{"leader_changes"}, evaluated());
+    EXPECT_EQ(HEALTH_NOTE, worst);
+}
+
+TEST_F(Health, AMajorityIsAskedForOnlyWhenItIsGone)
+{
+    frontend(1, 1, 0);
+    nodes[0].answer = nullptr;
+    evaluated();
+    EXPECT_NE(std::string::npos, text.find("Bring a majority")) << text;
+    n_nodes = 3;
+    nodes[2].id = 3;
+    nodes[2].answer = &answers[1];
+    EXPECT_EQ((Ids{"shards_without_leader", "node_down"}), evaluated());
+    EXPECT_EQ(std::string::npos, text.find("Bring a majority")) << text;
+    EXPECT_NE(std::string::npos, text.find("RPC address")) << text;
 }
 
 TEST_F(Health, WhatAFrontendReportsStaysTextAndCommandsNothing)
