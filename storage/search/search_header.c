@@ -102,10 +102,12 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
         if (c == '\\' || (c == ' ' && quoted && n > 0 && s[n - 1] == ' ')) {
             return false;
         }
-        if (c == '"') {
+        if (c == '"' && !at && !angle) {
             quoted = !quoted;
         } else if (quoted) {
             s[n++] = c;
+        } else if (c == '"' || (c == '@' && at) || (c == ',' && (!at || s[n - 1] == '@'))) {
+            return false;
         } else if (c == ',') {
             s[n++] = ',';
             s[n++] = ' ';
@@ -128,7 +130,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
         }
     }
     *out_n = n;
-    return !quoted;
+    return !quoted && at && s[n - 1] != '@';
 }
 
 /* Appends the text of a plain value. *out_plain is false for any other. */

@@ -186,6 +186,14 @@ TEST_F(Search, a_cached_field_that_did_not_fit_is_read_from_the_message)
     EXPECT_EQ((Uids{}), hits(named(OP(ADDRESS), "Cc", "user900@")));
 }
 
+TEST_F(Search, an_address_without_a_domain_is_searched_as_the_envelope_has_it)
+{
+    add("From: Dr. , a@b.c\r\nCc: nobody@\r\n\r\nx");
+    EXPECT_EQ((Uids{1}), hits(named(OP(ADDRESS), "From", "Dr., a@")));
+    EXPECT_EQ((Uids{}), hits(named(OP(ADDRESS), "From", ". ")));
+    EXPECT_EQ((Uids{}), hits(named(OP(ADDRESS), "Cc", "@")));
+}
+
 /* RFC 3501, 6.4.4: in the envelope structure's FROM field. The first seven are those of ImapTest's search-addresses. */
 TEST_F(Search, addresses_are_searched_as_the_envelope_has_them)
 {
