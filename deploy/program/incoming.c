@@ -86,6 +86,7 @@ static enum err resolver_open(const struct config *c, struct dns **out, struct b
 {
     struct dns_config resolvers = routing_dns_config(c);
     resolvers.waiting_max = (uint32_t)c->fibers_max / 4;
+    resolvers.probes = true;
     return dns_open(&resolvers, out, why);
 }
 

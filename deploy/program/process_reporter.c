@@ -9,6 +9,7 @@
 #include "proto/base/scope.h"
 #include "proto/rpc/figures.h"
 #include "storage/mailbox/pb.h"
+#include "proto/base/outage.h"
 
 #define CALL_MS 1500
 #define READY_POLL_MS 100
@@ -78,6 +79,7 @@ static enum err report_send(const struct process_reporter *r, bool ready)
     if (self.listen == NULL) {
         return ERR_NOMEM;
     }
+    outages_publish();
     TRY(figures_describe(now_ms, &arena, &self));
     if (r->gateways != NULL) {
         TRY(gateways_send(r, &report.base, &round));

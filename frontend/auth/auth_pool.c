@@ -10,6 +10,7 @@
 #include "proto/base/metrics.h"
 #include "proto/base/minmax.h"
 #include "proto/base/pool.h"
+#include "proto/base/outage.h"
 
 METRIC_COUNTER(metric_hashes, "pillarbox_auth_hashes_total", "Password hashes computed");
 METRIC_GAUGE(metric_waiting, "pillarbox_auth_queue", "Logins waiting for a hash");
@@ -146,6 +147,7 @@ static enum err auth_pool_submit(struct auth_pool *p, struct auth_job *j)
     j->loop = fiber_loop();
     ASSERT(j->fiber != NULL);
     if (!enqueue(p, j)) {
+        outage_note(OUTAGE_THREADS);
         return ERR_OVERLOAD;
     }
     while (!j->done) {

@@ -161,6 +161,13 @@ static enum err call_expire(struct call *c, enum err e)
     return ERR_UNAVAILABLE;
 }
 
+/* A caller that sets a short time limit expects that a sound node misses it now and then. */
+static bool call_is_unanswered(const struct call *c)
+{
+    return c->attempt.call.status == ERR_TIMEOUT && !c->req->once &&
+           (c->timeout_ms >= c->backend->cfg.timeout_ms || c->attempt.route.doubtful);
+}
+
 static enum err call_until_deadline(struct call *c)
 {
     for (uint64_t now_ms = c->began_ms; now_ms < c->deadline_ms; now_ms = clock_mono_ms(clock_system())) {
@@ -174,6 +181,7 @@ static enum err call_until_deadline(struct call *c)
             e = ERR_UNAVAILABLE; /* what the caller hears if there is no time for the other shard */
         }
         if (!insists && (!is_temporary(c, e) || (c->req->once && !again))) {
+            metric_add(&metric_failed, call_is_unanswered(c));
             return e;
         }
         if (!insists && call_is_hopeless(c, e, again)) {

@@ -117,6 +117,7 @@ struct nodes {
     uint64_t open_told_ms; /* when a failure to open a node was logged last; 0: never */
     uint64_t polled_ms;
     uint64_t retried_ms;
+    uint64_t unreached_ms; /* since when some leader does not answer; 0: all do */
     struct job job;
     bool poked; /* atomic */
 };
@@ -147,6 +148,9 @@ unsigned nodes_used(const struct nodes *m);
 /* The slot of a node that is routed to. */
 uint32_t nodes_slot_of(const struct nodes *m, uint64_t id);
 void nodes_poke(struct nodes *m);
+
+/* --- nodes_unreached.c --- */
+void nodes_unreached_publish(struct nodes *m, uint64_t now_ms);
 
 /* --- nodes_answer.c --- */
 void nodes_absorb(struct nodes *m, struct node *n, struct slice answer, struct arena *arena);

@@ -303,6 +303,9 @@ static uint64_t refresh_turn(struct nodes *m, struct arena *arena)
     if (now - m->retried_ms >= REFRESH_MS / 2) {
         m->retried_ms = now;
         nodes_changes_retry(m);
+        if (!m->cfg.of_gateway) {
+            nodes_unreached_publish(m, now);
+        }
     }
     nodes_route_shards(m);
     levels_check(m);

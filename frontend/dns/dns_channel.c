@@ -22,6 +22,7 @@
 #define QUESTIONS_MAX 32768 /* half of the ids that there are */
 #define HOST_ADDRESSES_MAX 64
 #define TICK_MS 50 /* how often timeouts are looked for while questions are open */
+#define FAILING_TICK_MS 1000
 
 /* Later versions of c-ares shorten the wait for a server that has been fast, as a cache is until it misses. So c-ares
  * gets tries enough, and the deadline is kept here. */
@@ -191,7 +192,7 @@ static void root_query(struct dns_channel *c, bool validated)
 static void probe_turn(struct dns_channel *c)
 {
     uint64_t now_ms = clock_mono_ms(clock_system());
-    if (c->failed && dns_probe_begin(&c->probe, now_ms, c->timeout_ms)) {
+    if ((c->failed || c->probe.failing) && dns_probe_begin(&c->probe, now_ms, c->timeout_ms)) {
         root_query(c, true);
         root_query(c, false);
     }
@@ -277,6 +278,8 @@ void dns_channel_turn(struct dns_channel *c)
     int wait_ms = -1;
     if (c->n_questions > 0 || c->probe.n_open > 0 || (c->probes && c->failed)) {
         wait_ms = TICK_MS;
+    } else if (c->probe.failing) {
+        wait_ms = FAILING_TICK_MS;
     }
     if (epoll_wait(c->epoll_fd, &event, 1, wait_ms) == 1) {
         handle_event(c, &event);

@@ -15,15 +15,17 @@ extern "C" {
 struct dns_probe {
     unsigned n_open; /* questions that have not ended, also past the deadline */
     bool undecided;  /* the last probe has no verdict yet */
+    bool failing;    /* by the last verdict; the channel then probes until the resolver works */
     bool answers_unvalidated;
     uint64_t deadline_ms;
     uint64_t next_ms; /* no probe begins before this */
 };
 
-/* After a look-up has failed. True: the caller sends both questions, and reports the end of each. */
+/* After a look-up has failed, and while `failing`. True: the caller sends both questions, and reports the end of each.
+ */
 bool dns_probe_begin(struct dns_probe *p, uint64_t now_ms, uint64_t timeout_ms);
 void dns_probe_ended(struct dns_probe *p, bool validated, bool answered);
-/* Logs the verdict once it is known. */
+/* Once the verdict is known, it logs a new failure and tells proto/base/outage.h. */
 void dns_probe_tick(struct dns_probe *p, uint64_t now_ms);
 
 #ifdef __cplusplus

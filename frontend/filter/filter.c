@@ -11,6 +11,8 @@
 #include "proto/base/metrics.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/base/outage.h"
+#include "proto/base/hash.h"
 
 #define MILTERS_MAX 8
 #define CALLS_MAX 512 /* at a time, of one filter: each holds a fiber */
@@ -53,6 +55,7 @@ struct filters {
     struct dns *clients_dns;
     struct filter list[MILTERS_MAX + 1];
     size_t n;
+    const struct filter *failed[2]; /* atomic; the latest one, by fail_open. Only its verdict ends the outage */
 };
 
 /* --- the list --- */
@@ -196,6 +199,32 @@ static enum err filter_query(struct filters *f, struct filter *one, const struct
     return e;
 }
 
+static enum outage_cause outage_of(const struct filter *one)
+{
+    if (one->cfg.fail_open) {
+        return OUTAGE_FILTER_SKIPPED;
+    }
+    return OUTAGE_FILTER;
+}
+
+/* A filter that fails without a mark at its breaker may fail only for this client's messages. */
+static void outage_update(struct filters *f, struct filter *one, const struct filter_mail *mail, enum err e)
+{
+    const struct filter **failed = &f->failed[one->cfg.fail_open];
+    if (e == OK) {
+        if (__atomic_load_n(failed, __ATOMIC_RELAXED) == one) {
+            outage_end(outage_of(one));
+        }
+        return;
+    }
+    __atomic_store_n(failed, one, __ATOMIC_RELAXED);
+    if (__atomic_load_n(&one->breaker.failures, __ATOMIC_RELAXED) > 0) {
+        outage_note(outage_of(one));
+    } else {
+        outage_note_doubtful(outage_of(one), hash_table_key(mail->ip, strlen(mail->ip)));
+    }
+}
+
 static struct filter_outcome outcome_of_failure(const struct filter *one, const struct filter_mail *mail)
 {
     metric_inc(&one->kind->failures);
@@ -220,7 +249,9 @@ void filters_scan(struct filters *f, const struct filter_mail *mail, struct filt
     *out = (struct filter_outcome){.action = FILTER_ACCEPT, .by = ""};
     for (size_t i = 0; i < f->n && out->action < FILTER_DEFER; i++) {
         struct filter_outcome one = {.action = FILTER_ACCEPT, .by = f->list[i].kind->name};
-        if (filter_query(f, &f->list[i], mail, client_name, &one) != OK) {
+        enum err e = filter_query(f, &f->list[i], mail, client_name, &one);
+        outage_update(f, &f->list[i], mail, e);
+        if (e != OK) {
             one = outcome_of_failure(&f->list[i], mail);
         }
         if (one.action >= out->action) {

@@ -10,6 +10,7 @@
 
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
+#include "proto/base/outage.h"
 
 /* Not every file system has O_TMPFILE. */
 static int file_open(const char *folder)
@@ -90,10 +91,13 @@ static enum err file_append(struct spool *s, struct slice bytes)
 static enum err memory_to_file(struct spool *s)
 {
     enum err e = ERR_FULL;
+    enum outage_cause cause = OUTAGE_SPOOL_SIZE;
     if (__atomic_add_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED) <= s->place->bytes_max) {
+        cause = OUTAGE_SPOOL;
         e = file_append(s, buf_slice(&s->memory));
     }
     if (e != OK) {
+        outage_note(cause);
         (void)__atomic_sub_fetch(&s->place->bytes, s->memory.len, __ATOMIC_RELAXED);
         return e;
     }

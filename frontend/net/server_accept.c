@@ -9,6 +9,8 @@
 #include "frontend/net/peer.h"
 #include "frontend/net/server_internal.h"
 #include "proto/base/log.h"
+#include "proto/base/outage.h"
+#include "proto/base/clock.h"
 
 #define RETRY_MS 100
 #define OPERATORS_MAX 64
@@ -56,9 +58,22 @@ enum err server_accept_moved(void *owner, const struct sockaddr_storage *from, c
     return OK;
 }
 
+static void limit_reached(const struct server *s)
+{
+    static uint64_t logged_ms;
+    outage_note(OUTAGE_CONNECTIONS);
+    if (net_log_due(&logged_ms, clock_mono_ms(clock_system()))) {
+        log_warn("net.connections_max", "the limit of connections is reached, so clients are refused",
+                 LOG_U64("connections_max", s->cfg.connections_max));
+    }
+}
+
 static enum err place_take_limited(struct server *s, const struct sockaddr_storage *peer)
 {
-    TRY(place_take(&s->limited, s->cfg.connections_max));
+    if (place_take(&s->limited, s->cfg.connections_max) != OK) {
+        limit_reached(s);
+        return ERR_LIMIT;
+    }
     enum err e = peer_enter(s, peer);
     if (e != OK) {
         (void)__atomic_sub_fetch(&s->limited, 1, __ATOMIC_RELAXED);
@@ -117,6 +132,9 @@ static void accept_failed(struct server_loop *sl, int error)
     if (error == ECONNABORTED || error == EINTR || error == EPROTO) {
         return; /* the client's fault */
     }
+    if (out_of_resources(error)) {
+        outage_note(OUTAGE_FILES);
+    }
     log_rarely(sl->server, sl->loop->now_ms, error);
     for (unsigned i = 0; i < sl->n_sockets; i++) {
         if (sl->sockets[i].attached) {
@@ -146,6 +164,7 @@ static void accept_admit(struct server_socket *ss, int fd, const struct sockaddr
         return;
     }
     if (conn_new(sl->loop, env, fd, peer, &sl->conns) != OK) {
+        outage_note(OUTAGE_FILES);
         server_accept_released(sl->server, env, counted);
         accept_refuse(ss->listener, fd);
     }

@@ -6,6 +6,7 @@
 #include "frontend/relay/relay_slowdown.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "frontend/relay/relay_outage.h"
 
 #define KEEP_TRANSACTIONS 100
 #define KNOWN_GOOD_MS 60000
@@ -170,6 +171,7 @@ static void learn_from(struct relay_connection *c, const struct relay_parcel *p,
     if (reach == RELAY_REACH_UNKNOWN) {
         return;
     }
+    relay_outage_note_attempt(p, reach);
     if (reach == RELAY_UNREACHED) {
         relay_ownership_note_unreached(c->site, p->statuses.rcpts[0].reply->text);
     } else {

@@ -5,6 +5,7 @@
 #include "frontend/relay/relay_dkim.h"
 #include "frontend/relay/relay_ownership.h"
 #include "frontend/relay/relay_scheduler.h"
+#include "frontend/relay/relay_outage.h"
 
 /* --- admission --- */
 
@@ -136,6 +137,7 @@ static bool must_be_requeued(const struct relay_parcel *p, const struct relay_si
 
 static void finish_without_hops(struct relay_parcel *p, struct relay_site *site)
 {
+    relay_outage_note_unrouted(p);
     if (strcmp(p->route.status, "4.4.3") == 0) {
         relay_ownership_note_unreached(site, p->route.text);
     }

@@ -11,6 +11,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
 #include "proto/base/pool.h"
+#include "proto/base/outage.h"
 
 #define NICENESS 2
 #define CACHE_SLOTS 1024
@@ -146,6 +147,7 @@ enum err dkim_pool_sign(struct dkim_pool *p, const struct dkim_field *field, con
         .task.fn = job_done, .field = field, .ring = ring, .out = out, .fiber = fiber_self(), .loop = fiber_loop()};
     ASSERT(j.fiber != NULL);
     if (!job_add(p, &j)) {
+        outage_note(OUTAGE_THREADS);
         return ERR_OVERLOAD;
     }
     while (!j.done) {

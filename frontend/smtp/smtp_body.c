@@ -11,6 +11,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
 #include "proto/rpc/flags.h"
+#include "proto/base/outage.h"
 
 /* The memory that a message takes after a number of bytes. */
 #define IDLE_BYTES 4096              /* session and transaction, before the first */
@@ -36,6 +37,7 @@ static enum err pool_take(uint64_t *pool, uint64_t bytes, uint64_t max)
         return OK;
     }
     (void)__atomic_sub_fetch(pool, bytes, __ATOMIC_RELAXED);
+    outage_note(OUTAGE_MEMORY);
     return ERR_OVERLOAD;
 }
 

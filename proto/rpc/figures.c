@@ -62,6 +62,8 @@ static const struct source {
     [FIGURE_CLUSTER_CERTIFICATE_START_S] = {"pillarbox_cluster_certificate_start_timestamp_seconds",
                                             OF_NODES | OF_CLIENTS | TOP, NULL},
     [FIGURE_STORAGE_UNAVAILABLE] = {"pillarbox_backend_unavailable_total", OF_CLIENTS | EVENTS, NULL},
+    [FIGURE_OUTAGE_S] = {"pillarbox_outage_seconds", OF_CLIENTS | TOP, NULL},
+    [FIGURE_UNREACHED_SHARDS] = {"pillarbox_backend_unreached_shards", OF_CLIENTS | TOP, NULL},
     [FIGURE_LOGINS_FAILED] = {"pillarbox_auth_external_failures_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_LOGINS_DEGRADED] = {"pillarbox_auth_external_degraded_total", OF_CLIENTS | EVENTS, NULL},
     [FIGURE_ZONE_SHARDS_AT_RISK] = {"pillarbox_zone_shards_at_risk", OF_NODES | TOP, NULL},

@@ -187,6 +187,50 @@ tests:
       - {eval_time: 3m, exp_samples: [], expr: *firing}
       - {eval_time: 7m, exp_samples: [{labels: '{alertname="PillarboxStorageUnreachable", instance="a"}', value: 1}], expr: *firing}
 
+  - name: a frontend does not reach a leader, and not during a failover
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_backend_unreached_shards{job="pillarbox", instance="a", node="2"}', values: 5x5}
+      - {series: 'pillarbox_backend_unreached_shards{job="pillarbox", instance="b", node="2"}', values: 5 stale}
+    promql_expr_test:
+      - {eval_time: 1m, exp_samples: [], expr: *firing}
+      - {eval_time: 2m, exp_samples: [{labels: '{alertname="PillarboxLeaderUnreached", instance="a"}', value: 1}], expr: *firing}
+
+  - name: each outage that lasts fires until it ends, and one failure does not
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="once", cause="smarthost"}', values: 1x5}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="connections", cause="connections"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="files", cause="files"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="filter", cause="filter"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="resolver", cause="resolver"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="smarthost", cause="smarthost"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="delivery", cause="delivery"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="spool", cause="spool"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="filter_skipped", cause="filter_skipped"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="dns", cause="dns"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="spool_size", cause="spool_size"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="memory", cause="memory"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="threads", cause="threads"}', values: 1+60x3 stale}
+    promql_expr_test:
+      - {eval_time: 2m, exp_samples: [], expr: *firing}
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="PillarboxConnectionsRefused", instance="connections"}', value: 1}
+          - {labels: '{alertname="PillarboxConnectionsRefused", instance="files"}', value: 1}
+          - {labels: '{alertname="PillarboxFilterDown", instance="filter"}', value: 1}
+          - {labels: '{alertname="PillarboxResolverDown", instance="resolver"}', value: 1}
+          - {labels: '{alertname="PillarboxSmarthostDown", instance="smarthost"}', value: 1}
+          - {labels: '{alertname="PillarboxNoServerReached", instance="delivery"}', value: 1}
+          - {labels: '{alertname="PillarboxSpoolFailing", instance="spool"}', value: 1}
+          - {labels: '{alertname="PillarboxMailUnchecked", instance="filter_skipped"}', value: 1}
+          - {labels: '{alertname="PillarboxMailUnchecked", instance="dns"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="spool_size"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="memory"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="threads"}', value: 1}
+      - {eval_time: 4m, exp_samples: [], expr: *firing}
+
   - name: room is low on a large disk (a), on a small one (b) and above a large reserve (c), and not with a fifth left (d)
     interval: 1m
     input_series:

@@ -1,6 +1,6 @@
 # Copied from deploy/integrations/prometheus/alerts.yml by deploy/kubernetes/render.py.
 # Alerts for Pillarbox. A job is one cluster. Rules about the whole cluster drop the label `instance`, and so fire once.
-# critical: mail is refused, stands still or was lost, or that is about to happen. warning: it can wait for the morning.
+# critical: mail is refused, stands still or was lost, or that is about to happen. warning: the service as a whole works, though some users may be affected.
 groups:
   - name: pillarbox-cluster
     rules:
@@ -95,6 +95,73 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} gets no answers from storage"
           description: Its clients are told to try again later. Look at its log, and at its way to the storage nodes.
+
+  # pillarbox_outage_seconds runs from the first failure to the latest, so these rules need no `for`.
+  - name: pillarbox-refusals
+    rules:
+      - alert: PillarboxLeaderUnreached
+        expr: pillarbox_backend_unreached_shards > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach node {{ $labels.node }}, which leads {{ $value }} shards"
+          description: Their users are refused there. Repair the network between the two, or stop that process.
+
+      - alert: PillarboxConnectionsRefused
+        expr: pillarbox_outage_seconds{cause=~"connections|files"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} turns new clients away, at its limit of {{ $labels.cause }}"
+          description: Raise frontend.connections_max or the limit of open files, or add a frontend.
+
+      - alert: PillarboxFilterDown
+        expr: pillarbox_outage_seconds{cause="filter"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} defers mail, since Rspamd or a milter gives no verdict"
+          description: Start the filter. The log event filter.failed names it, and the reason.
+
+      - alert: PillarboxResolverDown
+        expr: pillarbox_outage_seconds{cause="resolver"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} defers mail, since its resolver does not answer"
+          description: Repair the resolver, or name another in dns.servers. Look for dns.validation in the log.
+
+      - alert: PillarboxSmarthostDown
+        expr: pillarbox_outage_seconds{cause="smarthost"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach a smarthost, or is refused by it"
+          description: "`pillarbox ctl queue list` names the host and its reply."
+
+      - alert: PillarboxNoServerReached
+        expr: pillarbox_outage_seconds{cause="delivery"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches the mail server of no other domain"
+          description: Have outgoing port 25 opened, or set relay.smarthost.
+
+      - alert: PillarboxSpoolFailing
+        expr: pillarbox_outage_seconds{cause="spool"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to smtp.spool_dir, and defers large messages"
+          description: Make room on that file system, and see that the folder exists and may be written.
+
+      - alert: PillarboxMailUnchecked
+        expr: pillarbox_outage_seconds{cause=~"filter_skipped|dns"} > 180
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot check mail, since a filter or its resolver does not answer"
+          description: Users may get spam and forged mail. Look for filter.failed and dns.validation in its log.
+
+      - alert: PillarboxOverloaded
+        expr: pillarbox_outage_seconds{cause=~"spool_size|memory|threads"} > 180
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} defers some clients, at its limit of {{ $labels.cause }}"
+          description: Look for a flood in its log. Raise smtp.spool_size if that is the cause, or add a frontend.
 
   - name: pillarbox-kubernetes
     rules:

@@ -1,0 +1,49 @@
+/* Tells how long this process has been refusing clients, or failing to send mail, for a cause that is its own or its
+ * operator's. An outage is a run of failures of one cause. The gauge pillarbox_outage_seconds has the time from the
+ * first failure to the latest, so one failure never looks like a long outage. Process-wide; any thread. */
+#ifndef PROTO_BASE_OUTAGE_H
+#define PROTO_BASE_OUTAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The worst come first, since a report to the storage nodes has room for only a few. */
+enum outage_cause {
+    OUTAGE_CONNECTIONS,    /* the limit of connections is reached */
+    OUTAGE_FILES,          /* accept() lacks a descriptor or memory */
+    OUTAGE_FILTER,         /* mail is deferred, since a filter gives no verdict */
+    OUTAGE_RESOLVER,       /* mail is deferred during OUTAGE_DNS */
+    OUTAGE_SMARTHOST,      /* a smarthost grants no session */
+    OUTAGE_DELIVERY,       /* no MX host can be reached */
+    OUTAGE_SPOOL,          /* the spool cannot be written */
+    OUTAGE_FILTER_SKIPPED, /* mail is accepted without a filter's verdict */
+    OUTAGE_DNS,            /* the resolver fails even for the root zone */
+    OUTAGE_SPOOL_SIZE,     /* the spool is at its limit */
+    OUTAGE_MEMORY,         /* the memory for messages that are being received is at its limit */
+    OUTAGE_THREADS,        /* the queue for password hashes or for signatures is full */
+    OUTAGE_CAUSES,
+};
+
+/* The value of the label `cause`. */
+const char *outage_name(enum outage_cause cause);
+
+void outage_note(enum outage_cause cause);
+/* For a failure that one party may have brought about. It begins an outage, but lengthens it only if the failure
+ * before it was another party's. */
+void outage_note_doubtful(enum outage_cause cause, uint64_t party);
+/* What has failed works again. It is cheap while there is no outage. */
+void outage_end(enum outage_cause cause);
+bool outage_lasts(enum outage_cause cause);
+
+/* Sets the gauge. Call it every few seconds. */
+void outages_publish(void);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* PROTO_BASE_OUTAGE_H */
