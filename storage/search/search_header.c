@@ -96,6 +96,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
     bool quoted = false;
     bool spaced = false;
     bool at = false;
+    bool host = false;
     bool angle = false;
     for (size_t i = 0; i < value.n; i++) {
         uint8_t c = value.p[i];
@@ -106,13 +107,13 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
             quoted = !quoted;
         } else if (quoted) {
             s[n++] = c;
-        } else if (c == '"' || (c == '@' && at) || (c == ',' && (!at || s[n - 1] == '@'))) {
+        } else if (c == '"' || (c == '@' && at) || (c == ',' && !host)) {
             return false;
         } else if (c == ',') {
             s[n++] = ',';
             s[n++] = ' ';
             start = n;
-            spaced = at = angle = false;
+            spaced = at = host = angle = false;
         } else if (c == ' ' && n == start) {
             continue;
         } else if (c == '<' && !angle && !at && (n == start || s[n - 1] == ' ')) {
@@ -122,6 +123,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
             return false;
         } else if (c != '>') {
             spaced = spaced || c == ' ';
+            host = at;
             at = at || c == '@';
             if (is_special(c) || (spaced && (at || angle)) || (c == ' ' && s[n - 1] == ' ')) {
                 return false;
@@ -130,7 +132,7 @@ static bool plain_addresses(struct slice value, uint8_t *s, size_t *out_n)
         }
     }
     *out_n = n;
-    return !quoted && at && s[n - 1] != '@';
+    return !quoted && host;
 }
 
 /* Appends the text of a plain value. *out_plain is false for any other. */
