@@ -190,6 +190,7 @@ void storage_stop(struct storage *s)
 /* --- /metrics and the probes of a node without frontends --- */
 
 struct storage_role {
+    const struct config *config;
     struct storage storage;
     struct join *join; /* atomic; NULL unless cluster.start is auto or restore */
     struct server *server;
@@ -225,7 +226,7 @@ static enum fallback_state role_storage_state(struct storage_role *r)
 static bool role_storage_must_restart(void *user)
 {
     struct storage_role *r = user;
-    fallback_watch(role_storage_state(r));
+    fallback_watch(r->config, role_storage_state(r));
     return fallback_is_due() || (r->join != NULL && join_must_restart(r->join));
 }
 
@@ -315,7 +316,7 @@ static enum err role_start(const struct config *c, struct storage_role *r, struc
 static enum err role_run(struct service *s)
 {
     const struct config *c = s->config;
-    struct storage_role r = {0};
+    struct storage_role r = {.config = c};
     SCOPED_BUF(why, 4096);
     enum err e = role_start(c, &r, &why);
     if (e != OK && e != ERR_SHUTDOWN) {

@@ -91,8 +91,10 @@ class Usual(NodeCase):
     def test_a_node_serves_with_its_former_file_and_is_not_ready(self):
         [node] = self.nodes(1)
         missing = {"cluster.certificate": "/none.crt", "cluster.key": "/none.key", "cluster.node_ca": "/none.crt"}
-        for i, (bad, named) in enumerate((({"storage.scrub_rat": "1MiB"}, "storage.scrub_rat"), (missing, "/none."))):
+        for i, (bad, named) in enumerate((({"storage.scrub_rat": "1MiB"}, "storage.scrub_rat"), (missing, "/none."),
+                                          ({"storage.map_size": 0, "storage.reserve": "100 TiB"}, "storage.reserve"))):
             node.start(bad)
+            eventually(lambda named=named: named in node.get("/readyz").partition("former configuration")[2], "the node falls back")
             eventually(lambda: node.ctl("domain", "add", f"d{i}.test").returncode == 0, "the node serves")
             self.assertRegex(node.get("/readyz"), f"^503 (?s:.*)former configuration.*{named}")
             self.assertIn("\npillarbox_config_fallback 1\n", node.get("/metrics"))

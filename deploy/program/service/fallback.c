@@ -9,6 +9,7 @@
 #include "proto/base/file.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/metrics_find.h"
 #include "proto/base/scope.h"
 #include "storage/node/node_dir.h"
 
@@ -113,8 +114,25 @@ static void given_keep(void)
     }
 }
 
+/* A full node is ready, so a rollout would take a wrong size to all nodes. */
+static bool given_fills_store(const struct config *c)
+{
+    struct config kept;
+    int64_t full = 0;
+    SCOPED_BUF(why, FILE_BYTES_MAX);
+    if (!state.differs || !metrics_find("pillarbox_store_full", NULL, &full) || full == 0 ||
+        config_load(&kept, state.kept_path, NULL, 0, &why) != OK) {
+        return false;
+    }
+    const bool smaller =
+        c->storage_map_bytes != 0 && (kept.storage_map_bytes == 0 || c->storage_map_bytes < kept.storage_map_bytes);
+    const bool fills = smaller || c->storage_reserve_bytes > kept.storage_reserve_bytes;
+    config_fini(&kept);
+    return fills;
+}
+
 /* If the kept file does no better, the cause lies elsewhere, and the given one may be its remedy. */
-void fallback_watch(enum fallback_state node)
+void fallback_watch(const struct config *c, enum fallback_state node)
 {
     const bool serves = node == FALLBACK_SERVES;
     const uint64_t now_ms = clock_mono_ms(clock_system());
@@ -126,7 +144,9 @@ void fallback_watch(enum fallback_state node)
         state.end_ms = now_ms + SERVE_MS_MAX;
     }
     state.served = serves;
-    if (serves && has_given) {
+    if (serves && has_given && given_fills_store(c)) {
+        fallback_failed(slice_str("storage.reserve or storage.map_size leaves no room for mail"));
+    } else if (serves && has_given) {
         given_keep();
     } else if (node == FALLBACK_CUT_OFF && now_ms >= state.end_ms) {
         fallback_failed(

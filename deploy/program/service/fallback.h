@@ -5,7 +5,7 @@
 #ifndef DEPLOY_PROGRAM_SERVICE_FALLBACK_H
 #define DEPLOY_PROGRAM_SERVICE_FALLBACK_H
 
-#include "proto/base/buf.h"
+#include "deploy/program/config.h"
 
 /* At the start of the node, with --config. Returns the file to load. */
 const char *fallback_begin(const char *file);
@@ -18,7 +18,7 @@ enum fallback_state {
     FALLBACK_CUT_OFF, /* it lacks leaders, and does not */
 };
 /* Every second while the node runs. */
-void fallback_watch(enum fallback_state node);
+void fallback_watch(const struct config *c, enum fallback_state node);
 /* Whether the process is to start again, with the other file. */
 bool fallback_is_due(void);
 
