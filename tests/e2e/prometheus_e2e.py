@@ -21,7 +21,7 @@ VARIABLES = {"$job": "pillarbox", "$instance": ".*", "$__rate_interval": "1m"}  
 # These series begin with the trouble that they count.
 ONLY_IN_TROUBLE = {"pillarbox_backend_unavailable_total", "pillarbox_handoffs_total", "pillarbox_node_ailing",
                    "pillarbox_tls_certificate_start_timestamp_seconds", "pillarbox_cluster_certificate_start_timestamp_seconds",
-                   "pillarbox_outage_seconds", "pillarbox_backend_unreached_shards"}
+                   "pillarbox_outage_seconds", "pillarbox_backend_unreached_shards", "pillarbox_config_fallback"}
 ONLY_WITH_CLUSTER_TLS = {"pillarbox_cluster_certificate_expiry_timestamp_seconds"}  # renewal_e2e.py looks for it
 ONLY_IN_KUBERNETES = {"pillarbox_kubernetes_api_up", "pillarbox_nodes_scaled_away", "pillarbox_node_stop_delayed"}
 METRIC = re.compile(r"\b(?:pillarbox|process)_\w+")
