@@ -63,6 +63,28 @@ await runTests({
     assert.match(checkErrors(set), /^relay: .*relay.lease/s);
   },
 
+  async 'the Job asks for what a container of the release does'() {
+    const set = await rendered({});
+    for (const c of pod(set.check).containers) assert.deepEqual(c.resources, pod(component(set, 'relay')).containers[0].resources);
+  },
+
+  async 'the self-signed certificate stays for the frontends that mount it'() {
+    const secret = (set) => kind(set, 'Secret').find((d) => d.metadata.name === 'pillarbox-self-signed')?.data;
+    const [before, values] = [await rendered({}), { tls: { secretName: 'misspelt' } }];
+    cluster.docs = docs(before);
+    assert.deepEqual([secret(await upgraded(values)), secret(await rendered(values))], [secret(before), undefined]);
+  },
+
+  async 'zones are not required once a pod fits none'() {
+    const strict = await rendered({});
+    const pods = podsOn(strict, 0, 1, 2);
+    delete pods[1].spec.nodeName;
+    cluster.docs = [...docs(strict), ...machines('a', 'b', 'c'), ...pods];
+    assert.equal(byZone(await upgraded({})), 'DoNotSchedule');
+    pods[1].status = { conditions: [{ type: 'PodScheduled', message: "0/3 nodes are available: 1 node(s) didn't match pod topology spread constraints" }] };
+    assert.equal(byZone(await upgraded({})), 'ScheduleAnyway');
+  },
+
   async 'null takes a key back'() {
     const nulls = ['storage.config.storage\\.scrub_rat', 'frontend.config.smtp\\.listen', 'api.config.api\\.plain'].map((key) => `--set=${key}=null`);
     assert.deepEqual(maps(await rendered({}, 'pillarbox', ...nulls)), maps(await rendered({})));

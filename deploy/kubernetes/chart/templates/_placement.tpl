@@ -84,6 +84,9 @@ lie in any of them.
 {{- $obstacle := "" -}}
 {{- range (include "pillarbox.liveStoragePods" . | fromJson).pods -}}
   {{- $zone := get $zoneOf (.spec.nodeName | default "") -}}
+  {{- if and (not .spec.nodeName) (contains "topology spread" (toJson .status)) -}}
+    {{- $obstacle = printf "%s fits no zone" .metadata.name -}}
+  {{- end -}}
   {{- if $zone -}}
     {{- $_ := set $counts $zone (get $counts $zone | default 0 | add1) -}}
   {{- else if hasKey $zoneOf (.spec.nodeName | default "") -}}

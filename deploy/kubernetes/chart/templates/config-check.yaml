@@ -46,9 +46,10 @@ spec:
             {{- end }}
             {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
+          # Those of the relays' resolver, so a LimitRange that admits the release admits this too.
           resources:
-            requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
+            requests: {cpu: 50m, memory: 64Mi}
+            limits: {memory: 256Mi}
           {{- include "pillarbox.containerSecurity" $ | nindent 10 }}
           volumeMounts:
             - {name: values, mountPath: /values, readOnly: true}

@@ -52,4 +52,10 @@ data:
 {{- $data := dict "tls.crt" (b64enc $own.Cert) "tls.key" (b64enc $own.Key) }}
 ---
 {{ include "pillarbox.issuedSecret" (list . "self-signed" $for (include "pillarbox.keptSecret" (list . "self-signed" $for) | fromYaml) $data) }}
+{{- else }}
+{{- with lookup "v1" "Secret" .Release.Namespace (print $name "-self-signed") }}
+---
+# The frontends of an earlier revision mount it, and serve for as long as their successors do not start.
+{{ include "pillarbox.issuedSecret" (list $ "self-signed" "" dict .data) }}
+{{- end }}
 {{- end }}
