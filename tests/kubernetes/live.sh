@@ -370,7 +370,6 @@ old_install() {
   old_secrets
   overlay_write "$old_image"
   k apply -k "$work/overlay" >/dev/null
-  await 300 "the old version has its cluster" ctl cluster init # it made none by itself
   await_whole 3
   users_add
 }
