@@ -15,6 +15,7 @@ import subprocess
 import sys
 import time
 
+import pillarbox
 from lmdb_pages import PAGE, Pages
 from nodes_rig import Rig
 from queue_case import eventually
@@ -45,9 +46,8 @@ class Flips:
     def flip(self):
         """The node stands still meanwhile, so that its pages stay in use."""
         pid = self.c.pid(f"node-{NODE}")
-        os.kill(pid, signal.SIGSTOP)
+        pillarbox.suspend(pid)
         try:
-            time.sleep(0.02)
             paths = [os.path.join(self.c.data(NODE), name) for name in ("volume.mdb", "text.mdb")]
             files = [Pages(path) for path in paths if os.path.exists(path)]
             pages = [(f, number) for f in files for number in sorted(f.kinds)]

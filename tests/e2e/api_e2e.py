@@ -16,6 +16,7 @@ import urllib.request
 
 import api
 import case
+import pillarbox
 from queue_case import eventually
 
 GIB = 1 << 30
@@ -269,7 +270,7 @@ class Billing(Customers):
             own.patch("/users/first@h.test", b"{" + b" " * 20000 + b"}")
         self.assertEqual([status(own.token, 20000) for _ in range(9)], [100] * 8 + [429])
         storage = self.server.processes[0].process
-        storage.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(storage.pid)
         try:
             for s in sockets[-9:-1]:
                 s.sendall(b" " * 20000)
@@ -296,7 +297,7 @@ class Jobs(Customers):
         eventually(lambda: own.get("/users/first@a.test/sessions")["items"], "the session is listed")
         elsewhere, logged = api.Api(self.server).start(), len(self.server.processes[0].log())
         frontend = self.server.processes[1].process
-        frontend.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(frontend.pid)
         try:
             with concurrent.futures.ThreadPoolExecutor(2) as pool:
                 first, again = pool.map(lambda _: own.call("DELETE", "/users/first@a.test/sessions"), range(2))
@@ -331,7 +332,7 @@ class Jobs(Customers):
         for name, own in tenants:
             eventually(lambda: own.get(f"/users/first@{name}.test/sessions")["items"], "the session is listed")
         frontend = self.server.processes[1].process
-        frontend.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(frontend.pid)
         try:
             begun = begin_all(tenants[:2])
             eventually(two_threads_are_idle, "jobs that wait although two of the eight threads are idle")

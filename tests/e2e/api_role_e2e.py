@@ -193,7 +193,7 @@ class WithoutMajority(members_e2e.NodesCase):
 
         # One node hangs and one is gone. The API has been calling the one that hangs.
         hung, gone, survivor = self.nodes
-        hung.process.process.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(hung.process.process.pid)
         self.addCleanup(hung.process.process.send_signal, signal.SIGCONT)
         gone.process.kill()
         eventually(lambda: "backend.gateways_lost" in a.log() and time.time() > expires + 1, "the outage has lasted")

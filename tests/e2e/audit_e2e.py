@@ -424,7 +424,7 @@ class SlowLog(Audited, case.ServerCase):
         pid = self.server.processes[0].pid
         with open(f"/proc/{pid}/task/{pid}/children") as f:
             reader = int(f.read())
-        os.kill(reader, signal.SIGSTOP)
+        pillarbox.suspend(reader)
         self.addCleanup(os.kill, reader, signal.SIGCONT)
         ctl = subprocess.Popen([self.server.program, "ctl", "--data", self.server.data, "user", "add-many", "example.test", "3000"],
                                stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
@@ -459,7 +459,7 @@ class LeaderFails(unittest.TestCase):
         eventually(lambda: b.probe("readyz") == 200 and b.ctl("shard", "status", check=False).returncode == 0, "the second node")
         leader, other = (a, b) if b.status()["leaders"][0]["leader"] == 1 else (b, a)
         before = self.writes(other)
-        os.kill(leader.process.pid, signal.SIGSTOP)
+        pillarbox.suspend(leader.process.pid)
         ctl = subprocess.Popen([pillarbox.binary(), "ctl", "--data", other.data, "cluster", "replicas", "3"], stderr=subprocess.DEVNULL)
         self.addCleanup(ctl.kill)
         eventually(lambda: self.writes(other) != before, "the write")

@@ -139,7 +139,7 @@ class Founders(members_e2e.Members):
         a.ctl("balance", "stop")
         b = self.joined(a)
         self.eventually(lambda: b.probe("readyz") == 200)
-        os.kill(b.process.pid, signal.SIGSTOP)  # it still counts as up
+        pillarbox.suspend(b.process.pid)  # it still counts as up
         adding = subprocess.Popen([pillarbox.binary(), "ctl", "--data", a.data, "shard", "add", "4"], stdout=subprocess.PIPE, text=True)
         self.addCleanup(adding.kill)
         self.eventually(lambda: any(s["voters"] == [2] for s in status(a.ctl)["adding"]), "a shard for node 2")

@@ -302,7 +302,7 @@ class Outage(ClusterCase):
         self.assertEqual(third.processes[0].terminate(), 0)
         self.assertEqual(running(health.well(b)), ["frontend"] * 2 + ["storage"] * 3)
 
-        os.kill(c.process.pid, signal.SIGSTOP)
+        pillarbox.suspend(c.process.pid)
         self.addCleanup(c.process.kill)
         self.assertTrue(health.named(self.promptly(a), "node_down"))
         begun = time.monotonic()
@@ -345,7 +345,7 @@ class Outage(ClusterCase):
         elections, losses = self.counter(node, "pillarbox_elections"), self.counter(node, "pillarbox_leader_losses_total")
         try:
             for other in others:
-                os.kill(other.process.pid, signal.SIGSTOP)
+                pillarbox.suspend(other.process.pid)
             self.eventually(lambda: self.counter(node, "pillarbox_elections") > elections, "an election")
         finally:
             for other in others:

@@ -200,7 +200,7 @@ class Turns(Scripted):
         sessions = [self.wire_imap(user, "INBOX") for user in [self.user] * 11 + [self.new_user("beside")]]
         waits = metric(self.server, "sieve_waits_total")
         storage = self.server.processes[0].pid
-        os.kill(storage, signal.SIGSTOP)  # so each command keeps its turn
+        pillarbox.suspend(storage)  # so each command keeps its turn
         try:
             for n, c in enumerate(sessions):
                 c.send(f'f FILTER SIEVE SCRIPT "require \\"imap4flags\\"; addflag \\"k{n}\\";" ALL\r\n')

@@ -328,7 +328,7 @@ class Life(SieveCase):
         with ManageSieve(server.ports["managesieve"]) as c:
             eventually(lambda: c.ask("AUTHENTICATE", "PLAIN", c.plain(user, server.passwords[user])).status == "OK", "the login")
             eventually(lambda: c.ask("PUTSCRIPT", "main", FILING).status == "OK", "the cluster's level")
-            storage.send_signal(signal.SIGSTOP)
+            pillarbox.suspend(storage.pid)
             self.addCleanup(storage.send_signal, signal.SIGCONT)
             os.waitid(os.P_PID, storage.pid, os.WSTOPPED)
             self.refused(c.ask("LISTSCRIPTS"), "TRYLATER")

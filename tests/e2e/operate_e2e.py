@@ -35,7 +35,7 @@ class Operating(case.ServerCase):
 
     def test_a_log_reader_that_stands_still_stops_nobody(self):
         for pid in self.log_readers():
-            os.kill(pid, signal.SIGSTOP)
+            pillarbox.suspend(pid)
             self.addCleanup(os.kill, pid, signal.SIGCONT)
         c = self.wire_smtp("lmtp", "LHLO")
         c.ask("MAIL FROM:<a@example.org>")

@@ -231,7 +231,7 @@ class Stalled(case.ServerCase):
         client, storage = self.lmtp(), self.server.processes[0].process
         client.ehlo()
         self.assertEqual([client.mail(STRANGER)[0], client.rcpt(self.address("alice"))[0], client.docmd("DATA")[0]], [250, 250, 354])
-        storage.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(storage.pid)
         try:
             client.send(make_message(100) + b".\r\n")
             time.sleep(2.5)

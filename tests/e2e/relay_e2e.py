@@ -360,7 +360,7 @@ class Attempts(RelayCase):
         relay.wait_metric("pillarbox_relay_parcels 2")
         storage = self.server.processes[0].process
         self.addCleanup(storage.send_signal, signal.SIGCONT)
-        storage.send_signal(signal.SIGSTOP)
+        pillarbox.suspend(storage.pid)
         os.waitid(os.P_PID, storage.pid, os.WSTOPPED)
         remote.release()
         eventually(lambda: relay.events("relay.report"), "the relay to miss storage")

@@ -245,7 +245,7 @@ class Leases(ProxyCase):
     split = True
 
     def stopped(self, process):
-        os.kill(process.pid, signal.SIGSTOP)
+        pillarbox.suspend(process.pid)
         self.addCleanup(os.kill, process.pid, signal.SIGCONT)
         os.waitid(os.P_PID, process.pid, os.WSTOPPED)  # its threads run on for a moment
 

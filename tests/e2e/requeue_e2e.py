@@ -150,7 +150,7 @@ class TwoProcesses(RelaysCase):
     def test_storage_dies_between_a_lease_and_its_answer(self) -> None:
         relay = self.relay(self.state())
         held = self.stall("jana")
-        os.kill(relay.pid, signal.SIGSTOP)  # so that the crash comes after the client's 250
+        pillarbox.suspend(relay.pid)  # so that the crash comes after the client's 250
         self.addCleanup(os.kill, relay.pid, signal.SIGCONT)
         self.restart_storage(environment={"PILLARBOX_FAULT": "lease.after:1"})
         send(self.sender("karl"), "karl@far.test")
@@ -166,7 +166,7 @@ class TwoProcesses(RelaysCase):
     def test_a_stopped_relay_keeps_its_mail_until_it_is_killed(self) -> None:
         first = self.relay(self.state())
         recipient = self.stall("emil")
-        os.kill(first.pid, signal.SIGSTOP)
+        pillarbox.suspend(first.pid)
         self.addCleanup(first.kill)
         shutil.copytree(self.state(), self.state("-copy"), dirs_exist_ok=True)
         shutil.copytree(self.state(), self.state("-clone"), dirs_exist_ok=True)
@@ -263,7 +263,7 @@ class Pods(RelaysCase):
             self.take(name).kill()
             self.restart_storage(environment=environment)  # or the next message would go to the same relay
         cut_off = self.take("cut-off")
-        os.kill(cut_off.pid, signal.SIGSTOP)
+        pillarbox.suspend(cut_off.pid)
         self.addCleanup(cut_off.kill)
         its_connection = self.remote.connections[-1]
         self.restart_storage(environment=environment)

@@ -76,6 +76,19 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
+def suspend(pid: int) -> None:
+    """Sends SIGSTOP, and waits until it has stopped each thread: on a busy machine they run on for a while."""
+    def runs(stat: str) -> bool:
+        with contextlib.suppress(OSError), open(stat) as f:
+            return f.read().rpartition(") ")[2][:1] not in "TtZX"
+        return False
+    os.kill(pid, signal.SIGSTOP)
+    deadline = time.monotonic() + 60
+    while any(map(runs, glob.glob(f"/proc/{pid}/task/*/stat"))):
+        assert time.monotonic() < deadline, f"process {pid} does not stop"
+        time.sleep(0.002)
+
+
 def io_uring_refused():
     """Why io_uring cannot be used here, or None. (io_uring_setup with a NULL parameter block: EFAULT when it is allowed.)"""
     libc = ctypes.CDLL(None, use_errno=True)
