@@ -263,7 +263,7 @@ enum err kubernetes_get(const struct config *c, const struct kubernetes_object *
 }
 
 /* A Scale of 0 leaves spec.replicas out, so its kind has to tell it from any other document. */
-enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *why)
+enum err kubernetes_scale_parse(struct slice text, struct kubernetes_scale *out, struct buf *why)
 {
     SCOPED_JSON(scale) = http_json_parse(text, 0);
     const json_t *replicas = json_object_get(json_object_get(scale, "spec"), "replicas");
@@ -272,7 +272,11 @@ enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *wh
         n < 0 || n > INT32_MAX) {
         return EXPLAIN(why, ERR_UNAVAILABLE, "the API server's answer is no Scale");
     }
-    *out = (uint32_t)n;
+    const json_int_t existing = json_integer_value(json_object_get(json_object_get(scale, "status"), "replicas"));
+    *out = (struct kubernetes_scale){.replicas = (uint32_t)n, .existing = UINT32_MAX};
+    if (existing > 0 && existing <= INT32_MAX) {
+        out->existing = (uint32_t)existing;
+    }
     return OK;
 }
 
@@ -307,7 +311,8 @@ enum err kubernetes_pod_parse(struct slice text, const char *uid, const char **o
     return OK;
 }
 
-enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out, struct buf *why)
+enum err kubernetes_scale_get(const struct config *c, const bool *stopped, struct kubernetes_scale *out,
+                              struct buf *why)
 {
     const struct kubernetes_object scale = {.kind = "StatefulSet",
                                             .api = "/apis/apps/v1",
@@ -319,10 +324,4 @@ enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, 
     SCOPED_BUF(body, ANSWER_BYTES_MAX);
     TRY(kubernetes_get(c, &scale, stopped, &body, why));
     return kubernetes_scale_parse(buf_slice(&body), out, why);
-}
-
-enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why)
-{
-    static const bool never = false;
-    return kubernetes_replicas_until(c, &never, out, why);
 }

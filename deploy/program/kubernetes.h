@@ -33,13 +33,16 @@ struct kubernetes_object {
 MUST_CHECK enum err kubernetes_get(const struct config *c, const struct kubernetes_object *o, const bool *stopped,
                                    struct buf *body, struct buf *why);
 
-/* The StatefulSet's scale, with the errors of kubernetes_get. */
-MUST_CHECK enum err kubernetes_replicas(const struct config *c, uint32_t *out, struct buf *why);
-/* The same, but it ends early once another thread sets *stopped (atomic). */
-MUST_CHECK enum err kubernetes_replicas_until(const struct config *c, const bool *stopped, uint32_t *out,
-                                              struct buf *why);
-/* The number of pods in the body of that answer. ERR_UNAVAILABLE: it is no Scale. */
-MUST_CHECK enum err kubernetes_scale_parse(struct slice text, uint32_t *out, struct buf *why);
+struct kubernetes_scale {
+    uint32_t replicas; /* the pods that the StatefulSet should have */
+    uint32_t existing; /* those that it has, with the pending and the terminating ones; UINT32_MAX: not known */
+};
+
+/* The StatefulSet's scale, as kubernetes_get asks. */
+MUST_CHECK enum err kubernetes_scale_get(const struct config *c, const bool *stopped, struct kubernetes_scale *out,
+                                         struct buf *why);
+/* The body of that answer. ERR_UNAVAILABLE: it is no Scale. */
+MUST_CHECK enum err kubernetes_scale_parse(struct slice text, struct kubernetes_scale *out, struct buf *why);
 /* The zone of a Node, which is empty without the label. ERR_UNAVAILABLE: it is no Node. ERR_INVAL: it does not fit. */
 MUST_CHECK enum err kubernetes_node_parse(struct slice text, char *out_zone, size_t out_bytes, struct buf *why);
 /* *out_end says how the Pod with this uid has ended, and stays as it is while it may run. A pod that is being deleted

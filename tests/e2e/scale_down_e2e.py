@@ -471,7 +471,7 @@ class Three(StatefulSet):
         self.serve_on(hooks, "only 1 pods would stay")
         self.a_node_stands_still(hooks)
         self.scaled_up_again_they_restart_in_turn(hooks)
-        self.beside_a_node_that_is_down_a_pod_needs_an_answer()
+        self.beside_a_node_that_is_down_a_pod_restarts_when_that_is_back()
 
         self.api.status = 503
         self.assertIn("the scale is not known", self.ended(self.pods[2].hook("--patience", "0"), 1))
@@ -487,8 +487,7 @@ class Three(StatefulSet):
         hooks = self.hooks([1], "--patience", "1s")
         self.serve_on(hooks, "only 1 pods would stay")  # the hook of pod 2 has ended, and its node is about to
         self.assertEqual(self.pods[2].process.terminate(), 0)
-        self.api.replicas = 3
-        self.assertIn("stays", self.ended(hooks[1], 0))  # although pod 2 is not back
+        hooks[1].kill()
 
         for cause, value in ("replicas", 0), ("status", 404):
             self.api.replicas = 1
@@ -505,7 +504,7 @@ class Three(StatefulSet):
         self.assertNotIn("serves on", self.ended(self.pods[2].hook(), 1))
 
     def a_node_stands_still(self, hooks):
-        os.kill(self.pods[2].process.pid, signal.SIGSTOP)
+        pillarbox.suspend(self.pods[2].process.pid)
         eventually(lambda: "\tdown" in self.pods[1].ctl("node", "list").stdout, "a node that is down")
         os.kill(self.pods[2].process.pid, signal.SIGCONT)
         self.serve_on(hooks, "")
@@ -516,20 +515,47 @@ class Three(StatefulSet):
         self.api.replicas = 3
         self.assertIn("stays", self.ended(hooks.pop(2), 0))
         self.assertEqual(self.pods[2].process.terminate(), 0)
-        self.serve_on(hooks, "one after the other")
+        self.serve_on(hooks, "when the other pods are back")
         self.pods[2].start()
         eventually(lambda: os.path.getmtime(os.path.join(self.pods[2].data, "node.stopping")) == 0, "the node forgets the former pod's hook")
         self.assertIn("stays", self.ended(hooks[1], 0))
         self.assertEqual(self.pods[1].process.terminate(), 0)
         self.must_have(sender)
 
-    def beside_a_node_that_is_down_a_pod_needs_an_answer(self):
-        self.api.status = 403
-        hooks = self.hooks([2])
-        self.serve_on(hooks, "HTTP 403", rounds=1)
-        self.api.status = 200
-        self.ended(hooks[2], 0)
+    def beside_a_node_that_is_down_a_pod_restarts_when_that_is_back(self):
+        hooks = self.hooks([2], "--patience", "1s")
+        self.serve_on(hooks, "when the other pods are back", rounds=12)
+        eventually(lambda: self.pods[2].metric("pillarbox_node_stop_delayed") == 1, "the metric")
+        health.finds(self.pods[0], "PillarboxNodeScaledAway", "serves on")
         self.pods[1].start()
+        self.ended(hooks[2], 0)
+
+
+class Deletion(StatefulSet):
+    size = 3
+
+    def test_a_namespace_is_deleted_before_its_statefulset(self):
+        self.api.existing = 3
+        for hook in self.hooks([0, 1, 2]).values():
+            self.ended(hook, 0)
+        self.api.replicas = 1
+        hooks = self.hooks([1, 2])
+        self.serve_on(hooks, "only 1 pods would stay")
+        self.terminate([0], 0)
+        self.serve_on(hooks, "", rounds=14)  # an eviction: a pending pod has taken its place
+        self.api.existing = 2
+        for hook in hooks.values():
+            self.ended(hook, 1)
+
+    def test_a_restart_waits_only_for_what_can_give_a_majority(self):
+        self.assertEqual(self.pods[0].ctl("cluster", "replicas", "1").returncode, 0)
+        self.pods[0].ctl("node", "drain", str(self.node_of(2)), check=True)
+        self.assertEqual(self.pods[2].process.terminate(), 0)
+        self.pods[0].ctl("node", "remove", str(self.node_of(2)), check=True)
+        self.wait_members(2, voters=1)
+        for i in (0, 1):
+            self.assertEqual(self.ended(self.pods[i].hook(), 0), "")
+            os.utime(os.path.join(self.pods[i].data, "node.stopping"), (0, 0))
 
 
 if __name__ == "__main__":

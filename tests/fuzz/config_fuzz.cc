@@ -65,11 +65,11 @@ bool load(slice text, buf *out)
 void use_as_scale(slice text)
 {
     SCOPED_BUF(why, 1024);
-    uint32_t pods = UINT32_MAX;
-    if (kubernetes_scale_parse(text, &pods, &why) == OK) {
-        must(pods <= INT32_MAX && why.len == 0);
+    kubernetes_scale scale = {UINT32_MAX, 0};
+    if (kubernetes_scale_parse(text, &scale, &why) == OK) {
+        must(scale.replicas <= INT32_MAX && scale.existing > 0 && why.len == 0);
     } else {
-        must(pods == UINT32_MAX && why.len > 0);
+        must(scale.replicas == UINT32_MAX && why.len > 0);
     }
 }
 

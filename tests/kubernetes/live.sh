@@ -4,8 +4,8 @@
 #
 #   live.sh --image REPOSITORY:TAG [OPTION...] [STEP...]
 #
-# Steps, by default all: evict scale volume-0 volume-1 machine renew api-away bad-value placement zones relay addresses
-# reinstall restore upgrade
+# Steps, by default all: evict scale volume-0 volume-1 machine renew api-away bad-value pod-down placement zones relay
+# addresses reinstall restore upgrade deletion
 #
 #   --image REPOSITORY:TAG      this version; the cluster's nodes must have it or be able to pull it
 #   --old-image REPOSITORY:TAG  for `upgrade`: the version that tests/data/upgrade_from names
@@ -31,7 +31,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 image='' old_image='' lose_machine='' return_machine='' machine='' kubectl=kubectl helm=helm client='' resolver=''
 lose_api='' return_api='' give_address='' client_address='' values=/dev/null namespace=pillarbox-live keep=false steps=()
-all_steps=(evict scale volume-0 volume-1 machine renew api-away bad-value placement zones relay addresses reinstall restore upgrade)
+all_steps=(evict scale volume-0 volume-1 machine renew api-away bad-value pod-down placement zones relay addresses reinstall restore upgrade deletion)
 wait_max_s=5
 
 usage() { sed -n '2,27s/^# \{0,1\}//p' "$0"; exit "$1"; }
@@ -63,7 +63,7 @@ if has_step api-away && [[ -z $lose_api || -z $return_api ]]; then die "the step
 if has_step relay && [ -z "$client_address" ]; then die "the step relay needs --client-address"; fi
 
 work=$(mktemp -d)
-sender='' watcher='' lost_nodes='' labelled='' api_lost=false ours=false failed=false
+sender='' watcher='' lost_nodes='' labelled='' cordoned='' api_lost=false ours=false failed=false
 # shellcheck disable=SC2086 # commands are words
 k() { $kubectl -n "$namespace" "$@"; }
 # shellcheck disable=SC2086
@@ -80,6 +80,7 @@ finish() {
   machine_return
   api_return
   zones_remove
+  machines_uncordon
   if [ "$keep" = false ] && [ "$ours" = true ]; then namespace_delete --wait=false >/dev/null || true; fi
   cat "$work/results" 2>/dev/null || true
   rm -rf "$work"
@@ -411,15 +412,17 @@ for step in "${steps[@]}"; do
     renew) under_load "$step" renew ;;
     api-away) under_load "$step" scale_without_api ;;
     bad-value) under_load "$step" bad_value ;;
+    pod-down) under_load "$step" upgrade_with_pod_down ;;
     placement | zones | addresses) under_load "$step" "$step" ;;
     relay) under_load "$step" relay_lost ;;
     reinstall | restore) "$step" ;;
   esac
 done
-if has_step upgrade; then # last, since it needs the namespace empty
+if has_step upgrade; then # late, since it needs the namespace empty
   if [ "$ours" = true ]; then namespace_delete; fi
   old_install
   under_load upgrade upgrade
 fi
+if has_step deletion; then deletion; fi
 [ "$failed" = false ] || die "a step has failed"
 say ok

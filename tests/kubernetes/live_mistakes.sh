@@ -74,6 +74,40 @@ bad_value() {
   await_whole 3
 }
 
+# --- an upgrade while a pod is down ---
+
+machines_uncordon() {
+  # shellcheck disable=SC2086 # names are words
+  [ -z "$cordoned" ] || k uncordon $cordoned >/dev/null
+  cordoned=''
+}
+
+upgrade_with_pod_down() {
+  cordoned=$(machines)
+  # shellcheck disable=SC2086
+  k cordon $cordoned >/dev/null
+  await 120 "the budget lets pod 1 go" evict pillarbox-storage-1
+  await 120 "pod 1 is pending" is Pending field pod/pillarbox-storage-1 .status.phase
+  release --no-hooks --set-string "storage.podAnnotations.run=$RANDOM"
+  await 120 "the status says that pod 2 serves on" has_finding node_scaled_away
+  await_mail
+  machines_uncordon
+  await_whole 3
+}
+
+# --- the namespace is deleted while pods serve on ---
+
+deletion() {
+  local began
+  say deletion
+  k scale statefulset/pillarbox-storage --replicas=1
+  await 120 "the status says that pods serve on" has_finding node_scaled_away
+  began=$SECONDS
+  namespace_delete --timeout=180s >/dev/null
+  ours=false
+  printf '%-11s %-6s after %s s\n' deletion ok $((SECONDS - began)) | tee -a "$work/results"
+}
+
 # --- zones ---
 
 machines() { k get nodes -o 'jsonpath={.items[*].metadata.name}'; }

@@ -17,6 +17,7 @@ NODES = "/api/v1/nodes/"
 class ApiServer:
     """Processes that are started with `env` ask it. Tests change `replicas`, and these for faults:
 
+    existing the pods that the StatefulSet has; fewer than it should while its namespace is being deleted
     status   another HTTP status than 200: 404 is a StatefulSet that was deleted
     body     bytes to answer with instead of the scale
     silent   requests get no answer
@@ -29,6 +30,7 @@ class ApiServer:
     def __init__(self, folder, replicas, name="storage", host="127.0.0.1"):
         self.replicas, self.name = replicas, name
         self.status, self.body, self.silent = 200, None, False
+        self.existing = 99
         self.requests = 0
         self.pods = {}
         self.pods_asked = []
@@ -76,7 +78,7 @@ class ApiServer:
         if status != 200:
             return status, json.dumps({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": status}).encode()
         scale = {"kind": "Scale", "apiVersion": "autoscaling/v1", "metadata": {"name": self.name, "namespace": NAMESPACE},
-                 "spec": {"replicas": self.replicas} if self.replicas else {}, "status": {"replicas": 99}}
+                 "spec": {"replicas": self.replicas} if self.replicas else {}, "status": {"replicas": self.existing}}
         return status, self.body or json.dumps(scale).encode()
 
     def _node(self, name):

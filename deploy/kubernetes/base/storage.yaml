@@ -27,7 +27,7 @@ spec:
         pillarbox/storage: pillarbox-storage
     spec:
       serviceAccountName: pillarbox-storage-scale
-      # A pod that is scaled away drains first. Any other stops within seconds.
+      # A pod that is scaled away drains first, and one that a majority needs serves on. Any other stops within seconds.
       terminationGracePeriodSeconds: 21600
       automountServiceAccountToken: false
       # The environment is configuration (PILLARBOX_*); addresses of Services do not belong there.

@@ -159,7 +159,7 @@ enum err join_group_read(struct rpc_client *c, uint32_t shard, struct join_serve
     }
     for (size_t i = 0; i < group->n_servers; i++) {
         const Pb__ShardServer *s = group->servers[i];
-        out[i] = (struct join_server){.node = {s->node}, .voter = s->voter, .down = s->down};
+        out[i] = (struct join_server){.node = {s->node}, .voter = s->voter, .down = s->down, .behind = s->behind};
     }
     *out_n = group->n_servers;
     return OK;

@@ -149,6 +149,7 @@ struct join_server {
     struct node_id node;
     bool voter;
     bool down;
+    uint64_t behind; /* entries that its log lacks */
 };
 /* ERR_EXISTS: the node is up. ERR_UNAVAILABLE: the other voters that are up are no majority. */
 MUST_CHECK enum err join_group_spare(const struct join_server *servers, size_t n, struct node_id node);

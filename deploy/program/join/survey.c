@@ -137,15 +137,15 @@ static uint32_t pods_guess(struct survey *s, const struct join_survey *own)
 
 static enum err pods_count(struct survey *s, const bool *stopped, const struct join_survey *own)
 {
-    uint32_t pods;
+    struct kubernetes_scale scale;
     buf_reset(&s->pods_why);
-    enum err e = kubernetes_replicas_until(s->cfg, stopped, &pods, &s->pods_why);
+    enum err e = kubernetes_scale_get(s->cfg, stopped, &scale, &s->pods_why);
     if (e == ERR_UNSUPPORTED && s->first_seed != JOIN_NOBODY) {
         s->pods = pods_guess(s, own);
         return OK;
     }
     TRY(e);
-    s->pods = pods;
+    s->pods = scale.replicas;
     return OK;
 }
 

@@ -35,7 +35,8 @@
 
 const char prestop_more[] =
     "It asks the Kubernetes API for the scale of `cluster.statefulset`. If this pod's ordinal is below that, as in an "
-    "eviction or a rollout, it ends at once. Otherwise it drains the node, waits, and removes it from the cluster. It "
+    "eviction or a rollout, it drains nothing. Otherwise it drains the node, waits, and removes it from the cluster. "
+    "It "
     "deletes no data.\n"
     "It does not drain if fewer than three nodes would stay. It waits while a node that would stay is down or lacks "
     "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. So it does if the "
@@ -57,8 +58,8 @@ struct prestop {
     struct verb verb;
     uint64_t timeout_ms;
     uint32_t ordinal;
-    uint32_t pods; /* the API server's last answer */
-    bool refused;  /* the last request has failed in a way that is no outage */
+    struct kubernetes_scale scale; /* the API server's last answer */
+    bool refused;                  /* the last request has failed in a way that is no outage */
     enum cause cause;
     uint64_t cause_ms; /* since when */
     uint64_t node;
@@ -73,7 +74,6 @@ struct prestop {
     /* The end without a drain: */
     struct stop_mark mark;
     bool delayed;
-    bool together;       /* pods with higher ordinals were stopped with this one */
     bool first_stops;    /* pod 0 has last said that it is being stopped */
     uint64_t stay_ms;    /* when some pod last seemed to stay */
     uint64_t certain_ms; /* when the cost was last known for all shards */
@@ -125,7 +125,7 @@ static enum err row_change(struct prestop *p, Pb__NodeMark drain, bool remove, s
 
 static enum err drain_begin(struct prestop *p, const Pb__ReadMapResult *map, struct buf *why)
 {
-    TRY(drain_check(&p->verb, p->cfg, map, p->pods, why));
+    TRY(drain_check(&p->verb, p->cfg, map, p->scale.replicas, why));
     p->copy_bytes = drain_copy_bytes(&p->verb, map);
     TRY(leaving_mark(p->cfg->data_dir, why));
     TRY(row_change(p, PB__NODE_MARK__MARK_ON, false, why));
@@ -232,11 +232,11 @@ static bool cause_round(struct prestop *p, struct buf *why)
     }
     buf_reset(why);
     if (p->cause == CAUSE_RESTART) {
-        (void)!buf_append_str(why, "the pods restart one after the other");
+        (void)!buf_append_str(why, "it restarts when the other pods are back");
         return true;
     }
-    if (p->pods < DRAIN_STAYING_MIN) {
-        (void)!buf_printf(why, "only %" PRIu32 " pods would stay", p->pods);
+    if (p->scale.replicas < DRAIN_STAYING_MIN) {
+        (void)!buf_printf(why, "only %" PRIu32 " pods would stay", p->scale.replicas);
         return since_ms(p->cause_ms) >= u64_min(p->timeout_ms, TOGETHER_MS);
     }
     return drain_round(p, why) != OK;
@@ -250,16 +250,19 @@ static void delayed_set(struct prestop *p, bool delayed)
     stop_mark_set_delayed(&p->mark, delayed);
 }
 
+/* A lower pod that is being stopped may have been let go already. So it counts as gone at first, and if that matters,
+ * it has STEADY_MS to end. */
 static struct stop_check others_check(struct prestop *p)
 {
     SCOPED_BUF(unused, TEXT_BYTES_MAX);
-    const struct stop_request request = {.cfg = p->cfg, .ordinal = p->ordinal, .in_turn = p->cause == CAUSE_RESTART};
+    const bool restarts = p->cause == CAUSE_RESTART;
+    const struct stop_request request = {.cfg = p->cfg,
+                                         .ordinal = p->ordinal,
+                                         .pods = p->scale.replicas,
+                                         .restarts = restarts,
+                                         .in_turn = restarts && p->needed_ms != 0};
     (void)!tls_open(p, &unused); /* without it no member answers */
-    struct stop_check check = stop_check_run(&p->verb, &request);
-    p->together = p->together || check.higher_stops;
-    if (p->cause == CAUSE_RESTART && !(p->together && check.higher_gone)) {
-        check.cost = STOP_FREE; /* it is this pod's turn */
-    }
+    const struct stop_check check = stop_check_run(&p->verb, &request);
     p->first_stops = check.first_stops || (p->first_stops && !check.first_stays);
     if (check.cost == STOP_FREE || check.cost == STOP_MAJORITY) {
         p->certain_ms = clock_mono_ms(clock_system());
@@ -270,11 +273,24 @@ static struct stop_check others_check(struct prestop *p)
     return check;
 }
 
-/* Whether the whole StatefulSet is being stopped, so that waiting helps nobody. Scaling down never stops pod 0. But an
- * uninstall, which deletes the service account too, may have ended that pod before it could be asked. */
-static bool all_pods_stop(struct prestop *p, const struct stop_check *check)
+static bool some_pod_may_stay(const struct prestop *p, bool answered, const struct stop_check *check)
 {
-    if (check->some_stay || (!p->refused && (check->some_silent || !p->first_stops))) {
+    if (check->some_stay) {
+        return true;
+    }
+    if (answered) {
+        /* The pods below the scale are made anew at once, except in a namespace that is being deleted. */
+        return p->cause == CAUSE_SCALE && p->scale.existing > check->scaled_away + 1;
+    }
+    /* Scaling down never stops pod 0. But an uninstall, which deletes the service account too, may have ended that pod
+     * before it could be asked. */
+    return !p->refused && (check->some_silent || !p->first_stops);
+}
+
+/* Whether the whole StatefulSet is being stopped, so that waiting helps nobody. */
+static bool all_pods_stop(struct prestop *p, bool answered, const struct stop_check *check)
+{
+    if (some_pod_may_stay(p, answered, check)) {
         p->stay_ms = clock_mono_ms(clock_system());
     }
     return since_ms(p->stay_ms) >= SILENCE_MS || (since_ms(p->stay_ms) >= STEADY_MS && !check->some_silent);
@@ -313,9 +329,8 @@ static void cause_enter(struct prestop *p, enum cause cause)
         return;
     }
     if (cause == CAUSE_SCALE) {
-        p->together = true;
         tell(p, "scaled away",
-             slice_str(arena_printf(&p->verb.arena, "the StatefulSet has %" PRIu32 " pods", p->pods)));
+             slice_str(arena_printf(&p->verb.arena, "the StatefulSet has %" PRIu32 " pods", p->scale.replicas)));
     } else if (p->cause == CAUSE_SCALE) {
         drain_undo(p);
     }
@@ -329,23 +344,17 @@ static void cause_enter(struct prestop *p, enum cause cause)
 /* The scale may change at any time. If the API server fails, its last answer holds. */
 static enum err cause_ask(struct prestop *p, struct buf *why)
 {
-    enum err e = kubernetes_replicas(p->cfg, &p->pods, why);
+    static const bool never = false;
+    enum err e = kubernetes_scale_get(p->cfg, &never, &p->scale, why);
     p->refused = e != OK && e != ERR_UNAVAILABLE;
     if (e == ERR_NOTFOUND) {
         cause_enter(p, CAUSE_DELETION);
-    } else if (e == OK && p->ordinal < p->pods) {
+    } else if (e == OK && p->ordinal < p->scale.replicas) {
         cause_enter(p, CAUSE_RESTART);
     } else if (e == OK) {
         cause_enter(p, CAUSE_SCALE);
     }
     return e;
-}
-
-/* A pod that restarts waits for its turn only until the timeout, since the one before it may never be back. */
-static bool cause_ends_pod(const struct prestop *p)
-{
-    return (p->cause == CAUSE_SCALE && p->pods == 0) ||
-           (p->cause == CAUSE_RESTART && since_ms(p->cause_ms) > p->timeout_ms);
 }
 
 /* True: the pod may end. answered: the API server has just told the scale. */
@@ -355,22 +364,18 @@ static bool round_run(struct prestop *p, bool answered, struct buf *why)
         return true;
     }
     const bool due = cause_round(p, why);
-    if (p->removed || cause_ends_pod(p)) {
+    if (p->removed || (p->cause == CAUSE_SCALE && p->scale.replicas == 0)) {
         return true;
     }
     if (!due) {
         delayed_set(p, false);
     }
-    const bool others_stay = answered && p->cause == CAUSE_SCALE;
-    if (others_stay) {
-        p->stay_ms = clock_mono_ms(clock_system());
-    }
-    if (others_stay && !due) {
-        p->certain_ms = p->stay_ms;
+    if (answered && !due && !p->waiting) {
+        p->certain_ms = p->stay_ms = clock_mono_ms(clock_system());
         return false;
     }
     const struct stop_check check = others_check(p);
-    return (!others_stay && all_pods_stop(p, &check)) || (due && end_is_free(p, &check, buf_slice(why)));
+    return all_pods_stop(p, answered, &check) || (due && end_is_free(p, &check, buf_slice(why)));
 }
 
 /* Returns the exit status. */
@@ -409,9 +414,6 @@ static int prestop_decide(struct prestop *p)
     }
     p->cause_ms = clock_mono_ms(clock_system());
     enum err e = cause_ask(p, &why);
-    if (p->cause == CAUSE_RESTART) {
-        return 0; /* the disruption budget, the rollout or an operator has decided */
-    }
     p->stay_ms = p->certain_ms = clock_mono_ms(clock_system());
     while (!round_run(p, e == OK, &why)) {
         (void)poll(NULL, 0, POLL_MS);

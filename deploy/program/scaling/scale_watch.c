@@ -179,7 +179,7 @@ static void hook_look(struct scale_watch *w)
     const bool delayed = stop_mark_is_delayed(w->cfg->data_dir);
     if (delayed && !w->delayed) {
         log_warn("kubernetes.stop_delayed", "this pod is being stopped, and serves on: a shard needs it for its "
-                                            "majority. Scale up again before the pod's grace period ends");
+                                            "majority. Bring the missing pods back before its grace period ends");
     }
     w->delayed = delayed;
     metric_set(&metric_stop_delayed, delayed);
@@ -189,9 +189,9 @@ static void hook_look(struct scale_watch *w)
 static uint64_t scale_look(struct scale_watch *w)
 {
     const struct config *c = w->cfg;
-    uint32_t pods;
+    struct kubernetes_scale scale;
     SCOPED_BUF(why, TEXT_BYTES_MAX);
-    const bool silent = kubernetes_replicas_until(c, &w->job.stopping, &pods, &why) != OK;
+    const bool silent = kubernetes_scale_get(c, &w->job.stopping, &scale, &why) != OK;
     if (silent && !w->silent && !job_stopping(&w->job)) {
         log_warn("kubernetes.silent", "the StatefulSet's scale is not known; a pod that is scaled away cannot drain",
                  LOG_SLICE("why", buf_slice(&why)));
@@ -202,10 +202,10 @@ static uint64_t scale_look(struct scale_watch *w)
     if (silent) {
         return POLL_MS;
     }
-    __atomic_store_n(&w->pods, pods, __ATOMIC_RELAXED);
-    members_count(w, pods);
+    __atomic_store_n(&w->pods, scale.replicas, __ATOMIC_RELAXED);
+    members_count(w, scale.replicas);
     missing_log(w);
-    if (leaving_has(c->data_dir, RETURNED_FILE) && !is_scaled_away(w, c->cluster_peer_address, pods) &&
+    if (leaving_has(c->data_dir, RETURNED_FILE) && !is_scaled_away(w, c->cluster_peer_address, scale.replicas) &&
         !drain_undo(c)) {
         return UNDO_MS;
     }

@@ -8,6 +8,8 @@
 #include "proto/rpc/address.h"
 #include "proto/rpc/level.h"
 
+#define BEHIND_MAX 4096 /* entries: a voter takes about a second to catch up on so many */
+
 struct member {
     uint64_t node;
     bool down;
@@ -16,6 +18,7 @@ struct member {
 };
 
 struct members {
+    const struct stop_request *request;
     const Pb__ReadMapResult *map;
     struct member *at; /* of map->nodes */
 };
@@ -69,7 +72,7 @@ static enum err member_ask(const struct verb *v, const Pb__ReadMapResult *map, c
 static bool pod_is_gone(const struct stop_request *r, uint32_t ordinal, const struct answer *a, struct stop_check *io)
 {
     io->some_stay = io->some_stay || !a->stopping;
-    io->higher_stops = io->higher_stops || (a->stopping && ordinal > r->ordinal);
+    io->scaled_away += a->stopping && ordinal >= r->pods;
     if (ordinal == 0) {
         io->first_stops = a->stopping;
         io->first_stays = !a->stopping;
@@ -80,8 +83,9 @@ static bool pod_is_gone(const struct stop_request *r, uint32_t ordinal, const st
     return a->stopping || (a->older && ordinal >= DRAIN_STAYING_MIN);
 }
 
-static void members_ask(const struct verb *v, const struct stop_request *r, struct members *all, struct stop_check *io)
+static void members_ask(const struct verb *v, struct members *all, struct stop_check *io)
 {
+    const struct stop_request *r = all->request;
     for (size_t i = 0; i < all->map->n_nodes; i++) {
         const Pb__NodeRow *row = all->map->nodes[i];
         const bool other = verb_node_is_member(row) && row->node != all->map->node;
@@ -90,15 +94,11 @@ static void members_ask(const struct verb *v, const struct stop_request *r, stru
         struct answer a = {.stopping = false};
         uint32_t ordinal;
         *m = (struct member){.node = row->node, .down = down, .gone = down || !other};
-        if (!other || !kubernetes_ordinal(r->cfg, row->peer, &ordinal)) {
-            continue;
-        }
-        if (!down) {
+        if (!m->gone && kubernetes_ordinal(r->cfg, row->peer, &ordinal)) {
             const bool silent = member_ask(v, all->map, row, &a) != OK;
             io->some_silent = io->some_silent || silent;
             m->gone = silent || pod_is_gone(r, ordinal, &a, io);
         }
-        io->higher_gone = io->higher_gone || (m->gone && ordinal > r->ordinal);
     }
 }
 
@@ -115,7 +115,8 @@ static struct member *member_find(const struct members *all, uint64_t node)
 
 /* --- the shards --- */
 
-/* A group that has no majority loses none. */
+/* A group that has no majority loses none. One with fewer than three voters has none without any of them, so a
+ * restart would wait for ever. */
 static bool group_needs_self(const struct members *all, const struct join_server *servers, size_t n)
 {
     size_t voters = 0;
@@ -127,9 +128,9 @@ static bool group_needs_self(const struct members *all, const struct join_server
         votes = votes || (s->voter && s->node.v == all->map->node);
         voters += s->voter;
         up += s->voter && !s->down;
-        left += s->voter && !s->down && m != NULL && !m->gone;
+        left += s->voter && !s->down && s->behind <= BEHIND_MAX && m != NULL && !m->gone;
     }
-    return votes && up > voters / 2 && left <= voters / 2;
+    return votes && up > voters / 2 && left <= voters / 2 && (voters >= 3 || !all->request->restarts);
 }
 
 /* A leader that does not answer costs one timeout, however many shards it has. */
@@ -168,14 +169,14 @@ static void shards_ask(const struct verb *v, const struct members *all, struct s
 struct stop_check stop_check_run(struct verb *v, const struct stop_request *r)
 {
     struct stop_check check = {.cost = STOP_FREE, .first_stops = r->ordinal == 0};
-    struct members all = {.map = NULL};
+    struct members all = {.request = r};
     if (verb_map(v, &all.map) == OK) {
         all.at = arena_calloc(&v->arena, all.map->n_nodes + 1, sizeof(*all.at));
     }
     if (all.at == NULL) {
         return (struct stop_check){.cost = STOP_UNKNOWN, .some_stay = true, .some_silent = true};
     }
-    members_ask(v, r, &all, &check);
+    members_ask(v, &all, &check);
     shards_ask(v, &all, &check);
     return check;
 }

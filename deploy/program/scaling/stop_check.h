@@ -11,6 +11,8 @@
 struct stop_request {
     const struct config *cfg;
     uint32_t ordinal; /* of this pod */
+    uint32_t pods;    /* the StatefulSet's scale, as far as it is known */
+    bool restarts;    /* another pod will take its place */
     bool in_turn;     /* the stopping pods below it wait for it, and do not count as gone */
 };
 
@@ -25,11 +27,9 @@ struct stop_check {
     enum stop_cost cost;
     uint32_t shard; /* of STOP_MAJORITY: the first one */
     /* Of the StatefulSet's other pods whose nodes are not down. Both are true if this pod's node does not answer. */
-    bool some_stay;   /* one says that it is not being stopped */
-    bool some_silent; /* one does not answer */
-    /* Of the pods with higher ordinals. */
-    bool higher_stops;
-    bool higher_gone; /* one is being stopped, is down, or does not answer */
+    bool some_stay;       /* one says that it is not being stopped */
+    bool some_silent;     /* one does not answer */
+    uint32_t scaled_away; /* so many lie beyond the scale, and say that they are being stopped */
     /* Of pod 0, which may be this one: whether it has said either. */
     bool first_stops;
     bool first_stays;

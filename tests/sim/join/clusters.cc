@@ -98,7 +98,7 @@ enum err World::groups_check(int cluster, const struct join_step &step) const
             return ERR_NOT_LEADER;
         }
         for (uint64_t node : clusters[static_cast<size_t>(cluster)].voters[shard]) {
-            servers.push_back({{node}, true, !is_up(cluster, node)});
+            servers.push_back({{node}, true, !is_up(cluster, node), 0});
         }
         auto check = step.act == JOIN_CHECK_SPARE ? join_group_spare : join_group_left;
         TRY(check(servers.data(), servers.size(), step.node));

@@ -172,8 +172,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} storage pods were scaled away and are not drained"
-          description: Their nodes are still members, and nothing was deleted. Those that a majority needs serve on until their grace period ends. Scale up again, and look for prestop in their logs.
+          summary: "{{ $value }} storage pods were scaled away and are not drained, or cannot stop"
+          description: Their nodes are still members, and nothing was deleted. Those that a majority needs serve on until their grace period ends. Scale up again, or bring back the pods that are down, and look for prestop in their logs.
 
       - alert: PillarboxNoStoragePod
         expr: |

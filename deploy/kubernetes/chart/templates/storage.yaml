@@ -23,7 +23,7 @@ spec:
       {{- include "pillarbox.podMetadata" (list . "storage" .Values.storage.podAnnotations) | nindent 6 }}
     spec:
       serviceAccountName: {{ $name }}-storage-scale
-      # A pod that is scaled away drains first. Any other stops within seconds.
+      # A pod that is scaled away drains first, and one that a majority needs serves on. Any other stops within seconds.
       terminationGracePeriodSeconds: {{ .Values.storage.terminationGracePeriodSeconds | int }}
       {{- include "pillarbox.pod" . | nindent 6 }}
       {{- with include "pillarbox.nodes" .Values.storage }}{{ nindent 6 . }}{{ end }}

@@ -27,7 +27,8 @@ const struct health_check health_checks[CHECKS] = {
          "pillarbox ctl node list"},
     [CHECK_NODE_SCALED_AWAY] =
         {"node_scaled_away", "PillarboxNodeScaledAway", HEALTH_CRITICAL, "nodes", NULL,
-         "Nothing was deleted. Scale the StatefulSet up again, and look for prestop in the logs of these pods.",
+         "Nothing was deleted. Scale the StatefulSet up again, or bring back the pods that are down. The lines with "
+         "prestop in the pods' logs say why.",
          "pillarbox ctl node list"},
     [CHECK_PROCESS_DOWN] =
         {"process_down", "PillarboxTargetDown", HEALTH_CRITICAL, "frontends", NULL,
