@@ -63,8 +63,12 @@ await runTests({
     assert.match(checkErrors(set), /^relay: .*relay.lease/s);
   },
 
+  async 'the Job has the variables that a key names'() {
+    assert.equal(checkErrors(await rendered({ extraEnv: [{ name: 'IDLE', value: '1 h' }], frontend: { config: { 'imap.idle_timeout': '$(IDLE)' } } })), '');
+  },
+
   async 'the Job asks for what a container of the release does'() {
-    const set = await rendered({});
+    const set = await rendered({ relay: { resolver: { resources: { requests: { cpu: '100m' } } } } });
     for (const c of pod(set.check).containers) assert.deepEqual(c.resources, pod(component(set, 'relay')).containers[0].resources);
   },
 
@@ -73,6 +77,8 @@ await runTests({
     const [before, values] = [await rendered({}), { tls: { secretName: 'misspelt' } }];
     cluster.docs = docs(before);
     assert.deepEqual([secret(await upgraded(values)), secret(await rendered(values))], [secret(before), undefined]);
+    cluster.docs = [object('Secret', 'pillarbox-self-signed', { data: secret(before) })]; // the operator's own, which Helm would refuse to take over
+    assert.equal(secret(await upgraded({ tls: { secretName: 'pillarbox-self-signed' } })), undefined);
   },
 
   async 'zones are not required once a pod fits none'() {

@@ -20,6 +20,10 @@ try {
   skip(`no commit ${RELEASE} here`);
 }
 
+const reusing = path.join(scratch, 'reusing'); // with --reuse-values Helm takes the old chart's defaults for this chart's
+fs.cpSync(chart, reusing, { recursive: true });
+fs.copyFileSync(path.join(released, 'values.yaml'), path.join(reusing, 'values.yaml'));
+
 const ALL = { backup: { enabled: true }, restore: { enabled: true }, rspamd: { enabled: true }, tools: { enabled: true }, ldap: { enabled: true },
   serviceMonitor: { enabled: true }, grafanaDashboard: { enabled: true } };
 const ACME = { enabled: true, contact: 'postmaster@example.test' };
@@ -74,16 +78,28 @@ const CANNOT_WORK = [
 
 await runTests({
   async 'the last release\'s values give its Services, Roles and NetworkPolicies, also by --reuse-values'() {
-    const reusing = path.join(scratch, 'reusing'); // Helm then takes the old chart's defaults for this chart's
     const fixed = (set) => [...kind(set, 'Service', 'Role', 'RoleBinding', 'ClusterRole', 'ClusterRoleBinding', 'NetworkPolicy'),
       ...lasting(set).map((d) => [d.spec.selector, d.spec.volumeClaimTemplates, pod(d).securityContext])];
-    fs.cpSync(chart, reusing, { recursive: true });
-    fs.copyFileSync(path.join(released, 'values.yaml'), path.join(reusing, 'values.yaml'));
     for (const values of [{}, { service: { type: 'NodePort' }, api: { enabled: false, config: { 'api.listen': '*:8080' } }, rspamd: { enabled: true }, serviceMonitor: { enabled: true } },
       { service: { ...BALANCED, annotations: { pool: 'a' } }, acme: ACME, autoconfig: { enabled: true }, proxy: { enabled: true, networks: ['10.0.5.0/24'], annotations: { proxy: 'v2' } } }]) {
       const was = fixed(await from(released, values));
       for (const folder of [chart, reusing]) assert.deepEqual(fixed(await from(folder, values)), was);
     }
+  },
+
+  async 'resources are merged with their defaults, also by --reuse-values'() {
+    const of = (set, ...names) => pods(set).flatMap((p) => [...p.spec.initContainers ?? [], ...p.spec.containers]).filter((c) => names.includes(c.name));
+    const later = (set) => of(set, 'resolver', 'ldap', 'tools', 'test').map((c) => [c.name, c.resources]);
+    const values = { ...ALL, ldap: { enabled: true, secretName: 'ldap' } };
+    const resources = { requests: { cpu: '75m' }, limits: { cpu: 1 } };
+    const changed = { ...values, relay: { resolver: { resources }, securityContext: { runAsGroup: 7 } }, tests: { resources } };
+    const [plain, set] = [await rendered(values), await rendered(changed)];
+    assert.deepEqual(of(plain, 'resolver'), of(await from(released, {}), 'resolver').map((c) => ({ ...c, image: of(plain, 'relay')[0].image })));
+    assert.deepEqual(of(set, 'resolver', 'test').map((c) => c.resources),
+      ['64Mi', '32Mi', '32Mi'].map((memory) => ({ requests: { cpu: '75m', memory }, limits: { cpu: 1, memory: '256Mi' } })));
+    assert.equal(of(set, 'resolver')[0].securityContext.runAsGroup, 7);
+    assert.deepEqual([later(await from(reusing, values)), later(await from(reusing, changed))], [later(plain), later(set)]);
+    assert.deepEqual(of(await rendered({ relay: { resolver: { resources: { limits: null } } } }), 'resolver')[0].resources, { requests: { cpu: '50m', memory: '64Mi' } });
   },
 
   async 'one Service has all ports, and both names work within the cluster'() {
@@ -199,8 +215,14 @@ await runTests({
     const standard = { 'smtp:': 25, 'smtps:': 465, 'imap:': 143, 'imaps:': 993 };
     assert.deepEqual(urls.filter((url) => !numbers(named(set, `Service/${url.hostname}`)).includes(Number(url.port) || standard[url.protocol])), []);
     assert.deepEqual([urls.length, ...kind(set, 'Pod').map((d) => d.metadata.annotations['helm.sh/hook'])], [6, 'test', 'test']);
-    const fewer = await rendered({ frontend: { config: { 'imap.listen': '', 'submission.listen': '' } } });
+    const fewer = await rendered({ frontend: { config: { 'imap.listen': '', 'submission.listen': '127.0.0.1:2587, [::1]:2587', 'imaps.listen': '127.0.0.1:993, *:2993' } } });
     assert.deepEqual(named(fewer, 'Pod/pillarbox-test-ports').spec.containers[0].args, ['probe', 'smtp://pillarbox-mx', 'smtps://pillarbox-mail', 'imaps://pillarbox-mail']);
+  },
+
+  async 'helm test deletes its pods, if this Helm reads their logs first'() {
+    const [major, minor] = (await run('helm', 'version', '--short')).match(/\d+/g).map(Number);
+    const policy = major * 100 + minor >= 401 ? 'before-hook-creation,hook-succeeded,hook-failed' : 'before-hook-creation';
+    assert.deepEqual(kind(await rendered({}), 'Pod').map((d) => d.metadata.annotations['helm.sh/hook-delete-policy']), [policy, policy]);
   },
 
   async 'values that cannot work are refused'() {
@@ -238,7 +260,7 @@ await runTests({
     await upgraded({ ...values, backup: { ...backup, size: '1Ti' }, storage: { spreadByZone: 'preferred' } }); // a namespace's admin may not read the class
     slow.allowVolumeExpansion = true;
     await changed('backup', { size: '1Ti' });
-    await refused(changed('service', { loadBalancerClass: 'example.test/b' }), /delete service pillarbox-mx/);
+    await refused(changed('service', { loadBalancerClass: 'example.test/b' }), /service.loadBalancerClass="example.test\/a".*delete service pillarbox-mx/);
     await refused(changed('service', { ipFamilies: ['IPv6'] }), /first of a Service's ipFamilies/);
     await refused(changed('service', { single: true }), /pillarbox-mx has the node port 30025/);
   },

@@ -54,11 +54,11 @@ spec:
           image: pillarbox
           command: [/usr/sbin/unbound, -d]
           resources:
+            limits:
+              memory: 256Mi
             requests:
               cpu: 50m
               memory: 64Mi
-            limits:
-              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

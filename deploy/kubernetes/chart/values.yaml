@@ -2,14 +2,16 @@
 
 # The name in SMTP greetings and in the certificate for users. MX and SRV records point to it, unless `service` has other names.
 hostname: mail.example.test
-# The SPF terms of the addresses from which the relays' mail leaves, such as "ip4:192.0.2.0/28". `ctl domain dns` prints them.
+# The SPF terms of the addresses from which the relays' mail leaves, such as "ip4:192.0.2.0/28". It sets the key public.spf.
 spf: ""
 
 image:
   repository: pillarbox
   # Quote a version: YAML reads 1.0 as 1.
   tag: dev
+  # Empty: Kubernetes chooses by the tag.
   pullPolicy: ""
+  # Names of Secrets for the registry.
   pullSecrets: []
 
 # All names begin with this. Empty: the release's name, with "-pillarbox" added unless it has that word. It cannot be changed later.
@@ -106,6 +108,7 @@ storage:
 frontend:
   # With autoscaling this is the least number.
   replicas: 2
+  # A HorizontalPodAutoscaler keeps the number between `replicas` and maxReplicas. It needs a metrics server.
   autoscaling:
     enabled: true
     maxReplicas: 16
@@ -132,6 +135,13 @@ relay:
     forwarders: []
     # Turn it off if the forwarders do not pass DNSSEC's records on. There is no DANE then.
     validate: true
+    # The containers of configCheck's Job have these too.
+    resources:
+      requests:
+        cpu: 50m
+        memory: 64Mi
+      limits:
+        memory: 256Mi
   resources:
     requests:
       cpu: 250m
@@ -152,6 +162,7 @@ api:
     enabled: false
     # Such as console.example.org.
     host: ""
+    # Empty: the cluster's default IngressClass.
     className: ""
     # The Secret with its certificate. Empty: the Ingress controller's own.
     tlsSecretName: ""
@@ -240,6 +251,7 @@ rspamd:
   enabled: false
   # An Rspamd of your own, such as http://rspamd.filters:11333. Empty: the chart runs one.
   url: ""
+  # This and the keys below are for the one that the chart runs.
   image: rspamd/rspamd:3.12
   replicas: 2
   # Files for /etc/rspamd/local.d, by name.
@@ -256,6 +268,7 @@ serviceMonitor:
   enabled: false
   # The labels by which your Prometheus selects them.
   labels: {}
+  # How often Prometheus scrapes each pod.
   interval: 15s
 
 # The dashboard, in a ConfigMap for Grafana's sidecar.
@@ -276,6 +289,7 @@ ioUring:
 # A CronJob backs up into a volume of its own. deploy/docs/operating/backup.md has both this and the restore.
 backup:
   enabled: false
+  # In cron's form.
   schedule: "17 * * * *"
   # A run takes a full backup when the last one is this old, and otherwise an increment.
   fullEvery: 7d
@@ -287,7 +301,9 @@ backup:
   rate: ""
   # An alert fires when the last success is this old.
   alertAfter: 6h
+  # A run that takes longer is stopped, and has failed.
   activeDeadlineSeconds: 86400
+  # The size and class of the claim NAME-backup.
   size: 100Gi
   storageClass: ""
   # A claim of your own, in place of NAME-backup.
@@ -326,7 +342,13 @@ tools:
       memory: 4Gi
 
 # The pods of `helm test`.
-tests: {}
+tests:
+  resources:
+    requests:
+      cpu: 10m
+      memory: 32Mi
+    limits:
+      memory: 256Mi
 
 # Leave it. It tells these values from those of an earlier chart, which `--reuse-values` brings in their place.
 valuesVersion: 2

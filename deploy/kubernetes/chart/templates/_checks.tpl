@@ -120,7 +120,7 @@ certificates. Each helper fails with the steps to take, or prints nothing. Witho
     {{- end -}}
     {{- $anew := printf "Run `kubectl -n %s delete service %s-%s`, and upgrade at once. The Service may get another address." $.Release.Namespace $name $which -}}
     {{- if and $live (eq $s.type "LoadBalancer") (eq ($live.spec.type | default "") $s.type) (include "pillarbox.changes" (list $live "loadBalancerClass" $s.loadBalancerClass)) -}}
-      {{- fail (printf "%s: a Service's loadBalancerClass cannot be changed. %s" $values $anew) -}}
+      {{- fail (printf "%s: a Service's loadBalancerClass cannot be changed. Keep it with %s.loadBalancerClass=%q, or replace the Service. %s" $values $values ($live.spec.loadBalancerClass | default "") $anew) -}}
     {{- end -}}
     {{- if and $s.ipFamilies ($live.spec).ipFamilies (ne (first $s.ipFamilies) (first $live.spec.ipFamilies)) -}}
       {{- fail (printf "%s: the first of a Service's ipFamilies cannot be changed. %s" $values $anew) -}}

@@ -168,6 +168,23 @@ imagePullPolicy: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* (list . resolver|ldap|tools|tests): those resources. An earlier chart's defaults lack them, so these repeat values.yaml. */}}
+{{- define "pillarbox.resources" -}}
+{{- $ := index . 0 -}}
+{{- $which := index . 1 -}}
+{{- $given := (eq $which "resolver" | ternary $.Values.relay.resolver (get $.Values $which) | default dict).resources | default dict -}}
+{{- $resources := dict -}}
+{{- if not (hasKey $.Values "valuesVersion") -}}
+  {{- $resources = get (fromYaml `
+resolver: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+ldap: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}
+tools: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 4Gi}}
+tests: {requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}`) $which -}}
+{{- end -}}
+{{- include "pillarbox.merge" (list $resources $given) -}}
+{{- toYaml $resources -}}
+{{- end }}
+
 {{- define "pillarbox.containerSecurity" -}}
 securityContext:
   allowPrivilegeEscalation: false

@@ -7,7 +7,7 @@ initContainers:
     {{- include "pillarbox.image" . | nindent 4 }}
     command: [/usr/bin/pillarbox-ldap, --config, /etc/pillarbox/ldap/ldap.yaml]
     resources:
-      {{- toYaml .Values.ldap.resources | nindent 6 }}
+      {{- include "pillarbox.resources" (list . "ldap") | nindent 6 }}
     {{- include "pillarbox.containerSecurity" . | nindent 4 }}
     volumeMounts:
       - name: ldap

@@ -41,15 +41,14 @@ spec:
             {{- $all := dict }}
             {{- include "pillarbox.putEntries" (list $all "env" (concat ($.Values.extraEnv | default list) ((get $.Values $role).extraEnv | default list)) "name") }}
             {{- range $all.env }}
-            {{- if and (hasPrefix "PILLARBOX_" .name) (hasKey . "value") (not (contains "$(" (toString .value))) }}
+            {{- if and (hasKey . "value") (not (contains "$(" (toString .value))) }}
             - {{ toJson . }}
             {{- end }}
             {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           # Those of the relays' resolver, so a LimitRange that admits the release admits this too.
           resources:
-            requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 256Mi}
+            {{- include "pillarbox.resources" (list $ "resolver") | nindent 12 }}
           {{- include "pillarbox.containerSecurity" $ | nindent 10 }}
           volumeMounts:
             - {name: values, mountPath: /values, readOnly: true}

@@ -30,11 +30,7 @@ spec:
           {{- include "pillarbox.image" . | nindent 10 }}
           command: [/usr/sbin/unbound, -d{{ if $resolver }}, -c, /etc/pillarbox/resolver/unbound.conf{{ end }}]
           resources:
-            requests:
-              cpu: 50m
-              memory: 64Mi
-            limits:
-              memory: 256Mi
+            {{- include "pillarbox.resources" (list . "resolver") | nindent 12 }}
           {{- include "pillarbox.containerSecurity" . | nindent 10 }}
           {{- if $resolver }}
           volumeMounts:

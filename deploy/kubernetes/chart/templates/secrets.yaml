@@ -53,9 +53,10 @@ data:
 ---
 {{ include "pillarbox.issuedSecret" (list . "self-signed" $for (include "pillarbox.keptSecret" (list . "self-signed" $for) | fromYaml) $data) }}
 {{- else }}
-{{- with lookup "v1" "Secret" .Release.Namespace (print $name "-self-signed") }}
+{{- $live := lookup "v1" "Secret" .Release.Namespace (print $name "-self-signed") }}
+{{- if hasKey (dig "metadata" "annotations" dict $live) "pillarbox/issued-for" }}
 ---
 # The frontends of an earlier revision mount it, and serve for as long as their successors do not start.
-{{ include "pillarbox.issuedSecret" (list $ "self-signed" "" dict .data) }}
+{{ include "pillarbox.issuedSecret" (list $ "self-signed" "" dict $live.data) }}
 {{- end }}
 {{- end }}

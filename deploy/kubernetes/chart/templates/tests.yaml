@@ -1,4 +1,4 @@
-{{/* (list . NAME): a pod of `helm test`, up to its container's arguments. It stays until the next run, for its log. */}}
+{{/* (list . NAME): a pod of `helm test`, up to its container's arguments. */}}
 {{- define "pillarbox.testPod" -}}
 {{- $ := index . 0 -}}
 apiVersion: v1
@@ -8,7 +8,8 @@ metadata:
     app.kubernetes.io/component: tests
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation
+    {{- /* `helm uninstall` deletes no hook. Before 4.1 Helm may delete a pod before `--logs` reads it, and fails, so there it stays. */}}
+    helm.sh/hook-delete-policy: before-hook-creation{{ if not (regexMatch `^v?(3|4\.0)\b` $.Capabilities.HelmVersion.Version) }},hook-succeeded,hook-failed{{ end }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 280
@@ -17,13 +18,13 @@ spec:
     - name: test
       {{- include "pillarbox.image" $ | nindent 6 }}
       resources:
-        {{- ($.Values.tests).resources | default (fromYaml "{requests: {cpu: 10m, memory: 32Mi}, limits: {memory: 256Mi}}") | toYaml | nindent 8 }}
+        {{- include "pillarbox.resources" (list $ "tests") | nindent 8 }}
       {{- include "pillarbox.containerSecurity" $ | nindent 6 }}
 {{- end }}
 
 {{- define "pillarbox.tests" -}}
 {{- $name := include "pillarbox.name" . -}}
-{{- /* Each URL with its listener, which the values may turn off. */ -}}
+{{- /* Each URL with its listener, which the values may turn off, or keep on loopback. */ -}}
 {{- $urls := list (list "smtp" "smtp://%s-mx") -}}
 {{- if .Values.service.single }}{{ $urls = append $urls (list "smtp" "smtp://%s-mail") }}{{ end -}}
 {{- $urls = concat $urls (list (list "submission" "smtp://%s-mail:587") (list "submissions" "smtps://%s-mail") (list "imap" "imap://%s-mail") (list "imaps" "imaps://%s-mail")) -}}
@@ -31,7 +32,8 @@ spec:
       args:
         - probe
         {{- range $urls }}
-        {{- if dig (print (first .) ".listen") "on" $.Values.frontend.config | toString }}
+        {{- $listen := dig (print (first .) ".listen") "on" $.Values.frontend.config | toString }}
+        {{- if not (regexMatch `^((127\.|\[::1\]|localhost)[^,]*,? *)*$` $listen) }}
         - {{ printf (last .) $name }}
         {{- end }}
         {{- end }}

@@ -27,7 +27,7 @@ spec:
           env:
             {{- include "pillarbox.operatorEnv" . | nindent 12 }}
           resources:
-            {{- toYaml .Values.tools.resources | nindent 12 }}
+            {{- include "pillarbox.resources" (list . "tools") | nindent 12 }}
           {{- include "pillarbox.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - name: cluster
