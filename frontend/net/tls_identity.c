@@ -13,6 +13,8 @@
 
 #define NAMES_MAX 4096
 #define ISSUERS_MAX 16 /* of a chain, whose times are looked at */
+#define ROOTS_MAX 1024
+#define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 
 /* The chain is kept in DER, which takes a fraction of the memory of parsed certificates. */
 struct tls_identity {
@@ -165,20 +167,53 @@ static struct issuer issuer_find(const struct reading *r, const X509 *of)
     return best;
 }
 
-/* The last of several issuers may be a cross-signed root. Clients that know this root stop before it, so it is left
- * out. */
+/* The hashes of the subjects of the system's authorities, which stand for those of clients. */
+static unsigned long system_roots[ROOTS_MAX];
+static size_t n_system_roots;
+
+static void system_roots_read(void)
+{
+    SSL_CTX *ctx = SSL_CTX_new(TLS_method());
+    if (ctx != NULL && tls_pem_trust(ctx, SYSTEM_AUTHORITIES) == OK) {
+        const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(ctx));
+        for (size_t i = 0; i < sk_X509_OBJECT_num(all) && n_system_roots < ROOTS_MAX; i++) {
+            X509 *root = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
+            if (root != NULL) {
+                system_roots[n_system_roots++] = X509_subject_name_hash(root);
+            }
+        }
+    }
+    SSL_CTX_free(ctx);
+}
+
+/* Whether the system, or the chain itself, has a root with this subject. */
+static bool is_cross_signed_root(const struct reading *r, const X509 *x)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    X509_NAME *subject = X509_get_subject_name(x);
+    const unsigned long hash = X509_NAME_hash(subject);
+    bool found = false;
+    (void)pthread_once(&once, system_roots_read);
+    for (size_t i = 0; i < n_system_roots; i++) {
+        found = found || system_roots[i] == hash;
+    }
+    for (size_t i = 0; i < r->n_issuers; i++) {
+        found = found ||
+                (is_self_signed(r->issuers[i]) && X509_NAME_cmp(X509_get_subject_name(r->issuers[i]), subject) == 0);
+    }
+    return found;
+}
+
+/* Clients stop before a cross-signed root that they know. */
 static void chain_period_find(const struct reading *r, struct tls_facts *f)
 {
     struct issuer at = issuer_find(r, r->leaf);
     f->chain_from_s = f->not_before_s;
     f->chain_until_s = f->not_after_s;
-    for (size_t depth = 0; at.x != NULL && depth < r->n_issuers; depth++) {
-        const struct issuer above = issuer_find(r, at.x);
-        if (depth == 0 || above.x != NULL) {
-            f->chain_from_s = at.from_s > f->chain_from_s ? at.from_s : f->chain_from_s;
-            f->chain_until_s = at.until_s < f->chain_until_s ? at.until_s : f->chain_until_s;
-        }
-        at = above;
+    for (size_t depth = 0; at.x != NULL && depth < r->n_issuers && !is_cross_signed_root(r, at.x); depth++) {
+        f->chain_from_s = at.from_s > f->chain_from_s ? at.from_s : f->chain_from_s;
+        f->chain_until_s = at.until_s < f->chain_until_s ? at.until_s : f->chain_until_s;
+        at = issuer_find(r, at.x);
     }
 }
 

@@ -26,6 +26,7 @@ from acme_lab import metrics, new_request, sign
 from kubernetes_api import ApiServer
 from lmdb_pages import Pages
 from members_e2e import NodesCase
+from queue_case import eventually
 from renewal_e2e import BOTH_SIDES, Roles, openssl
 
 USER = "alice@" + pillarbox.DOMAIN
@@ -181,9 +182,19 @@ class Certificates(unittest.TestCase):
         below = issuer("below", expired, 60)
         serve(-day, 90, expired)
         self.assertNotIn("certificate list", str(health.finds(server, "PillarboxCertificateExpires", "localhost expired")))
-        serve(-day, 90, below, expired, server.authority)  # as a cross-signed root
+        root = types.SimpleNamespace(ca=os.path.join(server.folder, "root.pem"))
+        openssl(f"req -x509 -key {expired.key} -days 90 -subj /CN=expired -out {root.ca}")
+        serve(-day, 90, below, expired, root)  # as a cross-signed root
         health.well(server)
         self.assertAlmostEqual(*metrics(server, "pillarbox_tls_certificate_expiry_timestamp_seconds").values(), time.time() + 60 * day, delta=3600)
+        serve(-day, 90, below, expired, server.authority)
+        health.finds(server, "PillarboxCertificateExpires", "localhost expired")
+        known = types.SimpleNamespace(ca=os.path.join(server.folder, "known.pem"), key=expired.key)
+        request = openssl(f"x509 -in /etc/ssl/certs/ca-certificates.crt -x509toreq -signkey {known.key}")
+        openssl(f"x509 -req -CA {server.authority.ca} -CAkey {server.authority.key} -set_serial 7 -days -1 -out {known.ca}", request)
+        serve(-day, 90, issuer("public", known, 50), known)  # one of the system's roots, cross-signed
+        eventually(lambda: time.time() + 49 * day < min(metrics(server, "pillarbox_tls_certificate_expiry_timestamp_seconds").values()) < time.time() + 51 * day,
+                   "the end of the intermediate")
         serve(3 * day + 3600, 90, below)
         health.finds(server, "PillarboxCertificateNotYetValid", "localhost is not valid for another 3 days")
 
