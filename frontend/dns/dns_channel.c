@@ -108,6 +108,9 @@ static enum err keep_packet(struct dns_question *q, enum err result, struct slic
     TRY(result);
     TRY(dns_packet_parse(packet, q->type, &q->item->arena, &a));
     a.secure = a.secure && q->channel->trust_ad;
+    if (q->channel->probes && a.n_records > 0) {
+        dns_probe_note_records();
+    }
     return keep_answer(q->item, &a);
 }
 
@@ -192,6 +195,7 @@ static void root_query(struct dns_channel *c, bool validated)
 static void probe_turn(struct dns_channel *c)
 {
     uint64_t now_ms = clock_mono_ms(clock_system());
+    c->probe.missed = c->probe.missed || c->failed;
     if ((c->failed || c->probe.failing) && dns_probe_begin(&c->probe, now_ms, c->timeout_ms)) {
         root_query(c, true);
         root_query(c, false);

@@ -18,18 +18,15 @@ bool dns_probe_begin(struct dns_probe *p, uint64_t now_ms, uint64_t timeout_ms)
                             .undecided = true,
                             .deadline_ms = now_ms + timeout_ms,
                             .next_ms = now_ms + PAUSE_MS,
-                            .failing = p->failing};
+                            .failing = p->failing,
+                            .missed = p->missed};
     return true;
 }
 
-static void resolver_works(struct dns_probe *p)
+void dns_probe_note_records(void)
 {
-    p->undecided = false;
-    if (p->failing) {
-        p->failing = false;
-        outage_end(OUTAGE_DNS);
-        outage_end(OUTAGE_RESOLVER);
-    }
+    outage_end(OUTAGE_DNS);
+    outage_end(OUTAGE_RESOLVER);
 }
 
 /* A process may have several channels to the same resolver. */
@@ -45,7 +42,8 @@ void dns_probe_ended(struct dns_probe *p, bool validated, bool answered)
 {
     p->n_open--;
     if (answered && validated) {
-        resolver_works(p); /* the fault is the domain's */
+        p->undecided = p->missed = false; /* the fault is the domain's */
+        dns_probe_note_records();
     } else if (answered) {
         p->answers_unvalidated = true;
     }
@@ -53,10 +51,15 @@ void dns_probe_ended(struct dns_probe *p, bool validated, bool answered)
 
 void dns_probe_tick(struct dns_probe *p, uint64_t now_ms)
 {
+    p->failing = p->failing && outage_lasts(OUTAGE_DNS);
     if (!p->undecided || (p->n_open > 0 && now_ms < p->deadline_ms)) {
         return;
     }
     p->undecided = false;
+    if (!p->missed) { /* a resolver that nobody needs harms nobody */
+        return;
+    }
+    p->missed = false;
     outage_note(OUTAGE_DNS);
     const bool known = p->failing;
     p->failing = true;

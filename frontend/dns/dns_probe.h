@@ -16,6 +16,7 @@ struct dns_probe {
     unsigned n_open; /* questions that have not ended, also past the deadline */
     bool undecided;  /* the last probe has no verdict yet */
     bool failing;    /* by the last verdict; the channel then probes until the resolver works */
+    bool missed;     /* a look-up has failed since the last verdict; the channel sets it */
     bool answers_unvalidated;
     uint64_t deadline_ms;
     uint64_t next_ms; /* no probe begins before this */
@@ -25,6 +26,8 @@ struct dns_probe {
  */
 bool dns_probe_begin(struct dns_probe *p, uint64_t now_ms, uint64_t timeout_ms);
 void dns_probe_ended(struct dns_probe *p, bool validated, bool answered);
+/* The resolver has given records. Some resolvers that work do not answer for the root zone. */
+void dns_probe_note_records(void);
 /* Once the verdict is known, it logs a new failure and tells proto/base/outage.h. */
 void dns_probe_tick(struct dns_probe *p, uint64_t now_ms);
 

@@ -3,9 +3,11 @@
 #include <pthread.h>
 
 #include "frontend/net/fiber.h"
+#include "proto/base/hash.h"
 #include "proto/base/hmap.h"
 #include "proto/base/mem.h"
 #include "proto/base/metrics.h"
+#include "proto/base/outage.h"
 
 #define WAIT_STEP_MS 10
 
@@ -137,6 +139,7 @@ enum err imap_budget_take(const struct imap_server_config *cfg, struct account_i
     }
     if (e != OK) {
         metric_inc(&metric_refused);
+        outage_note_doubtful(OUTAGE_IMAP_MEMORY, hash_table_key(&account.v, sizeof(account.v)));
     }
     return e;
 }

@@ -5,6 +5,7 @@
 #include "frontend/sieve_host/script_compile.h"
 #include "proto/base/log.h"
 #include "proto/base/metrics.h"
+#include "proto/base/outage.h"
 
 /* Scripts up to this size are not charged, so that those who use up the budget do not stop ordinary users. */
 #define UNCHARGED_BYTES (32 * 1024)
@@ -25,6 +26,7 @@ bool managesieve_script_reserve(struct managesieve_session *s, uint64_t bytes)
     }
     if (__atomic_add_fetch(&charged_bytes, bytes, __ATOMIC_RELAXED) > s->cfg->budget_bytes) {
         (void)__atomic_sub_fetch(&charged_bytes, bytes, __ATOMIC_RELAXED);
+        outage_note(OUTAGE_SIEVE);
         return false;
     }
     s->charged_bytes = bytes;

@@ -11,6 +11,7 @@
 #include "frontend/net/net_metrics.h"
 #include "proto/base/log.h"
 #include "proto/base/minmax.h"
+#include "proto/base/outage.h"
 
 #define SMALL_BYTES ((size_t)16 << 10)      /* less output is not counted: the limit of connections bounds that */
 #define SHORT_HIGH_BYTES ((size_t)32 << 10) /* the high-water mark while half of the budget or share is used */
@@ -178,6 +179,14 @@ static void eviction_log(const struct conn *c, const struct conn_share *share)
     }
 }
 
+/* A share is its owner's limit, and anybody can leave output unread before a login. */
+static void refusal_note(const struct conn *c, const struct conn_share *share)
+{
+    if (share == NULL && c->owners[CONN_SHARE_USER] != 0) {
+        outage_note(OUTAGE_BUFFERS);
+    }
+}
+
 /* Output needs no reservation, so a share can be exceeded for a moment. */
 static const struct conn_share *exceeded_share(const struct loop_budget *own)
 {
@@ -200,6 +209,7 @@ static bool take_from_slowest(struct loop_budget *own, const struct conn_share *
     }
     if (c->client_awaited && !c->dead) {
         eviction_log(c, share);
+        refusal_note(c, share);
         conn_evict(c);
     }
     conn_budget_leave(c);
@@ -271,6 +281,8 @@ static bool line_step(struct loop *l, struct conn_share *share)
     list_remove(&first->node);
     if (advances) {
         reservation_advance(first, (share == NULL ? LINE_OF_LOOP : share->kind) + 1U);
+    } else {
+        refusal_note(first->conn, share);
     }
     if (list_empty(&first->node)) {
         conn_wake(first->conn, CONN_WAIT_PAUSE);

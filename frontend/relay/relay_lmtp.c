@@ -5,6 +5,7 @@
 #include "frontend/relay/client/relay_client.h"
 #include "frontend/relay/relay_commit.h"
 #include "frontend/source/source.h"
+#include "frontend/source/source_outage.h"
 #include "proto/base/scope.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/utf8.h"
@@ -89,6 +90,11 @@ static bool lmtp_after_open(void *user, const struct route_hop *hop, bool opened
 {
     struct lmtp_delivery *d = user;
     (void)hop;
+    if (opened) {
+        source_outage_end(d->source->lmtp);
+    } else if (!d->session->cancelled) {
+        source_outage_note(d->source->lmtp, NULL);
+    }
     if (opened && !relay_supports(&d->session->capabilities, RELAY_SMTPUTF8) &&
         !utf8_is_ascii(mail_address_split_str(d->envelope.info.reverse_path).local)) {
         set_reverse_path(d, true);

@@ -1,5 +1,5 @@
-/* Decides from the attempts of all relay threads whether a smarthost is down, or no MX host at all can be reached
- * (proto/base/outage.h). */
+/* Decides from the attempts of all relay threads whether a smarthost takes no mail, or no MX host at all can be
+ * reached (proto/base/outage.h). */
 #ifndef FRONTEND_RELAY_RELAY_OUTAGE_H
 #define FRONTEND_RELAY_RELAY_OUTAGE_H
 

@@ -3,6 +3,7 @@
 #include "frontend/sieve_host/script_log.h"
 #include "proto/base/hash.h"
 #include "proto/base/minmax.h"
+#include "proto/base/outage.h"
 
 #define SMALL_BYTES_MAX (256 * 1024)
 #define SMALL_PAUSES_MAX 20 /* each follows about a millisecond of work */
@@ -60,6 +61,15 @@ static void place_give(struct places *p, uint32_t account)
     count_give(&p->of_account[account]);
 }
 
+/* Senders can use up one account's share, which is no fault of the service. */
+static enum err place_refuse(const struct places *p, uint32_t account)
+{
+    if (__atomic_load_n(&p->of_account[account], __ATOMIC_RELAXED) < p->account_max) {
+        outage_note(OUTAGE_SIEVE);
+    }
+    return ERR_OVERLOAD;
+}
+
 static enum err place_await(struct places *p, uint32_t account)
 {
     for (uint64_t waited_ms = 0; !place_take(p, account);) {
@@ -68,7 +78,7 @@ static enum err place_await(struct places *p, uint32_t account)
             script_log_waiting();
         }
         if (waited_ms >= WAIT_MS_MAX) {
-            return ERR_OVERLOAD;
+            return place_refuse(p, account);
         }
         fiber_sleep(sleep_ms);
         waited_ms += sleep_ms;

@@ -53,9 +53,7 @@ enum err smtp_policy_apply(struct smtp_session *s, const struct verdicts *v, str
         TRY(rcpt_apply(s, &s->envelope.rcpts[i], asked.policy, &ours));
     }
     if (asked.undecided && ours.most != DMARC_POLICY_NONE) {
-        if (outage_lasts(OUTAGE_DNS)) {
-            outage_note(OUTAGE_RESOLVER);
-        }
+        outage_note(OUTAGE_RESOLVER);
         out->status = (struct smtp_status){451, dmarc_deferral().status, dmarc_deferral().text};
     } else if (dmarc_milder(asked.policy, ours.least) == DMARC_POLICY_REJECT) {
         const struct dmarc_reply refusal = dmarc_refusal(&v->dmarc);

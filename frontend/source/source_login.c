@@ -1,6 +1,7 @@
 /* Runs the dialogue of a login over a connection. */
 #include "frontend/source/source_internal.h"
 #include "frontend/source/source_name.h"
+#include "frontend/source/source_outage.h"
 #include "proto/base/clock.h"
 #include "proto/base/explain.h"
 #include "proto/base/minmax.h"
@@ -35,7 +36,11 @@ enum err source_dialogue_advance(struct source_dialogue *d, struct dial *dial, u
 static enum err dialogue_run(struct sources *s, struct source_dialogue *d, const Pb__SourceServer *server,
                              struct dial **io_dial)
 {
-    TRY(source_connect(s, d->source, server, io_dial, d->why));
+    const enum err e = source_connect(s, d->source, server, io_dial, d->why);
+    if (e != OK) {
+        source_outage_note(server, NULL);
+        return e;
+    }
     uint64_t until_ms = clock_mono_ms(clock_system()) + DIALOGUE_MS;
     while (d->next != SOURCE_LOGGED_IN) {
         TRY(source_dialogue_advance(d, *io_dial, until_ms));
@@ -95,6 +100,19 @@ static enum err login_run(struct sources *s, const Pb__Source *source, const str
     return login_try(s, source, login, io_dial, answer, why);
 }
 
+/* Anybody can have a password checked, and a server may refuse that for its own reasons. */
+static void outage_update(const Pb__SourceServer *server, const struct source_login *login, enum err e)
+{
+    const bool of_user = login->proves_mailbox || e == ERR_LOCKED || (e == ERR_AUTH && login->password.n > 0);
+    if (e == OK) {
+        source_outage_end(server);
+    } else if (e == ERR_TIMEOUT) {
+        source_outage_note(server, NULL);
+    } else if (!of_user) {
+        source_outage_note(server, login->user);
+    }
+}
+
 enum err source_log_in(struct sources *s, const Pb__Source *source, const struct source_login *login,
                        struct dial **io_dial, struct buf *answer, struct buf *why)
 {
@@ -115,6 +133,7 @@ enum err source_log_in(struct sources *s, const Pb__Source *source, const struct
     waiting++;
     enum err e = login_run(s, source, login, io_dial, answer, why);
     waiting--;
+    outage_update(login->protocol->server(source), login, e);
     if (e != OK && why->len == 0) {
         return EXPLAIN(why, e, "%s", err_text(e));
     }

@@ -22,6 +22,7 @@ static const struct {
     [OUTAGE_FILTER] = {"filter", 5 * MINUTE_MS, 60 * MINUTE_MS},
     [OUTAGE_RESOLVER] = {"resolver", RETRY_MS, RETRY_MS},
     [OUTAGE_SMARTHOST] = {"smarthost", RETRY_MS, RETRY_MS},
+    [OUTAGE_SOURCE] = {"source", 6 * MINUTE_MS, 60 * MINUTE_MS}, /* its mail is tried every 5 minutes */
     [OUTAGE_DELIVERY] = {"delivery", RETRY_MS, RETRY_MS},
     [OUTAGE_SPOOL] = {"spool", MINUTE_MS, 20 * MINUTE_MS},
     [OUTAGE_FILTER_SKIPPED] = {"filter_skipped", 5 * MINUTE_MS, 60 * MINUTE_MS},
@@ -29,6 +30,9 @@ static const struct {
     [OUTAGE_SPOOL_SIZE] = {"spool_size", MINUTE_MS, 20 * MINUTE_MS},
     [OUTAGE_MEMORY] = {"memory", MINUTE_MS / 2, MINUTE_MS},
     [OUTAGE_THREADS] = {"threads", MINUTE_MS / 2, MINUTE_MS},
+    [OUTAGE_BUFFERS] = {"buffers", MINUTE_MS / 2, MINUTE_MS},
+    [OUTAGE_IMAP_MEMORY] = {"imap_memory", MINUTE_MS / 2, MINUTE_MS},
+    [OUTAGE_SIEVE] = {"sieve", MINUTE_MS / 2, MINUTE_MS},
 };
 
 struct outage {
@@ -83,17 +87,14 @@ void outage_note_doubtful(enum outage_cause cause, uint64_t party)
 
 void outage_end(enum outage_cause cause)
 {
-    if (__atomic_load_n(&outages[cause].open, __ATOMIC_RELAXED)) {
+    if (outage_lasts(cause)) {
         __atomic_store_n(&outages[cause].open, false, __ATOMIC_RELAXED);
     }
 }
 
 bool outage_lasts(enum outage_cause cause)
 {
-    (void)pthread_mutex_lock(&lock);
-    const bool lasts = has_failed_within(&outages[cause], causes[cause].shown_ms);
-    (void)pthread_mutex_unlock(&lock);
-    return lasts;
+    return __atomic_load_n(&outages[cause].open, __ATOMIC_RELAXED);
 }
 
 void outages_publish(void)
@@ -102,7 +103,7 @@ void outages_publish(void)
     size_t n = 0;
     (void)pthread_mutex_lock(&lock);
     for (size_t i = 0; i < OUTAGE_CAUSES; i++) {
-        if (has_failed_within(&outages[i], causes[i].shown_ms)) {
+        if (has_failed_within(&outages[i], causes[i].shown_ms) && (i != OUTAGE_RESOLVER || outage_lasts(OUTAGE_DNS))) {
             values[n++] = (struct metric_top_value){causes[i].name, outages[i].length_ms / 1000 + 1};
         }
     }

@@ -16,15 +16,19 @@ enum outage_cause {
     OUTAGE_CONNECTIONS,    /* the limit of connections is reached */
     OUTAGE_FILES,          /* accept() lacks a descriptor or memory */
     OUTAGE_FILTER,         /* mail is deferred, since a filter gives no verdict */
-    OUTAGE_RESOLVER,       /* mail is deferred during OUTAGE_DNS */
-    OUTAGE_SMARTHOST,      /* a smarthost grants no session */
+    OUTAGE_RESOLVER,       /* mail is deferred for a failed look-up; it is shown only while OUTAGE_DNS lasts */
+    OUTAGE_SMARTHOST,      /* a smarthost grants no session, or refuses all mail */
+    OUTAGE_SOURCE,         /* the source of remote accounts takes no login or no mail */
     OUTAGE_DELIVERY,       /* no MX host can be reached */
     OUTAGE_SPOOL,          /* the spool cannot be written */
     OUTAGE_FILTER_SKIPPED, /* mail is accepted without a filter's verdict */
-    OUTAGE_DNS,            /* the resolver fails even for the root zone */
+    OUTAGE_DNS,            /* a look-up fails, and so does one for the root zone */
     OUTAGE_SPOOL_SIZE,     /* the spool is at its limit */
     OUTAGE_MEMORY,         /* the memory for messages that are being received is at its limit */
     OUTAGE_THREADS,        /* the queue for password hashes or for signatures is full */
+    OUTAGE_BUFFERS,        /* the memory for downloads and uploads is at its limit */
+    OUTAGE_IMAP_MEMORY,    /* the memory for sorting, threading and inflating is at its limit */
+    OUTAGE_SIEVE,          /* the memory or the slots for Sieve scripts are at their limit */
     OUTAGE_CAUSES,
 };
 
@@ -37,6 +41,7 @@ void outage_note(enum outage_cause cause);
 void outage_note_doubtful(enum outage_cause cause, uint64_t party);
 /* What has failed works again. It is cheap while there is no outage. */
 void outage_end(enum outage_cause cause);
+/* Whether it has begun, and outage_end has not been called since. */
 bool outage_lasts(enum outage_cause cause);
 
 /* Sets the gauge. Call it every few seconds. */

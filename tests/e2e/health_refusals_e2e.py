@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`ctl health` finds each cause for which a frontend or relay that runs refuses clients, or gets no mail out."""
 # Covers: deploy/program/verbs/health proto/base frontend/backend frontend/dns frontend/filter frontend/net frontend/relay
+# Covers: frontend/source
 
 import contextlib
 import os
@@ -10,16 +11,20 @@ import resource
 import smtplib
 import socket
 import threading
+import time
 import unittest
 
 import case
 import health
+import hostile
 import mail
 import pillarbox
 from health_e2e import SENDER, USER, ClusterCase
 from milter import Milter
 from queue_case import eventually
 from remote import Remote, Rule
+from remote_e2e import ProxyCase
+from wire import Imap, ManageSieve
 
 
 def in_background(target, *args):
@@ -38,10 +43,11 @@ def critical(server, *names, meanwhile=lambda: None):
 
 
 class Resolver:
-    """Answers SERVFAIL, or with no records once it `works`."""
+    """Answers SERVFAIL, or with no records once it `works`. The name good.test has a TXT record in any case."""
 
     def __init__(self):
         self.works = False
+        self.probed = 0
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.socket.getsockname()[1]}"
@@ -50,6 +56,13 @@ class Resolver:
     def serve(self):
         while True:
             query, peer = self.socket.recvfrom(4096)
+            if query[12] == 0:
+                self.probed = time.monotonic()
+            question = b"\x04good\x04test\0\0\x10\0\x01"
+            if query[12:].lower().startswith(question):
+                record = b"\xc0\x0c\0\x10\0\x01\0\0\0\x3c\0\x0c\x0bv=spf1 +all"
+                self.socket.sendto(query[:2] + b"\x81\x80\0\x01\0\x01\0\0\0\0" + query[12:12 + len(question)] + record, peer)
+                continue
             self.socket.sendto(query[:2] + (b"\x81\x80" if self.works else b"\x81\x82") + query[4:], peer)
 
 
@@ -128,6 +141,90 @@ class Clients(RefusalCase):
         health.wait(server, lambda v: any("open files" in f["summary"] for f in health.named(v, "connections_refused")), "the limit")
 
 
+class Budgets(RefusalCase):
+    def test_the_memory_for_sorting_for_scripts_and_for_buffers_is_used_up(self):
+        server = self.start(pillarbox.Server(), **{"imap.memory_budget": "1 MiB", "frontend.buffer_budget": "8 MiB", "frontend.threads": "1"})
+        with Imap(server.ports["imap"]) as c:
+            c.login(USER, server.passwords[USER])
+            message = b"Subject: %s\r\n\r\n" % (b"x" * 900)
+            c.send(b"a APPEND INBOX {%d+}\r\n%s\r\n" % (len(message), message))
+            c.finish(b"a")
+            c.must("SELECT INBOX")
+            for _ in range(8):
+                c.must("COPY 1:* INBOX")
+            self.assertEqual(c.ask("SORT (SUBJECT) UTF-8 ALL")[0], "NO")
+        health.finds(server, "PillarboxOverloaded", "memory to sort")
+
+        with contextlib.ExitStack() as holders:
+            for _ in range(65):
+                c = holders.enter_context(contextlib.closing(ManageSieve(server.ports["managesieve"])))
+                c.must("AUTHENTICATE", "PLAIN", c.plain(USER, server.passwords[USER]))
+                c.send(b"CHECKSCRIPT {%d+}\r\n" % hostile.MIB)
+            health.finds(server, "PillarboxOverloaded", "Sieve scripts")
+
+        def upload(user):
+            s = hostile.dial(server.ports["imap"])
+            self.addCleanup(s.close)
+            s.sendall(b'a LOGIN "%s" "%s"\r\nb APPEND INBOX {900000+}\r\nSubject' % (user.encode(), server.passwords[user].encode()))
+        for _ in range(8):
+            upload(USER)
+        server.await_log("net.buffer_budget")
+        began = time.monotonic()
+        while time.monotonic() - began < 4:  # a report is due
+            self.assertNotIn("buffers", str(health.verdict(server)), "one user's share is no fault of the service")
+            time.sleep(health.PAUSE_S)
+        for i in range(6):
+            server.add_user(f"slow{i}")
+            for _ in range(4):
+                upload(f"slow{i}@example.test")
+        health.finds(server, "PillarboxOverloaded", "buffers are used up")
+
+
+class Source(ProxyCase):
+    settings = {"smtp.verify": "false", "relay.retry_first": "500 ms", "relay.retry_max": "1 s"}
+
+    def test_it_takes_no_login_and_no_mail(self):
+        user = self.remote_user("alice")
+        self.old.halt()
+        self.assertEqual(self.imap_answer(*user), "NO UNAVAILABLE")
+        health.finds(self.server, "source_down", severity="warning")
+        self.old.start()
+        self.imap(*user)
+        health.well(self.server)
+
+        self.old.halt()
+        with smtplib.SMTP("127.0.0.1", self.server.ports["smtp"], "client.example.test") as client:
+            client.sendmail(SENDER, [user[0]], mail.made(1, author=SENDER))
+        critical(self.server, "source_down")
+        health.finds(self.server, "PillarboxSourceDown", "remote accounts")
+        self.old.start()
+        health.well(self.server)
+
+
+class Unresolved(RefusalCase):
+    def setUp(self):
+        self.resolver = Resolver()
+        self.addCleanup(self.resolver.socket.close)
+        self.server = self.start(pillarbox.Server(), **{"dns.servers": self.resolver.address, "relay.enabled": "true"})
+
+    def test_one_message_without_dns_is_a_note_that_does_not_grow(self):
+        began = time.monotonic()
+        self.assertEqual(self.offer(self.server), 250)
+        ended = time.monotonic()
+        health.finds(self.server, "mail_unchecked", severity="note")
+        eventually(lambda: self.resolver.probed > ended + 14, "further probes")
+        span = re.search(r'pillarbox_outage_seconds\{cause="dns"\} (\d+)', self.server.get("/metrics")[1])[1]
+        self.assertLess(int(span), ended - began + 10)
+        self.assertEqual(health.verdict(self.server)["status"], "ok")
+
+    def test_records_end_the_findings_though_the_root_zone_fails(self):
+        self.submit(self.server, "far@far.test")
+        health.finds(self.server, "resolver_down", severity="warning")
+        with smtplib.SMTP("127.0.0.1", self.server.ports["smtp"], "client.example.test") as client:
+            client.sendmail("a@good.test", [USER], mail.made(1, author="a@good.test"))
+        health.lacks(self.server, "resolver_down")
+
+
 class Outgoing(RefusalCase):
     RETRIES = {"relay.enabled": "true", "relay.retry_first": "500 ms", "relay.retry_max": "1 s"}
 
@@ -147,7 +244,7 @@ class Outgoing(RefusalCase):
         critical(behind, "smarthost_down", meanwhile=lambda: self.assertIn(self.offer(behind), (250, 451)))
         critical(direct, "no_server_reached", "resolver_down")
         health.finds(behind, "PillarboxSmarthostDown")
-        health.finds(behind, "PillarboxMailUnchecked", "resolver")
+        health.finds(behind, "PillarboxMailUnchecked", "resolver", severity="note")
         health.finds(direct, "PillarboxNoServerReached")
         health.finds(direct, "PillarboxResolverDown")
 
@@ -155,6 +252,29 @@ class Outgoing(RefusalCase):
         self.addCleanup(Remote(host="127.0.0.2", port=remote.port).close)
         for server in (behind, direct):
             health.well(server)
+
+    def test_a_smarthost_refuses_all_mail(self):
+        remote = Remote([Rule("RCPT", "550 5.1.1 no such user", match="nobody@"), Rule("RCPT", "554 5.7.1 relay access denied")])
+        self.addCleanup(remote.close)
+        server = self.start(pillarbox.Server(self.RETRIES), **remote.settings())
+        for n, recipient in enumerate(("nobody", "nobody", "far", "nobody", "far"), 1):
+            self.submit(server, f"{recipient}@far.test")
+            eventually(lambda: sum(rule.seen for rule in remote.rules[1:]) >= n, "the refusal")
+        time.sleep(4)  # a report is due
+        self.assertEqual(health.verdict(server)["status"], "ok")
+        critical(server, "smarthost_down", meanwhile=lambda: self.submit(server, "far@far.test"))
+        remote.rules = []
+        self.submit(server, "far@far.test")
+        health.well(server)
+
+    def test_a_route_through_a_smarthost_ends_the_finding_about_port_25(self):
+        remote = Remote()
+        self.addCleanup(remote.close)
+        server = self.start(pillarbox.Server(self.RETRIES), **{"relay.private_mx": "true", "relay.port": remote.port})
+        self.submit(server, "far@[127.0.0.2]", "far@[127.0.0.3]", "far@[127.0.0.4]")
+        health.wait(server, lambda v: health.named(v, "no_server_reached"), "the failures")
+        server.ctl("route", "add", "all", "--smarthost", f"127.0.0.1:{remote.port}", "--tls", "off")
+        health.well(server)
 
 
 class Forwarder:

@@ -212,6 +212,10 @@ tests:
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="spool_size", cause="spool_size"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="memory", cause="memory"}', values: 1+60x3 stale}
       - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="threads", cause="threads"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="buffers", cause="buffers"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="imap_memory", cause="imap_memory"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="sieve", cause="sieve"}', values: 1+60x3 stale}
+      - {series: 'pillarbox_outage_seconds{job="pillarbox", instance="source", cause="source"}', values: 1+60x3 stale}
     promql_expr_test:
       - {eval_time: 2m, exp_samples: [], expr: *firing}
       - expr: *firing
@@ -229,6 +233,10 @@ tests:
           - {labels: '{alertname="PillarboxOverloaded", instance="spool_size"}', value: 1}
           - {labels: '{alertname="PillarboxOverloaded", instance="memory"}', value: 1}
           - {labels: '{alertname="PillarboxOverloaded", instance="threads"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="buffers"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="imap_memory"}', value: 1}
+          - {labels: '{alertname="PillarboxOverloaded", instance="sieve"}', value: 1}
+          - {labels: '{alertname="PillarboxSourceDown", instance="source"}', value: 1}
       - {eval_time: 4m, exp_samples: [], expr: *firing}
 
   - name: room is low on a large disk (a), on a small one (b) and above a large reserve (c), and not with a fifth left (d)

@@ -133,7 +133,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not reach a smarthost, or is refused by it"
-          description: "`pillarbox ctl queue list` names the host and its reply."
+          description: "`pillarbox ctl queue list` names the host and its reply. For mail that has returned, see the log."
+
+      - alert: PillarboxSourceDown
+        expr: pillarbox_outage_seconds{cause="source"} > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not reach the source of remote accounts, or is refused by it"
+          description: Their users cannot log in, or their new mail waits. Look for remote.login_failed in its log.
 
       - alert: PillarboxNoServerReached
         expr: pillarbox_outage_seconds{cause="delivery"} > 180
@@ -157,11 +164,11 @@ groups:
           description: Users may get spam and forged mail. Look for filter.failed and dns.validation in its log.
 
       - alert: PillarboxOverloaded
-        expr: pillarbox_outage_seconds{cause=~"spool_size|memory|threads"} > 180
+        expr: pillarbox_outage_seconds{cause=~"spool_size|memory|threads|buffers|imap_memory|sieve"} > 180
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} defers some clients, at its limit of {{ $labels.cause }}"
-          description: Look for a flood in its log. Raise smtp.spool_size if that is the cause, or add a frontend.
+          description: Look for a flood in its log. Add a frontend, or raise the limit that `pillarbox ctl health` names.
 
   - name: pillarbox-kubernetes
     rules:

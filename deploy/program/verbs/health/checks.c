@@ -55,15 +55,20 @@ const struct health_check health_checks[CHECKS] = {
                              "Repair the resolver, or name another in dns.servers. See dns.validation in the log.",
                              NULL},
     [CHECK_SMARTHOST_DOWN] = {"smarthost_down", "PillarboxSmarthostDown", HEALTH_CRITICAL, "queue",
-                              "All mail that leaves through it waits, and in the end returns to its senders.",
-                              "The command names the host and its reply. Repair it or the login. The next attempt that "
-                              "succeeds ends this finding.",
+                              "All mail that leaves through it waits, or returns to its senders.",
+                              "The command names the host and its reply; for mail that has returned, see the log. "
+                              "Repair the host, the login or the right to relay. The next delivery ends this finding.",
                               "pillarbox ctl queue list"},
     [CHECK_NO_SERVER_REACHED] = {"no_server_reached", "PillarboxNoServerReached", HEALTH_CRITICAL, "queue",
                                  "Mail for other domains waits, and in the end returns to its senders.",
                                  "Have outgoing port 25 opened, or set relay.smarthost. The next attempt that reaches "
                                  "a server ends this finding.",
                                  "pillarbox ctl queue list"},
+    [CHECK_SOURCE_DOWN] = {"source_down", "PillarboxSourceDown", HEALTH_CRITICAL, "logins",
+                           "Users of remote accounts cannot log in, or their new mail waits.",
+                           "Repair the source, or the master's login there. See remote.login_failed and "
+                           "source.password in the log, and `pillarbox ctl queue list`.",
+                           NULL},
     [CHECK_SPOOL_FAILING] = {"spool_failing", "PillarboxSpoolFailing", HEALTH_CRITICAL, "disks",
                              "The senders of large messages are told to try again later.",
                              "Make room on that file system, and see that the folder exists and may be written.", NULL},

@@ -6,7 +6,8 @@
 #include "deploy/program/verbs/health/evaluate.h"
 #include "proto/base/outage.h"
 
-#define LASTING_S 10 /* a shorter outage is only a warning */
+#define LASTING_S 10      /* a shorter outage is only a warning */
+#define DNS_LASTING_S 180 /* a shorter one is a note, as after a trial on a machine without a network */
 
 static const struct {
     enum health_check_id check;
@@ -21,16 +22,22 @@ static const struct {
     [OUTAGE_FILTER] = {CHECK_FILTER_DOWN, "defers mail, since Rspamd or a milter gives no verdict", NULL},
     [OUTAGE_RESOLVER] = {CHECK_RESOLVER_DOWN, "defers mail, since its resolver does not answer", NULL},
     [OUTAGE_SMARTHOST] = {CHECK_SMARTHOST_DOWN, "does not reach a smarthost, or is refused by it", NULL},
+    [OUTAGE_SOURCE] = {CHECK_SOURCE_DOWN, "does not reach the source of remote accounts, or is refused by it", NULL},
     [OUTAGE_DELIVERY] = {CHECK_NO_SERVER_REACHED, "reaches the mail server of no other domain", NULL},
     [OUTAGE_SPOOL] = {CHECK_SPOOL_FAILING, "cannot write to smtp.spool_dir", NULL},
     [OUTAGE_FILTER_SKIPPED] = {CHECK_MAIL_UNCHECKED, "accepts mail without the verdict of Rspamd or of a milter",
                                "Start the filter. The log event filter.failed names it, and the reason."},
-    [OUTAGE_DNS] = {CHECK_MAIL_UNCHECKED, "cannot look up senders, since its resolver does not answer",
+    [OUTAGE_DNS] = {CHECK_MAIL_UNCHECKED, "cannot look up other domains, since its resolver does not answer",
                     "Repair the resolver, or name another in dns.servers. See dns.validation in the log."},
     [OUTAGE_SPOOL_SIZE] = {CHECK_OVERLOADED, "defers large messages, since its spool is full",
                            "Raise smtp.spool_size, or add a frontend."},
     [OUTAGE_MEMORY] = {CHECK_OVERLOADED, "defers mail, since its memory for arriving messages is used up", NULL},
     [OUTAGE_THREADS] = {CHECK_OVERLOADED, "has too many passwords to check, or messages to sign", NULL},
+    [OUTAGE_BUFFERS] = {CHECK_OVERLOADED, "cuts off slow clients or defers uploads, since its buffers are used up",
+                        "Raise frontend.buffer_budget, or add a frontend."},
+    [OUTAGE_IMAP_MEMORY] = {CHECK_OVERLOADED, "lacks the memory to sort, thread or inflate for an IMAP client",
+                            "Raise imap.memory_budget, or add a frontend."},
+    [OUTAGE_SIEVE] = {CHECK_OVERLOADED, "has too many Sieve scripts to run, or large ones to receive", NULL},
 };
 
 static void outage_add(const struct health_process *p, size_t cause, uint64_t seconds, struct findings *f)
@@ -43,7 +50,9 @@ static void outage_add(const struct health_process *p, size_t cause, uint64_t se
     if (x->command == NULL) {
         x->command = advice_log_command(f, p->report->pod, p->name);
     }
-    if (seconds <= LASTING_S) {
+    if (cause == OUTAGE_DNS && seconds <= DNS_LASTING_S) {
+        x->severity = HEALTH_NOTE;
+    } else if (seconds <= LASTING_S) {
         x->severity = HEALTH_WARNING;
     }
 }

@@ -212,6 +212,24 @@ TEST_F(Health, AcmeHasTwoMinutesForItsFirstCertificate)
     EXPECT_EQ(Ids{}, evaluated());
 }
 
+TEST_F(Health, FailedLookUpsAreANoteUntilTheAlertFires)
+{
+    char cause[] = "dns";
+    Pb__Figure figure = PB__FIGURE__INIT;
+    Pb__Figure *figures[] = {&figure};
+    Pb__Process &p = frontend(0, 1, 0);
+    figure.id = FIGURE_OUTAGE_S;
+    figure.label = cause;
+    figure.value = 180;
+    p.figures = figures;
+    p.n_figures = 1;
+    EXPECT_EQ(Ids{"mail_unchecked"}, evaluated());
+    EXPECT_EQ(HEALTH_NOTE, worst);
+    figure.value = 181;
+    EXPECT_EQ(Ids{"mail_unchecked"}, evaluated());
+    EXPECT_EQ(HEALTH_WARNING, worst);
+}
+
 TEST_F(Health, LeaderChangesThatHaveStoppedAreANote)
 {
     uint32_t ago_s[] = {0, 700, 800, 900, 1000};
