@@ -262,7 +262,11 @@ class Outgoing(RefusalCase):
             eventually(lambda: sum(rule.seen for rule in remote.rules[1:]) >= n, "the refusal")
         time.sleep(4)  # a report is due
         self.assertEqual(health.verdict(server)["status"], "ok")
-        critical(server, "smarthost_down", meanwhile=lambda: self.submit(server, "far@far.test"))
+        self.submit(server, "far@far.test")
+        health.finds(server, "smarthost_down", severity="warning")
+        time.sleep(11)  # for the span; a stream of failures would have the account held
+        self.submit(server, "far@far.test")
+        critical(server, "smarthost_down")
         remote.rules = []
         self.submit(server, "far@far.test")
         health.well(server)
