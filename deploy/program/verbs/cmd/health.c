@@ -54,7 +54,6 @@ static const char *text_or_none(const char *text)
 
 static void node_give(struct verb *v, const struct health_node *n)
 {
-
     VERB_ROW(v, {"role", .text = health_role_name(PB__PROCESS__ROLE__STORAGE)}, {"name", .text = text_or_none(n->name)},
              {"node", .number = n->id}, {"host", .text = text_or_none(n->host)},
              {"zone", .text = text_or_none(n->zone)}, {"version", .text = text_or_none(n->said->self->version)},
