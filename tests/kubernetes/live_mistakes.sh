@@ -189,7 +189,7 @@ addresses() {
   release --set service.single=false --set service.mx.hostname=mx.example.test
   await_whole 3
   records_lead_to_mail mx.example.test=pillarbox-mx mail.example.test=pillarbox-mail
-  helm_run test pillarbox
+  helm_run test pillarbox --logs
 }
 
 # --- a reinstall ---
