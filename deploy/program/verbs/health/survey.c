@@ -111,7 +111,6 @@ static enum err answer_empty(struct arena *arena, const Pb__ReadHealthResult **o
 static enum err node_complete(struct health_node *n, struct arena *arena)
 {
     static const Pb__NodeRow no_row = PB__NODE_ROW__INIT;
-
     if (n->row == NULL) {
         n->row = &no_row;
     }
