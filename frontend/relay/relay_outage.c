@@ -128,7 +128,7 @@ static void result_note(const struct relay_parcel *p)
     }
     if (p->statuses.tls == NULL || strncmp(reply->text, "530", 3) == 0) {
         smarthost_failed(p);
-    } else if (slice_iamong(slice_str(reply->status + 1), OF_ONE_MESSAGE)) {
+    } else if (slice_iamong(slice_sub(slice_str(reply->status), 1, SIZE_MAX), OF_ONE_MESSAGE)) {
         server_works(p);
     } else {
         smarthost_refused(p);
