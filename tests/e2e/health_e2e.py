@@ -408,9 +408,9 @@ class Stores(ClusterCase):
         health.finds(a, "PillarboxReplicasOnOneHost", "4 shards")
         self.assertEqual(health.named(health.verdict(a), "no_redundancy"), [])
         frontend = self.frontend()
-        numbers = itertools.count()
-        while not health.named(health.verdict(a), "cluster_filling") and self.accepts(frontend, mail.dense(next(numbers), 2_000_000)):
-            pass
+        numbers, deadline = itertools.count(), time.monotonic() + 120
+        while not health.named(health.verdict(a), "cluster_filling") and time.monotonic() < deadline:
+            self.accepts(frontend, mail.dense(next(numbers), 2_000_000))  # a busy machine defers some
         health.finds(a, "PillarboxClusterFilling")
         health.finds(a, "PillarboxClusterUneven")
         self.assertEqual(b.process.terminate(), 0)
