@@ -23,6 +23,7 @@ BUILD = unpacked.folder("arm64")
 INSTALL_DEPS = ROOT + "/deploy/scripts/install_deps.sh"
 FIRST_MAIL = "first_mail"
 TEST_S = 3600
+ADDRESS_SPACE_KIB = 64 << 20  # a store maps what it can, and qemu takes 12 GB of memory for each TiB
 # Unit tests that need what qemu-user lacks, and what that is.
 ROBUST = "robust mutexes: a child that has died keeps LMDB's lock"
 LEFT_OUT = {"Liveness.AThreadThatWaitsInTheKernelIsSeen": "a vfork that makes its parent wait in the kernel",
@@ -84,7 +85,7 @@ def emulated(program: str) -> str:
     """A script that runs the program under qemu."""
     path = f"{BUILD}/{os.path.basename(program)}.sh"
     with open(path, "w") as f:
-        f.write(f'#!/bin/sh\nexec {shlex.join(["qemu-aarch64", "-L", SYSROOT, program])} "$@"\n')
+        f.write(f'#!/bin/sh\nulimit -v {ADDRESS_SPACE_KIB}\nexec {shlex.join(["qemu-aarch64", "-L", SYSROOT, program])} "$@"\n')
     os.chmod(path, 0o755)
     return path
 
