@@ -130,6 +130,7 @@ zones() {
   local all names=(a b b a c) i
   read -ra all <<<"$(machines)"
   [ ${#all[@]} -eq 5 ] || die "the step zones needs five machines"
+  k delete pvc data-pillarbox-storage-{3,4} --ignore-not-found # they may lie where other pods have moved since
   scale_to 5
   is 5 eval "k get pods -l app.kubernetes.io/component=storage -o wide --no-headers | awk '{print \$7}' | sort -u | wc -l" || die "two pods share a machine"
   for i in 0 1 2 3 4; do zone_set "${all[i]}" "${names[i]}"; done
