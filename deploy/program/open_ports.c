@@ -103,31 +103,39 @@ enum err open_ports_storage(const struct config *c, bool new_directory, struct b
     return ERR_PERM;
 }
 
-/* Of the ports with logins that begin without TLS. */
-static const char *plain_logins_find(const struct config *c, size_t *out_bytes)
-{
-    const char *const lists[] = {
-        c->submission_listen,       c->pop3_listen,       c->imap_listen,       c->managesieve_listen,
-        c->submission_proxy_listen, c->pop3_proxy_listen, c->imap_proxy_listen, c->managesieve_proxy_listen};
-    return find_in(lists, sizeof(lists) / sizeof(lists[0]), out_bytes);
-}
-
 bool open_ports_logins_need_tls(const struct config *c)
 {
-    const char *const with_tls[] = {c->submissions_listen,       c->pop3s_listen,       c->imaps_listen,
-                                    c->submissions_proxy_listen, c->pop3s_proxy_listen, c->imaps_proxy_listen};
-    size_t n = 0;
-    return !c->insecure_auth &&
-           (plain_logins_find(c, &n) != NULL || find_in(with_tls, sizeof(with_tls) / sizeof(with_tls[0]), &n) != NULL);
+    const char *const lists[] = {c->submission_listen,
+                                 c->submissions_listen,
+                                 c->submission_proxy_listen,
+                                 c->submissions_proxy_listen,
+                                 c->pop3_listen,
+                                 c->pop3s_listen,
+                                 c->pop3_proxy_listen,
+                                 c->pop3s_proxy_listen,
+                                 c->imap_listen,
+                                 c->imaps_listen,
+                                 c->imap_proxy_listen,
+                                 c->imaps_proxy_listen,
+                                 c->managesieve_listen,
+                                 c->managesieve_proxy_listen};
+    bool offered = false;
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        offered = offered || lists[i][0] != '\0';
+    }
+    return offered && !c->insecure_auth;
 }
 
 static void passwords_check(const struct config *c)
 {
+    const char *const lists[] = {
+        c->submission_listen,       c->pop3_listen,       c->imap_listen,       c->managesieve_listen,
+        c->submission_proxy_listen, c->pop3_proxy_listen, c->imap_proxy_listen, c->managesieve_proxy_listen};
     size_t n = 0;
     if (!c->insecure_auth) {
         return;
     }
-    const char *open = plain_logins_find(c, &n);
+    const char *open = find_in(lists, sizeof(lists) / sizeof(lists[0]), &n);
     if (open != NULL) {
         log_warn("auth.insecure", "passwords are taken without TLS beyond this machine",
                  LOG_SLICE("address", slice_make(open, n)), LOG_STR("remedy", "auth.insecure = false"));

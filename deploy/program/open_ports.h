@@ -17,7 +17,7 @@ const char *open_ports_find(const char *list, size_t *out_bytes);
 /* Storage ports without cluster.certificate beyond loopback need cluster.plain in a new data directory (ERR_PERM, with
  * the reason in why); an old one goes on with a warning. Also warns when frontends have the rights of operators. */
 MUST_CHECK enum err open_ports_storage(const struct config *c, bool new_directory, struct buf *why);
-/* Whether a port with logins is offered beyond loopback, and passwords are refused without TLS. */
+/* Whether a port with logins is offered, and passwords are refused without TLS. */
 bool open_ports_logins_need_tls(const struct config *c);
 /* Warns of passwords that are taken in the clear beyond loopback, and of LMTP there without lmtp.networks. */
 void open_ports_frontend(const struct config *c);

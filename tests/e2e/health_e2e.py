@@ -143,12 +143,10 @@ class Certificates(unittest.TestCase):
         return server.start()
 
     def test_none_is_a_finding_only_where_logins_need_one(self):
-        # The listener with TLS is left out for want of a certificate, so nothing listens beyond loopback.
         none = {"tls.certificate": "", "tls.key": "", "auth.insecure": "false"}
-        public = {"imaps.listen": f"*:{ports.block()[0]}"}
-        server = self.started(**none, **public)
-        health.finds(server, "PillarboxCertificateMissing", "cannot log in")
-        for settings in (none, {**none, **public, "auth.insecure": "true"}):
+        no_logins = {f"{name}.listen": "" for name in ("submission", "submissions", "pop3", "pop3s", "imap", "imaps", "managesieve")}
+        health.finds(self.started(**none), "PillarboxCertificateMissing", "cannot log in")
+        for settings in ({**none, **no_logins}, {**none, "auth.insecure": "true"}):
             self.assertEqual(health.named(health.well(self.started(**settings)), "certificate_missing"), [])
 
     def test_acme_has_obtained_none(self):

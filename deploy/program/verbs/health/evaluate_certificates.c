@@ -65,7 +65,7 @@ static void missing_evaluate(const struct health_process *p, struct findings *f)
                         p->title);
         x->affected = "Its users cannot log in.";
         x->action = "Set tls.certificate and tls.key, or turn ACME on, and restart it. Behind a proxy that ends TLS, "
-                    "set auth.insecure.";
+                    "set auth.insecure. If it serves no users, empty the keys of its ports with logins.";
         x->command = NULL;
         return;
     }
