@@ -17,8 +17,8 @@ static const struct {
     uint64_t shown_ms;  /* the gauge has the outage for so long */
     uint64_t joined_ms; /* a further failure within this time belongs to the same outage */
 } causes[OUTAGE_CAUSES] = {
-    [OUTAGE_CONNECTIONS] = {"connections", MINUTE_MS / 2, MINUTE_MS},
-    [OUTAGE_FILES] = {"files", MINUTE_MS / 2, MINUTE_MS},
+    [OUTAGE_CONNECTIONS] = {"connections", MINUTE_MS / 2, MINUTE_MS / 2},
+    [OUTAGE_FILES] = {"files", MINUTE_MS / 2, MINUTE_MS / 2},
     [OUTAGE_FILTER] = {"filter", 5 * MINUTE_MS, 60 * MINUTE_MS},
     [OUTAGE_RESOLVER] = {"resolver", RETRY_MS, RETRY_MS},
     [OUTAGE_SMARTHOST] = {"smarthost", RETRY_MS, RETRY_MS},

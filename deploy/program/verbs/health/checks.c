@@ -56,8 +56,9 @@ const struct health_check health_checks[CHECKS] = {
                              NULL},
     [CHECK_SMARTHOST_DOWN] = {"smarthost_down", "PillarboxSmarthostDown", HEALTH_CRITICAL, "queue",
                               "All mail that leaves through it waits, or returns to its senders.",
-                              "The command names the host and its reply; for mail that has returned, see the log. "
-                              "Repair the host, the login or the right to relay. The next delivery ends this finding.",
+                              "The command names the host and its reply, and so does the log event relay.failed for "
+                              "mail that has returned. Repair the host, the login or the right to relay. Then run "
+                              "`pillarbox ctl queue retry --all`: the next delivery ends this finding.",
                               "pillarbox ctl queue list"},
     [CHECK_NO_SERVER_REACHED] = {"no_server_reached", "PillarboxNoServerReached", HEALTH_CRITICAL, "queue",
                                  "Mail for other domains waits, and in the end returns to its senders.",
