@@ -23,12 +23,17 @@ BUILD = unpacked.folder("arm64")
 INSTALL_DEPS = ROOT + "/deploy/scripts/install_deps.sh"
 FIRST_MAIL = "first_mail"
 TEST_S = 3600
-ADDRESS_SPACE_KIB = 64 << 20  # a store maps what it can, and qemu takes 12 GB of memory for each TiB
+# A store maps all that these two allow, and qemu keeps memory for each page that was ever mapped.
+ADDRESS_SPACE = "16G"
+FILE_BLOCKS = 2 << 20  # of 512 bytes
 # Unit tests that need what qemu-user lacks, and what that is.
 ROBUST = "robust mutexes: a child that has died keeps LMDB's lock"
+ADVICE = "madvise: the kernel never hears of MADV_RANDOM, and reads ahead"
 LEFT_OUT = {"Liveness.AThreadThatWaitsInTheKernelIsSeen": "a vfork that makes its parent wait in the kernel",
             "Fallible.AnInputOutputErrorStopsTheProcess": ROBUST,
             "Fallible.AFailureOnAFullDiskStopsTheProcessToo": ROBUST,
+            "ColdStore.RowsThatLieFarApartCostTheirOwnPages": ADVICE,
+            "ColdStore.ABodyIsReadAtOnceAndNothingBehindIt": ADVICE,
             "TextIndex.huge_and_hostile_mail_is_left_out_and_still_found": "speed: a search of one mail has a time limit"}
 
 
@@ -85,7 +90,7 @@ def emulated(program: str) -> str:
     """A script that runs the program under qemu."""
     path = f"{BUILD}/{os.path.basename(program)}.sh"
     with open(path, "w") as f:
-        f.write(f'#!/bin/sh\nulimit -v {ADDRESS_SPACE_KIB}\nexec {shlex.join(["qemu-aarch64", "-L", SYSROOT, program])} "$@"\n')
+        f.write(f'#!/bin/sh\nulimit -S -f {FILE_BLOCKS}\nexec {shlex.join(["qemu-aarch64", "-R", ADDRESS_SPACE, "-L", SYSROOT, program])} "$@"\n')
     os.chmod(path, 0o755)
     return path
 
