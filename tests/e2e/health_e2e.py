@@ -2,6 +2,7 @@
 """`ctl health` finds what the alert rules find. Conditions that another suite causes anyway are looked for there."""
 # Covers: deploy/program/verbs/health deploy/integrations/prometheus
 
+import concurrent.futures
 import itertools
 import os
 import pathlib
@@ -107,9 +108,11 @@ class Waiting(case.ServerCase):
         health.finds(self.server, "PillarboxBackupOld", r"is \d+ seconds old")
 
     def test_a_long_queue(self):
-        client = self.submission("alice")
-        for n in range(1001):
-            client.sendmail(USER, ["far@far.test"], mail.made(n, author=USER))
+        def submit(client):
+            for n in range(143):
+                client.sendmail(USER, ["far@far.test"], mail.made(n, author=USER))
+        with concurrent.futures.ThreadPoolExecutor(7) as pool:
+            list(pool.map(submit, [self.submission("alice") for _ in range(7)]))
         health.finds(self.server, "PillarboxQueueLong", "1001 messages")
         self.server.ctl("queue", "drop", "--all")
         health.lacks(self.server, "queue_long")
