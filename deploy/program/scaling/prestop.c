@@ -36,8 +36,7 @@
 const char prestop_more[] =
     "It asks the Kubernetes API for the scale of `cluster.statefulset`. If this pod's ordinal is below that, as in an "
     "eviction or a rollout, it drains nothing. Otherwise it drains the node, waits, and removes it from the cluster. "
-    "It "
-    "deletes no data.\n"
+    "It deletes no data.\n"
     "It does not drain if fewer than three nodes would stay. It waits while a node that would stay is down or lacks "
     "room. After `--patience` (10 min) without progress it undoes the drain, and ends with status 1. So it does if the "
     "scale is not known for 10 s.\n"

@@ -8,7 +8,7 @@
 #include "proto/rpc/address.h"
 #include "proto/rpc/level.h"
 
-#define BEHIND_MAX 4096 /* entries: a voter takes about a second to catch up on so many */
+#define BEHIND_MAX 4096 /* entries; more than are on their way to a voter of a busy shard */
 
 struct member {
     uint64_t node;
