@@ -268,7 +268,7 @@ static enum err lmdb_cursor_del(struct kv_cursor *base)
     ASSERT(!c->past_end);
     TRY(change_begin(t, c->in_map));
     TRY(txn_error(t, "mdb_cursor_get", lmdb_cursor_get(&kv->map, c->cursor, &k, &v, MDB_GET_CURRENT)));
-    TRY(txn_error(t, "mdb_cursor_del", lmdb_row_verify(&kv->map, &k, &v)));
+    TRY(txn_error(t, "mdb_cursor_del", lmdb_del_verify(kv, c->cursor, &v)));
     TRY(logged(t, wal_del(kv->wal, slice_of(&k))));
     return txn_error(t, "mdb_cursor_del", LMDB_CALL(mdb_cursor_del(c->cursor, 0)));
 }
@@ -282,7 +282,7 @@ static enum err lmdb_cursor_reserve(struct kv_cursor *base, struct slice key, si
     MDB_val v = {.mv_size = value_n, .mv_data = NULL};
     check_key(key);
     TRY(change_begin(t, c->in_map));
-    TRY(txn_error(t, "mdb_cursor_get", lmdb_place_verify(&kv->map, c->cursor, key)));
+    TRY(txn_error(t, "mdb_cursor_get", lmdb_put_verify(&kv->map, c->cursor, key)));
     TRY(logged(t, wal_put_later(kv->wal, key, value_n)));
     TRY(txn_error(t, "mdb_cursor_put", LMDB_CALL(mdb_cursor_put(c->cursor, &k, &v, MDB_RESERVE))));
     wal_later_at(kv->wal, v.mv_data);

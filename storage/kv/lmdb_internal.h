@@ -54,6 +54,12 @@ struct lmdb_checkpointer {
     enum checkpoint_phase phase;
 };
 
+/* A page that a write transaction of LMDB has on the heap. */
+struct lmdb_copy {
+    uint64_t txn;
+    uint64_t page;
+};
+
 struct lmdb_kv {
     struct kv base;
     MDB_env *env;
@@ -66,10 +72,11 @@ struct lmdb_kv {
     pthread_mutex_t pool_mutex;
     struct lmdb_txn *pool; /* reset read transactions */
     struct lmdb_txn writer;
-    pthread_t writer_thread; /* atomic: the last one that wrote, which must publish */
-    uint64_t last_commit;    /* atomic: its number, hidden or not */
-    uint64_t published;      /* atomic: the number of the last commit that LMDB has made */
-    size_t leaves_copied;    /* about so many since then */
+    pthread_t writer_thread;         /* atomic: the last one that wrote, which must publish */
+    uint64_t last_commit;            /* atomic: its number, hidden or not */
+    uint64_t published;              /* atomic: the number of the last commit that LMDB has made */
+    size_t leaves_copied;            /* about so many since then */
+    struct lmdb_copy copied_sibling; /* a run of deletes takes nodes from the same leaf, and need not seek it again */
     struct hidden hidden;
     struct wal *wal;
     struct lmdb_checkpointer checkpointer;
@@ -117,10 +124,13 @@ MUST_CHECK int lmdb_value_verify(const struct lmdb_map *map, const MDB_val *valu
 /* mdb_cursor_get, for rows of possible sizes. */
 MUST_CHECK int lmdb_cursor_get(const struct lmdb_map *map, MDB_cursor *cursor, MDB_val *key, MDB_val *value,
                                MDB_cursor_op op);
-/* Before a row that a cursor gave is replaced or deleted: its leaf and the head of its overflow pages. */
-MUST_CHECK int lmdb_row_verify(const struct lmdb_map *map, const MDB_val *key, const MDB_val *value);
-/* The same before a key is written. The cursor stands at the key or beside its place, and may be moved by one row. */
-MUST_CHECK int lmdb_place_verify(const struct lmdb_map *map, MDB_cursor *cursor, struct slice key);
+/* The pages that LMDB will copy or free when a key is written. The cursor stands at the key or beside its place, and
+ * may be moved by one row. */
+MUST_CHECK int lmdb_put_verify(const struct lmdb_map *map, MDB_cursor *cursor, struct slice key);
+/* The same before the cursor's row, which has this value, is deleted. */
+MUST_CHECK int lmdb_del_verify(struct lmdb_kv *kv, MDB_cursor *cursor, const MDB_val *value);
+/* Before a write transaction is committed: the pages at both ends of the free list. */
+MUST_CHECK bool lmdb_free_list_is_sound(const struct lmdb_map *map, MDB_txn *txn);
 
 /* --- lmdb_txn.c --- */
 

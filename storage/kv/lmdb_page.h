@@ -31,6 +31,7 @@
 #define NO_PAGE UINT64_MAX
 #define DEPTH_MAX 32
 
+struct MDB_cursor;
 struct MDB_env;
 
 struct lmdb_tree {
@@ -58,6 +59,22 @@ struct lmdb_map {
     uint32_t page_bytes;
     int fd;
 };
+
+/* The end of struct MDB_cursor: the pages from the root to its leaf, in the map or on the heap, and its node in each.
+ */
+struct __attribute__((may_alias)) lmdb_path {
+    uint16_t depth;
+    uint16_t top;
+    uint32_t flags;
+    const uint8_t *pages[DEPTH_MAX];
+    uint16_t nodes[DEPTH_MAX];
+};
+
+/* Of a cursor that stands at a row. No call of LMDB gives it; eight pointers come before it. */
+static inline const struct lmdb_path *lmdb_cursor_path(const struct MDB_cursor *cursor)
+{
+    return (const void *)((const char *)cursor + 8 * sizeof(void *));
+}
 
 static inline uint64_t page_number(const uint8_t *page)
 {

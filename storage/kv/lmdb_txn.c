@@ -152,7 +152,7 @@ static int change_carry_out(struct lmdb_kv *kv, MDB_cursor *cursor, const struct
     if (change->del && (rc == MDB_NOTFOUND || !slice_eq(change->key, slice_make(k.mv_data, k.mv_size)))) {
         return MDB_SUCCESS; /* a delete of a missing key is recorded, too */
     }
-    rc = lmdb_place_verify(&kv->map, cursor, change->key);
+    rc = change->del ? lmdb_del_verify(kv, cursor, &v) : lmdb_put_verify(&kv->map, cursor, change->key);
     if (rc != MDB_SUCCESS) {
         return rc;
     }
@@ -300,6 +300,9 @@ static enum err commit_failed(struct lmdb_kv *kv, int rc, bool short_write)
 
 enum err lmdb_pages_commit(struct lmdb_kv *kv, MDB_txn *txn)
 {
+    if (!lmdb_free_list_is_sound(&kv->map, txn)) {
+        kv_lmdb_stop_damaged();
+    }
     errno = 0;
     int rc = LMDB_CALL(mdb_txn_commit(txn));
     bool short_write = errno != EIO;

@@ -115,6 +115,75 @@ TEST_F(Damage, ANewKeyBetweenTwoLeavesOrBehindTheLastVerifiesThem)
     EXPECT_EQ(change("z", "z", leaf * PAGE + 14, 1), OK);
 }
 
+TEST_F(Damage, ABranchWithAWrongBitIsNotCopied)
+{
+    for (uint64_t at : {root * PAGE, root * PAGE + 15, root * PAGE + 17, file->node(root, 3) + 7}) {
+        EXPECT_EQ(change(first, first, at, 6), ERR_CORRUPT) << at % PAGE;
+        EXPECT_EQ(change(first, "", at, 6), ERR_CORRUPT) << at % PAGE;
+    }
+}
+
+/* Three rows fill a leaf and eight children a branch, so deletes soon merge pages on each level. Whichever page has a
+ * wrong bound, the deletes stop before LMDB has copied it. */
+TEST_F(Damage, ARunOfDeletesMergesWithNoDamagedSibling)
+{
+    const auto key = [](int i) { return "m:" + std::to_string(1000 + i) + std::string(480, 'k'); };
+    const int rows = 150;
+    struct kv_txn *t;
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    for (int i = 0; i < rows; i++) {
+        ASSERT_EQ(kv_put(t, str(key(i)), str(std::string(500, 'v'))), OK);
+    }
+    ASSERT_EQ(kv_commit_checkpoint(t), OK);
+    ASSERT_GE(file->depth(PageFile::ROWS), 3U);
+    int refused = 0;
+    for (uint64_t page : file->pages_in_use()) {
+        if (file->kind(page) == PageFile::OVERFLOW) {
+            continue;
+        }
+        for (bool upwards : {true, false}) {
+            struct kv_cursor *c;
+            struct slice k;
+            struct slice v;
+            enum err e = OK;
+            ASSERT_EQ(kv_begin(kv, true, &t), OK);
+            ASSERT_EQ(kv_cursor_open(t, &c), OK);
+            file->flip(page * PAGE + 15, 6); /* upper: no read uses it, and LMDB moves nodes to there */
+            for (int i = 0; i < rows && e == OK; i++) {
+                ASSERT_EQ(kv_cursor_seek(c, str(key(upwards ? i : rows - 1 - i)), &k, &v), OK);
+                e = kv_cursor_del(c);
+            }
+            file->flip(page * PAGE + 15, 6);
+            const bool has_rows = file->key(file->node(page, file->nodes(page) - 1))[0] == 'm';
+            ASSERT_TRUE(e == ERR_CORRUPT || (e == OK && !has_rows)) << page;
+            refused += e == ERR_CORRUPT;
+            kv_cursor_close(c);
+            kv_abort(t);
+        }
+    }
+    EXPECT_GT(refused, 2 * rows / 4);
+}
+
+TEST_F(Damage, ADeleteVerifiesTheSiblingOnlyOnceItsLeafGetsEmpty)
+{
+    const uint64_t before = file->child(root, 0);
+    struct kv_txn *t;
+    struct kv_cursor *c;
+    struct slice k;
+    struct slice v;
+    uint64_t left = file->nodes(leaf);
+    ASSERT_EQ(kv_begin(kv, true, &t), OK);
+    ASSERT_EQ(kv_cursor_open(t, &c), OK);
+    file->flip(before * PAGE + 15, 6);
+    while (left > 0 && kv_cursor_seek(c, str(first), &k, &v) == OK && kv_cursor_del(c) == OK) {
+        left--;
+    }
+    file->flip(before * PAGE + 15, 6);
+    EXPECT_EQ(left, 9U); /* of 116 bytes each: eight are less than a quarter of the page */
+    kv_cursor_close(c);
+    EXPECT_EQ(kv_commit(t), ERR_CORRUPT);
+}
+
 TEST_F(Damage, ALargeValueWithAWrongHeadIsNotFreed)
 {
     const uint64_t last = file->child(root, file->nodes(root) - 1);
@@ -244,6 +313,21 @@ TEST_F(DamageDeathTest, AFailedAssertionOfLmdbNamesTheRemedy)
         }
     }
     EXPECT_EXIT(read(first), testing::KilledBySignal(SIGABRT), STOPPED);
+}
+
+TEST_F(DamageDeathTest, ACommitDoesNotChangeADamagedPageOfTheFreeList)
+{
+    const auto commit = [&] {
+        struct kv_txn *t;
+        ASSERT_EQ(kv_begin(kv, true, &t), OK);
+        ASSERT_EQ(kv_put(t, str(first), str("new")), OK);
+        ASSERT_EQ(kv_commit(t), OK);
+    };
+    commit();
+    const uint64_t at = file->root(PageFile::FREE_LIST) * PAGE + 14;
+    file->flip(at, 3);
+    EXPECT_EXIT(commit(), testing::KilledBySignal(SIGABRT), STOPPED);
+    file->flip(at, 3);
 }
 
 TEST_F(DamageDeathTest, AFaultOfLmdbOutsideTheMapNamesTheRemedy)
