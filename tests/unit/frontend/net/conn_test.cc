@@ -274,9 +274,9 @@ TEST_P(ConnTest, an_idle_session_is_told_and_may_stay)
     o.proto = &line_proto_short_idle;
     Server s(GetParam(), o);
     s.shared.keep_on_timeout = true;
+    uint64_t start = now_ms(); /* the idle time begins before the greeting is read */
     Client c(s.port());
     EXPECT_EQ(c.line(), "HELLO");
-    uint64_t start = now_ms();
     EXPECT_EQ(c.line(), "* still here");
     EXPECT_GE(now_ms() - start, 290U);
     EXPECT_EQ(c.line(), "* still here");
