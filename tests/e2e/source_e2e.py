@@ -163,7 +163,7 @@ class Virtual(DovecotCase):
         with open(f"{folder}/dovecot-virtual", "w") as f:
             f.write("INBOX\n  all\n")
         for path in folder, os.path.dirname(folder):
-            os.chown(path, dovecot.NOBODY, dovecot.NOBODY)
+            os.chown(path, self.old.owner, self.old.owner)
         result = self.run_import(address)
         self.assertEqual((result["added"], re.findall(r"(\S+) may be virtual", result["notes"])), (2, ['"Virtual/All"']))
         self.old.halt()

@@ -29,7 +29,6 @@ from certificates import Authority
 from queue_case import eventually
 from wire import Imap, ManageSieve
 
-NOBODY = 65534  # owns the mail
 MASTER, MASTER_PASSWORD = "mover", "pw-mover"
 PROTOCOLS = ("imap", "pop3", "managesieve", "lmtp")
 # For each layout: where the mail lies, and the usual prefix and separator.
@@ -215,6 +214,7 @@ class Dovecot:
         self.folder = tempfile.mkdtemp(prefix="pb-dovecot-")
         self.vmail, self.config_file, self.password_file = (f"{self.folder}/{name}" for name in ("vmail", "dovecot.conf", "master.txt"))
         self.ports = dict(zip(PROTOCOLS + (("imaps", "pop3s") if tls else ()), ports.block()))
+        self.owner = self.ports["imap"]  # of the mail: a uid of its own, which the processes of other tests' servers cannot signal
         self.passwords: dict[str, str] = {}
         self.logins: dict[str, str] = {}
         self.ca: str | None = None
@@ -222,8 +222,8 @@ class Dovecot:
         os.chmod(self.folder, 0o755)
         for name in ("users", "vmail", "shares"):
             os.mkdir(f"{self.folder}/{name}")
-        self._give_to_nobody(self.vmail)
-        self._give_to_nobody(f"{self.folder}/shares")
+        self._give_to_owner(self.vmail)
+        self._give_to_owner(f"{self.folder}/shares")
         self._write("masters", f"{MASTER}:{{PLAIN}}{MASTER_PASSWORD}\n")
         self._write("master.txt", MASTER_PASSWORD + "\n")
         self._write("dovecot.conf", self._basics(uses) + self._listeners() + (self._sharing() if sharing else "") + (self._tls() if tls else "")
@@ -235,9 +235,8 @@ class Dovecot:
         with open(f"{self.folder}/{name}", "w") as f:
             f.write(text)
 
-    @staticmethod
-    def _give_to_nobody(path: str) -> None:
-        subprocess.run(["chown", "-hR", f"{NOBODY}:{NOBODY}", path], check=True, timeout=60)
+    def _give_to_owner(self, path: str) -> None:
+        subprocess.run(["chown", "-hR", f"{self.owner}:{self.owner}", path], check=True, timeout=60)
 
     def _basics(self, uses: dict[str, str]) -> str:
         boxes = "".join(f'  mailbox "{name}" {{\n    special_use = {use}\n  }}\n' for name, use in uses.items())
@@ -312,7 +311,7 @@ class Dovecot:
         self.logins[address] = login or address
         for name in {address, self.logins[address]}:
             secret = self.passwords[address] if name == self.logins[address] else os.urandom(8).hex()
-            self._write(f"users/{name}", f"{name}:{{PLAIN}}{secret}:{NOBODY}:{NOBODY}::{self.home(user)}::{fields}\n")
+            self._write(f"users/{name}", f"{name}:{{PLAIN}}{secret}:{self.owner}:{self.owner}::{self.home(user)}::{fields}\n")
         return address
 
     def passwd(self, *users: str) -> str:
@@ -325,11 +324,11 @@ class Dovecot:
         """Replaces the user's home by a copy of this one, such as the folder into which `mail export` has written Maildir and sieve."""
         shutil.rmtree(self.home(user), ignore_errors=True)
         shutil.copytree(home, self.home(user), symlinks=True)
-        self._give_to_nobody(os.path.dirname(self.home(user)))
+        self._give_to_owner(os.path.dirname(self.home(user)))
 
     def own_files(self) -> None:
         """After files were written into homes."""
-        self._give_to_nobody(self.vmail)
+        self._give_to_owner(self.vmail)
 
     def doveadm(self, *argv: str, stdin: bytes = b"") -> str:
         r = subprocess.run(["doveadm", "-c", self.config_file, *argv], input=stdin, capture_output=True, timeout=300)
