@@ -361,6 +361,8 @@ class Obstacles(StatefulSet):
             self.assertIn("removed", self.ended(hook, 0))
         self.wait_members(3)
 
+
+class Drains(StatefulSet):
     def test_a_drain_without_progress_is_undone(self):
         # Shard 1 needs a new replica on a node that dies after the drain has begun.
         self.shard_1_on(0, 1, 4)
