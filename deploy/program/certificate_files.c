@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "deploy/program/routing.h"
 #include "proto/base/explain.h"
 #include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
 
 #define PATHS_BYTES_MAX (256 * 1024 * 1024)
 
@@ -123,7 +123,7 @@ enum err certificate_files_load(const struct config *c, struct tls_context *tls,
     struct tls_config cfg = {.first_is_default = c->tls_certificate[0] != '\0', .hostname = c->hostname};
     SCOPED(files_fini) struct files f = {0};
     TRY(files_find(&f, c, why));
-    cfg.authorities = c->relay_authorities[0] != '\0' ? c->relay_authorities : ROUTING_SYSTEM_AUTHORITIES;
+    cfg.authorities = c->relay_authorities[0] != '\0' ? c->relay_authorities : TLS_SYSTEM_AUTHORITIES;
     cfg.certificates = files_all(&f);
     cfg.n_certificates = files_count(&f);
     return tls_context_load(tls, &cfg, why);

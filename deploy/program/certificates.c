@@ -11,6 +11,7 @@
 #include "proto/base/metrics_top.h"
 #include "proto/base/piece.h"
 #include "proto/base/scope.h"
+#include "proto/tls/tls_pem.h"
 
 #define REASONS_BYTES_MAX (16 * 1024 * 1024)
 
@@ -193,7 +194,7 @@ static struct acme_config acme_config_of(const struct config *c)
                               .retry_ms = c->acme_retry_ms,
                               .lease_ms = c->acme_lease_ms};
     if (c->acme_ca_file[0] == '\0') {
-        cfg.authorities = ROUTING_SYSTEM_AUTHORITIES;
+        cfg.authorities = TLS_SYSTEM_AUTHORITIES;
     }
     if (public_has_https_listener(c)) {
         cfg.more_names = AUTOCONFIG_LABELS;

@@ -28,13 +28,13 @@
 #include "deploy/program/recipient_delimiter.h"
 #include "deploy/program/reports.h"
 #include "deploy/program/roles.h"
-#include "deploy/program/routing.h"
 #include "frontend/abuse/srs_rate.h"
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/scope.h"
 #include "proto/base/version.h"
+#include "proto/tls/tls_pem.h"
 #include "storage/node/node.h"
 
 #define LISTENERS_MAX 64
@@ -371,7 +371,7 @@ static void role_frontend_notes(void *user, struct buf *out)
 
 static enum err external_logins_open(struct frontend *f)
 {
-    struct external_config cfg = {.backend = f->backend, .authorities = ROUTING_SYSTEM_AUTHORITIES};
+    struct external_config cfg = {.backend = f->backend, .authorities = TLS_SYSTEM_AUTHORITIES};
     if (f->config->auth_cache_entries > 0) {
         cfg.remember_ms = (uint32_t)f->config->auth_cache_ms;
     }
@@ -389,7 +389,7 @@ static enum err backend_start(struct frontend *f, const char *rpc_urls, const ch
                                 .tls = f->storage_tls};
     TRY(backend_open(&bc, &f->backend, why));
     TRY(external_logins_open(f));
-    const struct sources_config sc = {.authorities = ROUTING_SYSTEM_AUTHORITIES,
+    const struct sources_config sc = {.authorities = TLS_SYSTEM_AUTHORITIES,
                                       .logins_max = (uint32_t)c->fibers_max / 4 + 1};
     TRY(sources_open(&sc, &f->sources));
     TRY(proxies_open(f->backend, f->sources, &f->proxies));

@@ -4,6 +4,7 @@
 
 #include "proto/base/explain.h"
 #include "proto/base/log.h"
+#include "proto/tls/tls_pem.h"
 
 struct dns_config routing_dns_config(const struct config *c)
 {
@@ -22,8 +23,8 @@ static const char *authorities_path(const struct config *c)
     if (c->relay_authorities[0] != '\0') {
         return c->relay_authorities;
     }
-    if (access(ROUTING_SYSTEM_AUTHORITIES, F_OK) == 0) {
-        return ROUTING_SYSTEM_AUTHORITIES;
+    if (access(TLS_SYSTEM_AUTHORITIES, F_OK) == 0) {
+        return TLS_SYSTEM_AUTHORITIES;
     }
     log_warn("route.no_authorities", "no certificate authority is trusted, so mail that needs one waits",
              LOG_STR("remedy", "install ca-certificates, or set relay.authorities"));

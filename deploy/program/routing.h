@@ -5,8 +5,6 @@
 #include "deploy/program/config.h"
 #include "frontend/route/router.h"
 
-#define ROUTING_SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
-
 struct dns_config routing_dns_config(const struct config *c);
 /* Checks how smarthosts and resolvers are written. Sends nothing, and does not need the password file. */
 MUST_CHECK enum err routing_check(const struct config *c, struct buf *why);

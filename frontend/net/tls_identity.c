@@ -14,7 +14,6 @@
 #define NAMES_MAX 4096
 #define ISSUERS_MAX 16 /* of a chain, whose times are looked at */
 #define ROOTS_MAX 1024
-#define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 
 /* The chain is kept in DER, which takes a fraction of the memory of parsed certificates. */
 struct tls_identity {
@@ -174,7 +173,7 @@ static size_t n_system_roots;
 static void system_roots_read(void)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
-    if (ctx != NULL && tls_pem_trust(ctx, SYSTEM_AUTHORITIES) == OK) {
+    if (ctx != NULL && tls_pem_trust(ctx, TLS_SYSTEM_AUTHORITIES) == OK) {
         const STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(ctx));
         for (size_t i = 0; i < sk_X509_OBJECT_num(all) && n_system_roots < ROOTS_MAX; i++) {
             X509 *root = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));

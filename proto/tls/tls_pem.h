@@ -11,6 +11,7 @@
 extern "C" {
 #endif
 
+#define TLS_SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 #define TLS_PEM_BYTES_MAX (1024 * 1024)
 
 /* Gets one certificate after another. It takes a reference to those that it keeps. False: BoringSSL's error queue has

@@ -2,7 +2,6 @@
 
 #include <semaphore.h>
 
-#include "deploy/program/routing.h"
 #include "frontend/auth/auth.h"
 #include "frontend/backend/backend_node.h"
 #include "frontend/backend/gateway.h"
@@ -12,6 +11,7 @@
 #include "frontend/source/source.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/tls/tls_pem.h"
 
 struct api_passwords {
     struct backend *backend;
@@ -39,8 +39,8 @@ static void passwords_idle(void *job)
 /* No login is remembered: each costs a hash, so the time of a refusal tells nothing. */
 static enum err passwords_start(struct api_passwords *p, const struct config *c, struct buf *why)
 {
-    const struct external_config external = {.backend = p->backend, .authorities = ROUTING_SYSTEM_AUTHORITIES};
-    const struct sources_config sources = {.authorities = ROUTING_SYSTEM_AUTHORITIES,
+    const struct external_config external = {.backend = p->backend, .authorities = TLS_SYSTEM_AUTHORITIES};
+    const struct sources_config sources = {.authorities = TLS_SYSTEM_AUTHORITIES,
                                            .logins_max = (uint32_t)c->api_threads};
     TRY(external_open(&external, &p->external));
     TRY(sources_open(&sources, &p->sources));

@@ -1,9 +1,9 @@
 #include "deploy/program/verbs/sources/source.h"
 
-#include "deploy/program/routing.h"
 #include "deploy/program/verbs/directory/setting.h"
 #include "frontend/backend/folders.h"
 #include "proto/base/piece.h"
+#include "proto/tls/tls_pem.h"
 
 enum err verb_source_get(struct verb *v, const char *name, Pb__Source **out)
 {
@@ -40,7 +40,7 @@ enum err verb_sources_exist(struct verb *v, bool *io_any)
 
 enum err verb_sources_open(struct verb *v, struct verb_sources *out)
 {
-    const struct sources_config config = {.authorities = ROUTING_SYSTEM_AUTHORITIES};
+    const struct sources_config config = {.authorities = TLS_SYSTEM_AUTHORITIES};
     (void)v;
     return sources_open(&config, &out->sources);
 }
